@@ -21,8 +21,8 @@ const rooms = {
 // only master-core.ts or agent-core.ts, which assembles the core, imports folders. No folder imports that file.
 const cores = {
   'daemon/master/core':
-    'metrics model validation step read tell offers tasks operations frameworks agents registry watchers schedulers operators',
-  'daemon/agent/core': 'model step updates operations tasks checks executors orders lifecycle registration',
+    'metrics model validation step read events offers tasks operations frameworks agents registry watchers schedulers operators',
+  'daemon/agent/core': 'model step updates operations tasks checks executors commands lifecycle registration',
 };
 
 function orderOf([core, order]) {
@@ -97,7 +97,7 @@ module.exports = {
     {
       name: 'web-knows-no-terminal',
       severity: 'error',
-      from: { path: '^src/(daemon/|views/(tabs|web)/)' },
+      from: { path: '^src/(daemon/|views/(web-backend|web)/)' },
       to: { path: '^src/views/(tui|plain)/' },
     },
     {

@@ -13,7 +13,7 @@ const { isRejection } = await source('base/rejection.ts');
 const { Router } = await source('http/router.ts');
 const { AGENT_PROCESS_NAME, addAgentRoutes } = await source('daemon/agent/http/routes.ts');
 const { addMasterRoutes } = await source('daemon/master/http/routes.ts');
-const { createOperatorApi } = await source('daemon/master/http/operator-api.ts');
+const { createOperatorApi } = await source('daemon/master/http/v1/operator-api.ts');
 const agent = await source('wire/gen/agent.ts');
 const master = await source('wire/gen/master.ts');
 
@@ -123,8 +123,8 @@ function exchangeWith(call, reject) {
     caller: { proof: 'none' },
     approves: () => true,
     approvesAll: () => true,
-    refusalAtDoor: () => undefined,
-    tellAuditor: () => undefined,
+    checkRouteAccess: () => undefined,
+    setAuditLine: () => undefined,
     reject,
   };
 }

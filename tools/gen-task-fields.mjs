@@ -1,5 +1,5 @@
 // Generates docs/task-fields.md, the table of task fields that agents support. It sets each field of the schema and
-// runs the agent's own validation (src/runtime/support.ts), so no result is hard-coded. `--check` only compares.
+// runs the agent's own validation (src/runtime/validation/support.ts), so no result is hard-coded. `--check` only compares.
 // Run by: npm run task-fields
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -12,9 +12,11 @@ const source = (name) => import(pathToFileURL(join(root, 'src', name)).href);
 const { containerizerFor } = await source('runtime/containerizer-names.ts');
 const { containerSize } = await source('daemon/agent/core/model/container-size.ts');
 const { containerSpec } = await source('daemon/agent/shell/container-spec.ts');
-const { effectiveTask } = await source('runtime/effective-task.ts');
+const { effectiveTask } = await source('runtime/validation/effective-task.ts');
 const { validateExecutorInfo } = await source('wire/validation/task.ts');
-const { findUnsupported, unsupportedByAll, unsupportedByExecutor } = await source('runtime/support.ts');
+const { findUnsupported, findUnsupportedTaskField, findUnsupportedExecutorField } = await source(
+  'runtime/validation/support.ts',
+);
 const wire = await source('wire/gen/mesos.ts');
 
 const FRAMEWORK = { user: 'root', name: 'f', id: { value: 'F' } };
@@ -47,18 +49,20 @@ const LAUNCH_MODES = [
   {
     title: 'command task',
     request: { task: { ...TASK, command: COMMAND } },
-    refuse: ({ task }) => unsupportedByAll(task),
+    refuse: ({ task }) => findUnsupportedTaskField(task),
   },
   {
     title: 'own executor',
     request: { task: TASK, executor: { executor_id: { value: 'e' }, command: COMMAND } },
-    refuse: ({ executor, task }) => validateExecutorInfo(executor) ?? unsupportedByExecutor(executor, task, false),
+    refuse: ({ executor, task }) =>
+      validateExecutorInfo(executor) ?? findUnsupportedExecutorField(executor, task, false),
     passedOn: /^(data|command|container|check|health_check)\b/,
   },
   {
     title: 'task group',
     request: { task: { ...TASK, command: COMMAND }, executor: { executor_id: { value: 'e' }, type: 'DEFAULT' } },
-    refuse: ({ executor, task }) => validateExecutorInfo(executor) ?? unsupportedByExecutor(executor, task, true),
+    refuse: ({ executor, task }) =>
+      validateExecutorInfo(executor) ?? findUnsupportedExecutorField(executor, task, true),
     // Each task of a group has a container nested in the executor's.
     launch: ({ executor, task }) => ({
       task,
@@ -69,7 +73,7 @@ const LAUNCH_MODES = [
   {
     title: 'type DOCKER',
     request: { task: { ...TASK, command: COMMAND, container: DOCKER } },
-    refuse: ({ task }) => unsupportedByAll(task),
+    refuse: ({ task }) => findUnsupportedTaskField(task),
     adapt: ({ task }) => {
       const docker = { ...DOCKER.docker, network: task.container.network_infos === undefined ? 'HOST' : 'USER' };
       return { task: { ...task, container: { ...task.container, ...DOCKER, docker } } };

@@ -51,8 +51,7 @@ export function findBrokenReferences(files, exists) {
   for (const [name, original] of files) {
     const text = original.replace(URL, (url) => ' '.repeat(url.length));
     const report = (index, words, error) => {
-      if (error !== undefined)
-        problems.push(`${name}:${text.slice(0, index).split('\n').length}: ${words}: ${error}`);
+      if (error !== undefined) problems.push(`${name}:${text.slice(0, index).split('\n').length}: ${words}: ${error}`);
     };
     const here = (path) => normalize(join(dirname(name), path));
     for (const { 0: words, index } of text.matchAll(OUTSIDE))

@@ -1,9 +1,9 @@
 /** Base class of all commands. It provides the global flags and leaves error printing to `main`. */
 
-import { normalizeFlagSpelling, splitAtDoubleDash } from './arguments.js';
-import { setColor } from './color.js';
+import { normalizeFlagSpelling, splitAtDoubleDash } from './args/arguments.js';
 import type { MutatesCluster } from './context/guard-context.js';
 import { Command, Errors, Flags, type Interfaces } from './oclif.js';
+import { setColor } from './output/color.js';
 
 export const globalFlags = {
   color: Flags.option({
@@ -69,7 +69,7 @@ export abstract class BaseCommand extends Command {
   /** Rewrites usage errors and rethrows everything, so that `main` formats all errors. */
   override async catch(error: Error): Promise<never> {
     if (!(error instanceof Errors.CLIError) || error instanceof Errors.ExitError) throw error;
-    const { explainUsage, needsCommand } = await import('./usage-error.js');
+    const { explainUsage, needsCommand } = await import('./errors/usage-error.js');
     const { flags, baseFlags, usage = '' } = this.ctor;
     const flagNames = Object.keys({ ...baseFlags, ...flags });
     throw explainUsage(error, { id: this.id, flagNames, needsCommand: needsCommand(usage), argv: this.argv });

@@ -4,9 +4,9 @@
  */
 
 import type { HelpExtras } from './base-command.js';
-import { shortenTopicDescription } from './brief.js';
 import { HELP_TOPICS, type HelpBlock, type HelpTopic, ROOT_EXAMPLES, ROOT_SUMMARY } from './help-topics.js';
 import { type Command, Help, type Interfaces } from './oclif.js';
+import { shortenTopicDescription } from './output/brief.js';
 import { unknownCommand } from './unknown-command.js';
 
 type Flag = Command.Flag.Cached;

@@ -34,7 +34,7 @@ export async function requireSqlite(command: string): Promise<void> {
   if (isNodeTooOld())
     throw missing(command, [`Node ${process.versions.node} is too old for it`, `Node ${NEWER_SQLITE.node} or newer`]);
   try {
-    (await import('./sqlite-probe.js')).probeSqlite();
+    (await import('./daemon/sqlite-probe.js')).probeSqlite();
   } catch (error) {
     throw missing(command, explainSqliteLoadError(error, { isOneFile: isSea() }), error);
   }

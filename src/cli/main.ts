@@ -3,11 +3,11 @@
  * data. Messages and errors go to stderr, even with `--json`.
  */
 import { setImmediate } from 'node:timers/promises';
-import { joinSortValue, moveLeadingFlags, normalizeDashes, wantsDebug, wantsJson } from './arguments.js';
-import { toFailureReport, formatFailure, formatFailureJson, isOclifError } from './failure.js';
-import { stdoutWriteError } from './lost-output.js';
+import { expandAliases } from './args/aliases.js';
+import { joinSortValue, moveLeadingFlags, normalizeDashes, wantsDebug, wantsJson } from './args/arguments.js';
+import { formatFailure, formatFailureJson, isOclifError, toFailureReport } from './errors/failure.js';
+import { stdoutWriteError } from './errors/lost-output.js';
 import { type Interfaces, run, settings } from './oclif.js';
-import { expandAliases } from './usual-names.js';
 
 export { knownConfig } from './known-config.js';
 

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url';
 import { setUserEnvDefaults } from '../base/system/account.js';
 import { loadFile } from '../base/system/cached-code.js';
 import type * as completion from './completion/main.js';
-import { redactProcessTitle } from './hide-token.js';
+import { redactProcessTitle } from './daemon/hide-token.js';
 import type * as program from './main.js';
 
 // The build writes the code cache with these (tools/keep-code.mjs).

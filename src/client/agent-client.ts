@@ -11,7 +11,7 @@ import * as agent from '../wire/gen/agent.js';
 import * as extension from '../wire/gen/mesoctl-agent.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type { MessageType } from '../wire/schema.js';
-import { type Access, type NodeAccess, accessForRole } from './access.js';
+import { type Access, accessForRole, type NodeAccess } from './access.js';
 import { readBody, sendRequest } from './http-request.js';
 import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
 import { errorOfConnectionFailure, errorOfResponse } from './response-error.js';

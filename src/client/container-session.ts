@@ -71,7 +71,11 @@ export async function openOutput(
 
 /** Decodes the output stream. Throws CONNECTION_LOST if the stream breaks or times out. */
 async function* readOutput(response: HttpResponse, signal?: AbortSignal): AsyncGenerator<SessionOutput> {
-  for await (const records of readRecords(response, { silenceTimeoutMs: () => INACTIVITY_TIMEOUT_MS, signal, mayEnd: true }))
+  for await (const records of readRecords(response, {
+    silenceTimeoutMs: () => INACTIVITY_TIMEOUT_MS,
+    signal,
+    mayEnd: true,
+  }))
     for (const record of records) {
       const io = decodeMessage(agent.ProcessIO, record, 'protobuf');
       if (isRejection(io)) throw new MesoError('PROTOCOL', io.message);

@@ -11,7 +11,7 @@ import { clampTimerDelay } from '../base/timer-delay.js';
 import { type Address, formatAddress } from '../net/address.js';
 import { dialHttp } from '../net/dial.js';
 import { speaksNoTls } from '../net/trust.js';
-import { type NodeAccess, authorizationHeader } from './access.js';
+import { authorizationHeader, type NodeAccess } from './access.js';
 
 export interface HttpRequest {
   readonly address: Address;
@@ -198,7 +198,12 @@ class RequestTimeouts {
     const { code } = error as NodeJS.ErrnoException;
     // A server may close an idle connection at the moment it is used again: then it has read nothing of the request.
     const wasIdle = wasReused && code === 'ECONNRESET';
-    return new ConnectionFailure(this.#options.address, describeSocketError(error), this.#isConnected && !wasIdle, error);
+    return new ConnectionFailure(
+      this.#options.address,
+      describeSocketError(error),
+      this.#isConnected && !wasIdle,
+      error,
+    );
   }
 
   #arm(ms: number, maybeSeen: boolean): void {

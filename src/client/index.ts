@@ -33,4 +33,4 @@ export {
   type WatchedEntry,
 } from './store.js';
 export type { Disconnected } from './subscription.js';
-export { findProcessEnd, type ProcessEnd } from './task-end.js';
+export { findProcessEnd, type ProcessEnd } from './task-exit.js';

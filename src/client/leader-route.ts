@@ -15,9 +15,15 @@ import { systemClock } from '../base/system/clock.js';
 import { sh } from '../base/text/shell-word.js';
 import { type Address, formatAddress, parseLocation } from '../net/address.js';
 import { UntrustedServer } from '../net/trust.js';
-import { type Access, type NodeAccess, accessForRole } from './access.js';
+import { type Access, accessForRole, type NodeAccess } from './access.js';
 import { pause } from './back-off.js';
-import { ConnectionFailure, type HttpRequest, type HttpResponse, TlsHandshakeTimeout, sendRequest } from './http-request.js';
+import {
+  ConnectionFailure,
+  type HttpRequest,
+  type HttpResponse,
+  sendRequest,
+  TlsHandshakeTimeout,
+} from './http-request.js';
 import { errorOfConnectionFailure } from './response-error.js';
 
 export interface LeaderRouteOptions {
@@ -148,7 +154,11 @@ export class LeaderRoute {
   /**
    * Tries one master. Returns its response, a redirect target, or undefined after recording the failure in `misses`.
    */
-  async #tryMaster(address: Address, request: RoutedRequest, misses: FailedAttempt[]): Promise<HttpResponse | Address | undefined> {
+  async #tryMaster(
+    address: Address,
+    request: RoutedRequest,
+    misses: FailedAttempt[],
+  ): Promise<HttpResponse | Address | undefined> {
     const name = formatAddress(address);
     const connectTimeoutMs = this.#longerConnectMs.get(name) ?? this.#connectTimeoutMs;
     let response: HttpResponse;

@@ -128,7 +128,8 @@ export class LogFollower {
   async #attempt(before: readonly Rotated[], final: boolean): Promise<LogStep | undefined> {
     const position = await this.#locate(before);
     const read = await this.#readFrom(nameAt(this.#name, position.index), position.offset);
-    const isIdle = read !== undefined && position.index === 0 && read.sizeBytes === position.offset && !position.skipped;
+    const isIdle =
+      read !== undefined && position.index === 0 && read.sizeBytes === position.offset && !position.skipped;
     if (isIdle && !final) return NOTHING;
     const after = await this.#listRotated();
     this.#listing = after;

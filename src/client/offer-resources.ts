@@ -1,7 +1,7 @@
 /** Pure functions that select a task's resources from an offer, preserving the offer's resource format. */
 import type { Random } from '../base/random.js';
 import type * as mesos from '../wire/gen/mesos.js';
-import { scalarToMilli, RemainingOffer } from './offer-room.js';
+import { RemainingOffer, scalarToMilli } from './remaining-offer.js';
 
 /** Requested amounts: `cpus` in cores, `mem` and `disk` in MB. */
 export interface ScalarRequest {

@@ -17,7 +17,7 @@ import { LeaderRoute, type LeaderRouteOptions, type RoutedRequest } from './lead
 import { fetchMasterVersion, type MemberVersion, versionsIn } from './member-versions.js';
 import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
 import { accessByTicket } from './renewed-access.js';
-import { explainMissingExtensionApi, errorOfConnectionFailure, errorOfResponse } from './response-error.js';
+import { errorOfConnectionFailure, errorOfResponse, explainMissingExtensionApi } from './response-error.js';
 import { type Disconnected, type HeartbeatOptions, subscribe, subscribeInBatches } from './subscription.js';
 
 export interface OperatorClientOptions extends Omit<LeaderRouteOptions, 'masters'> {
@@ -120,7 +120,11 @@ interface ExchangeOptions extends ChangeOptions {
 }
 
 /** Error codes that mean a master is unavailable. */
-const UNAVAILABLE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['NO_MASTER', 'NO_LEADER', 'CONNECTION_LOST']);
+const UNAVAILABLE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
+  'NO_MASTER',
+  'NO_LEADER',
+  'CONNECTION_LOST',
+]);
 
 const MASTER_API: Exchange<master.Call, master.Response> = {
   path: API_PATH,
@@ -271,7 +275,9 @@ export class OperatorClient {
   ): Promise<ReadonlyMap<string, string>> {
     const missing = wanted.filter(({ version }) => version === undefined);
     const advertised = missing.map(({ api_address = '' }) => parseAddress(api_address));
-    const known = [seen.master, ...this.#options.masters, ...advertised].flatMap((one) => (isRejection(one) ? [] : [one]));
+    const known = [seen.master, ...this.#options.masters, ...advertised].flatMap((one) =>
+      isRejection(one) ? [] : [one],
+    );
     const targets = new Map(missing.length === 0 ? [] : known.map((address) => [formatAddress(address), address]));
     const reported = await Promise.all([...targets.values()].map((address) => this.#versionsAt(address, options)));
     return new Map([...reported.flat(), ...versionsIn(seen.members)]);

@@ -7,7 +7,7 @@ import { sh } from '../base/text/shell-word.js';
 import { formatAddress } from '../net/address.js';
 import { HTTPS_REQUIRED_MESSAGE } from '../net/trust.js';
 import type { NodeRole } from '../security/identity.js';
-import type { PipelinedResponse } from './call-pipe.js';
+import type { PipelinedResponse } from './call-pipeline.js';
 import { ConnectionFailure, type HttpResponse, readBody } from './http-request.js';
 
 const MAX_ERROR_TEXT_BYTES = 64 * 1024;

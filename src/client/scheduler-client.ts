@@ -15,14 +15,14 @@ import { type Address, formatAddress, parseAddresses } from '../net/address.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import * as scheduler from '../wire/gen/scheduler.js';
 import type { BackOffOptions } from './back-off.js';
-import { CallPipeline, type PipelinedResponse } from './call-pipe.js';
+import { CallPipeline, type PipelinedResponse } from './call-pipeline.js';
+import { FailoverDetector } from './failover-detector.js';
 import type { HttpResponse } from './http-request.js';
 import { LeaderRoute, type LeaderRouteOptions } from './leader-route.js';
 import { decodeMessage, encodeMessage, type MessageFormat, mediaHeaders } from './message-codec.js';
 import { errorOfBufferedResponse, errorOfConnectionFailure, errorOfResponse } from './response-error.js';
 import { type SchedulerEvent, toSchedulerEvent, type WireSchedulerEvent } from './scheduler-events.js';
 import { subscribeInBatches } from './subscription.js';
-import { FailoverDetector } from './successor-watch.js';
 
 export interface SchedulerClientOptions extends Omit<LeaderRouteOptions, 'masters'> {
   /** `HOST:PORT[,HOST:PORT...]`, or parsed. */

@@ -15,7 +15,7 @@ import * as extension from '../wire/gen/mesoctl-api.js';
 import * as wire from '../wire/gen/mesoctl-store.js';
 import { pause } from './back-off.js';
 import { LeaderRoute, type LeaderRouteOptions } from './leader-route.js';
-import { type Lease, type LeaseOptions, acquireLease } from './lease.js';
+import { acquireLease, type Lease, type LeaseOptions } from './lease.js';
 import { decodeMessage, encodeMessage, mediaHeaders } from './message-codec.js';
 import { OperatorClient } from './operator-client.js';
 import { errorOfResponse } from './response-error.js';

@@ -1,5 +1,5 @@
 import { BaseCommand } from '../cli/base-command.js';
-import { SHELLS } from '../cli/completion/answer.js';
+import { SHELLS } from '../cli/completion/format-candidates.js';
 import { COMPLETION_SCRIPTS } from '../cli/completion/scripts.js';
 import { Args } from '../cli/oclif.js';
 

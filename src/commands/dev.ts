@@ -1,4 +1,4 @@
-import { splitAtDoubleDash } from '../cli/arguments.js';
+import { splitAtDoubleDash } from '../cli/args/arguments.js';
 import { BaseCommand } from '../cli/base-command.js';
 import { taskFlags, taskInputOf } from '../cli/launch/task-flags.js';
 import { Flags } from '../cli/oclif.js';
@@ -71,7 +71,7 @@ export default class Dev extends BaseCommand {
     const { before, after } = splitAtDoubleDash(this.argv);
     const { flags } = await this.parse(Dev, [...before]);
     const { agents, port, debug, local, fault: faults, services } = flags;
-    const { runDev } = await import('../cli/run-dev.js');
+    const { runDev } = await import('../cli/dev/run-dev.js');
     const hasTask = after !== undefined || flags.image !== undefined;
     const input = hasTask ? { ...(await taskInputOf(flags, after ?? [])), role: '*' } : undefined;
     process.exitCode = await runDev(input, {

@@ -1,4 +1,4 @@
-import { splitAtDoubleDash } from '../cli/arguments.js';
+import { splitAtDoubleDash } from '../cli/args/arguments.js';
 import { BaseCommand, globalFlags } from '../cli/base-command.js';
 import { emulateFlags } from '../cli/emulate/emulate-flags.js';
 import { Flags } from '../cli/oclif.js';

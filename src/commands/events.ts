@@ -1,5 +1,5 @@
+import { queryFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
-import { queryFlags } from '../cli/client-flags.js';
 import { Flags } from '../cli/oclif.js';
 
 /** Streams cluster events. */
@@ -46,7 +46,7 @@ export default class Events extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(Events);
-    const { outputFormatOf } = await import('../cli/output-form.js');
+    const { outputFormatOf } = await import('../cli/output/output-format.js');
     const { withSession } = await import('../cli/cluster/session.js');
     const { printEvents } = await import('../cli/events/print-events.js');
     const form = outputFormatOf(flags) as 'table' | 'wide' | 'json';

@@ -34,8 +34,8 @@ export default class Login extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(Login);
-    const { parseTimeoutFlag } = await import('../cli/client-flags.js');
-    const { openConsole } = await import('../cli/console.js');
+    const { parseTimeoutFlag } = await import('../cli/args/client-flags.js');
+    const { openConsole } = await import('../cli/output/console.js');
     const { logIn } = await import('../cli/account/login.js');
     const { ca, context, timeout, user } = flags;
     const options = { masters: args.masters, context, user, tokenFile: flags['token-file'], ca };

@@ -1,5 +1,5 @@
+import { queryFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
-import { queryFlags } from '../cli/client-flags.js';
 
 /** Revokes and deletes the token of a login. */
 export default class Logout extends BaseCommand {

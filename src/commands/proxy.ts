@@ -1,5 +1,5 @@
+import { queryFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
-import { queryFlags } from '../cli/client-flags.js';
 import { Flags } from '../cli/oclif.js';
 
 /** Proxies a secured cluster for clients without TLS support. */

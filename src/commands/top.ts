@@ -1,5 +1,5 @@
+import { clusterFlags } from '../cli/args/client-flags.js';
 import { BaseCommand, globalFlags } from '../cli/base-command.js';
-import { clusterFlags } from '../cli/client-flags.js';
 import { Flags } from '../cli/oclif.js';
 import { runTop } from '../cli/top/run-top.js';
 import { SCREEN_NAMES } from '../cli/top/settings.js';

@@ -1,5 +1,5 @@
+import { queryFlags, showFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
-import { queryFlags, showFlags } from '../cli/client-flags.js';
 
 /** Prints the URL of the web UI. */
 export default class Ui extends BaseCommand {

@@ -1,5 +1,5 @@
+import { queryFlags, showFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
-import { queryFlags, showFlags } from '../cli/client-flags.js';
 
 /** Shows the authenticated user and its permissions. */
 export default class Whoami extends BaseCommand {
@@ -15,7 +15,7 @@ export default class Whoami extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(Whoami);
     const { withSession } = await import('../cli/cluster/session.js');
-    const { outputFormatOf } = await import('../cli/output-form.js');
+    const { outputFormatOf } = await import('../cli/output/output-format.js');
     const { whoAmI } = await import('../cli/account/whoami.js');
     await withSession(flags, (session) => whoAmI(outputFormatOf(flags), session));
   }

@@ -1,5 +1,5 @@
+import { showFlags } from '../cli/args/client-flags.js';
 import { BaseCommand } from '../cli/base-command.js';
-import { showFlags } from '../cli/client-flags.js';
 import { Args, Flags } from '../cli/oclif.js';
 import { servicesFlags } from '../cli/services/services-flags.js';
 

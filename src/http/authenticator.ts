@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import type { Rejection } from '../base/rejection.js';
 import type { Caller } from '../security/caller.js';
 import type { Realm } from './access.js';
-import type { RequestHead } from './carrier.js';
+import type { RequestHead } from './transport.js';
 
 /** The parts of a request that authentication uses. */
 export interface RequestCredentials {
@@ -30,5 +30,8 @@ export interface Authenticator {
   /** Called for each accepted connection. */
   onConnection?(socket: Socket): void;
   /** Identifies the caller, synchronously if possible. Never rejects, and is not called for the `open` realm. */
-  authenticate(credentials: RequestCredentials, realm: Exclude<Realm, 'open'>): AuthenticationOutcome | Promise<AuthenticationOutcome>;
+  authenticate(
+    credentials: RequestCredentials,
+    realm: Exclude<Realm, 'open'>,
+  ): AuthenticationOutcome | Promise<AuthenticationOutcome>;
 }

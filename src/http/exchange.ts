@@ -10,19 +10,19 @@ import { assert } from '../base/assert.js';
 import { HTTP_STATUS_OF_REJECTION, type Rejection, reject } from '../base/rejection.js';
 import { unmapIpv4 } from '../net/ip.js';
 import { isEncrypted } from '../net/peer.js';
-import { type Caller, ANONYMOUS_CALLER } from '../security/caller.js';
+import { ANONYMOUS_CALLER, type Caller } from '../security/caller.js';
 import type { Action } from '../security/rules/actions.js';
 import type { ActionObject, Approver } from '../security/rules/approver.js';
 import type { RequiredPermission } from './access.js';
 import type { AuditLine, Auditor } from './audit/auditor.js';
 import { BodyPart, byteLengthOfParts, joinParts } from './body-parts.js';
-import type { HttpResponseHeaders, HttpTransport, RequestHead } from './carrier.js';
-import { authorizeRoute } from './door.js';
 import type { HttpLimits } from './http-limits.js';
 import type { IdleConnections } from './idle-connections.js';
 import type { CallDecoder } from './large/call-decoder.js';
-import { NodeHttpTransport } from './node-carrier.js';
+import { NodeHttpTransport } from './node-transport.js';
+import { authorizeRoute } from './route-authorization.js';
 import type { StreamLimits, StreamObserver, StreamWriter } from './stream-writer.js';
+import type { HttpResponseHeaders, HttpTransport, RequestHead } from './transport.js';
 
 const compress = promisify(gzip);
 
@@ -143,12 +143,12 @@ export class Exchange {
   }
 
   /** Runs route-level authorization for the call or path `what`. Returns a rejection if it is denied. */
-  refusalAtDoor(need: RequiredPermission, what: string): Rejection | undefined {
+  checkRouteAccess(need: RequiredPermission, what: string): Rejection | undefined {
     return authorizeRoute(need, { caller: this.caller, approver: this.#options.approver, what });
   }
 
   /** Sets the audit entry to write with the response. If `describe` returns undefined, only a denial is logged. */
-  tellAuditor(describe: () => AuditLine | undefined): void {
+  setAuditLine(describe: () => AuditLine | undefined): void {
     if (this.#options.auditor !== undefined) this.#auditLine = describe();
   }
 
@@ -309,17 +309,26 @@ export class Exchange {
   }
 
   #finish(response: ExchangeResponse, body: Buffer | undefined, extra?: HttpResponseHeaders): void {
-    if (!this.isClosed) this.#transport.send(response.status, this.#headersOf(response, body?.length ?? 0, extra), body);
+    if (!this.isClosed)
+      this.#transport.send(response.status, this.#headersOf(response, body?.length ?? 0, extra), body);
   }
 
   #finishInParts(response: ExchangeResponse, parts: readonly BodyPart[]): void {
     const packed = this.#acceptsGzip();
-    const headers = this.#headersOf(response, packed ? undefined : byteLengthOfParts(parts), packed ? GZIPPED : UNCOMPRESSED);
+    const headers = this.#headersOf(
+      response,
+      packed ? undefined : byteLengthOfParts(parts),
+      packed ? GZIPPED : UNCOMPRESSED,
+    );
     this.#streams.sendParts(response.status, headers, { parts, packed });
   }
 
   /** Builds the response headers. An undefined `length` omits Content-Length. */
-  #headersOf(response: ExchangeResponse, length: number | undefined, extra: HttpResponseHeaders | undefined): HttpResponseHeaders {
+  #headersOf(
+    response: ExchangeResponse,
+    length: number | undefined,
+    extra: HttpResponseHeaders | undefined,
+  ): HttpResponseHeaders {
     if (length === 0 && response.headers === undefined && this.#form === MESOS_STYLE) return NO_BODY;
     const headers: Record<string, string | number> = { ...this.#form.headers, ...response.headers, ...extra };
     if (length !== 0 && response.contentType !== undefined) headers['Content-Type'] = response.contentType;

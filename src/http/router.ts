@@ -22,7 +22,7 @@ export interface Route {
    * is served like GET, as on the endpoints of Mesos that only read.
    */
   readonly methodCheck?: 'first' | 'handler' | 'none' | undefined;
-  /** True if a GET has side effects, so cross-site GETs are rejected too (site-guard.ts). */
+  /** True if a GET has side effects, so cross-site GETs are rejected too (csrf-guard.ts). */
   readonly getActs?: boolean | undefined;
   /** If true, subpaths do not match this route. */
   readonly isExact?: boolean | undefined;

@@ -17,29 +17,34 @@ import { type Endpoint, hostAndPort } from '../net/address.js';
 import { unmapIpv4 } from '../net/ip.js';
 import { createHttpServer, listen, STATUS_CODES, serveSocket } from '../net/listen.js';
 import type { SecurePort } from '../net/secure-port.js';
-import { type Caller, ANONYMOUS_CALLER } from '../security/caller.js';
+import { ANONYMOUS_CALLER, type Caller } from '../security/caller.js';
 import { ALLOWS_EVERYTHING, type Approver } from '../security/rules/approver.js';
-import type { RouteAccess, Realm } from './access.js';
+import type { Realm, RouteAccess } from './access.js';
 import { type Auditor, auditLineOfRequest } from './audit/auditor.js';
-import { type RequestCredentials, type Authenticator, type AuthenticationOutcome, AuthenticationFailure } from './authenticator.js';
+import {
+  AuthenticationFailure,
+  type AuthenticationOutcome,
+  type Authenticator,
+  type RequestCredentials,
+} from './authenticator.js';
 import { BodyBudget } from './body.js';
-import type { HttpTransport } from './carrier.js';
-import { type ProtocolSniffer, type SniffOptions, sniffConnection } from './diversion.js';
-import { authorizeRoute } from './door.js';
-import { type ResponseStyle, Exchange, type ExchangeOptions, TEXT_PLAIN } from './exchange.js';
+import { CROSS_SITE_MESSAGE, isForbiddenCrossSite, type RequestEffects } from './csrf-guard.js';
+import { Exchange, type ExchangeOptions, type ResponseStyle, TEXT_PLAIN } from './exchange.js';
+import { HttpFastPath } from './fast-path/fast-path.js';
+import type { FastPathRule } from './fast-path/simple-head.js';
 import type { HostGuard } from './host-guard.js';
 import { ACCEPT_QUEUE, DEFAULT_HTTP_LIMITS, type HttpLimits } from './http-limits.js';
 import { IdleConnections } from './idle-connections.js';
 import { IncomingRequest } from './incoming-request.js';
-import { HttpFastPath } from './lanes/lanes.js';
-import type { FastPathRule } from './lanes/plain-head.js';
 import { CallDecoder } from './large/call-decoder.js';
 import { describeListener } from './listener-owner.js';
-import { followsConnectionClose, NodeHttpTransport } from './node-carrier.js';
 import { NodeConnections } from './node-connections.js';
+import { followsConnectionClose, NodeHttpTransport } from './node-transport.js';
+import { type ProtocolSniffer, type SniffOptions, sniffConnection } from './protocol-sniffer.js';
 import { parseMesosQuery, parseTarget } from './request-target.js';
+import { authorizeRoute } from './route-authorization.js';
 import type { Route, Router } from './router.js';
-import { CROSS_SITE_MESSAGE, isForbiddenCrossSite, type RequestEffects } from './site-guard.js';
+import type { HttpTransport } from './transport.js';
 
 /**
  * Takes over the socket of an `UpgradeRoute` request, or returns a rejection. `head` holds bytes received after the request.
@@ -289,7 +294,8 @@ export class HttpServer {
   #identify(credentials: RequestCredentials, realm: Realm, proceed: (outcome: AuthenticationOutcome) => void): void {
     const { authenticator } = this.#options;
     const { socket } = credentials.request;
-    const outcome = realm === 'open' ? ANONYMOUS_CALLER : (authenticator?.authenticate(credentials, realm) ?? ANONYMOUS_CALLER);
+    const outcome =
+      realm === 'open' ? ANONYMOUS_CALLER : (authenticator?.authenticate(credentials, realm) ?? ANONYMOUS_CALLER);
     const before = this.#identifying.get(socket);
     if (before === undefined && !(outcome instanceof Promise)) {
       proceed(outcome);
@@ -311,8 +317,8 @@ export class HttpServer {
       return;
     }
     const { need } = route.access;
-    exchange.tellAuditor(() => auditLineOfRequest(exchange, need, method === 'GET' && route.getActs !== true));
-    const refusal = exchange.refusalAtDoor(need, exchange.path);
+    exchange.setAuditLine(() => auditLineOfRequest(exchange, need, method === 'GET' && route.getActs !== true));
+    const refusal = exchange.checkRouteAccess(need, exchange.path);
     if (refusal !== undefined) {
       exchange.reject(refusal);
       return;
@@ -354,13 +360,21 @@ export class HttpServer {
           ? (this.#authorizeUpgrade(upgrade, request, outcome) ?? upgrade.take(request, socket, head, outcome))
           : refusalOf(outcome);
         if (refusal === undefined) return;
-        const audited = { caller: isKnown ? outcome : ANONYMOUS_CALLER, remoteIp: unmapIpv4(socket.remoteAddress), request };
+        const audited = {
+          caller: isKnown ? outcome : ANONYMOUS_CALLER,
+          remoteIp: unmapIpv4(socket.remoteAddress),
+          request,
+        };
         this.#options.auditor?.note(audited, refusal.status, undefined);
         endWith(socket, refusal);
       });
   }
 
-  #authorizeUpgrade({ access }: UpgradeRoute, { url = '' }: IncomingMessage, caller: Caller): UpgradeRejection | undefined {
+  #authorizeUpgrade(
+    { access }: UpgradeRoute,
+    { url = '' }: IncomingMessage,
+    caller: Caller,
+  ): UpgradeRejection | undefined {
     const { approver } = this.#exchangeOptions;
     const refusal = authorizeRoute(access.need, { caller, approver, what: url.replace(/\?.*/, '') });
     return refusal && { status: HTTP_STATUS_OF_REJECTION[refusal.code], message: refusal.message };

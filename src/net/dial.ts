@@ -20,8 +20,8 @@ import type { Duplex } from 'node:stream';
 import { connect as connectTls, createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls';
 import { urlToHttpOptions } from 'node:url';
 import type { Address } from './address.js';
-import type { SocketEndpoint } from './place.js';
-import { tlsVerificationFor, speaksNoTls, type Trust } from './trust.js';
+import type { SocketEndpoint } from './socket-endpoint.js';
+import { speaksNoTls, type Trust, tlsVerificationFor } from './trust.js';
 
 /** Maximum length of a Unix socket path. */
 const MAX_PATH_BYTES = 107;
@@ -187,7 +187,13 @@ function dialTunnel(
   const fail = done as (error: Error) => void;
   const host = hostname.replace(/^\[|\]$/g, '');
   const target = `${hostname}:${port === '' ? 443 : port}`;
-  const connectRequest = requestViaProxy(proxy, { secureContext, signal, method: 'CONNECT', path: target, headers: { host: target } });
+  const connectRequest = requestViaProxy(proxy, {
+    secureContext,
+    signal,
+    method: 'CONNECT',
+    path: target,
+    headers: { host: target },
+  });
   connectRequest.once('connect', ({ statusCode, statusMessage }, socket) => {
     if (statusCode === 200)
       return done(null, connectTls({ socket, secureContext, host, servername: isIP(host) ? '' : host }));

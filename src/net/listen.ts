@@ -10,7 +10,7 @@ import {
 import { type AddressInfo, createServer, isIPv6, type Server, type Socket } from 'node:net';
 import { messageOf } from '../base/error.js';
 import type { Endpoint } from './address.js';
-import { TlsAcceptor, type SecurePort, type FirstByteTimeoutPolicy } from './secure-port.js';
+import { type FirstByteTimeoutPolicy, type SecurePort, TlsAcceptor } from './secure-port.js';
 import { HTTPS_REQUIRED_MESSAGE } from './trust.js';
 
 /** Helpers for writing raw HTTP responses. */
@@ -122,7 +122,10 @@ export function listen(
 }
 
 /** Binds a UDP socket, with the same error handling as `listen`. */
-export function listenForDatagrams({ ip, port }: Endpoint, onSocketError: (detail: string) => void): Promise<UdpSocket> {
+export function listenForDatagrams(
+  { ip, port }: Endpoint,
+  onSocketError: (detail: string) => void,
+): Promise<UdpSocket> {
   const socket = createSocket(isIPv6(ip) ? 'udp6' : 'udp4');
   return new Promise((resolve, reject) => {
     const onError = (error: Error) => socket.close(() => reject(error));

@@ -6,7 +6,12 @@ import type { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { isRejection } from '../base/rejection.js';
-import { fingerprintOfAuthority, isIssuedByAny, unverifiedNodeName, verifyNode } from '../security/certificates/verify-node.js';
+import {
+  fingerprintOfAuthority,
+  isIssuedByAny,
+  unverifiedNodeName,
+  verifyNode,
+} from '../security/certificates/verify-node.js';
 import type { NodeIdentity, NodeName } from '../security/identity.js';
 import type { KeyRing } from './key-ring.js';
 import { serverNodeIdOf } from './trust.js';

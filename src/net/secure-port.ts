@@ -8,10 +8,16 @@
 import type { Socket } from 'node:net';
 import { createSecureContext, createServer, type Server, type TlsOptions } from 'node:tls';
 import { CLUSTER_SERVER_NAME, isClusterServerName } from '../security/certificates/names.js';
-import { HandshakeLimiter } from './handshakes.js';
+import { HandshakeLimiter } from './handshake-limiter.js';
 import type { KeyRing } from './key-ring.js';
 import { attachKeyRing } from './peer.js';
-import { type TlsPeerKind, chainDependsOnPeerKind, type CertificateAndKey, tlsServerOptions, type TlsRules } from './tls-context.js';
+import {
+  type CertificateAndKey,
+  chainDependsOnPeerKind,
+  type TlsPeerKind,
+  type TlsRules,
+  tlsServerOptions,
+} from './tls-context.js';
 
 export interface SecurePort {
   /** This node's identity and the cluster's CAs. Undefined for a TLS server outside a secured cluster. */
@@ -144,13 +150,17 @@ export class TlsAcceptor {
    */
   #sniOptions(): Pick<TlsOptions, 'SNICallback'> {
     const { keys, rules } = this.#options.secure;
-    if (keys === undefined || (this.#servedCertificate === undefined && !chainDependsOnPeerKind(keys.identity))) return {};
+    if (keys === undefined || (this.#servedCertificate === undefined && !chainDependsOnPeerKind(keys.identity)))
+      return {};
     const contextFor = (peerKind: TlsPeerKind) =>
       createSecureContext(tlsServerOptions(undefined, keys.identity, rules, peerKind));
     const [nodes, clients] = [contextFor('nodes'), contextFor('clients')];
     return {
       SNICallback: (name, done) =>
-        done(null, isClusterServerName(name) ? (name.toLowerCase() === CLUSTER_SERVER_NAME ? nodes : clients) : undefined),
+        done(
+          null,
+          isClusterServerName(name) ? (name.toLowerCase() === CLUSTER_SERVER_NAME ? nodes : clients) : undefined,
+        ),
     };
   }
 }

@@ -2,7 +2,7 @@
 import { constants, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContextOptions, type SecureVersion } from 'node:tls';
 import { messageOf } from '../base/error.js';
-import { MAX_CROSS_SIGNED_CHAIN, crossSignedChainFor } from '../security/certificates/vouchers.js';
+import { crossSignedChainFor, MAX_CROSS_SIGNED_CHAIN } from '../security/certificates/cross-signing.js';
 import type { NodeIdentity } from '../security/identity.js';
 
 /** A certificate and its private key, in PEM. */
@@ -55,7 +55,11 @@ export type TlsPeerKind = 'nodes' | 'clients' | 'others';
  * Number of cross-signed CA certificates presented to each kind of peer. Other clients get one, because GnuTLS 3.7
  * looks for a trusted CA only at the end of the chain, and with two it would fail for clients that trust the newest CA.
  */
-const CROSS_SIGNED_LIMITS: Readonly<Record<TlsPeerKind, number>> = { nodes: 0, clients: MAX_CROSS_SIGNED_CHAIN, others: 1 };
+const CROSS_SIGNED_LIMITS: Readonly<Record<TlsPeerKind, number>> = {
+  nodes: 0,
+  clients: MAX_CROSS_SIGNED_CHAIN,
+  others: 1,
+};
 
 /** Returns TLS options for a server that presents `own`, or its cluster identity if `own` is undefined. */
 export function tlsServerOptions(

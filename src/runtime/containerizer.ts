@@ -1,6 +1,6 @@
 /**
  * The agent's interface to containers. The agent's core decides; a containerizer executes and reports. Each container
- * type has an implementation, and `containerizers.ts` composes them.
+ * type has an implementation, and `composing-containerizer.ts` composes them.
  */
 import type { Duplex } from 'node:stream';
 import type { Address } from '../net/address.js';
@@ -11,7 +11,7 @@ import type { ProjectCounts } from './disk/projects.js';
 import type { DockerSpec } from './docker-semantics/run-options.js';
 import type { ContainerStreams } from './streams/container-streams.js';
 import type { WindowSize } from './streams/frames.js';
-import type { UserIds } from './users.js';
+import type { UserIds } from './users/users.js';
 
 /** Where a container with a root file system of its own sees its sandbox; as in Mesos. */
 export const SANDBOX_IN_ROOT = '/mnt/mesos/sandbox';

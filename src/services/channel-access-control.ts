@@ -3,16 +3,19 @@ import { reject } from '../base/rejection.js';
 import { systemClock } from '../base/system/clock.js';
 import type { AccessRequest, AccessSettings, AccessUpdate } from '../client/services-access-channel.js';
 import { Auditor } from '../http/audit/auditor.js';
-import { type AuthenticationOutcome, AuthenticationFailure } from '../http/authenticator.js';
+import { AuthenticationFailure, type AuthenticationOutcome } from '../http/authenticator.js';
 import { ANONYMOUS_CALLER } from '../security/caller.js';
 import type { Approver } from '../security/rules/approver.js';
 import { createApprover } from '../security/rules/create-approver.js';
 import type { AccessControl, RequestCredentials } from './http/access-control.js';
 
 const TIMEOUT_MS = 5_000;
-const NO_ANSWER = new AuthenticationFailure(reject('unavailable', 'Cannot authenticate the request: the master does not respond'), {
-  'Retry-After': '1',
-});
+const NO_ANSWER = new AuthenticationFailure(
+  reject('unavailable', 'Cannot authenticate the request: the master does not respond'),
+  {
+    'Retry-After': '1',
+  },
+);
 
 export class ChannelAccessControl implements AccessControl {
   readonly approver: Approver;
@@ -32,7 +35,10 @@ export class ChannelAccessControl implements AccessControl {
     this.#send = send;
   }
 
-  authenticate({ authorization, remoteIp }: RequestCredentials): AuthenticationOutcome | Promise<AuthenticationOutcome> {
+  authenticate({
+    authorization,
+    remoteIp,
+  }: RequestCredentials): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     // A master of an open cluster that demands credentials does not start this process.
     if (!this.#hasAccounts) return ANONYMOUS_CALLER;
     const number = ++this.#lastNumber;
@@ -59,7 +65,9 @@ export class ChannelAccessControl implements AccessControl {
     }
     const { number, result } = update;
     const proven =
-      'caller' in result ? result.caller : new AuthenticationFailure(reject(result.code, result.message), result.headers);
+      'caller' in result
+        ? result.caller
+        : new AuthenticationFailure(reject(result.code, result.message), result.headers);
     this.#pending.get(number)?.(proven);
   }
 }

@@ -31,7 +31,9 @@ export interface ServicesParts {
   /** Starts the HTTP server. Rejects with PORT_IN_USE if the port is taken. */
   readonly openDoor: (listener: SchedulerLocator & { readonly port: number }) => Promise<ServicesListener>;
   /** Starts the DNS server; `address` is that of the HTTP server. Undefined if DNS is disabled. */
-  readonly openDns?: ((dns: SchedulerLocator & { readonly address: Address }) => Promise<Pick<ServicesListener, 'close'>>) | undefined;
+  readonly openDns?:
+    | ((dns: SchedulerLocator & { readonly address: Address }) => Promise<Pick<ServicesListener, 'close'>>)
+    | undefined;
 }
 
 export interface ServicesOptions extends ServicesParts {

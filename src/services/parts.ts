@@ -10,7 +10,7 @@ import { ServicesCore } from './core/services-core.js';
 import { type DnsOptions, startDns } from './dns/start-dns.js';
 import type { AccessControl } from './http/access-control.js';
 import { startHttp } from './http/server.js';
-import { JobScheduler } from './jobs/jobs.js';
+import { JobScheduler } from './jobs/job-scheduler.js';
 import { nextDue } from './jobs/schedule/next-due.js';
 import type { ServicesParts } from './main.js';
 import { matchInSlices } from './placement/match-offers.js';

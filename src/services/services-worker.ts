@@ -7,7 +7,7 @@ import { MesoError, messageOf } from '../base/error.js';
 import type { Logger, LogLevel } from '../base/system/logger.js';
 import type { Access } from '../client/access.js';
 import { AutoRenewingAccess, type ExpiringAuthorization } from '../client/renewed-access.js';
-import type { MessageFromServices, ServicesSettings, MessageToServices } from '../client/services-channel.js';
+import type { MessageFromServices, MessageToServices, ServicesSettings } from '../client/services-channel.js';
 import { KeyRing } from '../net/key-ring.js';
 import type { SecurePort } from '../net/secure-port.js';
 import type { CertificateAndKey } from '../net/tls-context.js';
@@ -118,7 +118,8 @@ function onShown(listener: (next: CertificateAndKey) => void): () => void {
 /** Returns a logger that forwards to the master, so that operators find everything in one log and format. */
 function createChannelLogger(level: LogLevel, bound: object = { part: 'services' }): Logger {
   const log = (severity: Exclude<LogLevel, 'silent'>) => (fields: object, message: string) => {
-    if (RANK[severity] >= RANK[level]) sendToMaster({ kind: 'log', level: severity, fields: { ...bound, ...fields }, message });
+    if (RANK[severity] >= RANK[level])
+      sendToMaster({ kind: 'log', level: severity, fields: { ...bound, ...fields }, message });
   };
   return {
     level,

@@ -179,7 +179,8 @@ function tasksThatFit(leaf: Node, perTask: Float64Array, free: Float64Array): nu
     if (amount <= 0) return;
     capacity = Math.min(capacity, (free[i] ?? 0) / amount);
     for (let at: Node | undefined = leaf; at !== undefined; at = at.parent)
-      if (at.limits !== undefined) capacity = Math.min(capacity, Math.max(0, (at.limits[i] ?? 0) - (at.has[i] ?? 0)) / amount);
+      if (at.limits !== undefined)
+        capacity = Math.min(capacity, Math.max(0, (at.limits[i] ?? 0) - (at.has[i] ?? 0)) / amount);
   });
   return capacity;
 }

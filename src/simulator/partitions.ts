@@ -80,7 +80,10 @@ function meanOf(parts: readonly (Quantiles | undefined)[]): number | undefined {
   return count === 0 ? undefined : known.reduce((sum, part) => sum + part.mean * part.count, 0) / count;
 }
 
-function assignAgents(left: readonly { readonly group: AgentGroup; taken: number }[], wanted: number): readonly AgentGroup[] {
+function assignAgents(
+  left: readonly { readonly group: AgentGroup; taken: number }[],
+  wanted: number,
+): readonly AgentGroup[] {
   const dealt: AgentGroup[] = [];
   let open = wanted;
   for (const from of left) {

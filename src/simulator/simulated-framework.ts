@@ -8,7 +8,7 @@ import { type Random, seededRandom } from '../base/random.js';
 import type { OfferDecision } from '../offers/allocator/allocator.js';
 import type { Resources } from '../offers/resources/resources.js';
 import { exponential, sample, sampleCount } from './distribution.js';
-import { SimulatedJob, type JobOptions } from './job.js';
+import { type JobOptions, SimulatedJob } from './job.js';
 import { Samples } from './samples.js';
 import type { FrameworkSpec, RecordedJob } from './scenario.js';
 import { selectTaskResources } from './take-task.js';
@@ -189,7 +189,10 @@ export class SimulatedFramework {
       ...recorded,
       tasks: recorded.tasks ?? sampleCount(jobs.tasks, this.#random),
     };
-    const job = new SimulatedJob(options, { agents: this.cluster.agents, seed: Math.floor(this.#random.next() * 2 ** 32) });
+    const job = new SimulatedJob(options, {
+      agents: this.cluster.agents,
+      seed: Math.floor(this.#random.next() * 2 ** 32),
+    });
     this.counts.jobsArrived++;
     this.#unfinished.add(job);
     this.#enqueue(job);

@@ -15,7 +15,7 @@ import type { Resources } from '../offers/resources/resources.js';
 import { SimulationRecorder } from './observer.js';
 import type { SimulationResult } from './result.js';
 import type { AgentGroup, Scenario } from './scenario.js';
-import { type SimulatedCluster, type OpenOffer, SimulatedFramework } from './simulated-framework.js';
+import { type OpenOffer, type SimulatedCluster, SimulatedFramework } from './simulated-framework.js';
 
 const AGENT_CAPABILITIES = new Set(['MULTI_ROLE', 'HIERARCHICAL_ROLE', 'RESERVATION_REFINEMENT'] as const);
 

@@ -4,7 +4,7 @@
  * prototype-free maps and copied bytes. Synchronous and pure, apart from an internal scratch buffer.
  */
 import { type Rejection, reject } from '../base/rejection.js';
-import { WireDecodeError } from './fault.js';
+import { WireDecodeError } from './decode-error.js';
 import { decoderOf } from './protobuf-decode.js';
 import { encoderOf } from './protobuf-encode.js';
 import { ProtobufReader } from './protobuf-reader.js';

@@ -7,7 +7,7 @@
  * - Integers are truncated towards zero, as in Mesos, and then range-checked.
  * - If several members of a oneof are set, the alphabetically last wins, because Mesos iterates over sorted keys.
  */
-import { excerpt, WireDecodeError } from './fault.js';
+import { excerpt, WireDecodeError } from './decode-error.js';
 import { canonicalInt64 } from './int64.js';
 import { parseNumberText } from './json-parse.js';
 import type { EnumType, Field, MessageType, ScalarName } from './schema.js';
@@ -234,7 +234,8 @@ function integerReader(bits: 32 | 64, isSigned: boolean): ValueReader {
     // Adding zero turns -0 into 0.
     const whole = typeof number === 'number' ? Math.trunc(number) + 0 : number;
     if (typeof whole === 'number' && whole >= safeLow && whole <= safeHigh) return whole;
-    if (typeof whole === 'number' && !Number.isFinite(whole)) throw new WireDecodeError(`expected ${kind}, found ${whole}`);
+    if (typeof whole === 'number' && !Number.isFinite(whole))
+      throw new WireDecodeError(`expected ${kind}, found ${whole}`);
     const wide = BigInt(whole);
     if (wide < low || wide > high) throw new WireDecodeError(`${excerpt(String(value))} does not fit ${kind}`);
     return canonicalInt64(wide);
@@ -257,7 +258,9 @@ function boolOf(value: unknown): boolean {
   if (typeof value === 'boolean') return value;
   const word = typeof value === 'string' ? value.trim() : undefined;
   if (word === 'true' || word === 'false') return word === 'true';
-  throw new WireDecodeError(`expected true or false, found ${typeof value === 'string' ? excerpt(value) : kindOf(value)}`);
+  throw new WireDecodeError(
+    `expected true or false, found ${typeof value === 'string' ? excerpt(value) : kindOf(value)}`,
+  );
 }
 
 function textOf(value: unknown): string {

@@ -8,7 +8,7 @@
  */
 import { present } from '../base/assert.js';
 import { isWrittenWhenEmpty, jsonFieldOf } from './json-state-fields.js';
-import { throwUnknownEnumValue, throwMissingRequired } from './required.js';
+import { throwMissingRequired, throwUnknownEnumValue } from './required.js';
 import type { Field, MessageType, ScalarName } from './schema.js';
 
 type PlainMessage = Readonly<Record<string, unknown>>;

@@ -3,7 +3,7 @@
  * digits or the bare Infinity or NaN that Mesos writes. Then a custom parser with an otherwise identical grammar
  * returns bigints as needed. Throws `WireDecodeError` on invalid JSON. Time is linear and nesting is limited.
  */
-import { excerpt, WireDecodeError } from './fault.js';
+import { excerpt, WireDecodeError } from './decode-error.js';
 import { canonicalInt64 } from './int64.js';
 
 /** Nesting accepted in parts that no schema describes. */
@@ -35,7 +35,9 @@ export function parseHandwrittenJson(text: string, onDuplicateKey?: (key: string
   try {
     return parser.parse();
   } catch (error) {
-    throw error instanceof WireDecodeError ? new WireDecodeError(`line ${parser.line}: ${parser.syntaxHint ?? error.text}`) : error;
+    throw error instanceof WireDecodeError
+      ? new WireDecodeError(`line ${parser.line}: ${parser.syntaxHint ?? error.text}`)
+      : error;
   }
 }
 
@@ -197,6 +199,8 @@ class ExactParser {
 
   #unexpected(): WireDecodeError {
     if (this.#at >= this.#text.length) return new WireDecodeError('unexpected end');
-    return new WireDecodeError(`unexpected ${excerpt(this.#text.slice(this.#at, this.#at + 1))} at position ${this.#at}`);
+    return new WireDecodeError(
+      `unexpected ${excerpt(this.#text.slice(this.#at, this.#at + 1))} at position ${this.#at}`,
+    );
   }
 }

@@ -4,10 +4,10 @@
  * required fields, canonical 64-bit integers and prototype-free maps.
  */
 import { Rejection, reject } from '../base/rejection.js';
-import { WireDecodeError } from './fault.js';
+import { WireDecodeError } from './decode-error.js';
 import { type JsonContext, jsonDecoderOf } from './json-decode.js';
 import { jsonEncoderOf } from './json-encode.js';
-import { parseJson, parseHandwrittenJson } from './json-parse.js';
+import { parseHandwrittenJson, parseJson } from './json-parse.js';
 import { missingRequired } from './required.js';
 import type { MessageType } from './schema.js';
 

@@ -23,7 +23,11 @@ export function encodeField<T extends object, Name extends keyof T & string>(
 }
 
 /** Returns the protobuf tag and length prefix for an already encoded submessage of `bytes` bytes. */
-export function encodeSubmessagePrefix<T extends object>(type: MessageType<T>, name: keyof T & string, bytes: number): Buffer {
+export function encodeSubmessagePrefix<T extends object>(
+  type: MessageType<T>,
+  name: keyof T & string,
+  bytes: number,
+): Buffer {
   writeProtobufHead(scratch, type, name, bytes);
   return scratch.finish();
 }

@@ -4,7 +4,7 @@
  * dropped, as are unknown enum numbers without a fallback. Only fields present on the wire are set. Throws `WireDecodeError`.
  */
 
-import { WireDecodeError } from './fault.js';
+import { WireDecodeError } from './decode-error.js';
 import type { ProtobufReader } from './protobuf-reader.js';
 import { byFieldNumber, type EnumType, type Field, type MessageType, type ScalarName } from './schema.js';
 

@@ -6,7 +6,7 @@
 
 import { present } from '../base/assert.js';
 import type { ReverseWriter } from './protobuf-writer.js';
-import { throwUnknownEnumValue, throwMissingRequired } from './required.js';
+import { throwMissingRequired, throwUnknownEnumValue } from './required.js';
 import {
   byFieldNumber,
   type EnumType,

@@ -5,7 +5,7 @@
 import { seededRandom } from '../../src/base/random.js';
 import type { ServicesEffect, ServicesEvent } from '../../src/services/core/protocol.js';
 import { ServicesCore } from '../../src/services/core/services-core.js';
-import { JobScheduler } from '../../src/services/jobs/jobs.js';
+import { JobScheduler } from '../../src/services/jobs/job-scheduler.js';
 import { nextDue } from '../../src/services/jobs/schedule/next-due.js';
 import { matchInSlices } from '../../src/services/placement/match-offers.js';
 import { jobSpec, schedule } from '../sim/services/job-world.js';

@@ -13,7 +13,7 @@
 import { parseArgs } from 'node:util';
 import type { Instant } from '../../src/base/clock.js';
 import type { Allocator, OfferDecision } from '../../src/offers/allocator/allocator.js';
-import type { IncrementalExplain } from '../../src/offers/explain/answer.js';
+import type { IncrementalExplain } from '../../src/offers/explain/types.js';
 import { Resources } from '../../src/offers/resources/resources.js';
 import { cpuMs, timed } from './allocator/samples.js';
 import { addAgents, addFrameworks, NEVER_MS, newAllocator, parsed } from './allocator/shapes.js';

@@ -6,7 +6,7 @@
 import { assert } from '../../src/base/assert.js';
 import { encodeEvent } from '../../src/daemon/http/send-message.js';
 import { findEntities } from '../../src/daemon/master/core/read/find.js';
-import { type Caller, ANONYMOUS_CALLER } from '../../src/security/caller.js';
+import { ANONYMOUS_CALLER, type Caller } from '../../src/security/caller.js';
 import { createApprover } from '../../src/security/rules/create-approver.js';
 import * as api from '../../src/wire/gen/mesoctl-api.js';
 import type { MessageFormat } from '../../src/wire/media-type.js';

@@ -18,7 +18,7 @@ import { systemClock } from '../../src/base/system/clock.js';
 import { createLogger } from '../../src/base/system/logger.js';
 import type { ContainerSpec } from '../../src/runtime/containerizer.js';
 import { findStrongestIsolation } from '../../src/runtime/isolators/requirements.js';
-import { createLinuxContainerizer, type LinuxContainerizer } from '../../src/runtime/linux-containerizer.js';
+import { createLinuxContainerizer, type LinuxContainerizer } from '../../src/runtime/linux/linux-containerizer.js';
 import { printHeader, printSamples } from './report.js';
 
 const rounds = Number(process.argv[2] ?? 300);

@@ -6,7 +6,7 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
-import { addDaemonRoutes } from '../../src/daemon/http/about-daemon.js';
+import { addDaemonRoutes } from '../../src/daemon/http/daemon-routes.js';
 import { MasterMetrics, type MetricSources } from '../../src/daemon/master/metrics/master-metrics.js';
 import { createHostGuard } from '../../src/http/host-guard.js';
 import { Router } from '../../src/http/router.js';

@@ -8,13 +8,13 @@ import { tmpdir } from 'node:os';
 import { assert } from '../../src/base/assert.js';
 import { systemClock } from '../../src/base/system/clock.js';
 import { encodeEvent } from '../../src/daemon/http/send-message.js';
-import { ResponseCache, type RenderFunction } from '../../src/daemon/master/documents/document-desk.js';
-import { jsonTemplateOf } from '../../src/daemon/master/documents/json-parts.js';
-import { wholeMessage } from '../../src/daemon/master/documents/message-parts.js';
-import { snapshotEvent } from '../../src/daemon/master/http/large-reads.js';
-import { describeState } from '../../src/daemon/master/http/legacy-state.js';
-import { writeSummary } from '../../src/daemon/master/http/legacy-summary.js';
+import { describeState } from '../../src/daemon/master/http/legacy/state.js';
+import { writeSummary } from '../../src/daemon/master/http/legacy/state-summary.js';
+import { snapshotEvent } from '../../src/daemon/master/http/v1/large-reads.js';
 import { MasterMetrics } from '../../src/daemon/master/metrics/master-metrics.js';
+import { jsonTemplateOf } from '../../src/daemon/master/state-cache/json-parts.js';
+import { wholeMessage } from '../../src/daemon/master/state-cache/message-parts.js';
+import { type RenderFunction, ResponseCache } from '../../src/daemon/master/state-cache/response-cache.js';
 import { Exposition } from '../../src/daemon/metrics/exposition.js';
 import { joinParts } from '../../src/http/body-parts.js';
 import { ANONYMOUS_CALLER } from '../../src/security/caller.js';
@@ -64,7 +64,14 @@ function watch(generated: GeneratedMaster): void {
   };
   const connectionId = generated.newId();
   const info = { cluster_id: 'c', term: 1, master_info: GENERATED_MASTER_INFO, api_version: 2 };
-  generated.run({ kind: 'watch', requestId: generated.newId(), connectionId, caller: ANONYMOUS_CALLER, subscribe: {}, info });
+  generated.run({
+    kind: 'watch',
+    requestId: generated.newId(),
+    connectionId,
+    caller: ANONYMOUS_CALLER,
+    subscribe: {},
+    info,
+  });
   assert(last !== undefined, 'the snapshot ends');
   generated.run({ kind: 'watch-closed', connectionId });
 }

@@ -8,7 +8,7 @@ import { assert } from '../../src/base/assert.js';
 import { merged } from '../../src/base/merged.js';
 import { seededRandom } from '../../src/base/random.js';
 import { isRejection, type Rejection } from '../../src/base/rejection.js';
-import { BATCH_LIMIT } from '../../src/daemon/link/registration-line.js';
+import { BATCH_LIMIT } from '../../src/daemon/link/registration-queue.js';
 import { createMasterCore } from '../../src/daemon/master/core/master-core.js';
 import type { MasterEvent } from '../../src/daemon/master/core/protocol.js';
 import { decodeRegistryState } from '../../src/daemon/master/registry/registry-codec.js';
@@ -73,7 +73,14 @@ function read<T extends object>(decoded: T | Rejection): T {
 
 function subscription(framework_info: mesos.FrameworkInfo, id: number): MasterEvent {
   const call = { type: 'SUBSCRIBE', framework_id: framework_info.id, subscribe: { framework_info } } as const;
-  return { kind: 'scheduler-subscribe', requestId: id, connectionId: -1 - id, streamId: `${id}`, caller: ANONYMOUS_CALLER, call };
+  return {
+    kind: 'scheduler-subscribe',
+    requestId: id,
+    connectionId: -1 - id,
+    streamId: `${id}`,
+    caller: ANONYMOUS_CALLER,
+    call,
+  };
 }
 
 function frameEvent(bytes: Uint8Array, connectionId: number): MasterEvent {

@@ -5,10 +5,10 @@
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setTimeout as pause } from 'node:timers/promises';
-import { ResponseCache } from '../../src/daemon/master/documents/document-desk.js';
-import { jsonTemplateOf } from '../../src/daemon/master/documents/json-parts.js';
-import { describeState } from '../../src/daemon/master/http/legacy-state.js';
+import { describeState } from '../../src/daemon/master/http/legacy/state.js';
 import { addMasterRoutes } from '../../src/daemon/master/http/routes.js';
+import { jsonTemplateOf } from '../../src/daemon/master/state-cache/json-parts.js';
+import { ResponseCache } from '../../src/daemon/master/state-cache/response-cache.js';
 import { joinParts } from '../../src/http/body-parts.js';
 import { createHostGuard } from '../../src/http/host-guard.js';
 import { Router } from '../../src/http/router.js';

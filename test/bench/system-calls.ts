@@ -2,11 +2,11 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { ALL_CAPABILITIES } from '../../src/runtime/capability-sets.js';
 import { compileFilter } from '../../src/runtime/seccomp/filter.js';
 import { parseProfile } from '../../src/runtime/seccomp/profile.js';
 import { readSystemCalls } from '../../src/runtime/seccomp/system-calls.js';
 import { getSupervisorPath } from '../../src/runtime/supervisor-path.js';
+import { ALL_CAPABILITIES } from '../../src/runtime/users/capability-sets.js';
 import { runBare } from '../containers/containerizer/bare-container.js';
 
 const ROUNDS = 5;

@@ -12,7 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { seededRandom } from '../../src/base/random.js';
 import { systemClock } from '../../src/base/system/clock.js';
 import { LinkClient } from '../../src/daemon/link/link-client.js';
-import { dial, dialHttp, createConnectionPool } from '../../src/net/dial.js';
+import { createConnectionPool, dial, dialHttp } from '../../src/net/dial.js';
 import type { Trust } from '../../src/net/trust.js';
 import { identityOf, newAuthority, ringOf } from '../harness/identities.js';
 import { usageOf } from './process-usage.js';

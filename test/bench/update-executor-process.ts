@@ -9,7 +9,7 @@ import { assert, present } from '../../src/base/assert.js';
 import { randomUuidBytes } from '../../src/base/random.js';
 import { isRejection } from '../../src/base/rejection.js';
 import { createBufferedRandom } from '../../src/base/system/random.js';
-import { CallPipeline } from '../../src/client/call-pipe.js';
+import { CallPipeline } from '../../src/client/call-pipeline.js';
 import { parseAddresses } from '../../src/net/address.js';
 import { decodeProtobuf, encodeProtobuf } from '../../src/wire/codec.js';
 import * as executor from '../../src/wire/gen/executor.js';

@@ -4,7 +4,7 @@
  * told apart. Run: node --expose-gc --import tsx test/bench/view-model.ts [AGENTS] [TASKS] [EVENTS_PER_SECOND] [SECONDS]
  */
 import { isRejection } from '../../src/base/rejection.js';
-import { fieldsOf } from '../../src/views/facts/index.js';
+import { fieldsOf } from '../../src/views/fields/index.js';
 import { type ClusterModel, createClusterModel } from '../../src/views/model/cluster-model.js';
 import { decodeProtobuf, encodeProtobuf } from '../../src/wire/codec.js';
 import * as api from '../../src/wire/gen/mesoctl-api.js';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { startMaster } from '../../src/daemon/master/main.js';
-import { writeSecurityFile } from '../../src/daemon/security/cluster-file.js';
+import { writeSecurityFile } from '../../src/daemon/security/security-file.js';
 import { createCertificateAuthority } from '../../src/security/certificates/certificate.js';
 import { ask, JSON_TYPE, masterConfig } from '../e2e/bad-input-fixture.js';
 import { SecuredAddress } from '../e2e/secured-fixture.js';

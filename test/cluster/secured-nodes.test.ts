@@ -13,7 +13,7 @@ import { systemClock } from '../../src/base/system/clock.js';
 import { LinkClient } from '../../src/daemon/link/link-client.js';
 import { type MasterHandle, startMaster } from '../../src/daemon/master/main.js';
 import { AgentKeys } from '../../src/daemon/security/agent-keys.js';
-import { writeSecurityFile } from '../../src/daemon/security/cluster-file.js';
+import { writeSecurityFile } from '../../src/daemon/security/security-file.js';
 import { dialHttp } from '../../src/net/dial.js';
 import { KeyRing } from '../../src/net/key-ring.js';
 import type { Trust } from '../../src/net/trust.js';

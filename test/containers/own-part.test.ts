@@ -7,7 +7,7 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { createAgentClient } from '../../src/client/agent-place.js';
+import { createAgentClient } from '../../src/client/agent-endpoint.js';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import type { Level } from '../../src/wire/gen/mesoctl-security.js';
 import { CliRun, CommandHost } from '../e2e/cli-process.js';

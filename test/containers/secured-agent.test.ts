@@ -52,7 +52,14 @@ describe('on a secured agent', () => {
     const node = present(unverifiedNodeName(new X509Certificate(keys.certificate)));
     const authority = present(readKeys(cluster.master.workDir)?.authority);
     const nowMs = Date.now() - 400 * 86_400_000;
-    const certificate = issueNodeCertificate({ authority, publicKey: publicKeyOf(keys.key), node, names: [], nowMs, days: 365 });
+    const certificate = issueNodeCertificate({
+      authority,
+      publicKey: publicKeyOf(keys.key),
+      node,
+      names: [],
+      nowMs,
+      days: 365,
+    });
     await writeKeys(workDir, { ...keys, certificate });
     const create_token = { join: 'AGENT' as const, ttl_seconds: 0.001 };
     const { created_token } = await cluster.administer({ type: 'CREATE_TOKEN', create_token });

@@ -1,6 +1,6 @@
 /** The web UI's end of a master on a real cluster, always through a master that does not lead: what a laptop sees that reaches one master only. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
-import type { MasterConnection, SubscriptionHandle } from '../../src/views/web/live/link.js';
+import type { MasterConnection, SubscriptionHandle } from '../../src/views/web/live/master-connection.js';
 import { DOWNLOAD_PATH, type SubscriptionRequest } from '../../src/views/web/protocol.js';
 import { CliRun } from '../e2e/cli-process.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';

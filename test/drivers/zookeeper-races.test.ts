@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'vitest';
 import { isRejection } from '../../src/base/rejection.js';
-import { createMasterInfo } from '../../src/daemon/master/identity.js';
+import { createMasterInfo } from '../../src/daemon/master/term/identity.js';
 import { Announcement, type AnnouncementStatus } from '../../src/daemon/master/zookeeper/announcement.js';
 import { parseAddresses } from '../../src/net/address.js';
 import { until } from '../harness/process.mjs';

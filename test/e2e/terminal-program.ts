@@ -4,8 +4,8 @@
  */
 import { writeFileSync } from 'node:fs';
 import { diffFrame } from '../../src/views/tui/diff-frame.js';
-import { systemTuiTimers } from '../../src/views/tui/schedule.js';
 import { type Terminal, withTerminal } from '../../src/views/tui/terminal.js';
+import { systemTuiTimers } from '../../src/views/tui/timers.js';
 
 const lines: string[] = ['ready'];
 

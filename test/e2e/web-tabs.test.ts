@@ -1,7 +1,7 @@
 /** Tabs of the web UI over a generated cluster: socket, thread, model and link together. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { MasterConnection } from '../../src/views/web/live/link.js';
-import { connectByFetch } from '../../src/views/web/live/stream-wire.js';
+import { connectByFetch } from '../../src/views/web/live/fetch-transport.js';
+import { MasterConnection } from '../../src/views/web/live/master-connection.js';
 import { connectTab } from '../harness/tab-link.js';
 import { startWebCluster, type WebCluster } from '../harness/web-cluster.js';
 

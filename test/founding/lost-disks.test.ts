@@ -6,7 +6,7 @@
  */
 import { createServer, type Server } from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Semaphore } from '../../src/base/system/slots.js';
+import { Semaphore } from '../../src/base/system/semaphore.js';
 import { isLong } from '../harness/long.js';
 import { CASES } from './cases.js';
 import { Site } from './site.js';

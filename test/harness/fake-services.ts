@@ -2,7 +2,7 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { appFilter, compareApps } from '../../src/services/client/app-order.js';
-import type { AppReport, AppListPage, JobReport, ProblemsReport } from '../../src/services/http/reports.js';
+import type { AppListPage, AppReport, JobReport, ProblemsReport } from '../../src/services/http/reports.js';
 import { readApp } from '../../src/services/spec/read-app.js';
 import { readJob } from '../../src/services/spec/read-job.js';
 import { isSpecErrors } from '../../src/services/spec/spec-errors.js';

@@ -1,7 +1,12 @@
 /** Identities of nodes for tests: one authority, and certificates of it or of another one. */
 import { randomUUID } from 'node:crypto';
 import { KeyRing } from '../../src/net/key-ring.js';
-import { type CertificateAuthority, createCertificateAuthority, createKey, issueNodeCertificate } from '../../src/security/certificates/certificate.js';
+import {
+  type CertificateAuthority,
+  createCertificateAuthority,
+  createKey,
+  issueNodeCertificate,
+} from '../../src/security/certificates/certificate.js';
 import type { NodeIdentity, NodeRole } from '../../src/security/identity.js';
 
 export function newAuthority(): CertificateAuthority {

@@ -1,12 +1,12 @@
 /** Records without a log: of a cluster of one master that always leads. */
 import type { RegistryResult } from '../../src/daemon/master/core/protocol.js';
-import {
-  type RecordStore,
-  type RecordKind,
-  RecordCache,
-  type RecordValue,
-} from '../../src/daemon/master/registry/record-book.js';
 import { changeRecords } from '../../src/daemon/master/registry/record-operations.js';
+import {
+  RecordCache,
+  type RecordKind,
+  type RecordStore,
+  type RecordValue,
+} from '../../src/daemon/master/registry/record-store.js';
 
 export class MemoryRecordBook extends RecordCache implements RecordStore {
   async change(changes: readonly RecordValue[], expected: readonly RecordValue[] = []): Promise<RegistryResult> {

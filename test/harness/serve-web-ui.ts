@@ -1,8 +1,8 @@
 /** The web UI of a master, without the master. */
 import pino from 'pino';
 import { systemClock } from '../../src/base/system/clock.js';
-import { MasterAuthenticator } from '../../src/daemon/master/callers/doorman.js';
-import { addSignInRoutes } from '../../src/daemon/master/http/sign-in.js';
+import { MasterAuthenticator } from '../../src/daemon/master/auth/master-authenticator.js';
+import { addSignInRoutes } from '../../src/daemon/master/http/auth/sign-in.js';
 import { addWebUi } from '../../src/daemon/master/views/web-ui.js';
 import { createHostGuard } from '../../src/http/host-guard.js';
 import { Router } from '../../src/http/router.js';

@@ -1,6 +1,6 @@
 /** A browser tab's connection, from Node. */
 import { WebSocket } from 'ws';
-import { MasterConnection } from '../../src/views/web/live/link.js';
+import { MasterConnection } from '../../src/views/web/live/master-connection.js';
 import { SOCKET_PATH } from '../../src/views/web/protocol.js';
 
 /** `onText`: sees what comes, as it came. */

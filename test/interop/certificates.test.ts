@@ -15,8 +15,8 @@ import {
   type CertificateAuthority,
   createCertificateAuthority,
   createKey,
-  issueNodeCertificate,
   crossSign,
+  issueNodeCertificate,
 } from '../../src/security/certificates/certificate.js';
 import { unverifiedNodeName, verifyNode } from '../../src/security/certificates/verify-node.js';
 import type { NodeName } from '../../src/security/identity.js';
@@ -130,10 +130,14 @@ it.each(PROGRAMS)(
   '%s accepts a server with the current or the previous CA, and with no other',
   async (program, args) => {
     const [first, second, third] = [newAuthority(), newAuthority(), newAuthority()];
-    const vouchers = [crossSign(second, third.certificate, Date.now()), crossSign(first, second.certificate, Date.now())];
+    const vouchers = [
+      crossSign(second, third.certificate, Date.now()),
+      crossSign(first, second.certificate, Date.now()),
+    ];
     const server = createHttpServer(
       {},
-      (request, response) => response.setHeader('Connection', 'close').end(verifiedPeerOf(request.socket)?.role ?? 'anonymous'),
+      (request, response) =>
+        response.setHeader('Connection', 'close').end(verifiedPeerOf(request.socket)?.role ?? 'anonymous'),
       { keys: new KeyRing({ ...identityOf(third, 'master'), vouchers }), plain: 'refused' },
     );
     onTestFinished(() => void server.close());

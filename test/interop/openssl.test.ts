@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, describe, expect, it } from 'vitest';
 import type { TlsConfig } from '../../src/daemon/config/tls-flags.js';
-import { readOperatorTls, securePortOf } from '../../src/daemon/security/own-tls.js';
+import { readOperatorTls, securePortOf } from '../../src/daemon/security/operator-tls.js';
 import { createHttpServer, listen } from '../../src/net/listen.js';
 import { verifiedPeerOf } from '../../src/net/peer.js';
 import type { SecurePort } from '../../src/net/secure-port.js';

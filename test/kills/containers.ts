@@ -2,7 +2,7 @@
 import { existsSync, type FSWatcher, readFileSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { type ContainerRecord, findContainerRecord, findStatusRecord } from '../../src/runtime/records.js';
+import { type ContainerRecord, findContainerRecord, findStatusRecord } from '../../src/runtime/state/records.js';
 import { type Sightings, sequenceOf } from './sightings.js';
 
 /** From the directory of a record to its file; a launch that was given up never has one. */

@@ -33,7 +33,7 @@ function plan(kind: Plan['kind'], point?: Point, victim: Victim = 'agent', lasts
 export const FAULTS: readonly Fault[] = [
   {
     name: 'who was killed has finished',
-    file: 'runtime/termination.ts',
+    file: 'runtime/linux/termination.ts',
     before: 'return { containerId, waitStatus: SIGKILL,',
     statement: 'return { containerId, waitStatus: 0 };',
     plan: plan('command', 'running', 'supervisor'),
@@ -65,7 +65,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'the end of an executor is kept from the master',
-    file: 'daemon/agent/core/executors/tell.ts',
+    file: 'daemon/agent/core/executors/send.ts',
     before: 'if (context.state.registered) sendExecutorExited(context, exited);',
     statement: 'return;',
     plan: plan('executor'),
@@ -97,7 +97,7 @@ export const FAULTS: readonly Fault[] = [
   },
   {
     name: 'records stay',
-    file: 'runtime/record-store.ts',
+    file: 'runtime/state/record-store.ts',
     before: 'this.#expired.push(',
     statement: 'return;',
     plan: plan('command'),

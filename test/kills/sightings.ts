@@ -1,5 +1,5 @@
 /** What has been seen of each sequence, and who waits to see it. Whoever asks late hears at once. */
-import { type Deferred, deferred } from '../../src/runtime/deferred.js';
+import { type Deferred, deferred } from '../../src/runtime/util/deferred.js';
 
 export type Sight =
   | 'ordered'

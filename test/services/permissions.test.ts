@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import type { Agent, IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { dialHttp, createConnectionPool } from '../../src/net/dial.js';
+import { createConnectionPool, dialHttp } from '../../src/net/dial.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { API_POLL, apiBeside } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';

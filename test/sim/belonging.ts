@@ -10,11 +10,11 @@ import type {
   AdmissionEvent,
   BootstrapEffect,
   BootstrapEvent,
-  BootstrapMessage,
   BootstrapFailureCode,
-  PeerAnnouncement,
-  Peer,
+  BootstrapMessage,
   BootstrapState,
+  Peer,
+  PeerAnnouncement,
 } from '../../src/raft/core/bootstrap/protocol.js';
 import type { Configuration, MemberId } from '../../src/raft/core/configuration.js';
 import type { Member } from './member.js';

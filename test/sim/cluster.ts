@@ -6,7 +6,7 @@ import { assert, present } from '../../src/base/assert.js';
 import { type Random, seededRandom } from '../../src/base/random.js';
 import type { Rejection } from '../../src/base/rejection.js';
 import { type Bootstrap, type BootstrapOptions, createBootstrap } from '../../src/raft/core/bootstrap/bootstrap.js';
-import type { BootstrapMessage, BootstrapFailureCode, BootstrapState } from '../../src/raft/core/bootstrap/protocol.js';
+import type { BootstrapFailureCode, BootstrapMessage, BootstrapState } from '../../src/raft/core/bootstrap/protocol.js';
 import { type Configuration, EMPTY_CONFIGURATION, type MemberId } from '../../src/raft/core/configuration.js';
 import { DEFAULT_TIMING, type RaftLimits, type RaftOptions } from '../../src/raft/core/options.js';
 import type { MembershipChange, Message, RaftEffect } from '../../src/raft/core/protocol.js';

@@ -36,7 +36,9 @@ export class Disk {
   /** All entries that were given to it: what the member believes its log to be. */
   #entries: Entry[];
   #base: Contents['base'];
-  #pendingStanding: { readonly standing: BootstrapState; readonly configuration: Configuration | undefined } | undefined;
+  #pendingStanding:
+    | { readonly standing: BootstrapState; readonly configuration: Configuration | undefined }
+    | undefined;
   lostBatches = 0;
 
   constructor(configuration: Configuration = EMPTY_CONFIGURATION) {

@@ -142,7 +142,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: 'empty directories found a cluster although they see one',
     foundBy: 9,
     change: {
-      file: 'bootstrap/lookout.ts',
+      file: 'bootstrap/cluster-discovery.ts',
       from: 'return this.#clusters().some((clusterId) => clusterId !== own);',
       to: 'return this.#clusters().length > 99 && own !== undefined;',
     },
@@ -150,12 +150,20 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: 'a cluster that went away is forgotten',
     foundBy: 9,
-    change: { file: 'bootstrap/lookout.ts', from: 'this.#seen.add(clusterId);', to: 'this.#seen.delete(clusterId);' },
+    change: {
+      file: 'bootstrap/cluster-discovery.ts',
+      from: 'this.#seen.add(clusterId);',
+      to: 'this.#seen.delete(clusterId);',
+    },
   },
   {
     name: 'nobody looks around before founding a cluster',
     foundBy: 14,
-    change: { file: 'bootstrap/lookout.ts', from: 'return nowMs >= this.quietAtMs;', to: 'return nowMs >= 0;' },
+    change: {
+      file: 'bootstrap/cluster-discovery.ts',
+      from: 'return nowMs >= this.quietAtMs;',
+      to: 'return nowMs >= 0;',
+    },
   },
 ];
 

@@ -13,14 +13,14 @@ import { registryFile } from '../../src/daemon/master/registry/registry-location
 import { MIGRATIONS } from '../../src/daemon/master/registry/registry-schema.js';
 import { RegistryStateMachine } from '../../src/daemon/master/registry/registry-state-machine.js';
 import { servicesMarkerPath } from '../../src/daemon/master/services-choice.js';
-import { readSecurityFile } from '../../src/daemon/security/cluster-file.js';
 import { readKeys } from '../../src/daemon/security/key-files.js';
+import { readSecurityFile } from '../../src/daemon/security/security-file.js';
 import { LogStore } from '../../src/raft/sqlite/log-store.js';
-import { ContainerStateStore } from '../../src/runtime/container-memory.js';
 import { ImageList } from '../../src/runtime/provision/store/image-list.js';
 import { ImageUses } from '../../src/runtime/provision/store/image-uses.js';
-import { readLayerMetadata } from '../../src/runtime/provision/store/layer-facts.js';
+import { readLayerMetadata } from '../../src/runtime/provision/store/layer-metadata.js';
 import type { Trash } from '../../src/runtime/provision/store/trash.js';
+import { ContainerStateStore } from '../../src/runtime/state/container-state-store.js';
 import type { Json } from '../harness/api.mjs';
 import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { projectRoot } from '../harness/process.mjs';
@@ -50,7 +50,10 @@ export function copyFixture(commit: string): string {
 /** Call it before `startStoredMaster`, which changes the registry and renews an expired certificate. */
 export async function readFiles(copy: string, binPath: string): Promise<Json> {
   return toJson({
-    registry: { ...readRegistry(join(copy, 'master')), hasServices: existsSync(servicesMarkerPath(join(copy, 'master'))) },
+    registry: {
+      ...readRegistry(join(copy, 'master')),
+      hasServices: existsSync(servicesMarkerPath(join(copy, 'master'))),
+    },
     keys: readKeyFiles(copy),
     checkpoint: await readCheckpoint(join(copy, 'agent')),
     containers: readContainers(join(copy, 'agent')),

@@ -2,18 +2,18 @@
  * The types that are written to disk as JSON, without a schema in between. Their field names and literal values are stored
  * keys: released-state.test.ts compares them with those of the release. Protobuf records are pinned by the released surface.
  */
-import type { InitProcess } from '../../src/runtime/docker/first-process.js';
+import type { InitProcess } from '../../src/runtime/docker/init-process.js';
 import type { OutputRecord } from '../../src/runtime/docker/output/output-record.js';
 import type { BridgePlan } from '../../src/runtime/network/bridge/bridge-plan.js';
 import type { StoredInterface } from '../../src/runtime/network/interfaces.js';
 import type { ListedImage } from '../../src/runtime/provision/store/image-list.js';
 import type { ImageUse } from '../../src/runtime/provision/store/image-uses.js';
-import type { LayerMetadata } from '../../src/runtime/provision/store/layer-facts.js';
+import type { LayerMetadata } from '../../src/runtime/provision/store/layer-metadata.js';
 import type { StoredDriverVolume } from '../../src/runtime/volumes/drivers/volume-drivers.js';
 import type { StoredRecord } from '../../src/services/core/protocol.js';
 import type { ValuePartsRef } from '../../src/services/store/codec.js';
 import type { StoredInstance } from '../../src/services/store/instance-pages.js';
-import type { StoredRuns } from '../../src/services/store/kept-runs.js';
+import type { StoredRuns } from '../../src/services/store/stored-runs.js';
 
 /** The keys are quoted paths, which the recorded lists begin with. Do not rename them. */
 export interface StoredTypes {

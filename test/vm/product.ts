@@ -4,7 +4,7 @@ export { createLogger } from '../../src/base/system/logger.js';
 export { ProjectQuotas } from '../../src/runtime/disk/project-quotas.js';
 export { diagnose } from '../../src/runtime/doctor/diagnose.js';
 export { readTaskLimits } from '../../src/runtime/fingerprint/machine.js';
-export { createLinuxContainerizer } from '../../src/runtime/linux-containerizer.js';
+export { createLinuxContainerizer } from '../../src/runtime/linux/linux-containerizer.js';
 export { DockerEngine } from '../harness/docker-engine.js';
 export { makeNvidiaTree, uuidOf } from '../harness/nvidia-tree.js';
 export { makeSystemRoot } from '../harness/system-root.js';

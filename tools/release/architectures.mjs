@@ -25,5 +25,7 @@ export function requireTools(architectures, kinds) {
     packagesOf.set(ARCHITECTURES[name].compiler, name === process.arch ? 'gcc libc6-dev' : CROSS_PACKAGES[name]);
   const missing = [...packagesOf].filter(([program]) => spawnSync(program, ['--version']).status !== 0);
   if (missing.length > 0)
-    throw new ReleaseError(`programs are missing: apt-get install ${missing.map(([, packages]) => packages).join(' ')}`);
+    throw new ReleaseError(
+      `programs are missing: apt-get install ${missing.map(([, packages]) => packages).join(' ')}`,
+    );
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { ARCHITECTURES } from './architectures.mjs';
 import { copyWithNode } from './parts.mjs';
-import { copy, normalizeTree, listFiles, root, run, write } from './shell.mjs';
+import { copy, listFiles, normalizeTree, root, run, write } from './shell.mjs';
 
 const DOC = 'usr/share/doc/mesoctl';
 /** Where each file of packaging/ goes. */

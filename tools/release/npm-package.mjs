@@ -2,7 +2,7 @@
 // architectures. It has no install scripts.
 import { join } from 'node:path';
 import { PINNED } from './pinned.mjs';
-import { copy, normalizeTree, listFiles, readJson, root, run, writeJson } from './shell.mjs';
+import { copy, listFiles, normalizeTree, readJson, root, run, writeJson } from './shell.mjs';
 
 export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, documents, supervisors }) {
   const tree = join(scratch, 'npm');

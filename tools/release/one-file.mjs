@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { build } from 'esbuild';
 import { copyForMachine } from './parts.mjs';
-import { copy, normalizeTree, listFiles, root, run, write, writeJson } from './shell.mjs';
+import { copy, listFiles, normalizeTree, root, run, write, writeJson } from './shell.mjs';
 
 function pack(tree, { version, unixSeconds }) {
   const paths = listFiles(tree);

@@ -14,7 +14,8 @@ export async function fetchPinned(name, paths, scratch) {
   await run('npm', ['pack', '--prefer-offline', '--ignore-scripts', `${name}@${version}`], { cwd: directory });
   const archive = join(directory, `${name}-${version}.tgz`);
   const found = `sha512-${createHash('sha512').update(readFileSync(archive)).digest('base64')}`;
-  if (found !== integrity) throw new ReleaseError(`${name} ${version} is ${found}, not what packaging/pinned.json says`);
+  if (found !== integrity)
+    throw new ReleaseError(`${name} ${version} is ${found}, not what packaging/pinned.json says`);
   const members = paths.map((path) => `package/${path}`);
   await run('tar', ['-xzf', archive, '--no-same-owner', '--strip-components=1', ...members], { cwd: directory });
   rmSync(archive);

@@ -121,7 +121,8 @@ export class CoreLoop<Event, Effect> {
       if (this.#isStopped) return;
       if (this.queueLength > 0) this.#schedule();
       this.#timer.follow(core.nextDeadlineMs());
-      this.#yieldUntilMs = now.monotonicMs + Math.min(YIELD_AFTER_STEP.maxMs, YIELD_AFTER_STEP.times * (now.monotonicMs - fromMs));
+      this.#yieldUntilMs =
+        now.monotonicMs + Math.min(YIELD_AFTER_STEP.maxMs, YIELD_AFTER_STEP.times * (now.monotonicMs - fromMs));
     } catch (error) {
       this.fail(error);
     }

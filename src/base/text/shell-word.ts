@@ -1,5 +1,5 @@
 /** POSIX shell quoting for commands that users copy and paste. Pure. */
-import { BIDI_CONTROLS } from './turning.js';
+import { BIDI_CONTROLS } from './bidi.js';
 
 const SAFE_WORD = /^[\w@%+=:,./-]+$/;
 // biome-ignore lint/suspicious/noControlCharactersInRegex: these need another way of quoting

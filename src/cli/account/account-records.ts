@@ -1,6 +1,6 @@
 /** Pure formatting of the users, tokens and nodes of a secured cluster as JSON records and as text. */
 import { formatAgeOf } from '../../base/text/format.js';
-import { timeRecord } from '../../views/facts/json.js';
+import { timeRecord } from '../../views/fields/json.js';
 import type { Level, Node, NodeRole, Token, User, WhoAmI } from '../../wire/gen/mesoctl-security.js';
 
 export const ACCESS_LEVEL_NAMES = ['view', 'operate', 'admin', 'framework'] as const;

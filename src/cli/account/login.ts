@@ -15,17 +15,17 @@ import { type Access, bearer } from '../../client/access.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { normalizePastedToken } from '../../security/tokens/pasted.js';
-import type { Console } from '../console.js';
-import { validateAccessToken, readCaBundle } from '../context/access-files.js';
+import { readCaBundle, validateAccessToken } from '../context/access-files.js';
 import { chooseCluster, configPath, loadContexts, resolveMasterAddresses } from '../context/choose-cluster.js';
 import { checkContextName } from '../context/contexts.js';
 import { findLogin } from '../context/find-login.js';
 import { learnMasters } from '../context/learn-masters.js';
-import { fetchVerifiedCas } from '../context/renew-authorities.js';
+import { fetchVerifiedCas } from '../context/refresh-ca.js';
+import type { Console } from '../output/console.js';
 import { formatCaller } from './account-records.js';
-import { promptSecret } from './ask-secret.js';
+import { fetchUnverifiedCas, fingerprintOf } from './fetch-ca.js';
+import { promptSecret } from './prompt-secret.js';
 import { saveLogin } from './saved-login.js';
-import { fetchUnverifiedCas, fingerprintOf } from './unknown-master.js';
 
 export interface LoginOptions {
   /** Comma-separated HOST:PORT addresses. Undefined selects the masters of the context. */
@@ -175,7 +175,11 @@ async function findToken(
     });
   if (user !== undefined) {
     const { tokenByPassword } = await import('./password-login.js');
-    return tokenByPassword({ user, password: await promptSecret(`Password of ${user}: `, console) }, cluster, timeoutMs);
+    return tokenByPassword(
+      { user, password: await promptSecret(`Password of ${user}: `, console) },
+      cluster,
+      timeoutMs,
+    );
   }
   if (tokenFile === undefined && !console.canAsk)
     throw new MesoError('BAD_INPUT', 'there is no terminal to type a token', {

@@ -4,7 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ClusterContext } from '../context/contexts.js';
 import { type AccountSession, callAccountApi } from './account-calls.js';
-import { removeSavedToken, contextsSharingToken } from './saved-login.js';
+import { contextsSharingToken, removeSavedToken } from './saved-login.js';
 import { parseTokenId } from './tokens.js';
 
 /** Logs out of the session's context. `authorization` is the Authorization header that contains the token. */

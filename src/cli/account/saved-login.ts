@@ -38,7 +38,10 @@ export async function saveLogin(
 }
 
 /** Returns the names of the other contexts that use the same token file. */
-export async function contextsSharingToken({ name, tokenFile }: ClusterContext, env: NodeJS.ProcessEnv): Promise<readonly string[]> {
+export async function contextsSharingToken(
+  { name, tokenFile }: ClusterContext,
+  env: NodeJS.ProcessEnv,
+): Promise<readonly string[]> {
   const pathOf = (file: string) => resolve(dirname(configPath(env)), file);
   const { entries } = await loadContexts(env);
   return [...entries].flatMap(([other, value]) => {

@@ -9,9 +9,9 @@ import { parseDuration } from '../../base/text/duration.js';
 import { sh } from '../../base/text/shell-word.js';
 import { sanitize } from '../../views/text/width.js';
 import type { CreateToken, Token } from '../../wire/gen/mesoctl-security.js';
-import { formatDocument, type OutputFormat } from '../output-form.js';
-import { formatTable } from '../table.js';
-import { type AccountSession, callAccountApi, requestNewToken, formatMasterAddress } from './account-calls.js';
+import { formatDocument, type OutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
+import { type AccountSession, callAccountApi, formatMasterAddress, requestNewToken } from './account-calls.js';
 import { formatRelativeTime, tokenRecord } from './account-records.js';
 
 export interface CreateTokenOptions {
@@ -32,7 +32,10 @@ export async function createToken(options: CreateTokenOptions, session: AccountS
   const { secret, token } = await requestNewToken(requestOf(options), session);
   if (options.json) return console.print(await formatDocument('json', { secret, ...tokenRecord(token) }));
   await console.print(`${secret}\n`);
-  const end = token.expires_at === undefined ? 'It never ends' : `It ends ${formatRelativeTime(token.expires_at, nowMs() / 1000)}`;
+  const end =
+    token.expires_at === undefined
+      ? 'It never ends'
+      : `It ends ${formatRelativeTime(token.expires_at, nowMs() / 1000)}`;
   const uses =
     token.uses_left === undefined
       ? ''
@@ -98,7 +101,8 @@ export async function listTokens(
 ): Promise<void> {
   const { console, nowMs } = session;
   const tokens =
-    (await callAccountApi({ type: 'LIST_TOKENS', list_tokens: { user } }, 'tokens', 'the list of tokens', session)) ?? [];
+    (await callAccountApi({ type: 'LIST_TOKENS', list_tokens: { user } }, 'tokens', 'the list of tokens', session)) ??
+    [];
   if (form === 'json' || form === 'yaml') return console.print(await formatDocument(form, tokens.map(tokenRecord)));
   if (tokens.length === 0) console.say('No tokens. Try: mesoctl token create');
   else if (form === 'name') await console.print(`${tokens.map(({ id }) => id).join('\n')}\n`);

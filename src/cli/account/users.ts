@@ -4,12 +4,20 @@ import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
 import { sanitize } from '../../views/text/width.js';
 import type { SetUser, User } from '../../wire/gen/mesoctl-security.js';
-import { type ConfirmOptions, confirm } from '../confirm.js';
-import { formatDocument, type OutputFormat } from '../output-form.js';
-import { formatTable } from '../table.js';
-import { type AccountSession, callAccountApi, requestNewToken, formatMasterAddress } from './account-calls.js';
-import { formatRelativeTime, type AccessLevelName, parseAccessLevel, accessLevelName, formatAllowedNames, tokenRecord, userRecord } from './account-records.js';
-import { promptNewPassword } from './ask-secret.js';
+import { type ConfirmOptions, confirm } from '../input/confirm.js';
+import { formatDocument, type OutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
+import { type AccountSession, callAccountApi, formatMasterAddress, requestNewToken } from './account-calls.js';
+import {
+  type AccessLevelName,
+  accessLevelName,
+  formatAllowedNames,
+  formatRelativeTime,
+  parseAccessLevel,
+  tokenRecord,
+  userRecord,
+} from './account-records.js';
+import { promptNewPassword } from './prompt-secret.js';
 import { driverTokenInstructions } from './tokens.js';
 
 export interface UserSettings {

@@ -2,10 +2,10 @@
 import { sh } from '../../base/text/shell-word.js';
 import { sanitize } from '../../views/text/width.js';
 import type { WhoAmI } from '../../wire/gen/mesoctl-security.js';
-import { formatDocument, type OutputFormat } from '../output-form.js';
-import { formatTable } from '../table.js';
+import { formatDocument, type OutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
 import { type AccountSession, callAccountApi, formatMasterAddress } from './account-calls.js';
-import { callerRecord, formatRelativeTime, accessLevelName, formatAllowedNames } from './account-records.js';
+import { accessLevelName, callerRecord, formatAllowedNames, formatRelativeTime } from './account-records.js';
 
 export async function whoAmI(form: OutputFormat, session: AccountSession): Promise<void> {
   const { console, nowMs } = session;
@@ -28,5 +28,11 @@ export async function whoAmI(form: OutputFormat, session: AccountSession): Promi
 
 function cellsOf({ expires_at, level, principal = '', roles, run_as }: WhoAmI, now: number): readonly string[] {
   const runAs = level === 'VIEW' ? '' : formatAllowedNames(run_as);
-  return [sanitize(principal), accessLevelName(level) ?? '', formatAllowedNames(roles), runAs, formatRelativeTime(expires_at, now)];
+  return [
+    sanitize(principal),
+    accessLevelName(level) ?? '',
+    formatAllowedNames(roles),
+    runAs,
+    formatRelativeTime(expires_at, now),
+  ];
 }

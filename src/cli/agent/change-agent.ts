@@ -10,10 +10,10 @@ import { sh } from '../../base/text/shell-word.js';
 import type * as master from '../../wire/gen/master.js';
 import type { Agent } from '../../wire/gen/mesoctl-api.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
-import { AGENT_REFERENCE, resolveReference } from '../cluster/find-one.js';
+import { AGENT_REFERENCE, resolveReference } from '../cluster/resolve-reference.js';
 import { sendChange } from '../cluster/send-change.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
-import { confirm, confirmByName } from '../confirm.js';
+import { confirm, confirmByName } from '../input/confirm.js';
 import { warnAboutDrain } from './drain-warning.js';
 
 export type AgentChange =
@@ -41,7 +41,11 @@ interface ChangeResult {
 }
 
 /** Returns the exit status. */
-export async function changeAgent(change: AgentChange, options: ChangeAgentOptions, session: ClusterSession): Promise<number> {
+export async function changeAgent(
+  change: AgentChange,
+  options: ChangeAgentOptions,
+  session: ClusterSession,
+): Promise<number> {
   const { client, console, timeoutMs } = session;
   const { agent } = await withinTimeout(timeoutMs, 'the agent', (signal) =>
     resolveReference(client, AGENT_REFERENCE, options.reference, { signal, isCareful: isIrreversible(change) }),

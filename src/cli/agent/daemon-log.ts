@@ -7,15 +7,15 @@ import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { systemRandom } from '../../base/system/random.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { FilePart } from '../../client/agent-client.js';
-import { createAgentClient } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-endpoint.js';
 import { BackOff, pause } from '../../client/back-off.js';
 import { type FileSource, LogFollower } from '../../client/log-follower.js';
-import { findAgentAddress, RelocatingAgentClient } from '../../client/roaming-agent.js';
+import { findAgentAddress, RelocatingAgentClient } from '../../client/relocating-agent-client.js';
 import { formatAddress } from '../../net/address.js';
 import { sanitize } from '../../views/text/width.js';
-import { AGENT_REFERENCE, resolveReference } from '../cluster/find-one.js';
+import { AGENT_REFERENCE, resolveReference } from '../cluster/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
+import { Interrupts } from '../input/interrupts.js';
 import { lastLines } from '../task/last-lines.js';
 import { openOutput } from '../task/output.js';
 
@@ -39,10 +39,18 @@ const NAME = 'log';
 const POLL_MS = 250;
 const RETRY = { firstMs: 250, maxMs: 5_000 };
 /** Error codes that occur while a daemon is down or starting. */
-const UNAVAILABLE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>(['CONNECTION_LOST', 'NO_LEADER', 'NO_MASTER']);
+const UNAVAILABLE_CODES: ReadonlySet<MesoErrorCode> = new Set<MesoErrorCode>([
+  'CONNECTION_LOST',
+  'NO_LEADER',
+  'NO_MASTER',
+]);
 
 /** Returns the exit status. */
-export async function showAgentLog(reference: string, options: DaemonLogOptions, session: ClusterSession): Promise<number> {
+export async function showAgentLog(
+  reference: string,
+  options: DaemonLogOptions,
+  session: ClusterSession,
+): Promise<number> {
   const { client, timeoutMs } = session;
   const { agent } = await withinTimeout(timeoutMs, 'the agent', (signal) =>
     resolveReference(client, AGENT_REFERENCE, reference, { signal }),
@@ -92,7 +100,11 @@ function addressText({ master }: ClusterSession['client']): string {
   return master === undefined ? '' : formatAddress(master);
 }
 
-async function showLog(daemon: Daemon, { follow, tail }: DaemonLogOptions, { console }: ClusterSession): Promise<number> {
+async function showLog(
+  daemon: Daemon,
+  { follow, tail }: DaemonLogOptions,
+  { console }: ClusterSession,
+): Promise<number> {
   const interrupts = new Interrupts(1);
   const stopped = interrupts.stage(0);
   const { write } = openOutput(interrupts);

@@ -5,11 +5,11 @@
 
 import { MesoError, messageOf } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import { containerTaskIdOf, parseTaskId } from '../../services/core/instance-id.js';
+import { containerTaskIdOf, parseTaskId } from '../../services/core/instances/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { sanitize } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
+import { Interrupts } from '../input/interrupts.js';
 import { LabelledLines } from '../launch/labelled-lines.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { openOutput } from '../task/output.js';

@@ -4,12 +4,12 @@ import { parseDuration } from '../../base/text/duration.js';
 import { withImageOptions } from '../../services/spec/image-options.js';
 import { ROOT_USER } from '../../services/spec/image-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { invalidFlagError, checkFlag } from '../bad-flag.js';
+import { checkFlag, invalidFlagError } from '../args/bad-flag.js';
 import type { HealthInput } from '../launch/health-request.js';
 import { parseImageOptions } from '../launch/image-request.js';
 import { parseParameter } from '../launch/runtime-request.js';
 import { parseTaskRequest, type TaskRequest, type TaskRequestInput } from '../launch/task-request.js';
-import { commandFromArgs } from '../task/command-words.js';
+import { commandFromArgs } from '../task/command-args.js';
 import { type VolumeInput, withVolumes } from './volume-request.js';
 
 /** The flags of `app run`. In `health`, PORT is a port name or number and defaults to the app's first port. */
@@ -40,7 +40,8 @@ export function buildAppDefinition(id: string, input: AppInput, env: NodeJS.Proc
     { ...task, name: 'app', volumes: [], health: withPlaceholderPort(health) },
     { userName: '', env },
   );
-  if (request.runtime?.name === 'lxc') throw invalidFlagError('--runtime', 'an app is no whole system: use task launch');
+  if (request.runtime?.name === 'lxc')
+    throw invalidFlagError('--runtime', 'an app is no whole system: use task launch');
   const isOnHost = request.network.names.length === 0;
   if (!isOnHost && ports.length > 0)
     throw invalidFlagError('--port', 'it names a port of the machine: with a network of its own an app has --publish');

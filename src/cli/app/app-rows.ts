@@ -2,9 +2,9 @@
 import { formatAgeOf, formatScalar, formatSize } from '../../base/text/format.js';
 import { compareApps } from '../../services/client/app-order.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { severityOfApp } from '../../views/facts/app.js';
-import { type Column, sanitizeCell } from '../../views/facts/field.js';
-import type { Severity } from '../../views/facts/rows.js';
+import { type Column, sanitizeCell } from '../../views/fields/field.js';
+import type { Severity } from '../../views/fields/rows.js';
+import { severityOfApp } from '../../views/fields/services/app.js';
 import { nameOfApp } from './app-name.js';
 
 export interface AppRow {

@@ -4,9 +4,9 @@ import { formatCounted, formatSize } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
-import { formatTable } from '../table.js';
-import type { WhyExplanation } from '../why/why-answer.js';
-import { nameOfApp, instanceUuid } from './app-name.js';
+import { formatTable } from '../output/table.js';
+import type { WhyExplanation } from '../why/why-output.js';
+import { instanceUuid, nameOfApp } from './app-name.js';
 
 type Reservation = NonNullable<AppReport['reservations']>[number];
 type BlockingReason = NonNullable<Reservation['obstacle']>;

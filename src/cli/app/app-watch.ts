@@ -1,7 +1,7 @@
 /** Watches apps and counts their task failures and exits. */
 
 import type { ServicesClient, ServicesStreamEvent } from '../../services/client/services-client.js';
-import { parseTaskId } from '../../services/core/instance-id.js';
+import { parseTaskId } from '../../services/core/instances/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { ServicesWatch } from '../services/services-watch.js';
 
@@ -86,7 +86,10 @@ function after(starts: AppLaunchStats, { message, taskId, taskStatus }: Services
   return { ...starts, failed: starts.failed + 1, message: typeof message === 'string' ? message : '', ofPod };
 }
 
-function withExit(starts: AppLaunchStats, { message, taskId, taskStatus }: ServicesStreamEvent['body']): AppLaunchStats {
+function withExit(
+  starts: AppLaunchStats,
+  { message, taskId, taskStatus }: ServicesStreamEvent['body'],
+): AppLaunchStats {
   const name = EXITED.has(taskStatus) ? parseTaskId(String(taskId)) : undefined;
   // One container of a pod may finish while the others keep running.
   if (name === undefined || (name.container !== undefined && taskStatus === 'TASK_FINISHED')) return starts;

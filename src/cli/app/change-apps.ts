@@ -8,16 +8,16 @@ import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { DeploymentRef, RolloutStep } from '../../services/client/services-client.js';
 import { rethrowWithLockedApp } from '../../services/client/services-error.js';
-import { previousReleaseOf, withInferredHealth } from '../../services/core/releases.js';
+import { previousReleaseOf, withInferredHealth } from '../../services/core/apps/releases.js';
 import type { AppHistory, AppReport } from '../../services/http/reports.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { withinTimeout } from '../cluster/session.js';
-import { type ConfirmOptions, confirm } from '../confirm.js';
+import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import type { ServicesSession, ServicesSessionFlags } from '../services/services-session.js';
 import { findApp, nameOfApp } from './app-name.js';
 import { appRecord } from './app-rows.js';
 import { type ChangeSession, withChangeSession } from './change-session.js';
-import { pausedRolloutMessage } from './resting-change.js';
+import { pausedRolloutMessage } from './paused-rollout.js';
 import { RolloutWait } from './rollout-wait.js';
 
 export interface RolloutControlFlags extends ServicesSessionFlags {

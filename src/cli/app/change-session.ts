@@ -2,7 +2,7 @@
  * The session of a command that changes an app and waits: a connection, a timeout, and signal handling that stops only
  * the wait.
  */
-import { Interrupts } from '../interrupts.js';
+import { Interrupts } from '../input/interrupts.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 
 export interface ChangeSession {

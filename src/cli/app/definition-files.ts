@@ -6,9 +6,9 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { type Definition, readDocument } from '../../services/spec/read-files.js';
 import type { FieldPath } from '../../services/spec/spec-errors.js';
 import { formatWarning } from '../../services/spec/warnings.js';
-import { readFlagInput, STDIN } from '../flag-file.js';
+import { readFlagInput, STDIN } from '../input/flag-file.js';
+import { parseErrorAt, parseYamlTexts, type YamlText } from '../input/yaml-text.js';
 import { isMap, isScalar, isSeq, type Node, type YAMLMap } from '../yaml.js';
-import { parseErrorAt, parseYamlTexts, type YamlText } from '../yaml-text.js';
 
 export interface FoundDefinition {
   readonly definition: Definition;

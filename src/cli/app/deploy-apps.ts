@@ -4,13 +4,13 @@ import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { sanitize } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
+import { Interrupts } from '../input/interrupts.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { nameOfApp } from './app-name.js';
 import { appRecord } from './app-rows.js';
 import { readDefinitionFiles } from './definition-files.js';
 import { type AppDeployPlan, planAppDeploy } from './deploy-plan.js';
-import { pausedRolloutMessage } from './resting-change.js';
+import { pausedRolloutMessage } from './paused-rollout.js';
 import { RolloutWait } from './rollout-wait.js';
 
 export interface AppDeployFlags extends ServicesSessionFlags {
@@ -67,7 +67,11 @@ interface DeployOptions extends AppDeployFlags {
   readonly timeoutMs: number;
 }
 
-async function deploy(plans: readonly AppDeployPlan[], session: ServicesSession, options: DeployOptions): Promise<number> {
+async function deploy(
+  plans: readonly AppDeployPlan[],
+  session: ServicesSession,
+  options: DeployOptions,
+): Promise<number> {
   const { detach, force, interrupts, timeoutMs } = options;
   const { console, services } = session;
   const apps = plans.filter(({ isAny }) => isAny).map(({ json }) => json);

@@ -31,7 +31,9 @@ export function planAppDeploy(
   const withInstances =
     before !== undefined && json.instances === undefined ? { ...json, instances: before.spec.instances } : json;
   const whole =
-    before?.spec.rollout !== undefined && json.rollout === undefined ? { ...withInstances, rollout: null } : withInstances;
+    before?.spec.rollout !== undefined && json.rollout === undefined
+      ? { ...withInstances, rollout: null }
+      : withInstances;
   const read = (fields: typeof json): AppSpec => {
     const spec = readAppOrPod(fields, { existing: before?.spec, isPartial: false, defaults });
     if (!isSpecErrors(spec)) return spec;

@@ -1,13 +1,13 @@
 /** Summarizes a change to an app in one line, such as `mem 256 -> 512. Restarts 3 instances, new ones first.` */
 
 import { formatCounted } from '../../base/text/format.js';
-import { isDeepEqual, needsNewTasks } from '../../services/core/configuration.js';
+import { isDeepEqual, needsNewTasks } from '../../services/core/apps/configuration.js';
 import type { AppReport } from '../../services/http/reports.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import type { PodSpec } from '../../services/spec/pod-spec.js';
-import { outdatedText } from '../../views/facts/app.js';
-import { truncateEnd, sanitize } from '../../views/text/width.js';
+import { outdatedText } from '../../views/fields/services/app.js';
+import { sanitize, truncateEnd } from '../../views/text/width.js';
 
 const MAX_CHANGES = 6;
 const MAX_VALUE = 40;

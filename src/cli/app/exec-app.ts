@@ -6,11 +6,11 @@ import type { AppReport } from '../../services/http/reports.js';
 import { sanitize } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
-import { validateExecArgs, type ExecOptions, runInContainer } from '../task/exec-task.js';
+import { type ExecOptions, runInContainer, validateExecArgs } from '../task/exec-task.js';
 import { findContainer } from '../task/task-container.js';
-import { findAppAndInstance, nameOfApp, instanceUuid } from './app-name.js';
+import { findAppAndInstance, instanceUuid, nameOfApp } from './app-name.js';
 import { LABEL_CHARS } from './log-tasks.js';
-import { refuseUnknownContainer, instanceTaskId } from './pod-containers.js';
+import { instanceTaskId, refuseUnknownContainer } from './pod-containers.js';
 
 type Instance = NonNullable<AppReport['instances']>[number];
 
@@ -34,7 +34,9 @@ export function execInApp(
       throw explainMissingTask(error, chosen);
     });
     if (meant === undefined && (report.instances?.length ?? 0) > 1)
-      console.say(`mesoctl: in ${nameOfApp(report.id)}/${instanceUuid(chosen.id).slice(0, LABEL_CHARS)} on ${task.hostname}`);
+      console.say(
+        `mesoctl: in ${nameOfApp(report.id)}/${instanceUuid(chosen.id).slice(0, LABEL_CHARS)} on ${task.hostname}`,
+      );
     return runInContainer(options, task, cluster);
   });
 }
@@ -68,7 +70,9 @@ export function chooseInstance(
     throw new MesoError('REFUSED', `no instance of ${name} runs`, { suggestions: [sh`mesoctl why app ${name}`] });
   }
   const suggestions = [sh`mesoctl app show ${name}`];
-  const [first, ...others] = instances.filter((one) => one.id === instanceRef || instanceUuid(one.id).startsWith(instanceRef));
+  const [first, ...others] = instances.filter(
+    (one) => one.id === instanceRef || instanceUuid(one.id).startsWith(instanceRef),
+  );
   const shown = sanitize(instanceRef);
   if (first === undefined) throw new MesoError('NOT_FOUND', `${name} has no instance ${shown}`, { suggestions });
   if (others.length > 0)

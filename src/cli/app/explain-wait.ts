@@ -5,16 +5,16 @@
 
 import { formatCounted } from '../../base/text/format.js';
 import { formatAmount } from '../../offers/resources/amount-text.js';
-import type { OfferRejectionCount, LaunchQueueStatus } from '../../services/core/view.js';
+import type { LaunchQueueStatus, OfferRejectionCount } from '../../services/core/view.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { describeDockerEngineRequirement, needsDockerSemantics } from '../../services/placement/engine-needs.js';
+import { describeDockerEngineRequirement, needsDockerSemantics } from '../../services/placement/docker-requirements.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
-import { offerRejectionText } from '../../views/facts/app.js';
+import { offerRejectionText } from '../../views/fields/services/app.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import { describeWhy } from '../launch/no-fit.js';
 import type { ServicesSession } from '../services/services-session.js';
-import { requestPlacementExplanation } from '../why/ask-why.js';
+import { requestPlacementExplanation } from '../why/explain-unplaced.js';
 import { buildWhyCall } from '../why/why-request.js';
 import { explainVolumes } from './app-volumes.js';
 
@@ -28,7 +28,9 @@ export async function explainAppPlacement(
 }
 
 /** Suggested fixes for each reason why the scheduler declines an agent that has capacity. */
-const REMEDIES: Readonly<Partial<Record<OfferRejectionCount['reason'], Pick<extension.Response_Why, 'first_step' | 'commands'>>>> = {
+const REMEDIES: Readonly<
+  Partial<Record<OfferRejectionCount['reason'], Pick<extension.Response_Why, 'first_step' | 'commands'>>>
+> = {
   UnfulfilledConstraint: {
     first_step: 'Add an agent that meets its constraints, or loosen them.',
     commands: ['mesoctl agent list'],

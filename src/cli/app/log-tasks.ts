@@ -1,5 +1,5 @@
 /** Selects the tasks of an app whose logs can be read. */
-import { containerTaskIdOf, parseTaskId } from '../../services/core/instance-id.js';
+import { containerTaskIdOf, parseTaskId } from '../../services/core/instances/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { instanceUuid } from './app-name.js';
 
@@ -20,7 +20,10 @@ export function labelWidthOf({ spec }: Pick<AppReport, 'spec'>): number {
  * Returns the tasks of the instance with the ID or UUID prefix `instanceRef`, or of all instances. It skips tasks without a
  * status update, because an instance is placed before the master knows its task.
  */
-export function logTasksOf({ instances = [] }: Pick<AppReport, 'instances'>, instanceRef: string | undefined): LogTask[] {
+export function logTasksOf(
+  { instances = [] }: Pick<AppReport, 'instances'>,
+  instanceRef: string | undefined,
+): LogTask[] {
   return instances.flatMap(({ containers = [], ends = [], id, incarnation, place, task, taskId }) => {
     if (place === undefined || task === undefined) return [];
     if (place.containers === undefined) return ifSelected(id, taskId, instanceRef);
@@ -32,7 +35,10 @@ export function logTasksOf({ instances = [] }: Pick<AppReport, 'instances'>, ins
 }
 
 /** The hosts of the instances that `logTasksOf` leaves out because their agent has not re-registered since a takeover. */
-export function absentHostsOf({ instances = [] }: Pick<AppReport, 'instances'>, instanceRef: string | undefined): string[] {
+export function absentHostsOf(
+  { instances = [] }: Pick<AppReport, 'instances'>,
+  instanceRef: string | undefined,
+): string[] {
   const absent = instances.filter(
     ({ id, isAgentAway, task, taskId }) =>
       isAgentAway === true && task === undefined && ifSelected(id, taskId, instanceRef).length > 0,
@@ -47,7 +53,9 @@ export function lastEndedTasks(
 ): LogTask[] {
   const named = endedTasks.flatMap(({ taskId }) => {
     const name = parseTaskId(taskId);
-    return name === undefined ? [] : ifSelected(name.instanceId, taskId, instanceRef).map((task) => ({ ...name, task }));
+    return name === undefined
+      ? []
+      : ifSelected(name.instanceId, taskId, instanceRef).map((task) => ({ ...name, task }));
   });
   const [last] = named;
   return named

@@ -1,12 +1,12 @@
 /** Selects and formats the containers of a pod. */
 import { MesoError } from '../../base/error.js';
 import { formatScalar, formatSize } from '../../base/text/format.js';
-import { containerDetailsOf } from '../../services/core/containers.js';
-import { containerTaskIdOf } from '../../services/core/instance-id.js';
+import { containerTaskIdOf } from '../../services/core/instances/instance-id.js';
+import { containerDetailsOf } from '../../services/core/instances/pod-status.js';
 import { type Instance, liveContainersOf } from '../../services/core/model.js';
 import type { AppReport } from '../../services/http/reports.js';
 import type { PodSpec } from '../../services/spec/pod-spec.js';
-import { formatTable } from '../table.js';
+import { formatTable } from '../output/table.js';
 import { nameOfApp } from './app-name.js';
 
 /** Throws NOT_FOUND if the app has no container called `wanted`. */

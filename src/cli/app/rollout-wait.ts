@@ -10,13 +10,13 @@ import { sh } from '../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
 import { pause } from '../../client/back-off.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { Progress } from '../progress.js';
+import { Progress } from '../output/progress.js';
 import { nameOfApp } from './app-name.js';
-import { AppWatch, type AppObservation } from './app-watch.js';
+import { type AppObservation, AppWatch } from './app-watch.js';
 import type { ChangeSession } from './change-session.js';
 import { explainWait } from './explain-wait.js';
 import { withFailedTask } from './failure-report.js';
-import { RolloutEvaluator, timeoutError } from './rollout-verdict.js';
+import { RolloutEvaluator, timeoutError } from './rollout-evaluator.js';
 import { taskWarningsOf, warningText } from './task-warnings.js';
 
 /** A new task must stay up for this long before the command reports success. */

@@ -3,10 +3,10 @@
  * the only symptom is a request without an answer.
  */
 import { MesoError } from '../../base/error.js';
-import { createAgentClient } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { hasSchedulerProtocol } from '../../services/core/check-targets.js';
-import { failedCheckOf } from '../../services/core/failed-check.js';
+import { hasSchedulerProtocol } from '../../services/core/health/check-targets.js';
+import { failedCheckOf } from '../../services/core/health/failed-check.js';
 import type { AppReport } from '../../services/http/reports.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;

@@ -1,7 +1,7 @@
 /** Applies `--volume` to the volumes of an app. A source that is a name, as in `pgdata:/var/lib/postgresql`, is a persistent volume. Pure. */
 import { parseMegabytes } from '../../base/text/size.js';
 import type { AppVolume } from '../../services/spec/app-spec.js';
-import { invalidFlagError, checkFlag } from '../bad-flag.js';
+import { checkFlag, invalidFlagError } from '../args/bad-flag.js';
 import { parseTaskVolume } from '../launch/task-volume.js';
 
 export interface VolumeInput {

@@ -5,19 +5,19 @@
 
 import { formatAge, formatCounted, formatTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { failedCheckCauseOf } from '../../services/core/failed-check.js';
+import { failedCheckCauseOf } from '../../services/core/health/failed-check.js';
 import { taskIdsOf } from '../../services/core/model.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
-import { outdatedText, rolloutText } from '../../views/facts/app.js';
+import { outdatedText, rolloutText } from '../../views/fields/services/app.js';
 import { withinTimeout } from '../cluster/session.js';
-import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output/output-format.js';
 import { simplifyFailureMessage } from '../services/plain-cause.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { explainLaunch } from '../task/explain-launch.js';
 import { remedyFor } from '../why/failure-remedy.js';
 import { explainImpairedTasks } from '../why/impaired-tasks.js';
-import { type WhyExplanation, whyRecord, whyText } from '../why/why-answer.js';
+import { type WhyExplanation, whyRecord, whyText } from '../why/why-output.js';
 import { refuseTaskFlags, subjectOf, type TaskFlags } from '../why/why-request.js';
 import { findApp, nameOfApp } from './app-name.js';
 import { explainVolumes } from './app-volumes.js';

@@ -4,9 +4,9 @@ import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { withinTimeout } from '../cluster/session.js';
-import { confirmByName } from '../confirm.js';
+import { confirmByName } from '../input/confirm.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
-import { findApp, nameOfApp, instanceUuid } from './app-name.js';
+import { findApp, instanceUuid, nameOfApp } from './app-name.js';
 import { shortInstanceId, volumesText } from './app-volumes.js';
 
 export interface WipeFlags extends ServicesSessionFlags {

@@ -1,6 +1,6 @@
 /** Provides the cluster name for confirmation prompts, so that users notice when they target the wrong cluster. */
 import { hostAndPort } from '../../net/address.js';
-import { clusterNameFor } from '../../views/facts/cluster-name.js';
+import { clusterNameFor } from '../../views/fields/cluster/cluster-name.js';
 import { type ClusterClient, type ClusterSession, withinTimeout } from './session.js';
 
 /**

@@ -6,11 +6,11 @@ import { formatSpan } from '../../base/text/format.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
 import type { Access } from '../../client/access.js';
 import { OperatorClient } from '../../client/operator-client.js';
-import { parseTimeoutFlag } from '../client-flags.js';
-import { type Console, openConsole } from '../console.js';
-import { type ClusterFlags, addContextToError } from '../context/choose-cluster.js';
+import { parseTimeoutFlag } from '../args/client-flags.js';
+import { addContextToError, type ClusterFlags } from '../context/choose-cluster.js';
 import type { ClusterContext } from '../context/contexts.js';
-import { resolveClusterAccess, refreshContext } from '../context/reach-cluster.js';
+import { refreshContext, resolveClusterAccess } from '../context/resolve-cluster.js';
+import { type Console, openConsole } from '../output/console.js';
 
 export interface SessionFlags extends ClusterFlags {
   readonly timeout: string;

@@ -3,10 +3,11 @@
  * query for cluster objects that the caller runs. A value's placeholder in help (TASK, AGENT, FILE) determines its
  * type. This module is pure.
  */
-import { LEADING_FLAGS } from '../arguments.js';
-import { shortenSummary, shortenTopicDescription } from '../brief.js';
+
+import { expandCommandAlias } from '../args/aliases.js';
+import { LEADING_FLAGS } from '../args/arguments.js';
 import { HELP_TOPICS } from '../help-topics.js';
-import { expandCommandAlias } from '../usual-names.js';
+import { shortenSummary, shortenTopicDescription } from '../output/brief.js';
 
 export interface CompletionCandidate {
   readonly value: string;

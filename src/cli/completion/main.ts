@@ -7,9 +7,15 @@ import { readFileSync } from 'node:fs';
 import { isRejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { formatAddress } from '../../net/address.js';
-import { type CompletionOutput, formatCompletions, formatBashCompletions } from './answer.js';
 import { readBashLine } from './bash-line.js';
-import { type CompletionCandidate, type CommandTree, type Completion, complete, type DynamicCompletionRequest } from './complete.js';
+import {
+  type CommandTree,
+  type Completion,
+  type CompletionCandidate,
+  complete,
+  type DynamicCompletionRequest,
+} from './complete.js';
+import { type CompletionOutput, formatBashCompletions, formatCompletions } from './format-candidates.js';
 
 /** Default timeout for cluster queries. MESOCTL_COMPLETION_TIMEOUT overrides it. */
 const DEFAULT_TIMEOUT_MS = 200;
@@ -60,8 +66,8 @@ async function liveCandidates(
       .filter((name) => name.startsWith(reference))
       .map((name) => ({ value: `${head}${name}`, description: '' }));
   }
-  const { completeClusterNames } = await import('./live-names.js');
-  const { resolveClusterAccess } = await import('../context/reach-cluster.js');
+  const { completeClusterNames } = await import('./cluster-names.js');
+  const { resolveClusterAccess } = await import('../context/resolve-cluster.js');
   const { access, masters } = await resolveClusterAccess({ context, master }, process.env);
   const limitMs = parseDuration(process.env.MESOCTL_COMPLETION_TIMEOUT ?? '');
   const names = await completeClusterNames(

@@ -1,7 +1,7 @@
 /** Completes paths in a task's sandbox. Access errors propagate to the caller. */
-import { createAgentClient } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { taskSandboxPath } from '../../views/facts/task-detail.js';
+import { taskSandboxPath } from '../../views/fields/entities/task-detail.js';
 import { readDirectory } from '../sandbox/sandbox-entry.js';
 
 /** Lists the directory of the `typed` path. Subdirectories end with a slash, so that completion can continue. */

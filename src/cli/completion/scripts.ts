@@ -2,7 +2,7 @@
  * Completion scripts for each shell. They pass the command line to `mesoctl __complete` and never evaluate its output.
  * They need neither bash-completion nor an earlier compinit.
  */
-import type { Shell } from './answer.js';
+import type { Shell } from './format-candidates.js';
 
 const BASH = `# mesoctl completion for bash. In ~/.bashrc: source <(mesoctl completion bash)
 _mesoctl_complete() {

@@ -3,10 +3,10 @@ import { MesoError } from '../../base/error.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type Address, formatAddress } from '../../net/address.js';
-import type { Console } from '../console.js';
+import type { Console } from '../output/console.js';
 import { type Document, isMap, isScalar, YAMLMap } from '../yaml.js';
 import { changeConfig } from './change-config.js';
-import { invalidConfigError, configPath, resolveMasterAddresses, contextNotFoundError } from './choose-cluster.js';
+import { configPath, contextNotFoundError, invalidConfigError, resolveMasterAddresses } from './choose-cluster.js';
 import { type ClusterContext, type ContextsConfig, checkContextName, parseContext, readContexts } from './contexts.js';
 
 export interface AddContextOptions {
@@ -28,7 +28,8 @@ export async function addContext(options: AddContextOptions, env: NodeJS.Process
   const { force, name, use } = options;
   const wrong = checkContextName(name);
   if (wrong !== undefined) throw new MesoError('BAD_INPUT', wrong.message);
-  const masters = options.masters === undefined ? undefined : resolveMasterAddresses(options.masters, {}).map(formatAddress);
+  const masters =
+    options.masters === undefined ? undefined : resolveMasterAddresses(options.masters, {}).map(formatAddress);
   const path = configPath(env);
   const { context, isNew } = await changeConfig(path, (document) => {
     const { entries } = contextsOf(document, path);

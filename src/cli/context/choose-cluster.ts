@@ -37,7 +37,8 @@ export async function chooseCluster(flags: ClusterFlags, env: NodeJS.ProcessEnv)
   const { context, master } = flags;
   if (master !== undefined && context !== undefined)
     throw new MesoError('BAD_INPUT', '--master and --context both name a cluster', { suggestions: ['one of the two'] });
-  if (master !== undefined) return { masters: resolveMasterAddresses(master, env), source: '--master', context: undefined };
+  if (master !== undefined)
+    return { masters: resolveMasterAddresses(master, env), source: '--master', context: undefined };
   if (context !== undefined) return inContext(context, '--context', env);
   const { MESOCTL_CONTEXT = '', MESOCTL_MASTER = '' } = env;
   if (MESOCTL_MASTER !== '' && MESOCTL_CONTEXT !== '')
@@ -125,7 +126,11 @@ export const LOGIN_REQUIRED_CODES: ReadonlySet<string> = new Set(['NOT_AUTHENTIC
  */
 export function addContextToError(error: unknown, { context, source }: ChosenCluster): unknown {
   if (!(error instanceof MesoError)) return error;
-  if (source === 'default' && (error.code === 'NO_MASTER' || LOGIN_REQUIRED_CODES.has(error.code)) && localMasterRequiresLogin())
+  if (
+    source === 'default' &&
+    (error.code === 'NO_MASTER' || LOGIN_REQUIRED_CODES.has(error.code)) &&
+    localMasterRequiresLogin()
+  )
     return new MesoError('NOT_AUTHENTICATED', 'the master of this machine wants to know who you are', {
       cause: error,
       details: error.details,

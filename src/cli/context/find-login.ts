@@ -6,7 +6,10 @@ import { type ClusterContext, parseContext } from './contexts.js';
 import { allMastersOf } from './stored-masters.js';
 
 /** Returns the current context if it matches, and otherwise the first match in the file. */
-export async function findLogin(masters: readonly Address[], env: NodeJS.ProcessEnv): Promise<ClusterContext | undefined> {
+export async function findLogin(
+  masters: readonly Address[],
+  env: NodeJS.ProcessEnv,
+): Promise<ClusterContext | undefined> {
   const { current, entries } = await loadContexts(env);
   const wanted = new Set(masters.map(formatAddress));
   const found = [...entries].flatMap(([name, value]) => {

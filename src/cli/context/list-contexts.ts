@@ -1,9 +1,9 @@
 /** Implements `context list`, which includes invalid contexts. */
 import { isRejection } from '../../base/rejection.js';
 import { formatAddress } from '../../net/address.js';
-import type { Console } from '../console.js';
-import { formatDocument, type OutputFormat } from '../output-form.js';
-import { formatTable } from '../table.js';
+import type { Console } from '../output/console.js';
+import { formatDocument, type OutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
 import { mastersText, warnIfEnvOverrides } from './change-contexts.js';
 import { loadContexts } from './choose-cluster.js';
 import { type ClusterContext, parseContext } from './contexts.js';

@@ -3,7 +3,7 @@ import type { Agent } from 'node:http';
 import { messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { systemClock } from '../../base/system/clock.js';
-import { type Access, type NodeAccess, accessForRole } from '../../client/access.js';
+import { type Access, accessForRole, type NodeAccess } from '../../client/access.js';
 import { ConnectionFailure, type HttpResponse, readBody, sendRequest } from '../../client/http-request.js';
 import { type Address, parseLocation } from '../../net/address.js';
 import { createConnectionPool } from '../../net/dial.js';

@@ -1,8 +1,8 @@
 /** Implements `context show`: prints the selected cluster and the source of each setting. */
 import { formatAddress } from '../../net/address.js';
-import type { Console } from '../console.js';
-import { formatDocument, type OutputFormat } from '../output-form.js';
-import { formatTable } from '../table.js';
+import type { Console } from '../output/console.js';
+import { formatDocument, type OutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
 import { mastersText } from './change-contexts.js';
 import { type ChosenCluster, configPath, loadContexts } from './choose-cluster.js';
 

@@ -4,11 +4,11 @@
  */
 import { type Address, formatAddress } from '../../net/address.js';
 import { sanitize } from '../../views/text/width.js';
-import type { Console } from '../console.js';
-import { formatDocument, type OutputFormat } from '../output-form.js';
-import { formatTable } from '../table.js';
+import type { Console } from '../output/console.js';
+import { formatDocument, type OutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
 import { type MasterProbe, probeMaster } from './probe-master.js';
-import type { ResolvedCluster } from './reach-cluster.js';
+import type { ResolvedCluster } from './resolve-cluster.js';
 
 /** The same exit status as for NO_MASTER. */
 const NO_LEADER_STATUS = 5;

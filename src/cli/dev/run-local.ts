@@ -3,8 +3,8 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { withUmask } from '../../daemon/lifecycle/umask.js';
 import { formatAddress } from '../../net/address.js';
 import { runAttached } from '../../runtime/process/run-attached.js';
-import { CommandFailure } from '../command-failure.js';
-import type { Interrupts } from '../interrupts.js';
+import { CommandFailure } from '../errors/command-failure.js';
+import type { Interrupts } from '../input/interrupts.js';
 import type { TaskRequestInput } from '../launch/task-request.js';
 import { DEFAULT_CPUS, DEFAULT_DISK, DEFAULT_MEM } from '../launch/task-resources.js';
 

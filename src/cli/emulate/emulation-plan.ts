@@ -8,7 +8,7 @@ import type { EmulationOptions, LeaderKillOptions } from '../../daemon/emulator/
 import type { WorkloadOptions } from '../../daemon/emulator/workload.js';
 import { Resources } from '../../offers/resources/resources.js';
 import { sample } from '../../simulator/distribution.js';
-import { isHelp } from '../usual-names.js';
+import { isHelp } from '../args/aliases.js';
 import { MAX_EMULATED_AGENTS } from './emulate-flags.js';
 
 export interface EmulateFlags {

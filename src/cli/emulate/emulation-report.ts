@@ -1,11 +1,11 @@
 /** Formats the results of an emulation as JSON and as text. */
 import { formatBytes, formatCount, formatCounted, formatPercent, formatRate } from '../../base/text/format.js';
-import { DurationHistogram, type UnfinishedDurations, type Quantiles } from '../../daemon/emulator/durations.js';
-import type { EmulationResult, FailoverTimes, EmulationSample } from '../../daemon/emulator/emulation.js';
+import { DurationHistogram, type Quantiles, type UnfinishedDurations } from '../../daemon/emulator/durations.js';
+import type { EmulationResult, EmulationSample, FailoverTimes } from '../../daemon/emulator/emulation.js';
 import type { LeaderPauses } from '../../daemon/emulator/pauses.js';
-import { formatTable } from '../table.js';
+import { formatTable } from '../output/table.js';
 import type { EmulationPlan } from './emulation-plan.js';
-import { formatPauses, pausesRecord, roundSignificant, toRoundedSeconds, formatMeasuredSeconds } from './figures.js';
+import { formatMeasuredSeconds, formatPauses, pausesRecord, roundSignificant, toRoundedSeconds } from './figures.js';
 
 export type EmulationRecord = ReturnType<typeof emulationRecord>;
 
@@ -201,7 +201,9 @@ function failoverLines({ failovers, recovery_seconds: recovery }: EmulationRecor
   const quantiles = (['p50', 'p99'] as const).map((name) => [
     name,
     '',
-    ...[recovery.first_offer, recovery.frameworks_back, recovery.agents_back].map((one) => formatMeasuredSeconds(one[name])),
+    ...[recovery.first_offer, recovery.frameworks_back, recovery.agents_back].map((one) =>
+      formatMeasuredSeconds(one[name]),
+    ),
   ]);
   const head = ['KILL', 'TASKS', 'FIRST OFFER', 'FRAMEWORKS BACK', 'AGENTS BACK', 'PAUSE', 'COLLECTOR'];
   return ['', ...formatTable(head, rows.length === 1 ? rows : [...rows, ...quantiles])];

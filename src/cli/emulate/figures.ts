@@ -16,7 +16,9 @@ export function pausesRecord({ collectorMs, eventLoopMs, hasGap = false }: Leade
 
 /** Formats the longest event loop pause and the longest garbage collection pause. */
 export function formatPauses({ collector, event_loop, has_gap }: ReturnType<typeof pausesRecord>): readonly string[] {
-  return [event_loop, collector].map((one) => (has_gap && one !== null ? `>=${formatMeasuredSeconds(one)}` : formatMeasuredSeconds(one)));
+  return [event_loop, collector].map((one) =>
+    has_gap && one !== null ? `>=${formatMeasuredSeconds(one)}` : formatMeasuredSeconds(one),
+  );
 }
 
 /** Formats a duration given in seconds, such as `38ms`, `2.4s` or `104s`. */

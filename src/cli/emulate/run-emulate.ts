@@ -16,13 +16,13 @@ import { Emulation, type EmulationSample } from '../../daemon/emulator/emulation
 import type { TargetMasters } from '../../daemon/emulator/masters.js';
 import { onTerminationSignal } from '../../daemon/lifecycle/signals.js';
 import { formatAddress, parseAddresses } from '../../net/address.js';
-import { openConsole } from '../console.js';
-import { Progress } from '../progress.js';
+import { openConsole } from '../output/console.js';
+import { Progress } from '../output/progress.js';
 import { planEmulation } from './emulation-plan.js';
 import { emulationRecord, emulationText, emulationTitle } from './emulation-report.js';
-import { runScaleSweep } from './run-ladder.js';
+import { type EmulateOptions, type EmulationSetup, startMasters } from './emulation-setup.js';
+import { runScaleSweep } from './run-sweep.js';
 import { TimeSeriesWriter } from './series.js';
-import { type EmulateOptions, type EmulationSetup, startMasters } from './stage.js';
 
 const DEFAULT_OPEN_FILES = 1024;
 

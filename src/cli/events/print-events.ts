@@ -4,16 +4,16 @@
  */
 import { MesoError } from '../../base/error.js';
 import { formatClock, formatTime } from '../../base/text/format.js';
-import { severityGlyph } from '../../views/facts/glyphs.js';
-import type { EventRow } from '../../views/facts/rows.js';
+import { severityGlyph } from '../../views/fields/health/glyphs.js';
+import type { EventRow } from '../../views/fields/rows.js';
 import { type EventLine, formatEventLines } from '../../views/model/cluster-model.js';
-import type { EventFormatContext } from '../../views/model/event-words.js';
+import type { EventFormatContext } from '../../views/model/format-events.js';
 import { Event, type Kind } from '../../wire/gen/mesoctl-api.js';
 import { encodeJson } from '../../wire/json.js';
 import type { ClusterSession } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
+import { Interrupts } from '../input/interrupts.js';
 import { followClusterEvents, formatReconnectNotice, printListeningNotice } from '../list/follow.js';
-import { colorText } from '../severity-color.js';
+import { colorText } from '../output/severity-color.js';
 
 export type EventKind = EventRow['kind'];
 
@@ -40,7 +40,11 @@ const STREAM_KINDS: Readonly<Record<EventKind, { readonly told: readonly Kind[];
 };
 
 /** Protocol events that are not printed. SUBSCRIBED is printed, because it marks a gap after a lost connection. */
-const HIDDEN_EVENT_TYPES: ReadonlySet<Event['type']> = new Set<Event['type']>(['SNAPSHOT', 'SNAPSHOT_END', 'HEARTBEAT']);
+const HIDDEN_EVENT_TYPES: ReadonlySet<Event['type']> = new Set<Event['type']>([
+  'SNAPSHOT',
+  'SNAPSHOT_END',
+  'HEARTBEAT',
+]);
 
 /** Returns the exit status. */
 export async function printEvents(options: EventOptions, session: ClusterSession): Promise<number> {
@@ -88,7 +92,8 @@ function kindsOf({ kinds, form }: EventOptions): readonly Kind[] {
 /** Formats one event as lines, given the model before the event is applied. */
 type EventFormatter = (event: Event, model: EventFormatContext) => readonly string[];
 
-const formatWireEvent: EventFormatter = (event) => (HIDDEN_EVENT_TYPES.has(event.type) ? [] : [encodeJson(Event, event)]);
+const formatWireEvent: EventFormatter = (event) =>
+  HIDDEN_EVENT_TYPES.has(event.type) ? [] : [encodeJson(Event, event)];
 
 /**
  * Returns a formatter for text output. Detail events (offers and changes without their own message) appear only if

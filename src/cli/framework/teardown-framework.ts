@@ -6,11 +6,11 @@ import { sh } from '../../base/text/shell-word.js';
 import type { Framework, Response_Find } from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
-import { FRAMEWORK_REFERENCE, resolveReference, TASK_REFERENCE } from '../cluster/find-one.js';
 import { outcomeUnknown } from '../cluster/outcome-unknown.js';
+import { FRAMEWORK_REFERENCE, resolveReference, TASK_REFERENCE } from '../cluster/resolve-reference.js';
 import { sendChange } from '../cluster/send-change.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
-import { type ConfirmOptions, confirm } from '../confirm.js';
+import { type ConfirmOptions, confirm } from '../input/confirm.js';
 
 export interface TeardownOptions extends ConfirmOptions {
   readonly reference: string;

@@ -1,10 +1,10 @@
 /** Formats the images of agents as table rows and as JSON records (docs/schemas/image-list.json). */
 import { formatAgeOf, formatBytes } from '../../base/text/format.js';
-import { type Column, sanitizeCell } from '../../views/facts/field.js';
-import { timeRecord } from '../../views/facts/json.js';
-import type { Severity } from '../../views/facts/rows.js';
+import { type Column, sanitizeCell } from '../../views/fields/field.js';
+import { timeRecord } from '../../views/fields/json.js';
+import type { Severity } from '../../views/fields/rows.js';
 import type * as extension from '../../wire/gen/mesoctl-agent.js';
-import { type AgentCallResult, nameOfAgent } from './ask-agents.js';
+import { type AgentCallResult, nameOfAgent } from './call-agents.js';
 
 export interface ImageRow {
   readonly agentId: string;

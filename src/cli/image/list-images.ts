@@ -1,10 +1,10 @@
 /** Implements `image list`: prints the images that agents store and the containers that use them. */
-import { plainRowContext } from '../../views/facts/field.js';
+import { plainRowContext } from '../../views/fields/field.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
 import { ListTable } from '../list/list-table.js';
-import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
-import { callAgents, findAgents } from './ask-agents.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output/output-format.js';
+import { callAgents, findAgents } from './call-agents.js';
 import { IMAGE_COLUMNS, type ImageRow, imageRecords, imageRows } from './image-rows.js';
 
 export type ImageListFlags = Pick<ListFlags, 'json' | 'columns' | 'no-header'> & {
@@ -22,7 +22,11 @@ export async function listImages(flags: ImageListFlags, session: ClusterSession)
   await printImages(rows, flags, session);
 }
 
-export async function printImages(rows: readonly ImageRow[], flags: ImageListFlags, session: ClusterSession): Promise<void> {
+export async function printImages(
+  rows: readonly ImageRow[],
+  flags: ImageListFlags,
+  session: ClusterSession,
+): Promise<void> {
   const { console, nowMs } = session;
   const form = outputFormatOf(flags);
   const columns = chooseColumns(flags.columns, form, IMAGE_COLUMNS);

@@ -1,7 +1,7 @@
 /** Implements `image prune`: deletes images that no container uses. */
 import { formatCounted } from '../../base/text/format.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
-import { callAgents, findAgents } from './ask-agents.js';
+import { callAgents, findAgents } from './call-agents.js';
 import { imageRows } from './image-rows.js';
 import { type ImageListFlags, printImages } from './list-images.js';
 

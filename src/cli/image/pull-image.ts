@@ -4,9 +4,9 @@ import { formatBytes, formatCounted, formatPercent } from '../../base/text/forma
 import { parseImageReference } from '../../runtime/provision/reference.js';
 import type { Agent } from '../../wire/gen/mesoctl-api.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
-import { readFlagFile } from '../flag-file.js';
-import { Progress } from '../progress.js';
-import { callAgent, callAgents, findAgents } from './ask-agents.js';
+import { readFlagFile } from '../input/flag-file.js';
+import { Progress } from '../output/progress.js';
+import { callAgent, callAgents, findAgents } from './call-agents.js';
 import { imageRows } from './image-rows.js';
 import { type ImageListFlags, printImages } from './list-images.js';
 

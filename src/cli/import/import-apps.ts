@@ -6,10 +6,10 @@ import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
 import { sanitize } from '../../views/text/width.js';
 import { nameOfApp } from '../app/app-name.js';
-import { parseTimeoutFlag } from '../client-flags.js';
+import { parseTimeoutFlag } from '../args/client-flags.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from '../services/services-session.js';
-import { extractDefinitions } from './found-definitions.js';
+import { extractDefinitions } from './extract-definitions.js';
 import { type ImportItem, planImport } from './import-plan.js';
 import { readMarathonSource } from './marathon-source.js';
 

@@ -3,9 +3,9 @@
  * module is pure.
  */
 
-import { isDeepEqual } from '../../services/core/configuration.js';
+import { isDeepEqual } from '../../services/core/apps/configuration.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
-import { describeDockerEngineRequirement } from '../../services/placement/engine-needs.js';
+import { describeDockerEngineRequirement } from '../../services/placement/docker-requirements.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
@@ -16,8 +16,8 @@ import { readAppOrPod } from '../../services/spec/read-pod.js';
 import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
 import { formatWarning, type OnWarnings } from '../../services/spec/warnings.js';
 import { describeChange } from '../app/describe-change.js';
-import { normalizeJobDefinition } from '../job/kept-job.js';
-import type { ImportedDefinition, Json } from './found-definitions.js';
+import { normalizeJobDefinition } from '../job/normalize-job.js';
+import type { ImportedDefinition, Json } from './extract-definitions.js';
 
 export interface ExistingDefinitions {
   readonly apps: readonly AppReport[];
@@ -107,7 +107,10 @@ function userNotes(spec: ImageWorkload, defaultUser: string): readonly string[] 
   return [`runs as ${defaultUser}${where}: if its image needs root, give it "user: root"`];
 }
 
-function planGroup({ dependencies, enforceRole, id, kind }: DefinitionOf<'group'>, { groups }: ExistingDefinitions): ImportItem {
+function planGroup(
+  { dependencies, enforceRole, id, kind }: DefinitionOf<'group'>,
+  { groups }: ExistingDefinitions,
+): ImportItem {
   const before = groups.find((group) => group.id === id);
   const json = { dependencies, enforceRole };
   const isThere = before !== undefined && (before.dependencies.length > 0 || before.enforceRole);
@@ -120,7 +123,10 @@ function planGroup({ dependencies, enforceRole, id, kind }: DefinitionOf<'group'
   return { kind, id, fate, text: isEqual ? 'nothing changes.' : `${words.join(', ')}.`, notes: [], json };
 }
 
-function planJob({ id, json, kind }: DefinitionOf<'job'>, { defaults, defaultUser, jobs, nowMs }: ExistingDefinitions): ImportItem {
+function planJob(
+  { id, json, kind }: DefinitionOf<'job'>,
+  { defaults, defaultUser, jobs, nowMs }: ExistingDefinitions,
+): ImportItem {
   const before = jobs.find((job) => job.spec.id === id);
   const spec = normalizeJobDefinition(json, nowMs, { before: before?.spec, defaults });
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);

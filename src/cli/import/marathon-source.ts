@@ -1,6 +1,6 @@
 /** Reads definitions from a running Marathon or Metronome, using only GET requests, or from a saved response. */
 import { MesoError, messageOf } from '../../base/error.js';
-import { readFlagInput, STDIN } from '../flag-file.js';
+import { readFlagInput, STDIN } from '../input/flag-file.js';
 
 export interface MarathonSource {
   /** Display name of the source, without any password. */

@@ -1,7 +1,7 @@
 /** Implements `job delete`: deletes jobs and all their runs, including active ones. */
 import { formatCounted } from '../../base/text/format.js';
 import { withinTimeout } from '../cluster/session.js';
-import { type ConfirmOptions, confirm } from '../confirm.js';
+import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { findJob } from './job-name.js';
 

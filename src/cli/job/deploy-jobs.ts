@@ -1,17 +1,17 @@
 /** Submits the jobs in the files of `app deploy`. Unlike apps, they have no deployment to wait for. */
 import { MesoError } from '../../base/error.js';
-import { isDeepEqual } from '../../services/core/configuration.js';
+import { isDeepEqual } from '../../services/core/apps/configuration.js';
 import { nextDueOf } from '../../services/jobs/due-times.js';
 import { nextDue } from '../../services/jobs/schedule/next-due.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import { jobWarnings } from '../../services/spec/job-warnings.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { formatWarning } from '../../services/spec/warnings.js';
-import { dueTimeText } from '../../views/facts/job.js';
+import { dueTimeText } from '../../views/fields/services/job.js';
 import type { FoundDefinition } from '../app/definition-files.js';
 import { withinTimeout } from '../cluster/session.js';
 import type { ServicesSession } from '../services/services-session.js';
-import { normalizeJobDefinition } from './kept-job.js';
+import { normalizeJobDefinition } from './normalize-job.js';
 
 export async function deployJobs(
   found: readonly FoundDefinition[],

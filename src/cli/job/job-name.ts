@@ -5,7 +5,7 @@ import { findNearest } from '../../base/text/nearest.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
-import { JOB_ID_RULE, ID_SEGMENT_PATTERN } from '../../services/spec/app-id.js';
+import { ID_SEGMENT_PATTERN, JOB_ID_RULE } from '../../services/spec/app-id.js';
 
 /** Throws NOT_FOUND. */
 export function findJob<Found extends { readonly spec: { readonly id: string } }>(

@@ -1,7 +1,7 @@
 /** Converts the flags of `job run` and `job schedule` into a job definition. */
 import { ROOT_USER } from '../../services/spec/image-semantics.js';
 import { buildAppDefinition } from '../app/app-request.js';
-import { invalidFlagError } from '../bad-flag.js';
+import { invalidFlagError } from '../args/bad-flag.js';
 import { parseImageOptions } from '../launch/image-request.js';
 import type { TaskRequestInput } from '../launch/task-request.js';
 import { volumeNameOf } from '../launch/task-volume.js';
@@ -19,12 +19,18 @@ const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const;
 /** Builds the `run` section of a job. Throws BAD_INPUT that names the flag. */
 export function buildJobRunSpec({ killAfter, retries, ...input }: JobInput, env: NodeJS.ProcessEnv): Json {
   if (input.volumes?.some((text) => volumeNameOf(text) !== undefined))
-    throw invalidFlagError('--volume', 'a job cannot have a persistent volume: mount an absolute path of the agent instead');
+    throw invalidFlagError(
+      '--volume',
+      'a job cannot have a persistent volume: mount an absolute path of the agent instead',
+    );
   const app = buildAppDefinition('/job', input, env);
   const { container, fetch, healthChecks: _checks, id: _id, portDefinitions: _ports, ...run } = app;
   const { docker, type, volumes } = (container ?? {}) as { docker?: Json; type?: string; volumes?: readonly Json[] };
   if (type !== 'DOCKER' && (input.dockerParams ?? []).length > 0)
-    throw invalidFlagError('--docker-param', 'a job stores it only in a container of type DOCKER: add --runtime docker');
+    throw invalidFlagError(
+      '--docker-param',
+      'a job stores it only in a container of type DOCKER: add --runtime docker',
+    );
   return {
     ...run,
     artifacts: fetch,

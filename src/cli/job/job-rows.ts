@@ -2,10 +2,10 @@
 import { formatAge, formatAgeOf, formatSpan } from '../../base/text/format.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run, RunState } from '../../services/jobs/protocol.js';
-import type { Column } from '../../views/facts/field.js';
-import { sanitizeCell } from '../../views/facts/field.js';
-import { compareJobs, scheduleText, severityOfRun } from '../../views/facts/job.js';
-import type { Severity } from '../../views/facts/rows.js';
+import type { Column } from '../../views/fields/field.js';
+import { sanitizeCell } from '../../views/fields/field.js';
+import type { Severity } from '../../views/fields/rows.js';
+import { compareJobs, scheduleText, severityOfRun } from '../../views/fields/services/job.js';
 
 export interface JobRow {
   readonly severity: Severity;

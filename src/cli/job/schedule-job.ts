@@ -7,12 +7,12 @@ import type { Schedule } from '../../services/jobs/job-spec.js';
 import { repeatsDayFields } from '../../services/jobs/schedule/cron-dialect.js';
 import { nextDue, validateSchedule } from '../../services/jobs/schedule/next-due.js';
 import { writeJob } from '../../services/spec/write-job.js';
-import { dueTimeText, isSuspended } from '../../views/facts/job.js';
-import { checkFlag } from '../bad-flag.js';
+import { dueTimeText, isSuspended } from '../../views/fields/services/job.js';
+import { checkFlag } from '../args/bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { checkJobId } from './job-name.js';
-import { type JobInput, buildJobRunSpec, updateJobRunSpec } from './job-request.js';
+import { buildJobRunSpec, type JobInput, updateJobRunSpec } from './job-request.js';
 
 export interface JobScheduleFlags extends ServicesSessionFlags {
   readonly cron: string;
@@ -37,7 +37,9 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
         suggestions: [sh`mesoctl job schedule ${id} --cron ${flags.cron} -- COMMAND`],
       });
     const kept = known && writeJob(known.spec);
-    const run = kept ? updateJobRunSpec(kept.run as Record<string, unknown>, input, process.env) : buildJobRunSpec(input, process.env);
+    const run = kept
+      ? updateJobRunSpec(kept.run as Record<string, unknown>, input, process.env)
+      : buildJobRunSpec(input, process.env);
     const job = { id, ...kept, run, schedules: [scheduleFrom(flags, known?.spec.schedules[0])] };
     const report = await withinTimeout(timeoutMs, 'the answer', (signal) => services.putJob(id, job, signal));
     if (isSuspended(report)) console.say(`${id} stays suspended. After ${sh`mesoctl job resume ${id}`} it runs at:`);

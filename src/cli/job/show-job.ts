@@ -5,18 +5,18 @@ import { formatAgeOf, formatScalar, formatSize } from '../../base/text/format.js
 import { sh } from '../../base/text/shell-word.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
-import { dueTimeText, scheduleText } from '../../views/facts/job.js';
+import { dueTimeText, scheduleText } from '../../views/fields/services/job.js';
 import type { AppLogFlags } from '../app/app-logs.js';
 import type { AppShowFlags } from '../app/show-app.js';
 import { withinTimeout } from '../cluster/session.js';
-import { formatDocument, outputFormatOf } from '../output-form.js';
+import { formatDocument, outputFormatOf } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
 import { imageFields, imageSemanticsOf } from '../services/image-fields.js';
 import { type ServicesSession, withServices } from '../services/services-session.js';
-import { formatDetailFields, type DetailSection } from '../show/facts.js';
-import { formatTable } from '../table.js';
+import { type DetailSection, formatDetailFields } from '../show/detail-fields.js';
 import { logNamesOf, showLogs } from '../task/task-logs.js';
 import { findJob, findRun, splitTarget } from './job-name.js';
-import { jobRecord, runRecord, formatRunDuration } from './job-rows.js';
+import { formatRunDuration, jobRecord, runRecord } from './job-rows.js';
 import { hasLog } from './run-remedy.js';
 
 const RUNS_SHOWN = 10;

@@ -5,10 +5,10 @@ import { formatCounted, formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
 import type { Run } from '../../services/jobs/protocol.js';
-import { isRunActive } from '../../views/facts/job.js';
+import { isRunActive } from '../../views/fields/services/job.js';
 import { type ChangeSession, withChangeSession } from '../app/change-session.js';
 import { withinTimeout } from '../cluster/session.js';
-import { confirm } from '../confirm.js';
+import { confirm } from '../input/confirm.js';
 import type { ServicesWatch } from '../services/services-watch.js';
 import { forcedKillText } from '../why/failure-remedy.js';
 import type { JobDeleteFlags } from './delete-jobs.js';
@@ -48,7 +48,12 @@ export function stopJob(target: string, flags: JobStopFlags): Promise<number> {
 }
 
 /** Prompts for confirmation if there are several runs or the context requires it. */
-function confirmStop(job: string, runs: readonly Run[], flags: JobStopFlags, { session }: ChangeSession): Promise<boolean> {
+function confirmStop(
+  job: string,
+  runs: readonly Run[],
+  flags: JobStopFlags,
+  { session }: ChangeSession,
+): Promise<boolean> {
   const { cluster, console } = session;
   if (runs.length === 1 && cluster.context?.confirm !== 'name') return Promise.resolve(true);
   const items = runs.map(({ id, state }) => `${id}, ${state}`);

@@ -4,7 +4,7 @@ import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ScheduleStep } from '../../services/client/services-client.js';
 import type { JobReport } from '../../services/http/reports.js';
-import { dueTimeText, isRunActive, isSuspended } from '../../views/facts/job.js';
+import { dueTimeText, isRunActive, isSuspended } from '../../views/fields/services/job.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServices } from '../services/services-session.js';
 import { findJob } from './job-name.js';

@@ -4,8 +4,8 @@
  */
 import { Resources } from '../../offers/resources/resources.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { type LaunchPart, type PlacementRequirements, type PlacedPart, placePart } from './launch-part.js';
-import { type RequiredAgentCapabilities, requiredCapabilitiesOf } from './runtime-agents.js';
+import { type RequiredAgentCapabilities, requiredCapabilitiesOf } from './agent-capabilities.js';
+import { type LaunchPart, type PlacedPart, type PlacementRequirements, placePart } from './launch-part.js';
 
 export interface FilledOffer {
   readonly offer: mesos.Offer;
@@ -16,7 +16,10 @@ export interface FilledOffer {
 /**
  * Picks an offer whose agent meets the requirements, or undefined. `offers` lazily yields those that are large enough.
  */
-export type OfferChooser = (offers: Iterable<mesos.Offer>, requirements: RequiredAgentCapabilities) => Promise<mesos.Offer | undefined>;
+export type OfferChooser = (
+  offers: Iterable<mesos.Offer>,
+  requirements: RequiredAgentCapabilities,
+) => Promise<mesos.Offer | undefined>;
 
 interface OfferCapacity {
   readonly offer: mesos.Offer;
@@ -30,7 +33,9 @@ export async function fillOffers(
   parts: readonly LaunchPart[],
   choose: OfferChooser,
 ): Promise<readonly FilledOffer[]> {
-  const capacities = offers.map((offer): OfferCapacity => ({ offer, parts: [], left: Resources.of(offer.resources ?? []) }));
+  const capacities = offers.map(
+    (offer): OfferCapacity => ({ offer, parts: [], left: Resources.of(offer.resources ?? []) }),
+  );
   const tooLarge = new Set<PlacementRequirements>();
   for (const part of parts) {
     if (tooLarge.has(part.need)) continue;

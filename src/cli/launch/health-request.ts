@@ -1,7 +1,7 @@
 /** Parses the `--health-*` flags into a Mesos health check. */
 import { parseDuration } from '../../base/text/duration.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { invalidFlagError, checkFlag } from '../bad-flag.js';
+import { checkFlag, invalidFlagError } from '../args/bad-flag.js';
 
 export interface HealthInput {
   /** A command line for sh. */
@@ -26,7 +26,10 @@ export function parseHealthCheck(input: HealthInput): mesos.HealthCheck | undefi
   const given = [cmd, http, tcp].filter((one) => one !== undefined).length;
   if (given === 0) {
     if (Object.values({ ...times, retries }).every((one) => one === undefined)) return undefined;
-    throw invalidFlagError('--health-*', 'says how to check, not what: add --health-http, --health-tcp or --health-cmd');
+    throw invalidFlagError(
+      '--health-*',
+      'says how to check, not what: add --health-http, --health-tcp or --health-cmd',
+    );
   }
   if (given > 1) throw invalidFlagError('--health-*', 'a task has one health check: by http, tcp or a command');
   return {

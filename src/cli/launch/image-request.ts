@@ -1,7 +1,7 @@
 /** Parses the flags that override what an image declares. Pure. */
 import { parseMegabytes } from '../../base/text/size.js';
 import { type ImageOptions, parameterNameOf, validateImageOptions } from '../../services/spec/image-options.js';
-import { invalidFlagError, checkFlag } from '../bad-flag.js';
+import { checkFlag, invalidFlagError } from '../args/bad-flag.js';
 
 export interface ImageInput {
   readonly entrypoint?: string | undefined;

@@ -1,17 +1,17 @@
 /** Implements `mesoctl task launch`: validates the request, runs the tasks, and relays their output and exit status. */
 import { currentUserName } from '../../base/system/account.js';
-import { invalidFlagError } from '../bad-flag.js';
-import { clientFlags, parseTimeoutFlag } from '../client-flags.js';
-import { type ClusterFlags, addContextToError } from '../context/choose-cluster.js';
-import { resolveClusterAccess, refreshContext } from '../context/reach-cluster.js';
-import { readFlagInput, STDIN } from '../flag-file.js';
-import { Interrupts, SIGPIPE_NUMBER } from '../interrupts.js';
+import { invalidFlagError } from '../args/bad-flag.js';
+import { clientFlags, parseTimeoutFlag } from '../args/client-flags.js';
+import { addContextToError, type ClusterFlags } from '../context/choose-cluster.js';
+import { refreshContext, resolveClusterAccess } from '../context/resolve-cluster.js';
+import { readFlagInput, STDIN } from '../input/flag-file.js';
+import { Interrupts, SIGPIPE_NUMBER } from '../input/interrupts.js';
 import { openOutput } from '../task/output.js';
 import type { Launch } from './launch-part.js';
 import { describePlacements, exitStatusOfAll } from './report-result.js';
 import { launchOf } from './requested-launch.js';
 import { type ConsoleFlags, openTaskConsole, type TaskConsole } from './task-console.js';
-import type { TaskPlacement } from './task-place.js';
+import type { TaskPlacement } from './task-placement.js';
 import { parseTaskRequest, type TaskRequestInput } from './task-request.js';
 import { TaskRun } from './task-run.js';
 
@@ -47,7 +47,13 @@ export interface LaunchFile {
 }
 
 /** Flags that are allowed with `--file`. All others describe the task and would conflict with the file. */
-const FLAGS_ALLOWED_WITH_FILE: ReadonlySet<string> = new Set([...Object.keys(clientFlags), 'file', 'role', 'detach', 'timeout']);
+const FLAGS_ALLOWED_WITH_FILE: ReadonlySet<string> = new Set([
+  ...Object.keys(clientFlags),
+  'file',
+  'role',
+  'detach',
+  'timeout',
+]);
 
 /** Launches the tasks that a file describes and returns the exit status. */
 export async function launchFile({ flags, path, role, words }: LaunchFile, options: LaunchOptions): Promise<number> {
@@ -55,9 +61,10 @@ export async function launchFile({ flags, path, role, words }: LaunchFile, optio
     ([name, value]) => value !== undefined && value !== false && !FLAGS_ALLOWED_WITH_FILE.has(name),
   );
   const described = [...given.map(([name]) => `--${name}`), ...(words === undefined ? [] : ['what follows --'])];
-  if (described.length > 0) throw invalidFlagError('--file', `it says all about its tasks: leave out ${described.join(', ')}`);
+  if (described.length > 0)
+    throw invalidFlagError('--file', `it says all about its tasks: leave out ${described.join(', ')}`);
   const text = await readFlagInput('--file', path);
-  const { parseLaunchFile } = await import('./written-launch.js');
+  const { parseLaunchFile } = await import('./launch-file.js');
   const file = path === STDIN ? 'stdin' : path;
   const launch = parseLaunchFile(text, { file, role, userName: currentUserName() });
   return run(() => launch, { ...options, isList: true });
@@ -96,7 +103,8 @@ async function run(describe: (console: TaskConsole | undefined) => Launch, optio
       leave,
     }).run();
     const places = results.flatMap((result) => (result.kind === 'detached' ? [result.place] : []));
-    if (places.length > 0) printPlacements(places, { ...options, isEncrypted: cluster.access?.authorities !== undefined });
+    if (places.length > 0)
+      printPlacements(places, { ...options, isEncrypted: cluster.access?.authorities !== undefined });
     await refreshContext(cluster, cluster.masters[0], process.env);
     return exitStatusOfAll(results, interrupts.first?.signal, say);
   } catch (error) {

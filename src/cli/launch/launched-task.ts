@@ -3,10 +3,10 @@
  * the updates.
  */
 
-import { createAgentClient, withAgentAccess } from '../../client/agent-place.js';
+import { createAgentClient, withAgentAccess } from '../../client/agent-endpoint.js';
 import { pause } from '../../client/back-off.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { RelocatingAgentClient } from '../../client/roaming-agent.js';
+import { RelocatingAgentClient } from '../../client/relocating-agent-client.js';
 import type { Address } from '../../net/address.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -19,7 +19,7 @@ import { forcedKillText } from '../why/failure-remedy.js';
 import { LabelledLines } from './labelled-lines.js';
 import type { PlacedTask } from './launch-part.js';
 import type { TaskConsole } from './task-console.js';
-import { describePorts, type TaskPlacement } from './task-place.js';
+import { describePorts, type TaskPlacement } from './task-placement.js';
 
 export interface LaunchedTaskOptions {
   /** If true, the task's output is not relayed. */

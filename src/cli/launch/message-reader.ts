@@ -7,8 +7,8 @@ import { isRejection, type Rejection } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { decodeJsonValue } from '../../wire/json.js';
 import type { EnumType, Field, MessageType } from '../../wire/schema.js';
+import { parseErrorAt, parseYamlText } from '../input/yaml-text.js';
 import { type Document, isMap, isScalar, isSeq, type LineCounter, type Node } from '../yaml.js';
-import { parseErrorAt, parseYamlText } from '../yaml-text.js';
 
 type Message = Record<string, unknown>;
 /** A YAML key or value node. Null if the value is empty. */

@@ -14,16 +14,20 @@ import { encodeRanges } from '../../offers/resources/value-text.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { requiredCapabilitiesOf } from './agent-capabilities.js';
 import type { PlacementRequirements } from './launch-part.js';
-import { requiredCapabilitiesOf } from './runtime-agents.js';
-import { type Amounts, STANDARD_RESOURCE_NAMES, plainResource } from './task-resources.js';
+import { type Amounts, plainResource, STANDARD_RESOURCE_NAMES } from './task-resources.js';
 
 /** Maximum number of reasons in a message. */
 const MAX_REASONS = 3;
 const MAX_PORTS = 16;
 
 /** Returns the explanation. `frameworkId` identifies the waiting framework, once it has subscribed. */
-export async function explainNoFit(client: OperatorClient, request: PlacementRequirements, frameworkId?: string): Promise<string> {
+export async function explainNoFit(
+  client: OperatorClient,
+  request: PlacementRequirements,
+  frameworkId?: string,
+): Promise<string> {
   const { amounts, onLoan, others, role } = request;
   const size = `${onLoan === true ? 'revocable ' : ''}${amountsText(amounts)}${others === undefined ? '' : `; ${others}`}`;
   const asked = `asked for ${size}${role === '*' ? '' : ` in role ${role}`}${placeText(request)}`;
@@ -57,7 +61,11 @@ function placeText(request: PlacementRequirements): string {
   return wanted.length === 0 ? '' : ` on an agent with ${wanted.join(' and ')}`;
 }
 
-async function queryMaster(client: OperatorClient, request: PlacementRequirements, frameworkId?: string): Promise<string> {
+async function queryMaster(
+  client: OperatorClient,
+  request: PlacementRequirements,
+  frameworkId?: string,
+): Promise<string> {
   const of = frameworkId === undefined ? {} : { framework_id: { value: frameworkId } };
   try {
     return describeWhy(await client.why({ ...of, role: request.role, resources: wanted(request) }));

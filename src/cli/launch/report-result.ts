@@ -2,9 +2,9 @@
 
 import { sh } from '../../base/text/shell-word.js';
 import { formatAddress } from '../../net/address.js';
-import { CommandFailure } from '../command-failure.js';
-import { incompleteTaskOutput } from '../lost-output.js';
-import { describePorts, type TaskPlacement } from './task-place.js';
+import { CommandFailure } from '../errors/command-failure.js';
+import { incompleteTaskOutput } from '../errors/lost-output.js';
+import { describePorts, type TaskPlacement } from './task-placement.js';
 import type { TaskRunResult } from './task-run.js';
 
 const COULD_NOT_RUN = 125;

@@ -2,7 +2,7 @@
 
 import { needsDockerEngine } from '../../wire/docker-parameters.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { invalidFlagError } from '../bad-flag.js';
+import { invalidFlagError } from '../args/bad-flag.js';
 import type { ImageInput } from './image-request.js';
 import { portMappingsOf, type TaskNetwork } from './task-network.js';
 
@@ -38,7 +38,10 @@ export function parseRuntime(input: RuntimeInput): RuntimeRequest | undefined {
   }
   if (image === undefined) throw invalidFlagError('--runtime', `a container of ${runtime} needs --image`);
   if (imageSecret !== undefined)
-    throw invalidFlagError('--image-secret-file', `${runtime} has the credentials of the agent: see its --docker-config`);
+    throw invalidFlagError(
+      '--image-secret-file',
+      `${runtime} has the credentials of the agent: see its --docker-config`,
+    );
   if (runtime === 'docker' && networks.length > 1) throw invalidFlagError('--network', 'an engine takes one');
   const given = dockerParams.map(parseParameter);
   if (runtime === 'lxc') return { name: runtime, parameters: [{ key: 'runtime', value: runtime }, ...given] };
@@ -47,7 +50,8 @@ export function parseRuntime(input: RuntimeInput): RuntimeRequest | undefined {
 
 export function parseParameter(text: string): mesos.Parameter {
   const [, key, value = ''] = /^(?:--)?([^=\s]+)=(.*)$/s.exec(text) ?? [];
-  if (key === undefined) throw invalidFlagError('--docker-param', `${JSON.stringify(text)} is not KEY=VALUE, as in shm-size=1g`);
+  if (key === undefined)
+    throw invalidFlagError('--docker-param', `${JSON.stringify(text)} is not KEY=VALUE, as in shm-size=1g`);
   return { key, value };
 }
 

@@ -1,7 +1,7 @@
 /** Flags that describe a task, the same for every command that runs one. */
 import { isRejection } from '../../base/rejection.js';
-import { invalidFlagError } from '../bad-flag.js';
-import { invalidFlagFileError, readFlagInput, STDIN } from '../flag-file.js';
+import { invalidFlagError } from '../args/bad-flag.js';
+import { invalidFlagFileError, readFlagInput, STDIN } from '../input/flag-file.js';
 import { Flags } from '../oclif.js';
 import { parseEnvFile } from './env-file.js';
 import type { HealthInput } from './health-request.js';
@@ -251,7 +251,8 @@ function healthInputOf(flags: TaskFlags): HealthInput {
 function checkStdin(flags: TaskFlags): void {
   const readers = [...(flags['env-file'] ?? []), flags['image-secret-file']].filter((path) => path === STDIN);
   if (readers.length > 1) throw invalidFlagError('--env-file', 'stdin can be read only once');
-  if (readers.length > 0 && flags.interactive === true) throw invalidFlagError('-i', 'stdin is read for the task already');
+  if (readers.length > 0 && flags.interactive === true)
+    throw invalidFlagError('-i', 'stdin is read for the task already');
 }
 
 async function readEnvFile(path: string): Promise<readonly string[]> {

@@ -2,7 +2,7 @@
 
 import { isHostname } from '../../base/text/hostname.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { invalidFlagError } from '../bad-flag.js';
+import { invalidFlagError } from '../args/bad-flag.js';
 
 /** The unparsed network flags. */
 export interface NetworkInput {
@@ -54,8 +54,10 @@ function parseNames(networks: readonly string[], isPublished: boolean): readonly
   if (wrong !== undefined)
     throw invalidFlagError('--network', wrong.trim() === '' ? 'a network has a name' : `${wrong} is named twice`);
   if (!networks.includes(HOST_NETWORK_NAME)) return networks;
-  if (networks.length > 1) throw invalidFlagError('--network', 'host is the network of the machine: it goes with no other');
-  if (isPublished) throw invalidFlagError('--publish', 'in the network of the machine every port is published as it is');
+  if (networks.length > 1)
+    throw invalidFlagError('--network', 'host is the network of the machine: it goes with no other');
+  if (isPublished)
+    throw invalidFlagError('--publish', 'in the network of the machine every port is published as it is');
   return [];
 }
 
@@ -64,7 +66,10 @@ function parsePublished(text: string): PublishedPort {
   const hostPort = host === undefined ? undefined : Number(host);
   const containerPort = Number(container);
   if (container === undefined || !isPort(containerPort) || (hostPort !== undefined && !isPort(hostPort)))
-    throw invalidFlagError('--publish', `${JSON.stringify(text)} is not PORT or PORT_OF_MACHINE:PORT, /udp behind it if it is`);
+    throw invalidFlagError(
+      '--publish',
+      `${JSON.stringify(text)} is not PORT or PORT_OF_MACHINE:PORT, /udp behind it if it is`,
+    );
   return { hostPort, containerPort, protocol: protocol.toLowerCase() === 'udp' ? 'udp' : 'tcp' };
 }
 

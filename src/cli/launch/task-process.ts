@@ -2,8 +2,8 @@
 import { withImageOptions } from '../../services/spec/image-options.js';
 import type { DockerSemantics } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { invalidFlagError } from '../bad-flag.js';
-import { commandFromArgs } from '../task/command-words.js';
+import { invalidFlagError } from '../args/bad-flag.js';
+import { commandFromArgs } from '../task/command-args.js';
 import { type ImageInput, parseImageOptions } from './image-request.js';
 import {
   commandForDocker,
@@ -48,7 +48,10 @@ export function parseTaskProcess(input: ProcessInput): TaskProcess {
 function engineProcess(input: ProcessInput, runtime: RuntimeRequest): TaskProcess {
   const { areWordsArguments, hostUser = 'root', imageSemantics, words } = input;
   if (hostUser !== 'root')
-    throw invalidFlagError('--host-user', 'a Docker engine cannot confine a container to a host user: leave out --runtime');
+    throw invalidFlagError(
+      '--host-user',
+      'a Docker engine cannot confine a container to a host user: leave out --runtime',
+    );
   return {
     command: areWordsArguments === true ? argumentsOf(words) : commandForDocker(words, runtime),
     runtime,

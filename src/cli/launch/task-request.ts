@@ -9,13 +9,13 @@ import { IMAGE_GRACE_SECONDS } from '../../services/spec/app-traits.js';
 import type { DockerSemantics } from '../../wire/docker-semantics.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { validateRole } from '../../wire/validation/roles.js';
-import { checkFlag } from '../bad-flag.js';
+import { checkFlag } from '../args/bad-flag.js';
 import { type HealthInput, parseHealthCheck } from './health-request.js';
 import type { RuntimeRequest } from './runtime-request.js';
 import { parseTaskFile } from './task-file.js';
 import { type NetworkInput, parseTaskNetwork, type TaskNetwork } from './task-network.js';
 import { type ProcessInput, parseTaskProcess } from './task-process.js';
-import { parseTaskResources, type ResourceInput, type RequestedResources } from './task-resources.js';
+import { parseTaskResources, type RequestedResources, type ResourceInput } from './task-resources.js';
 import { parseTaskVolume } from './task-volume.js';
 
 export interface TaskRequest extends RequestedResources {

@@ -6,7 +6,7 @@ import { parseResourceList } from '../../offers/resources/resource-text.js';
 import { Resources } from '../../offers/resources/resources.js';
 import { isAllocatableToRole } from '../../offers/resources/roles.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { invalidFlagError, checkFlag } from '../bad-flag.js';
+import { checkFlag, invalidFlagError } from '../args/bad-flag.js';
 
 /** Standard resource amounts: CPUs in cores, and memory and disk in MB. */
 export interface Amounts {
@@ -45,8 +45,11 @@ export const STANDARD_RESOURCE_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const;
 /** Throws BAD_INPUT naming the flag. */
 export function parseTaskResources(input: ResourceInput): RequestedResources {
   const listed = input.resources === undefined ? [] : checkFlag('--resources', parseListed(input.resources));
-  const twice = STANDARD_RESOURCE_NAMES.find((name) => input[name] !== undefined && listed.some((resource) => resource.name === name));
-  if (twice !== undefined) throw invalidFlagError('--resources', `it has ${twice}, and so has --${twice}: write it once`);
+  const twice = STANDARD_RESOURCE_NAMES.find(
+    (name) => input[name] !== undefined && listed.some((resource) => resource.name === name),
+  );
+  if (twice !== undefined)
+    throw invalidFlagError('--resources', `it has ${twice}, and so has --${twice}: write it once`);
   const { cpus = DEFAULT_CPUS, disk = DEFAULT_DISK, gpus, mem = DEFAULT_MEM } = input;
   const given: Amounts = {
     cpus: checkFlag('--cpus', parseCpus(cpus)),
@@ -89,7 +92,9 @@ export function resourcesOf(
   { amounts, others = Resources.empty }: RequestedResources,
   useRevocable: boolean | undefined,
 ): Resources {
-  return Resources.of(STANDARD_RESOURCE_NAMES.map((name) => plainResource(name, amounts[name] ?? 0, useRevocable))).add(others);
+  return Resources.of(STANDARD_RESOURCE_NAMES.map((name) => plainResource(name, amounts[name] ?? 0, useRevocable))).add(
+    others,
+  );
 }
 
 /** Builds a scalar resource. Only CPUs and memory can be revocable. */

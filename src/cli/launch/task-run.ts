@@ -13,7 +13,7 @@ import { sharedController } from '../../base/system/shared-signal.js';
 import type { Access } from '../../client/access.js';
 import { pause } from '../../client/back-off.js';
 import { OperatorClient } from '../../client/operator-client.js';
-import { findAgentAddress } from '../../client/roaming-agent.js';
+import { findAgentAddress } from '../../client/relocating-agent-client.js';
 import { SchedulerClient } from '../../client/scheduler-client.js';
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import type { Address } from '../../net/address.js';
@@ -23,8 +23,8 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { LAUNCH_LABEL } from '../../wire/launch-label.js';
 import type { Output } from '../task/output.js';
 import { outcomeOf, type TaskOutcome } from '../task/task-outcome.js';
+import { cachedCapabilityCheck, chooseOffer, type RequiredAgentCapabilities } from './agent-capabilities.js';
 import { fillOffers } from './fill-offers.js';
-import { PlacementMonitor } from './fit-watch.js';
 import {
   type Launch,
   type LaunchPart,
@@ -34,9 +34,9 @@ import {
   withNewIds,
 } from './launch-part.js';
 import { LaunchedTask, type LaunchedTaskOptions } from './launched-task.js';
-import { type RequiredAgentCapabilities, cachedCapabilityCheck, chooseOffer } from './runtime-agents.js';
+import { PlacementMonitor } from './placement-monitor.js';
 import type { TaskConsole } from './task-console.js';
-import type { TaskPlacement } from './task-place.js';
+import type { TaskPlacement } from './task-placement.js';
 
 export interface TaskRunOptions extends Output {
   readonly masters: readonly Address[];
@@ -253,7 +253,8 @@ export class TaskRun {
   async #fill(offers: readonly mesos.Offer[], parts: readonly LaunchPart[]) {
     const operator = this.#openOperator();
     const ask = cachedCapabilityCheck(operator);
-    const choose = (fitting: Iterable<mesos.Offer>, required: RequiredAgentCapabilities) => chooseOffer(fitting, required, operator, ask);
+    const choose = (fitting: Iterable<mesos.Offer>, required: RequiredAgentCapabilities) =>
+      chooseOffer(fitting, required, operator, ask);
     return fillOffers(offers, parts, choose).finally(() => operator.close());
   }
 
@@ -321,7 +322,8 @@ export class TaskRun {
     if (this.#options.interrupt.aborted) {
       for (const one of progress.tasks) this.#conclude(one, { kind: 'left', place: one.task.place });
     } else if (progress.launches >= MAX_LAUNCHES) {
-      for (const one of progress.tasks) this.#recordOutcome(one, { ...status, task_id: { value: one.task.place.taskId } });
+      for (const one of progress.tasks)
+        this.#recordOutcome(one, { ...status, task_id: { value: one.task.place.taskId } });
     } else {
       progress.tasks = [];
       progress.part = withNewIds(progress.part);

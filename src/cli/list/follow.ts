@@ -7,7 +7,7 @@ import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
 import type { Event, Kind } from '../../wire/gen/mesoctl-api.js';
 import { type ClusterSession, responseTimeoutError } from '../cluster/session.js';
-import type { Console } from '../console.js';
+import type { Console } from '../output/console.js';
 
 export interface FollowOptions {
   readonly kinds: readonly Kind[];

@@ -1,6 +1,6 @@
 /** The names that a list's --columns, --sort and --filter take, for help, manual and completion. Pure. */
-import { columnsOf, fieldsOf } from '../../views/facts/index.js';
-import type { TableName } from '../../views/facts/rows.js';
+import { columnsOf, fieldsOf } from '../../views/fields/index.js';
+import type { TableName } from '../../views/fields/rows.js';
 
 /** Part of a command's `helpExtras`. */
 export interface ListColumns {

@@ -1,7 +1,7 @@
 /** Entry point of the `NOUN list` commands: validates the flags, then prints or watches the list. */
-import type { TableName } from '../../views/facts/rows.js';
+import type { TableName } from '../../views/fields/rows.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
-import type { EntityType } from '../cluster/nouns.js';
+import type { EntityType } from '../cluster/entity-types.js';
 import { type SessionFlags, withSession } from '../cluster/session.js';
 import { type ListFlags, listOptionsOf } from './list-options.js';
 import { printList } from './print-list.js';

@@ -1,11 +1,11 @@
 /** Parses and validates the flags of list commands before any request is sent. */
 import { MesoError } from '../../base/error.js';
 import { splitList } from '../../base/text/split-list.js';
-import { type Column, findField } from '../../views/facts/field.js';
-import { columnsOf, fieldsOf } from '../../views/facts/index.js';
-import type { RowOf, TableName } from '../../views/facts/rows.js';
+import { type Column, findField } from '../../views/fields/field.js';
+import { columnsOf, fieldsOf } from '../../views/fields/index.js';
+import type { RowOf, TableName } from '../../views/fields/rows.js';
 import type { SortOrder } from '../../views/model/cluster-model.js';
-import { type OutputFormat, outputFormatOf } from '../output-form.js';
+import { type OutputFormat, outputFormatOf } from '../output/output-format.js';
 
 export interface ListFlags {
   readonly output?: OutputFormat | undefined;

@@ -3,11 +3,11 @@
  * awk sees every field. To fit a terminal, the least important columns are dropped and then the flexible one is
  * truncated. Piped output is never truncated.
  */
-import type { Column, RowContext } from '../../views/facts/field.js';
-import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../views/facts/fit.js';
-import type { Severity } from '../../views/facts/rows.js';
-import { truncateEnd, truncateMiddle, padEndTo, padStartTo, displayWidth } from '../../views/text/width.js';
-import { colorText } from '../severity-color.js';
+import type { Column, RowContext } from '../../views/fields/field.js';
+import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../views/fields/fit-columns.js';
+import type { Severity } from '../../views/fields/rows.js';
+import { displayWidth, padEndTo, padStartTo, truncateEnd, truncateMiddle } from '../../views/text/width.js';
+import { colorText } from '../output/severity-color.js';
 
 export interface TableOptions<R> {
   readonly columns: readonly Column<R>[];

@@ -1,13 +1,20 @@
 /** Prints one snapshot for `NOUN list` in the requested output format. */
-import { toJsonRecord } from '../../views/facts/json.js';
-import type { RowOf, TableName } from '../../views/facts/rows.js';
+import { toJsonRecord } from '../../views/fields/json.js';
+import type { RowOf, TableName } from '../../views/fields/rows.js';
+import type { EntityType } from '../cluster/entity-types.js';
 import { loadModel } from '../cluster/load-model.js';
-import type { EntityType } from '../cluster/nouns.js';
 import type { ClusterSession } from '../cluster/session.js';
-import { formatDocument } from '../output-form.js';
+import { formatDocument } from '../output/output-format.js';
 import type { ListOptions } from './list-options.js';
 import { ListTable } from './list-table.js';
-import { recoveringAgentsWarning, columnsFor, listRowContext, emptyListMessage, footerOf, openListView } from './rows.js';
+import {
+  columnsFor,
+  emptyListMessage,
+  footerOf,
+  listRowContext,
+  openListView,
+  recoveringAgentsWarning,
+} from './rows.js';
 
 /** Default row limit on a terminal. */
 export const TERMINAL_LIMIT = 200;

@@ -2,15 +2,15 @@
  * Implements `--watch` on a terminal with the renderer of `top`. Changes are redrawn at most four times a second, and
  * ages once a second. q and Ctrl-C quit, and Ctrl-Z suspends.
  */
-import type { RowOf, TableName } from '../../views/facts/rows.js';
+import type { RowOf, TableName } from '../../views/fields/rows.js';
 import { Painter } from '../../views/tui/painter.js';
-import { systemTuiTimers } from '../../views/tui/schedule.js';
 import { type Terminal, type TerminalHandlers, withTerminal } from '../../views/tui/terminal.js';
-import type { EntityType } from '../cluster/nouns.js';
+import { systemTuiTimers } from '../../views/tui/timers.js';
+import type { EntityType } from '../cluster/entity-types.js';
 import type { ClusterSession } from '../cluster/session.js';
 import { followClusterEvents } from './follow.js';
 import type { ListOptions } from './list-options.js';
-import { LiveListRenderer } from './list-picture.js';
+import { LiveListRenderer } from './list-renderer.js';
 
 const CHANGE_MS = 250;
 const TICK_MS = 1_000;
@@ -31,7 +31,9 @@ export async function repaintList<N extends TableName>(
   let repainter: Repainter | undefined;
   try {
     const ending = await withTerminal(process, systemTuiTimers, (terminal) => {
-      const painted = new Repainter(terminal, ({ columns, rows }) => renderer.frame({ columns, rows }, session.nowMs()));
+      const painted = new Repainter(terminal, ({ columns, rows }) =>
+        renderer.frame({ columns, rows }, session.nowMs()),
+      );
       repainter = painted;
       followClusterEvents(session, {
         kinds: noun.kinds,

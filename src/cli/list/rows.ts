@@ -1,12 +1,18 @@
 /** Row selection and messages that all output formats of a list share. */
 import { MesoError } from '../../base/error.js';
 import { formatCount, shortIdFormatter } from '../../base/text/format.js';
-import { type Column, plainRowContext, type RowContext } from '../../views/facts/field.js';
-import { columnsOf, fieldsOf } from '../../views/facts/index.js';
-import type { AgentRow, RowOf, TableName } from '../../views/facts/rows.js';
-import type { ClusterModel, SortOrder, SortedView, ClusterTotals, ViewOptions } from '../../views/model/cluster-model.js';
+import { type Column, plainRowContext, type RowContext } from '../../views/fields/field.js';
+import { columnsOf, fieldsOf } from '../../views/fields/index.js';
+import type { AgentRow, RowOf, TableName } from '../../views/fields/rows.js';
+import type {
+  ClusterModel,
+  ClusterTotals,
+  SortedView,
+  SortOrder,
+  ViewOptions,
+} from '../../views/model/cluster-model.js';
 import { findIncompleteFilterTerm } from '../../views/model/filter.js';
-import type { EntityType } from '../cluster/nouns.js';
+import type { EntityType } from '../cluster/entity-types.js';
 import type { ListOptions } from './list-options.js';
 
 /** Priority of the version column, close to that of the hostname. */
@@ -77,7 +83,10 @@ export function emptyListMessage<N extends TableName>({ one, many }: EntityType<
  * Warns that the list is incomplete until all agents have reregistered after a failover. Returns undefined if they
  * have, or if the list itself shows their state.
  */
-export function recoveringAgentsWarning<N extends TableName>({ kinds, table }: EntityType<N>, { agents }: ClusterTotals): string | undefined {
+export function recoveringAgentsWarning<N extends TableName>(
+  { kinds, table }: EntityType<N>,
+  { agents }: ClusterTotals,
+): string | undefined {
   const awaited = agents.get('RECOVERED') ?? 0;
   if (awaited === 0 || table === 'agents' || !kinds.includes('AGENTS')) return undefined;
   const who = awaited === 1 ? '1 agent has' : `${formatCount(awaited)} agents have`;

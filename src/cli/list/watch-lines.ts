@@ -4,16 +4,16 @@
  *
  * Invariant: applying the lines in order always yields the current list.
  */
-import { plainRowContext, type RowContext } from '../../views/facts/field.js';
-import { toJsonRecord } from '../../views/facts/json.js';
-import type { RowOf, TableName } from '../../views/facts/rows.js';
+import { plainRowContext, type RowContext } from '../../views/fields/field.js';
+import { toJsonRecord } from '../../views/fields/json.js';
+import type { RowOf, TableName } from '../../views/fields/rows.js';
 import type { ClusterModel, SortedView } from '../../views/model/cluster-model.js';
 import type { Event } from '../../wire/gen/mesoctl-api.js';
-import type { EntityType } from '../cluster/nouns.js';
+import type { EntityType } from '../cluster/entity-types.js';
+import { affectedRowKeys } from './affected-rows.js';
 import type { ListOptions } from './list-options.js';
 import { ListTable } from './list-table.js';
 import { columnsFor, listRowContext, openListView } from './rows.js';
-import { affectedRowKeys } from './touched.js';
 
 const FULL_SCAN_INTERVAL_SECONDS = 1;
 

@@ -1,9 +1,9 @@
 /** Implements `--watch`: a live table on a terminal, and otherwise one line per change. */
 import { MesoError } from '../../base/error.js';
-import type { RowOf, TableName } from '../../views/facts/rows.js';
-import type { EntityType } from '../cluster/nouns.js';
+import type { RowOf, TableName } from '../../views/fields/rows.js';
+import type { EntityType } from '../cluster/entity-types.js';
 import type { ClusterSession } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
+import { Interrupts } from '../input/interrupts.js';
 import { followClusterEvents, formatReconnectNotice, printListeningNotice } from './follow.js';
 import type { ListOptions } from './list-options.js';
 import { ListChangeFormatter } from './watch-lines.js';

@@ -7,16 +7,21 @@
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { timeRecord } from '../../views/facts/json.js';
-import { type MaintenanceMachine, machineArgument, machineName, countMachineTasks } from '../../views/facts/maintenance.js';
-import { withoutMachines, withWindow } from '../../views/facts/maintenance-schedule.js';
+import {
+  countMachineTasks,
+  type MaintenanceMachine,
+  machineArgument,
+  machineName,
+} from '../../views/fields/cluster/maintenance.js';
+import { withoutMachines, withWindow } from '../../views/fields/cluster/maintenance-schedule.js';
+import { timeRecord } from '../../views/fields/json.js';
 import type * as maintenance from '../../wire/gen/maintenance.js';
 import type * as master from '../../wire/gen/master.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
 import { sendChange } from '../cluster/send-change.js';
 import type { ClusterSession } from '../cluster/session.js';
-import { type ConfirmOptions, confirm } from '../confirm.js';
-import { findMachines, type MaintenanceSnapshot, readMaintenance } from './maintenance-picture.js';
+import { type ConfirmOptions, confirm } from '../input/confirm.js';
+import { findMachines, type MaintenanceSnapshot, readMaintenance } from './maintenance-snapshot.js';
 import { formatWindowTime } from './show-maintenance.js';
 
 export type MaintenanceChange =
@@ -166,7 +171,11 @@ function sentence(machine: MaintenanceMachine, change: MaintenanceChange, dryRun
 }
 
 /** Prints follow-up advice after a change. */
-function printFollowUp(machines: readonly MaintenanceMachine[], { kind }: MaintenanceChange, { console }: ClusterSession): void {
+function printFollowUp(
+  machines: readonly MaintenanceMachine[],
+  { kind }: MaintenanceChange,
+  { console }: ClusterSession,
+): void {
   const draining = machines
     .flatMap(({ agents }) => agents)
     .filter(({ state }) => state === 'DRAINING' || state === 'DRAINED');

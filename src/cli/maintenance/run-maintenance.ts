@@ -2,11 +2,11 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { systemClock } from '../../base/system/clock.js';
-import { parseDurationFlag } from '../client-flags.js';
+import { parseDurationFlag } from '../args/client-flags.js';
 import { type SessionFlags, withSession } from '../cluster/session.js';
-import { expandReferences } from '../references.js';
+import { expandReferences } from '../input/references.js';
 import { changeMaintenance, type MaintenanceChange } from './change-maintenance.js';
-import { parseTimeExpression } from './moment.js';
+import { parseTimeExpression } from './parse-time.js';
 
 export interface MaintenanceFlags extends SessionFlags {
   readonly yes?: boolean | undefined;

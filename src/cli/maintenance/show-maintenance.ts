@@ -4,15 +4,21 @@
 
 import { formatAge, formatAgeOf, formatCount, formatTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { timeRecord } from '../../views/facts/json.js';
-import { agentNames, type MaintenanceMachine, machineArgument, countMachineTasks, type MaintenanceWindowInfo } from '../../views/facts/maintenance.js';
+import {
+  agentNames,
+  countMachineTasks,
+  type MaintenanceMachine,
+  type MaintenanceWindowInfo,
+  machineArgument,
+} from '../../views/fields/cluster/maintenance.js';
+import { timeRecord } from '../../views/fields/json.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as allocator from '../../wire/gen/allocator.js';
 import { int64ToNumber } from '../../wire/int64.js';
 import { type ClusterSession, type SessionFlags, withSession } from '../cluster/session.js';
-import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
-import { formatTable } from '../table.js';
-import { type MaintenanceSnapshot, readMaintenance } from './maintenance-picture.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
+import { type MaintenanceSnapshot, readMaintenance } from './maintenance-snapshot.js';
 
 export interface ShowMaintenanceFlags extends SessionFlags {
   readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
@@ -68,7 +74,10 @@ function windowText({ machines, ...when }: MaintenanceWindowInfo, snapshot: Main
 }
 
 /** Formats a window, such as `from 2026-12-01 14:00:00 +00:00 (in 2h) for 1h`. */
-export function formatWindowTime({ start, seconds }: Pick<MaintenanceWindowInfo, 'start' | 'seconds'>, now: number): string {
+export function formatWindowTime(
+  { start, seconds }: Pick<MaintenanceWindowInfo, 'start' | 'seconds'>,
+  now: number,
+): string {
   const end = seconds === undefined ? undefined : start + seconds;
   const state =
     start > now
@@ -102,7 +111,10 @@ function windowRecord({ start, seconds, machines }: MaintenanceWindowInfo, snaps
   };
 }
 
-function machineRecord({ id, mode, agents, answers }: MaintenanceMachine, { frameworkName }: MaintenanceSnapshot): object {
+function machineRecord(
+  { id, mode, agents, answers }: MaintenanceMachine,
+  { frameworkName }: MaintenanceSnapshot,
+): object {
   return {
     hostname: id.hostname ?? null,
     ip: id.ip ?? null,

@@ -8,15 +8,15 @@ import { isRejection } from '../../base/rejection.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type NamedAddress, parseNamedAddress } from '../../daemon/config/flag-kinds.js';
 import {
-  leaderOf,
-  type MemberRow,
-  memberRows,
   type FailureTolerance,
   failureToleranceOf,
   failureToleranceText,
+  leaderOf,
+  type MemberRow,
+  memberRows,
   votersOf,
-} from '../../views/facts/member-rows.js';
-import { type MembershipChangeOptions, applyMembershipChange } from './change-members.js';
+} from '../../views/fields/cluster/member-rows.js';
+import { applyMembershipChange, type MembershipChangeOptions } from './change-members.js';
 import { fetchMembersFromLeader, type MastersSession } from './masters-session.js';
 
 /** JSON output, specified by docs/schemas/master-add.json. */

@@ -6,13 +6,13 @@
  */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { findNearest } from '../../base/text/nearest.js';
-import { memberStateText } from '../../views/facts/member-columns.js';
-import type { MemberRow } from '../../views/facts/member-rows.js';
+import { memberStateText } from '../../views/fields/cluster/member-columns.js';
+import type { MemberRow } from '../../views/fields/cluster/member-rows.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { outcomeUnknown } from '../cluster/outcome-unknown.js';
 import { withinTimeout } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
-import { Progress } from '../progress.js';
+import { Interrupts } from '../input/interrupts.js';
+import { Progress } from '../output/progress.js';
 import { findLeader, type MastersSession } from './masters-session.js';
 
 /** Options that all membership commands share. */

@@ -1,13 +1,19 @@
 /** Implements `master list`: prints the leader's view of the masters, or another master's view with a warning. */
 import type { SeenMembers } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
-import { plainRowContext } from '../../views/facts/field.js';
-import { MEMBER_COLUMNS, shortMemberId } from '../../views/facts/member-columns.js';
-import { leaderOf, type MemberRow, failureToleranceOf, failureToleranceText, votersOf } from '../../views/facts/member-rows.js';
+import { MEMBER_COLUMNS, shortMemberId } from '../../views/fields/cluster/member-columns.js';
+import {
+  failureToleranceOf,
+  failureToleranceText,
+  leaderOf,
+  type MemberRow,
+  votersOf,
+} from '../../views/fields/cluster/member-rows.js';
+import { plainRowContext } from '../../views/fields/field.js';
 import { type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
 import { ListTable } from '../list/list-table.js';
-import { formatDocument, outputFormatOf } from '../output-form.js';
+import { formatDocument, outputFormatOf } from '../output/output-format.js';
 import type { MastersSession } from './masters-session.js';
 import { rowsWithReleases } from './member-releases.js';
 
@@ -44,7 +50,9 @@ export async function printMembers(flags: MemberListFlags, session: MastersSessi
   if (rows.length === 0) return;
   const lines = form === 'name' ? rows.map(({ member }) => member.name) : tableLines(flags, rows, console);
   await console.print(`${lines.join('\n')}\n`);
-  console.hint(`${failureToleranceText(failureToleranceOf(votersOf(rows)))}${seen.isLeader ? '' : ', as far as is known from here'}`);
+  console.hint(
+    `${failureToleranceText(failureToleranceOf(votersOf(rows)))}${seen.isLeader ? '' : ', as far as is known from here'}`,
+  );
 }
 
 function tableLines(

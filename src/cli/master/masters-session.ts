@@ -3,7 +3,7 @@ import { MesoError } from '../../base/error.js';
 import { pause } from '../../client/back-off.js';
 import type { OperatorClient, SeenMembers } from '../../client/operator-client.js';
 import { formatAddress } from '../../net/address.js';
-import { leaderOf, type MemberRow, majorityOf, memberRows, votersOf } from '../../views/facts/member-rows.js';
+import { leaderOf, type MemberRow, majorityOf, memberRows, votersOf } from '../../views/fields/cluster/member-rows.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 
 export type MastersClient = Pick<

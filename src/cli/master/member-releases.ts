@@ -1,7 +1,7 @@
 /** Determines the release that each master runs, where possible. */
 import { FIRST_RELEASE } from '../../base/release.js';
 import type { OperatorClient, SeenMembers } from '../../client/operator-client.js';
-import { type MemberRow, memberRows } from '../../views/facts/member-rows.js';
+import { type MemberRow, memberRows } from '../../views/fields/cluster/member-rows.js';
 
 /**
  * The log feature level of the first release. It identifies that release, because all later ones have a higher level.

@@ -6,18 +6,18 @@
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import {
+  type FailureTolerance,
+  failureToleranceOf,
+  failureToleranceText,
   leaderOf,
   type MemberRow,
   majorityOf,
   memberRows,
-  type FailureTolerance,
-  failureToleranceOf,
-  failureToleranceText,
   votersOf,
-} from '../../views/facts/member-rows.js';
+} from '../../views/fields/cluster/member-rows.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
-import { confirmByName, type NameConfirmationOptions } from '../confirm.js';
-import { type MembershipChangeOptions, applyMembershipChange, memberByName, memberText } from './change-members.js';
+import { confirmByName, type NameConfirmationOptions } from '../input/confirm.js';
+import { applyMembershipChange, type MembershipChangeOptions, memberByName, memberText } from './change-members.js';
 import { fetchMembersFromLeader, findLeader, type MastersSession } from './masters-session.js';
 
 export interface RemoveOptions extends MembershipChangeOptions, NameConfirmationOptions {
@@ -138,7 +138,12 @@ function leadText(leader: string | undefined): string {
   return leader === undefined ? 'Who leads now, another master knows' : `${leader} leads`;
 }
 
-function jsonOf({ target, before }: Removal, after: FailureTolerance, leader: string | undefined, dryRun: boolean): string {
+function jsonOf(
+  { target, before }: Removal,
+  after: FailureTolerance,
+  leader: string | undefined,
+  dryRun: boolean,
+): string {
   const { name, id, raft_address } = target.member;
   const result: RemoveResult = { name, id, raft_address, before, after, leader: leader ?? null, dry_run: dryRun };
   return `${JSON.stringify(result, null, 2)}\n`;

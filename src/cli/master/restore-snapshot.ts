@@ -18,8 +18,8 @@ import { markForServices, servicesMarkerPath } from '../../daemon/master/service
 import { chownToWorkDirOwner } from '../../daemon/master/work-dir-owner.js';
 import { formatAddress, parseAddress } from '../../net/address.js';
 import { MEMBER_NAME } from '../../wire/validation/extension-call.js';
-import { confirmByName, type NameConfirmationOptions } from '../confirm.js';
-import type { Console } from '../console.js';
+import { confirmByName, type NameConfirmationOptions } from '../input/confirm.js';
+import type { Console } from '../output/console.js';
 import type { MembershipChangeOptions } from './change-members.js';
 
 export interface RestoreOptions extends MembershipChangeOptions, NameConfirmationOptions {

@@ -10,8 +10,8 @@ import { syncDirectory } from '../../base/system/durable-file.js';
 import { formatCount } from '../../base/text/format.js';
 import { verifySnapshot } from '../../daemon/master/registry/verify-snapshot.js';
 import { withinTimeout } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
-import { Progress } from '../progress.js';
+import { Interrupts } from '../input/interrupts.js';
+import { Progress } from '../output/progress.js';
 import type { MastersSession } from './masters-session.js';
 
 export interface SaveSnapshotOptions {
@@ -33,7 +33,11 @@ interface SaveResult {
 const STALL_MS = 30_000;
 
 /** Returns the exit status. */
-export async function saveSnapshot(file: string, options: SaveSnapshotOptions, session: MastersSession): Promise<number> {
+export async function saveSnapshot(
+  file: string,
+  options: SaveSnapshotOptions,
+  session: MastersSession,
+): Promise<number> {
   const { console } = session;
   const path = resolve(file);
   await checkTarget(file, path, options);

@@ -3,9 +3,9 @@
  * confirmation prompt.
  */
 import { MesoError } from '../../base/error.js';
-import { memberStateText } from '../../views/facts/member-columns.js';
-import { leaderOf, type MemberRow } from '../../views/facts/member-rows.js';
-import { type MembershipChangeOptions, applyMembershipChange, memberByName } from './change-members.js';
+import { memberStateText } from '../../views/fields/cluster/member-columns.js';
+import { leaderOf, type MemberRow } from '../../views/fields/cluster/member-rows.js';
+import { applyMembershipChange, type MembershipChangeOptions, memberByName } from './change-members.js';
 import { fetchMembersFromLeader, type MastersSession } from './masters-session.js';
 
 /** JSON output, specified by docs/schemas/master-transfer.json. */

@@ -1,9 +1,9 @@
 /** Formats the frameworks of a Mesos cluster as text. Frameworks that use the same features share one block. */
 import { formatCount, formatCounted } from '../../base/text/format.js';
-import { sanitize, displayWidth } from '../../views/text/width.js';
-import type { CountedFeatureUse, FrameworkReport } from './framework-uses.js';
+import { displayWidth, sanitize } from '../../views/text/width.js';
+import type { CountedFeatureUse, FrameworkReport } from './framework-features.js';
 import { canMigrateFramework } from './migration-record.js';
-import { featureKey, type FeatureUse, type SupportLevel } from './task-uses.js';
+import { type FeatureUse, featureKey, type SupportLevel } from './task-features.js';
 
 /** Line width and colouring of the report. */
 export interface ReportStyle {
@@ -27,7 +27,10 @@ export function frameworkBlocks(frameworks: readonly FrameworkReport[], style: R
     alike.set(kind, [...(alike.get(kind) ?? []), framework]);
   }
   return [...alike.values()]
-    .sort(([a], [b]) => Number(a !== undefined && canMigrateFramework(a)) - Number(b !== undefined && canMigrateFramework(b)))
+    .sort(
+      ([a], [b]) =>
+        Number(a !== undefined && canMigrateFramework(a)) - Number(b !== undefined && canMigrateFramework(b)),
+    )
     .flatMap((group) => ['', ...blockOf(group, style)]);
 }
 
@@ -64,7 +67,10 @@ function summed(group: readonly FrameworkReport[]): readonly CountedFeatureUse[]
  * Lists supported features together, and the others on one line each. The reasons for unsupported features appear at
  * the top of the report.
  */
-export function formatFeatureUses(uses: readonly (FeatureUse & Partial<CountedFeatureUse>)[], style: ReportStyle): readonly string[] {
+export function formatFeatureUses(
+  uses: readonly (FeatureUse & Partial<CountedFeatureUse>)[],
+  style: ReportStyle,
+): readonly string[] {
   const fine = uses.filter(({ verdict }) => verdict === 'works').map(nameOf);
   const rows = uses
     .filter(({ verdict }) => verdict !== 'works')

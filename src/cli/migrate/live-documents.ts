@@ -4,8 +4,13 @@ import { readBody, sendRequest } from '../../client/http-request.js';
 import { LeaderRoute } from '../../client/leader-route.js';
 import { errorOfResponse } from '../../client/response-error.js';
 import { type Address, formatAddress } from '../../net/address.js';
-import type { MesosAgentSummary } from './old-agents.js';
-import { type DocumentName, parseFlagsResponse, type MesosDocumentSource, saveDocumentsCommand } from './old-documents.js';
+import type { MesosAgentSummary } from './mesos-agents.js';
+import {
+  type DocumentName,
+  type MesosDocumentSource,
+  parseFlagsResponse,
+  saveDocumentsCommand,
+} from './mesos-documents.js';
 
 const MAX_FLAGS_BYTES = 1024 ** 2;
 const AGENT_TIMEOUT_MS = 2_000;

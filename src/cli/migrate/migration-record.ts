@@ -1,12 +1,13 @@
 /** The JSON of `migrate check`: docs/schemas/migrate-check.json. Pure. */
 import { shellCommand } from '../../base/text/shell-word.js';
-import type { CountedFeatureUse, FrameworkReport } from './framework-uses.js';
-import type { TranslatedMesosFlag } from './match-flags.js';
+import type { CountedFeatureUse, FrameworkReport } from './framework-features.js';
 import type { MigrationReport } from './migration-report.js';
+import type { TranslatedMesosFlag } from './translate-flags.js';
 
 /** Whether mesoctl supports all workloads and flags of the Mesos cluster. */
 export function canMigrateCluster({ agentFlags, frameworks, masterFlags, roles }: MigrationReport): boolean {
-  const isRefused = frameworks.some((one) => !canMigrateFramework(one)) || roles.some(({ verdict }) => verdict === 'no');
+  const isRefused =
+    frameworks.some((one) => !canMigrateFramework(one)) || roles.some(({ verdict }) => verdict === 'no');
   return !isRefused && ![...masterFlags, ...agentFlags].some(({ isLost }) => isLost);
 }
 

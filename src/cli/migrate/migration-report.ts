@@ -6,14 +6,20 @@
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import { type Address, splitAddress } from '../../net/address.js';
-import { type FrameworkReport, FrameworkFeatureCollector, text } from './framework-uses.js';
-import type { StreamedArrayHandlers } from './json-parts.js';
-import type { TranslatedMesosFlag } from './match-flags.js';
-import { MesosAgentCollector } from './old-agents.js';
-import { type MesosDocumentSource, type ReadOptions, readDocument, readFlagsOfAgents } from './old-documents.js';
-import { readQuotas, readWeights } from './old-settings.js';
-import { agentStartCommands, masterStartCommands, translateAgentFlags, translateMasterFlags, type DaemonStartCommand } from './start-lines.js';
-import type { FeatureUse } from './task-uses.js';
+import { FrameworkFeatureCollector, type FrameworkReport, text } from './framework-features.js';
+import { MesosAgentCollector } from './mesos-agents.js';
+import { type MesosDocumentSource, type ReadOptions, readDocument, readFlagsOfAgents } from './mesos-documents.js';
+import { readQuotas, readWeights } from './mesos-role-settings.js';
+import {
+  agentStartCommands,
+  type DaemonStartCommand,
+  masterStartCommands,
+  translateAgentFlags,
+  translateMasterFlags,
+} from './start-commands.js';
+import type { StreamedArrayHandlers } from './streaming-json.js';
+import type { FeatureUse } from './task-features.js';
+import type { TranslatedMesosFlag } from './translate-flags.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
@@ -107,7 +113,10 @@ async function readState(documents: MesosDocumentSource, options: ReadOptions) {
 }
 
 /** Reads `/slaves`, which has more detail than `/state`. Returns undefined if it is unavailable. */
-async function readAgents(documents: MesosDocumentSource, options: ReadOptions): Promise<MesosAgentCollector | undefined> {
+async function readAgents(
+  documents: MesosDocumentSource,
+  options: ReadOptions,
+): Promise<MesosAgentCollector | undefined> {
   const agents = new MesosAgentCollector();
   const slaves = await readDocument(documents, 'slaves', { slaves: (slave) => agents.add(slave) }, options);
   return slaves === undefined ? undefined : agents;

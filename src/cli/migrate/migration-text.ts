@@ -1,15 +1,21 @@
 /** Formats the `migrate check` report as text: the overall result, blockers, frameworks, flags and start commands. */
 import { formatCount, formatCounted } from '../../base/text/format.js';
 import { shellCommand } from '../../base/text/shell-word.js';
-import type { Severity } from '../../views/facts/rows.js';
-import { padEndTo, sanitize, displayWidth } from '../../views/text/width.js';
-import { colorText } from '../severity-color.js';
-import { frameworkBlocks, wrapWithPrefix, type ReportStyle, formatFeatureUses, truncatedNameList } from './framework-text.js';
-import type { TranslatedMesosFlag } from './match-flags.js';
+import type { Severity } from '../../views/fields/rows.js';
+import { displayWidth, padEndTo, sanitize } from '../../views/text/width.js';
+import { colorText } from '../output/severity-color.js';
+import {
+  formatFeatureUses,
+  frameworkBlocks,
+  type ReportStyle,
+  truncatedNameList,
+  wrapWithPrefix,
+} from './framework-text.js';
 import { canMigrateCluster, canMigrateFramework } from './migration-record.js';
 import type { MigrationReport } from './migration-report.js';
-import type { DaemonStartCommand } from './start-lines.js';
-import type { SupportLevel } from './task-uses.js';
+import type { DaemonStartCommand } from './start-commands.js';
+import type { SupportLevel } from './task-features.js';
+import type { TranslatedMesosFlag } from './translate-flags.js';
 
 /** Wrap width for prose. Commands and names are never truncated. */
 const MAX_WIDTH = 100;
@@ -62,14 +68,19 @@ function headline(report: MigrationReport): string {
 }
 
 /** Lists each blocker once, with the frameworks or flags that it affects. */
-function blockerLines({ agentFlags, frameworks, masterFlags, roles }: MigrationReport, style: ReportStyle): readonly string[] {
+function blockerLines(
+  { agentFlags, frameworks, masterFlags, roles }: MigrationReport,
+  style: ReportStyle,
+): readonly string[] {
   const who = new Map<string, Set<string>>();
   const add = (what: string, name: string) => who.set(what, (who.get(what) ?? new Set()).add(name));
   for (const { name, uses } of frameworks)
     for (const use of uses) if (use.verdict === 'no') add(`${use.what}: ${use.hint}`, name);
   for (const use of roles) if (use.verdict === 'no') add(`${use.what}: ${use.hint}`, 'no framework');
   for (const { isLost, name, remark } of [...masterFlags, ...agentFlags]) if (isLost) add(remark ?? name, `--${name}`);
-  return [...who].flatMap(([what, names]) => wrapWithPrefix('  - ', `${what} (${truncatedNameList([...names])})`, style));
+  return [...who].flatMap(([what, names]) =>
+    wrapWithPrefix('  - ', `${what} (${truncatedNameList([...names])})`, style),
+  );
 }
 
 function identity({ agents, cluster, source, tasks, version }: MigrationReport): string {
@@ -120,6 +131,9 @@ function startLines({ agents, agentsRead, lines, masters, quotas }: MigrationRep
 }
 
 function startLine({ command, daemon, isComplete, machines }: DaemonStartCommand): readonly string[] {
-  const on = daemon === 'master' ? machines.join() : `${formatCounted(machines.length, 'agent')}: ${truncatedNameList(machines)}`;
+  const on =
+    daemon === 'master'
+      ? machines.join()
+      : `${formatCounted(machines.length, 'agent')}: ${truncatedNameList(machines)}`;
   return [`  # On ${sanitize(on)}${isComplete ? '' : ' (flags could not be read)'}`, `  ${command}`];
 }

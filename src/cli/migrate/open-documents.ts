@@ -4,7 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { parseAddresses } from '../../net/address.js';
 import { HttpMesosDocuments } from './live-documents.js';
-import { type MesosDocumentSource, saveDocumentsCommand } from './old-documents.js';
+import { type MesosDocumentSource, saveDocumentsCommand } from './mesos-documents.js';
 import { SavedDocuments } from './saved-documents.js';
 
 /** `source` is a list of master addresses, a directory of documents, or a saved `/state` file. Throws BAD_INPUT. */

@@ -1,10 +1,10 @@
 /** Implements `mesoctl migrate check`: prints the report, and exits with 0 only if everything is supported. */
 import { systemClock } from '../../base/system/clock.js';
-import { parseTimeoutFlag } from '../client-flags.js';
+import { parseTimeoutFlag } from '../args/client-flags.js';
 import { withinTimeout } from '../cluster/session.js';
-import { type Console, openConsole } from '../console.js';
-import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
-import { Progress } from '../progress.js';
+import { type Console, openConsole } from '../output/console.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output/output-format.js';
+import { Progress } from '../output/progress.js';
 import { canMigrateCluster, migrationRecord } from './migration-record.js';
 import { reportMigration } from './migration-report.js';
 import { migrationText } from './migration-text.js';

@@ -5,8 +5,13 @@ import { TextDecoder } from 'node:util';
 import { MesoError } from '../../base/error.js';
 import { readTextFileSync } from '../../base/system/read-text.js';
 import type { Address } from '../../net/address.js';
-import type { MesosAgentSummary } from './old-agents.js';
-import { type DocumentName, parseFlagsResponse, type MesosDocumentSource, saveDocumentsCommand } from './old-documents.js';
+import type { MesosAgentSummary } from './mesos-agents.js';
+import {
+  type DocumentName,
+  type MesosDocumentSource,
+  parseFlagsResponse,
+  saveDocumentsCommand,
+} from './mesos-documents.js';
 
 /**
  * Documents in files named as by `curl -O`, optionally with `.json`. Agent flags are in `agents/`, named by hostname or

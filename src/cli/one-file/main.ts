@@ -6,9 +6,16 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { getAsset, getRawAsset } from 'node:sea';
 import { gunzipSync } from 'node:zlib';
-import { messageOf, CONFIG_ERROR_EXIT_STATUS } from '../../base/error.js';
+import { CONFIG_ERROR_EXIT_STATUS, messageOf } from '../../base/error.js';
 import { WORKER_ROOT_ENV } from '../../base/system/node-command.js';
-import { type PackedProgramManifest, chooseUnpackRoot, keepInUse, PROGRAM_DIR, removeUnusedBuilds, unpack } from './program-directory.js';
+import {
+  chooseUnpackRoot,
+  keepInUse,
+  type PackedProgramManifest,
+  PROGRAM_DIR,
+  removeUnusedBuilds,
+  unpack,
+} from './program-directory.js';
 
 function unpackProgram(): string {
   const contents: PackedProgramManifest = JSON.parse(getAsset('contents', 'utf8'));

@@ -59,7 +59,11 @@ function findUserHome(): string {
 }
 
 /** Unpacks missing or damaged files and returns the directory. `readFiles` is called only if a file must be written. */
-export function unpack(home: string, { name, unixSeconds, files }: PackedProgramManifest, readFiles: () => Buffer): string {
+export function unpack(
+  home: string,
+  { name, unixSeconds, files }: PackedProgramManifest,
+  readFiles: () => Buffer,
+): string {
   const directory = join(home, name);
   makeDirectory(directory);
   requireOwn(directory);

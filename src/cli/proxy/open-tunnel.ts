@@ -1,7 +1,7 @@
 /** Opens a tunnel to the leading master, through which a plain HTTP client acts with this user's credentials. */
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../base/error.js';
-import { type Access, type NodeAccess, accessForRole, authorizationHeader } from '../../client/access.js';
+import { type Access, accessForRole, authorizationHeader, type NodeAccess } from '../../client/access.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { type Address, formatAddress } from '../../net/address.js';
 import { dialHttp } from '../../net/dial.js';

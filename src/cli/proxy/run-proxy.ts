@@ -12,9 +12,9 @@ import { isLoopback } from '../../net/ip.js';
 import type { WhoAmI } from '../../wire/gen/mesoctl-security.js';
 import { callAccountApi } from '../account/account-calls.js';
 import { formatCaller } from '../account/account-records.js';
+import { type ListenFlags, parseListenEndpoint } from '../args/listen-address.js';
 import type { ClusterSession } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
-import { parseListenEndpoint, type ListenFlags } from '../listen-address.js';
+import { Interrupts } from '../input/interrupts.js';
 import { openProxyPort } from './proxy-port.js';
 
 /** Runs the proxy until a signal arrives, and returns the exit status. */

@@ -5,7 +5,7 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
-import { toQuotaAmounts, toQuotaConfigs, type Quota } from '../../views/facts/quota.js';
+import { type Quota, toQuotaAmounts, toQuotaConfigs } from '../../views/fields/cluster/quota.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as master from '../../wire/gen/master.js';
 import type * as quota from '../../wire/gen/quota.js';
@@ -13,7 +13,7 @@ import { validateQuotaConfigs } from '../../wire/validation/quota.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
 import { sendChange } from '../cluster/send-change.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
-import { type ConfirmOptions, confirm } from '../confirm.js';
+import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import { type AmountChanges, amountsText, withChanges } from './quota-amounts.js';
 import { explainQuotaRejection } from './quota-refusal.js';
 

@@ -1,11 +1,11 @@
 /** Implements `quota list`: prints each role's guarantees, limits and usage. */
 import { sh } from '../../base/text/shell-word.js';
-import { plainRowContext } from '../../views/facts/field.js';
+import { plainRowContext } from '../../views/fields/field.js';
 import { loadModel } from '../cluster/load-model.js';
 import { type ClusterSession, type SessionFlags, withSession } from '../cluster/session.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
 import { ListTable } from '../list/list-table.js';
-import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output/output-format.js';
 import { QUOTA_COLUMNS } from './quota-columns.js';
 import { type QuotaRow, quotaRecords, quotaRows } from './quota-rows.js';
 
@@ -31,7 +31,11 @@ export async function printQuotas(flags: QuotaListFlags, session: ClusterSession
   else await printTable(quotaRows(roles), flags, session);
 }
 
-async function printTable(rows: readonly QuotaRow[], flags: QuotaListFlags, { console }: ClusterSession): Promise<void> {
+async function printTable(
+  rows: readonly QuotaRow[],
+  flags: QuotaListFlags,
+  { console }: ClusterSession,
+): Promise<void> {
   const context = plainRowContext(0);
   const hasNotes = flags.columns !== undefined || rows.some(({ severity }) => severity === 'bad');
   const table = new ListTable(rows, context, {

@@ -2,8 +2,8 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { splitList } from '../../base/text/split-list.js';
-import { formatAmounts, validateResourceSpelling, parseAmount } from '../../offers/resources/amount-text.js';
-import type { QuotaAmounts } from '../../views/facts/quota.js';
+import { formatAmounts, parseAmount, validateResourceSpelling } from '../../offers/resources/amount-text.js';
+import type { QuotaAmounts } from '../../views/fields/cluster/quota.js';
 import { sanitize } from '../../views/text/width.js';
 
 /** New amounts by resource name. Null removes the amount. */

@@ -1,7 +1,7 @@
 /** Columns of the `quota list` table. */
 import { formatPercent } from '../../base/text/format.js';
 import { formatAmount } from '../../offers/resources/amount-text.js';
-import { type Column, sanitizeCell } from '../../views/facts/field.js';
+import { type Column, sanitizeCell } from '../../views/fields/field.js';
 import type { QuotaRow } from './quota-rows.js';
 
 export const QUOTA_COLUMNS: readonly Column<QuotaRow>[] = [

@@ -8,7 +8,7 @@ import { roundToThousandths } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { formatExactAmounts } from '../../offers/resources/amount-text.js';
 import { isStrictSubroleOf, parentRole } from '../../offers/resources/roles.js';
-import { type QuotaAmounts, toQuotaConfigs, type Quota } from '../../views/facts/quota.js';
+import { type Quota, type QuotaAmounts, toQuotaConfigs } from '../../views/fields/cluster/quota.js';
 import type * as master from '../../wire/gen/master.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 
@@ -36,7 +36,11 @@ interface Explanation {
 
 const NONE: Quota = { guarantees: {}, limits: {} };
 
-export async function explainQuotaRejection(error: MesoError, change: RejectedQuotaChange, session: ClusterSession): Promise<MesoError> {
+export async function explainQuotaRejection(
+  error: MesoError,
+  change: RejectedQuotaChange,
+  session: ClusterSession,
+): Promise<MesoError> {
   const { reason, message, suggestions } =
     limitContradiction(change) ?? guaranteeContradiction(change) ?? (await probeReason(change, session));
   // The master begins its text as Mesos does, with the name of a protobuf message that users of this command never see.

@@ -1,7 +1,7 @@
 /** Converts quotas into table rows, one per role and resource, and into JSON records (docs/schemas/quota-list.json). */
 import { STANDARD_NAMES } from '../../offers/resources/resource-kind.js';
-import { type QuotaAmounts, toQuotaAmounts } from '../../views/facts/quota.js';
-import type { Severity } from '../../views/facts/rows.js';
+import { type QuotaAmounts, toQuotaAmounts } from '../../views/fields/cluster/quota.js';
+import type { Severity } from '../../views/fields/rows.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 
 export interface QuotaRow {
@@ -51,7 +51,8 @@ export function quotaRecords(roles: readonly api.Role[]): readonly QuotaRecord[]
   return sorted(roles).map(({ name, quota = {} }) => {
     const { guarantees, limits, consumed, offered } = amountsIn(quota);
     const names = resourcesOf(quota);
-    const whole = (amounts: QuotaAmounts) => Object.fromEntries(names.map((resource) => [resource, amounts[resource] ?? 0]));
+    const whole = (amounts: QuotaAmounts) =>
+      Object.fromEntries(names.map((resource) => [resource, amounts[resource] ?? 0]));
     const met = Object.entries(guarantees).map(([resource, guarantee]) => {
       const part = metOf(guarantee, (consumed[resource] ?? 0) + (offered[resource] ?? 0));
       return [resource, Number(part.toFixed(4))] as const;

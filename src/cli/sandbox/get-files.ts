@@ -7,14 +7,14 @@ import { sharedSignal } from '../../base/system/shared-signal.js';
 import { formatBytes, formatCount, formatCounted } from '../../base/text/format.js';
 import { sanitize } from '../../views/text/width.js';
 import type { ClusterSession } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
-import { Progress } from '../progress.js';
+import { Interrupts } from '../input/interrupts.js';
+import { Progress } from '../output/progress.js';
 import { type Output, openOutput } from '../task/output.js';
 import { copyFile } from './copy-file.js';
 import { openSandbox, type Sandbox, unreadableError } from './open-sandbox.js';
-import { type PlannedFileCopy, type CopyPlan, safeLocalName, planCopies } from './plan-copies.js';
-import { noSuchFile, parseSandboxPath, agentFilePath } from './sandbox-entry.js';
-import { saveFile, fileExistsError, type ChunkWriter, writeError } from './save-file.js';
+import { type CopyPlan, type PlannedFileCopy, planCopies, safeLocalName } from './plan-copies.js';
+import { agentFilePath, noSuchFile, parseSandboxPath } from './sandbox-entry.js';
+import { type ChunkWriter, fileExistsError, saveFile, writeError } from './save-file.js';
 
 export interface GetFilesOptions {
   readonly reference: string;

@@ -3,12 +3,12 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { formatAgeOf, formatBytes } from '../../base/text/format.js';
 import { formatMode } from '../../runtime/sandbox/legacy-files.js';
-import { timeRecord } from '../../views/facts/json.js';
+import { timeRecord } from '../../views/fields/json.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
-import { formatDocument, type OutputFormat } from '../output-form.js';
-import { formatTable } from '../table.js';
+import { formatDocument, type OutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
 import { openSandbox, type Sandbox, unreadableError } from './open-sandbox.js';
 import { listOrStat, noSuchFile, parseSandboxPath, type SandboxEntry } from './sandbox-entry.js';
 

@@ -6,11 +6,11 @@
 import { MesoError } from '../../base/error.js';
 import { formatAgeOf } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { createAgentClient } from '../../client/agent-place.js';
-import { findAgentAddress, RelocatingAgentClient } from '../../client/roaming-agent.js';
-import { taskCauseLabel } from '../../views/facts/health.js';
-import { taskStateLabel } from '../../views/facts/task.js';
-import { taskSandboxPath } from '../../views/facts/task-detail.js';
+import { createAgentClient } from '../../client/agent-endpoint.js';
+import { findAgentAddress, RelocatingAgentClient } from '../../client/relocating-agent-client.js';
+import { taskStateLabel } from '../../views/fields/entities/task.js';
+import { taskSandboxPath } from '../../views/fields/entities/task-detail.js';
+import { taskCauseLabel } from '../../views/fields/health/health.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';

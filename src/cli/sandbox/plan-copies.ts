@@ -5,7 +5,7 @@
  */
 import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
-import { listOrStat, type SandboxLocation, readDirectory, type SandboxEntry } from './sandbox-entry.js';
+import { listOrStat, readDirectory, type SandboxEntry, type SandboxLocation } from './sandbox-entry.js';
 
 export interface PlannedFileCopy {
   /** Source path, relative to the sandbox. */
@@ -44,7 +44,12 @@ export function safeLocalName(name: string, platform = process.platform): string
 }
 
 /** Plans the download of the sandbox's `path` to `target`. Throws NOT_FOUND. */
-export async function planCopies(place: SandboxLocation, path: string, target: string, signal: AbortSignal): Promise<CopyPlan> {
+export async function planCopies(
+  place: SandboxLocation,
+  path: string,
+  target: string,
+  signal: AbortSignal,
+): Promise<CopyPlan> {
   const found = await listOrStat(place, path, signal);
   if ('kind' in found) {
     if (found.kind === 'other')

@@ -6,7 +6,7 @@
 import { MesoError } from '../../base/error.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { RelocatingAgentClient } from '../../client/roaming-agent.js';
+import type { RelocatingAgentClient } from '../../client/relocating-agent-client.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Sandbox } from './open-sandbox.js';

@@ -5,14 +5,14 @@
 import { MesoError } from '../../base/error.js';
 import { formatCounted } from '../../base/text/format.js';
 import { pause } from '../../client/back-off.js';
-import { timeRecord } from '../../views/facts/json.js';
+import { timeRecord } from '../../views/fields/json.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Authority, Node, Nodes, OpenClient } from '../../wire/gen/mesoctl-security.js';
 import { type AccountSession, callAccountApi } from '../account/account-calls.js';
 import { formatRelativeTime, nodeRecord } from '../account/account-records.js';
-import { type ConfirmOptions, confirm } from '../confirm.js';
-import { formatDocument, type OutputFormat } from '../output-form.js';
-import { formatTable } from '../table.js';
+import { type ConfirmOptions, confirm } from '../input/confirm.js';
+import { formatDocument, type OutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
 
 const POLL_MS = 1_000;
 

@@ -1,7 +1,7 @@
 /** What `app show` and `job show` report about the way an image runs. Pure. */
 import { graceSecondsOf } from '../../services/spec/app-traits.js';
 import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../../services/spec/image-semantics.js';
-import type { DetailField } from '../show/facts.js';
+import type { DetailField } from '../show/detail-fields.js';
 
 /** Null without an image. */
 export function imageSemanticsOf({ container, imageSemantics }: ImageWorkload): 'docker' | 'mesos' | null {

@@ -1,9 +1,9 @@
 /** Shared output of `app list` and `job list`: a table, names or records, and a suggested next step. */
-import { type Column, plainRowContext } from '../../views/facts/field.js';
-import type { Severity } from '../../views/facts/rows.js';
+import { type Column, plainRowContext } from '../../views/fields/field.js';
+import type { Severity } from '../../views/fields/rows.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
 import { ListTable } from '../list/list-table.js';
-import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output/output-format.js';
 import { type ServicesSession, type ServicesSessionFlags, withServices } from './services-session.js';
 
 export type ServicesListFlags = ServicesSessionFlags &

@@ -9,12 +9,12 @@ import { runDaemon } from '../../daemon/lifecycle/run-daemon.js';
 import { externalIp, isWildcard } from '../../net/ip.js';
 import { startServices } from '../../services/main.js';
 import { createParts } from '../../services/parts.js';
-import { invalidFlagError } from '../bad-flag.js';
-import { parseDurationFlag } from '../client-flags.js';
+import { invalidFlagError } from '../args/bad-flag.js';
+import { parseDurationFlag } from '../args/client-flags.js';
+import { type ListenFlags, parseListenEndpoint } from '../args/listen-address.js';
 import type { ClusterFlags } from '../context/choose-cluster.js';
-import { resolveClusterAccess } from '../context/reach-cluster.js';
-import { parseListenEndpoint, type ListenFlags } from '../listen-address.js';
-import { createDaemonLogger } from '../terminal-logger.js';
+import { resolveClusterAccess } from '../context/resolve-cluster.js';
+import { createDaemonLogger } from '../daemon/terminal-logger.js';
 
 export interface ServicesFlags extends ClusterFlags, ListenFlags {
   readonly user?: string | undefined;

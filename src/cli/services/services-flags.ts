@@ -1,5 +1,5 @@
 /** Flags of commands about apps and jobs. */
-import { queryFlags } from '../client-flags.js';
+import { queryFlags } from '../args/client-flags.js';
 import { Args, Flags } from '../oclif.js';
 
 export const servicesFlags = {

@@ -6,8 +6,14 @@ import { type Address, parseAddresses } from '../../net/address.js';
 import { findServices, lookUpSchedulerAddress } from '../../services/client/find-services.js';
 import { ServicesClient } from '../../services/client/services-client.js';
 import { MAX_MESSAGE_CHARS } from '../../services/http/change-message.js';
-import { invalidFlagError } from '../bad-flag.js';
-import { type ClusterClient, type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
+import { invalidFlagError } from '../args/bad-flag.js';
+import {
+  type ClusterClient,
+  type ClusterSession,
+  type SessionFlags,
+  withinTimeout,
+  withSession,
+} from '../cluster/session.js';
 
 export interface ServicesSessionFlags extends SessionFlags {
   readonly services?: string | undefined;

@@ -2,9 +2,9 @@
  * Formats a table with a row per resource and a column per category, such as allocated or free. Different resources are
  * never summed.
  */
-import { RESOURCE_KINDS } from '../../views/facts/amounts.js';
+import { RESOURCE_KINDS } from '../../views/fields/amounts.js';
 import type { Amounts } from '../../wire/gen/mesoctl-api.js';
-import { formatTable } from '../table.js';
+import { formatTable } from '../output/table.js';
 
 export interface AmountsColumn {
   readonly title: string;

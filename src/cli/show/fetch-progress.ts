@@ -1,10 +1,10 @@
 /** Asks the agent of a starting task which image or file it is downloading. */
 import { accessForRole } from '../../client/access.js';
-import { type AgentEndpointWithAccess, withAgentAccess } from '../../client/agent-place.js';
+import { type AgentEndpointWithAccess, withAgentAccess } from '../../client/agent-endpoint.js';
 import { readBody, sendRequest } from '../../client/http-request.js';
 import type { DescribedFetch } from '../../daemon/agent/http/fetches.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
-import type { TaskMatch } from '../../views/facts/task-detail.js';
+import type { TaskMatch } from '../../views/fields/entities/task-detail.js';
 import { formatDownloadProgress } from '../../wire/download-progress.js';
 import type { ClusterSession } from '../cluster/session.js';
 

@@ -11,16 +11,16 @@ import {
   shortId,
 } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { callRejectionReasons, callSubjectText } from '../../views/facts/call-text.js';
-import { FRAMEWORK_CALLS_JSON, type FrameworkCallHistory } from '../../views/facts/framework-calls.js';
-import type { FrameworkMatch } from '../../views/facts/framework-detail.js';
-import { toJsonRecord } from '../../views/facts/json.js';
-import { truncateEnd, sanitize, displayWidth } from '../../views/text/width.js';
+import { callRejectionReasons, callSubjectText } from '../../views/fields/entities/call-text.js';
+import { FRAMEWORK_CALLS_JSON, type FrameworkCallHistory } from '../../views/fields/entities/framework-calls.js';
+import type { FrameworkMatch } from '../../views/fields/entities/framework-detail.js';
+import { toJsonRecord } from '../../views/fields/json.js';
+import { displayWidth, sanitize, truncateEnd } from '../../views/text/width.js';
 import { wrapWords } from '../../views/tui/screens/wrap.js';
 import type { Response_FrameworkCalls, Response_SchedulerCall } from '../../wire/gen/mesoctl-api.js';
 import type { FrameworkID } from '../../wire/gen/mesos.js';
-import { FRAMEWORK_REFERENCE } from '../cluster/find-one.js';
-import { formatTable } from '../table.js';
+import { FRAMEWORK_REFERENCE } from '../cluster/resolve-reference.js';
+import { formatTable } from '../output/table.js';
 import { type ShowContext, type ShowFlags, type ShowOutput, showOne } from './show-one.js';
 
 const WIDTH = 80;

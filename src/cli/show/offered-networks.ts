@@ -1,7 +1,7 @@
 /** Queries an agent for the container networks that it provides, which the master does not know. */
-import { createAgentClient } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-endpoint.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
-import type { AgentMatch } from '../../views/facts/agent-detail.js';
+import type { AgentMatch } from '../../views/fields/entities/agent-detail.js';
 import type * as extension from '../../wire/gen/mesoctl-agent.js';
 import type { ClusterSession } from '../cluster/session.js';
 

@@ -1,7 +1,7 @@
 /** Implements `mesoctl ui`: prints the URL of the web UI. */
 import type { OperatorClient } from '../../client/operator-client.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
-import { formatDocument, outputFormatOf } from '../output-form.js';
+import { formatDocument, outputFormatOf } from '../output/output-format.js';
 
 type FormFlags = Parameters<typeof outputFormatOf>[0];
 type UiSession = Pick<ClusterSession<Pick<OperatorClient, 'findWebUi'>>, 'client' | 'console' | 'timeoutMs'>;

@@ -2,21 +2,21 @@
 
 import { formatCount, formatTimeAndAge } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { agentAddress, attributesText } from '../../views/facts/agent.js';
+import { formatAmountList, freeAmounts } from '../../views/fields/amounts.js';
+import { agentAddress, attributesText } from '../../views/fields/entities/agent.js';
 import {
   type AgentMatch,
   agentDetailRecord,
   agentRoles,
   agentRow,
   capabilityNames,
-} from '../../views/facts/agent-detail.js';
-import { formatAmountList, freeAmounts } from '../../views/facts/amounts.js';
-import { agentStateName, formatStateWithCause } from '../../views/facts/health.js';
+} from '../../views/fields/entities/agent-detail.js';
+import { agentStateName, formatStateWithCause } from '../../views/fields/health/health.js';
 import { sanitize } from '../../views/text/width.js';
-import { AGENT_REFERENCE } from '../cluster/find-one.js';
-import { formatTable } from '../table.js';
+import { AGENT_REFERENCE } from '../cluster/resolve-reference.js';
+import { formatTable } from '../output/table.js';
 import { amountsTable } from './amounts-table.js';
-import { type DetailField, formatDetailFields, type DetailSection } from './facts.js';
+import { type DetailField, type DetailSection, formatDetailFields } from './detail-fields.js';
 import { findOfferedNetworks } from './offered-networks.js';
 import { type ShowFlags, type ShowOutput, showOne } from './show-one.js';
 import { fetchStandaloneContainers } from './standalone-containers.js';

@@ -9,16 +9,20 @@ import {
   formatTimeAndAge,
 } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { capabilityNames } from '../../views/facts/agent-detail.js';
-import { formatAmountList } from '../../views/facts/amounts.js';
-import { type FrameworkMatch, frameworkDetailRecord, frameworkRow } from '../../views/facts/framework-detail.js';
-import { formatStateWithCause } from '../../views/facts/health.js';
-import { taskStateLabel } from '../../views/facts/task.js';
+import { formatAmountList } from '../../views/fields/amounts.js';
+import { capabilityNames } from '../../views/fields/entities/agent-detail.js';
+import {
+  type FrameworkMatch,
+  frameworkDetailRecord,
+  frameworkRow,
+} from '../../views/fields/entities/framework-detail.js';
+import { taskStateLabel } from '../../views/fields/entities/task.js';
+import { formatStateWithCause } from '../../views/fields/health/health.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Framework, Response_Match } from '../../wire/gen/mesoctl-api.js';
-import { FRAMEWORK_REFERENCE } from '../cluster/find-one.js';
-import { formatTable } from '../table.js';
-import { type DetailField, formatDetailFields, type DetailSection } from './facts.js';
+import { FRAMEWORK_REFERENCE } from '../cluster/resolve-reference.js';
+import { formatTable } from '../output/table.js';
+import { type DetailField, type DetailSection, formatDetailFields } from './detail-fields.js';
 import { type ShowContext, type ShowFlags, type ShowOutput, showOne } from './show-one.js';
 import { labelsOf } from './show-task.js';
 
@@ -36,11 +40,18 @@ const MAX_OFFERS = 100;
 
 export function showFramework(reference: string, flags: ShowFlags): Promise<void> {
   return showOne(FRAMEWORK_REFERENCE, reference, flags, async (match, context) =>
-    describeFramework(match as FrameworkMatch, await fetchTasksAndOffers(match as FrameworkMatch, context), context.now),
+    describeFramework(
+      match as FrameworkMatch,
+      await fetchTasksAndOffers(match as FrameworkMatch, context),
+      context.now,
+    ),
   );
 }
 
-async function fetchTasksAndOffers({ framework }: FrameworkMatch, context: ShowContext): Promise<FrameworkTasksAndOffers> {
+async function fetchTasksAndOffers(
+  { framework }: FrameworkMatch,
+  context: ShowContext,
+): Promise<FrameworkTasksAndOffers> {
   const { client } = context.session;
   const scope = { reference: '', framework_id: framework.framework_id };
   const { signal } = context;
@@ -75,7 +86,11 @@ function headlineOf({ framework }: FrameworkMatch, now: number): string {
   return `${name} ${formatStateWithCause(framework.state, framework.since, now, note)}`;
 }
 
-function fieldsOf(match: FrameworkMatch, { oldestOfferAt }: FrameworkTasksAndOffers, now: number): readonly DetailField[] {
+function fieldsOf(
+  match: FrameworkMatch,
+  { oldestOfferAt }: FrameworkTasksAndOffers,
+  now: number,
+): readonly DetailField[] {
   const { framework, framework_detail } = match;
   const { usage } = framework;
   const info = framework_detail?.framework_info;

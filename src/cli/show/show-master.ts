@@ -2,16 +2,16 @@
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { formatCount, formatTimeAndAge } from '../../base/text/format.js';
 import { formatAddress } from '../../net/address.js';
-import { amountsRecord, timeRecord } from '../../views/facts/json.js';
+import { amountsRecord, timeRecord } from '../../views/fields/json.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { stateCounts } from '../../views/plain/state-counts.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { loadModel } from '../cluster/load-model.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import type { MastersSession } from '../master/masters-session.js';
-import { type OutputFormat, outputFormatOf } from '../output-form.js';
+import { type OutputFormat, outputFormatOf } from '../output/output-format.js';
 import { amountsTable } from './amounts-table.js';
-import { type DetailField, formatDetailFields } from './facts.js';
+import { type DetailField, formatDetailFields } from './detail-fields.js';
 import { printShowOutput, type ShowOutput } from './show-one.js';
 
 export interface MasterFlags extends SessionFlags {
@@ -83,9 +83,11 @@ export function describeMaster(details: MasterDetails, now: number): ShowOutput 
     id: cluster.info?.master_info.id ?? cluster.leader,
     record: () => recordOf(details),
     text: () =>
-      formatDetailFields(`${cluster.name} is led by ${leaderOf(details)}, term ${cluster.term}`, fieldsOf(details, now), [
-        { title: 'RESOURCES', lines: resourceLines(details.model) },
-      ]),
+      formatDetailFields(
+        `${cluster.name} is led by ${leaderOf(details)}, term ${cluster.term}`,
+        fieldsOf(details, now),
+        [{ title: 'RESOURCES', lines: resourceLines(details.model) }],
+      ),
     next: ['mesoctl agent list', 'mesoctl task list', 'mesoctl top'],
   };
 }

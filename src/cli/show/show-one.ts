@@ -1,8 +1,8 @@
 /** Shared implementation of `NOUN show ID`: resolves one object and prints it in the requested format. */
 import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
-import { FRAMEWORK_REFERENCE, resolveReference, type ReferenceKind } from '../cluster/find-one.js';
+import { FRAMEWORK_REFERENCE, type ReferenceKind, resolveReference } from '../cluster/resolve-reference.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
-import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output/output-format.js';
 import { findTask } from '../task/find-task.js';
 
 export interface ShowFlags extends SessionFlags {
@@ -58,7 +58,11 @@ export async function frameworkIdOf(
   return (await resolveReference(client, FRAMEWORK_REFERENCE, reference, { signal })).framework?.framework_id.value;
 }
 
-export async function printShowOutput(shown: ShowOutput, form: OutputFormat, { console }: ClusterSession): Promise<void> {
+export async function printShowOutput(
+  shown: ShowOutput,
+  form: OutputFormat,
+  { console }: ClusterSession,
+): Promise<void> {
   if (form === 'json' || form === 'yaml') await console.print(await formatDocument(form, shown.record()));
   else if (form === 'name') await console.print(`${shown.id}\n`);
   else {

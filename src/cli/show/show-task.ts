@@ -2,25 +2,25 @@
 
 import { formatAgeOf, formatSpan, formatTime, formatTimeAndAge } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { formatAmountList } from '../../views/facts/amounts.js';
-import { portsAtAddress, publishedPortsText, taskStateLabel } from '../../views/facts/task.js';
-import { taskCheckText, taskHealthText } from '../../views/facts/task-checks.js';
+import { formatAmountList } from '../../views/fields/amounts.js';
+import { portsAtAddress, publishedPortsText, taskStateLabel } from '../../views/fields/entities/task.js';
+import { taskCheckText, taskHealthText } from '../../views/fields/entities/task-checks.js';
 import {
   ignoredFieldsOf,
-  taskNeverStarted,
-  taskSandboxPath,
-  taskStatusHistory,
   type TaskMatch,
   taskDetailRecord,
+  taskNeverStarted,
   taskRow,
-} from '../../views/facts/task-detail.js';
+  taskSandboxPath,
+  taskStatusHistory,
+} from '../../views/fields/entities/task-detail.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
-import { TASK_REFERENCE } from '../cluster/find-one.js';
-import { formatTable } from '../table.js';
-import { type DetailField, formatDetailFields, type DetailSection } from './facts.js';
+import { TASK_REFERENCE } from '../cluster/resolve-reference.js';
+import { formatTable } from '../output/table.js';
+import { type DetailField, type DetailSection, formatDetailFields } from './detail-fields.js';
 import { findFetchProgress } from './fetch-progress.js';
 import { type ShowFlags, type ShowOutput, showOne } from './show-one.js';
 

@@ -1,7 +1,7 @@
 /** Queries an agent for its standalone containers, which belong to no framework and are unknown to the master. */
-import { createAgentClient } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-endpoint.js';
 import { DEFAULT_AGENT_PORT } from '../../net/address.js';
-import type { AgentMatch, StandaloneContainer } from '../../views/facts/agent-detail.js';
+import type { AgentMatch, StandaloneContainer } from '../../views/fields/entities/agent-detail.js';
 import type * as agent from '../../wire/gen/agent.js';
 import type { ClusterSession } from '../cluster/session.js';
 

@@ -15,7 +15,7 @@ import type {
   Scenario,
 } from '../../simulator/scenario.js';
 import type { TraceRow } from './recorded-trace.js';
-import { type ScenarioIssue, type FieldPath, type ScenarioSource, scenarioError } from './scenario-error.js';
+import { type FieldPath, type ScenarioIssue, type ScenarioSource, scenarioError } from './scenario-error.js';
 import type { DistributionDocument, JobSizeDocument, ScenarioDocument } from './scenario-schema.js';
 
 type FrameworkDocument = ScenarioDocument['frameworks'][number];

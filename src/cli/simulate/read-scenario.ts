@@ -5,11 +5,11 @@
 import { dirname, resolve } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import { readText, readTextFile } from '../../base/system/read-text.js';
+import { parseYamlText } from '../input/yaml-text.js';
 import { type Document, isMap, type LineCounter, type Node } from '../yaml.js';
-import { parseYamlText } from '../yaml-text.js';
 import { type BuiltScenario, buildScenario } from './build-scenario.js';
 import { parseTrace, type TraceRow } from './recorded-trace.js';
-import { type ScenarioIssue, type FieldPath, type ScenarioSource, scenarioError } from './scenario-error.js';
+import { type FieldPath, type ScenarioIssue, type ScenarioSource, scenarioError } from './scenario-error.js';
 import { type ScenarioDocument, scenarioSchema } from './scenario-schema.js';
 
 /** A scenario before validation. */
@@ -68,7 +68,10 @@ async function readTraces(
   const traces = new Map<string, readonly TraceRow[]>();
   const load = async (name: unknown, required: readonly (keyof TraceRow & string)[]) => {
     if (typeof name !== 'string') return;
-    traces.set(name, parseTrace(await withFileErrors(name, () => readTextFile(resolve(directory, name))), name, required));
+    traces.set(
+      name,
+      parseTrace(await withFileErrors(name, () => readTextFile(resolve(directory, name))), name, required),
+    );
   };
   for (const { tasks, arrivals } of document.frameworks) {
     await load(tasks.length.recorded, ['length']);

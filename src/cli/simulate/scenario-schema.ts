@@ -6,7 +6,7 @@ import { z } from 'zod';
 import { isRejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { findNearest } from '../../base/text/nearest.js';
-import { validateResourceSpelling, parseAmount } from '../../offers/resources/amount-text.js';
+import { parseAmount, validateResourceSpelling } from '../../offers/resources/amount-text.js';
 import { parseAttributes } from '../../offers/resources/attributes.js';
 import { Resources } from '../../offers/resources/resources.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -93,7 +93,8 @@ const amounts = z
   .transform((given, context) => {
     const read: Record<string, number> = {};
     for (const [resource, value] of Object.entries(given)) {
-      const parsed = validateResourceSpelling(resource) ?? (typeof value === 'number' ? value : parseAmount(resource, value));
+      const parsed =
+        validateResourceSpelling(resource) ?? (typeof value === 'number' ? value : parseAmount(resource, value));
       if (isRejection(parsed)) context.addIssue({ code: 'custom', path: [resource], message: parsed.message });
       else read[resource] = parsed;
     }

@@ -7,8 +7,8 @@ import { formatAmount } from '../../offers/resources/amount-text.js';
 import type { ComparedGroup, ComparedResource, Comparison } from '../../simulator/partitions.js';
 import type { Outcome, Quantiles, ResourceUse, SimulationResult } from '../../simulator/result.js';
 import { sparkline } from '../../views/text/bars.js';
-import { truncateEnd, truncateMiddle, padEndTo, sanitize, displayWidth } from '../../views/text/width.js';
-import { formatTable, type TableHead } from '../table.js';
+import { displayWidth, padEndTo, sanitize, truncateEnd, truncateMiddle } from '../../views/text/width.js';
+import { formatTable, type TableHead } from '../output/table.js';
 import { areaChart } from './area-chart.js';
 
 export interface TextOptions {

@@ -1,8 +1,8 @@
 /** Provides `mesoctl simulate` with a console, a clock for progress, and a session if a cluster was named. */
 import { systemClock } from '../../base/system/clock.js';
 import { withSession } from '../cluster/session.js';
-import { openConsole } from '../console.js';
 import type { ClusterFlags } from '../context/choose-cluster.js';
+import { openConsole } from '../output/console.js';
 import { runSimulate, type SimulateOptions } from './run-simulate.js';
 
 export interface StartOptions extends SimulateOptions, ClusterFlags {

@@ -4,8 +4,8 @@ import { formatCount, formatCounted } from '../../base/text/format.js';
 import type { Change } from '../../wire/gen/mesoctl-store.js';
 import { MAX_READ_KEYS, MAX_VALUE_BYTES, SERVICES_NAMESPACE } from '../../wire/validation/store-call.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
-import { confirm } from '../confirm.js';
-import { formatDocument } from '../output-form.js';
+import { confirm } from '../input/confirm.js';
+import { formatDocument } from '../output/output-format.js';
 import { keyNotFoundError, readEntries, type StoreKey, type StoreSession } from './read-store.js';
 
 export interface ChangeStoreFlags {
@@ -53,7 +53,8 @@ export async function deleteKeys(
   const found = new Set((await readEntries({ namespace, keys, keys_only: true }, session)).map(({ key }) => key));
   const missing = keys.find((key) => !found.has(key));
   if (missing !== undefined) throw keyNotFoundError({ namespace, key: missing });
-  if (!(await confirmChange(`Delete ${formatCounted(keys.length, 'key')}`, { namespace, keys }, flags, session))) return 1;
+  if (!(await confirmChange(`Delete ${formatCounted(keys.length, 'key')}`, { namespace, keys }, flags, session)))
+    return 1;
   const changes = keys.map((key) => ({ key, delete: true, if_revision }));
   const revision = await write(namespace, changes, session);
   const records = keys.map((key) => ({ namespace, key, revision }));

@@ -10,8 +10,8 @@ import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { Entry, Read } from '../../wire/gen/mesoctl-store.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
-import { formatDocument, type OutputFormat } from '../output-form.js';
-import { formatTable } from '../table.js';
+import { formatDocument, type OutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
 
 export type StoreSession = ClusterSession<Pick<OperatorClient, 'callExtension' | 'getInfo'>>;
 

@@ -3,12 +3,12 @@
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ClusterSession } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
+import { Interrupts } from '../input/interrupts.js';
 import { openOutput } from './output.js';
 import type { RelaySessionOptions } from './relay-session.js';
 import { relayTerminal } from './relay-terminal.js';
-import { findContainer, type TaskContainer, type TaskReference, agentTooOldError } from './task-container.js';
-import { waitForTaskOutcome } from './task-end.js';
+import { agentTooOldError, findContainer, type TaskContainer, type TaskReference } from './task-container.js';
+import { waitForTaskOutcome } from './wait-for-termination.js';
 
 export interface AttachOptions extends TaskReference {
   readonly input: boolean;

@@ -1,7 +1,7 @@
 /** Reads stdout or stderr of a task that waits for this client (READ_OUTPUT). Offsets are exact, so every gap is detected. */
 import { MesoError } from '../../base/error.js';
 import type { LogFollower, LogStep } from '../../client/log-follower.js';
-import type { AgentFiles } from '../../client/roaming-agent.js';
+import type { AgentFiles } from '../../client/relocating-agent-client.js';
 import type * as extension from '../../wire/gen/mesoctl-agent.js';
 
 /** The agent's lease lasts 60 s. */

@@ -7,16 +7,16 @@ import { randomUuid } from '../../base/system/random.js';
 import { sh } from '../../base/text/shell-word.js';
 import { AgentClient } from '../../client/agent-client.js';
 import { pause } from '../../client/back-off.js';
-import { taskStateLabel } from '../../views/facts/task.js';
+import { taskStateLabel } from '../../views/fields/entities/task.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { ClusterSession } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
-import { commandFromArgs } from './command-words.js';
+import { Interrupts } from '../input/interrupts.js';
+import { commandFromArgs } from './command-args.js';
+import { sizeOfTerminal, variablesOfTerminal } from './local-terminal.js';
 import { type Output, openOutput } from './output.js';
-import { sizeOfTerminal, variablesOfTerminal } from './own-terminal.js';
-import { relaySession, type RelaySessionOptions } from './relay-session.js';
-import { findContainer, type TaskContainer, type TaskReference, agentTooOldError } from './task-container.js';
+import { type RelaySessionOptions, relaySession } from './relay-session.js';
+import { agentTooOldError, findContainer, type TaskContainer, type TaskReference } from './task-container.js';
 
 export interface ExecOptions extends TaskReference {
   /** The command; several words are a program and its arguments. */
@@ -159,7 +159,10 @@ async function exitStatusOf(
  * Reports whether the task has terminated, the usual reason for a killed program. It polls briefly, because the
  * master's update lags.
  */
-async function reportTaskTermination(taskId: string, { client, console }: Pick<ClusterSession, 'client' | 'console'>): Promise<void> {
+async function reportTaskTermination(
+  taskId: string,
+  { client, console }: Pick<ClusterSession, 'client' | 'console'>,
+): Promise<void> {
   for (let attempt = 0; attempt < MAX_STATE_POLLS; attempt++) {
     const found = await client.find({ kind: 'TASKS', reference: taskId, limit: 1 }).catch(() => undefined);
     const task = found?.matches?.[0]?.task;

@@ -1,5 +1,5 @@
 /** What `why app` says about instances that have been placed and do not run yet. Pure. */
-import { isLaunchTimeoutMessage } from '../../services/core/launch-timeout.js';
+import { isLaunchTimeoutMessage } from '../../services/core/instances/launch-timeout.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 

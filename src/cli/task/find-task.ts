@@ -5,16 +5,16 @@
  */
 import { MesoError } from '../../base/error.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { findServicesClient } from '../../services/client/reach-services.js';
+import { findServicesClient } from '../../services/client/find-client.js';
 import type { ServicesClient } from '../../services/client/services-client.js';
-import type { EndedTask } from '../../services/core/ended-tasks.js';
-import { appIdOf, executorIdOf, parseTaskId } from '../../services/core/instance-id.js';
+import type { EndedTask } from '../../services/core/instances/ended-tasks.js';
+import { appIdOf, executorIdOf, parseTaskId } from '../../services/core/instances/instance-id.js';
 import type { Run, RunState } from '../../services/jobs/protocol.js';
 import { runIdOf } from '../../services/jobs/run.js';
 import { jobIdOf } from '../../services/jobs/run-id.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import type { TaskState } from '../../wire/gen/mesos.js';
-import { type FindOptions, resolveReference, TASK_REFERENCE } from '../cluster/find-one.js';
+import { type FindOptions, resolveReference, TASK_REFERENCE } from '../cluster/resolve-reference.js';
 import type { ClusterSession } from '../cluster/session.js';
 import { searchAgents } from './search-agents.js';
 

@@ -1,17 +1,17 @@
 /** Resolves the targets of `task kill` from references or a filter, without killing anything. */
 import { MesoError } from '../../base/error.js';
-import { taskStateLabel } from '../../views/facts/task.js';
+import { taskStateLabel } from '../../views/fields/entities/task.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { isTerminal } from '../../wire/task-state.js';
-import { type FindOptions, resolveReference, TASK_REFERENCE } from '../cluster/find-one.js';
+import { TASKS } from '../cluster/entity-types.js';
 import { loadModel } from '../cluster/load-model.js';
-import { TASKS } from '../cluster/nouns.js';
+import { type FindOptions, resolveReference, TASK_REFERENCE } from '../cluster/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
+import type { Reference } from '../input/references.js';
 import { openListView } from '../list/rows.js';
-import type { Reference } from '../references.js';
 import { frameworkIdOf } from '../show/show-one.js';
-import { keyOf } from './task-ends.js';
+import { keyOf } from './termination-tracker.js';
 
 export interface KillTarget {
   readonly key: string;

@@ -10,23 +10,23 @@ import { sharedController } from '../../base/system/shared-signal.js';
 import { formatCounted, formatSpan } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { pause } from '../../client/back-off.js';
-import { taskCauseLabel } from '../../views/facts/health.js';
-import { taskStateLabel } from '../../views/facts/task.js';
-import { expiredGraceOf } from '../../views/facts/task-detail.js';
+import { taskStateLabel } from '../../views/fields/entities/task.js';
+import { expiredGraceOf } from '../../views/fields/entities/task-detail.js';
+import { taskCauseLabel } from '../../views/fields/health/health.js';
 import { sanitize } from '../../views/text/width.js';
 import { isTerminalOrCompleted } from '../../wire/task-state.js';
 import { clusterNameOf } from '../cluster/cluster-name.js';
 import { outcomeUnknown } from '../cluster/outcome-unknown.js';
 import { type ClusterSession, responseTimeoutError, withinTimeout } from '../cluster/session.js';
-import { type ConfirmOptions, confirm } from '../confirm.js';
-import { Interrupts } from '../interrupts.js';
+import { type ConfirmOptions, confirm } from '../input/confirm.js';
+import { Interrupts } from '../input/interrupts.js';
 import { formatReconnectNotice } from '../list/follow.js';
-import { Progress } from '../progress.js';
+import { Progress } from '../output/progress.js';
 import { FORCED_KILL_REMEDY, forcedKillText } from '../why/failure-remedy.js';
 import { tearDownDetachedFrameworks } from './detached-frameworks.js';
 import { describeTarget, findKillTargets, joinFailures, type KillRequest, type KillTarget } from './kill-targets.js';
-import { checkTaskLiveness } from './task-end.js';
-import { type TaskTermination, TaskTerminationTracker } from './task-ends.js';
+import { type TaskTermination, TaskTerminationTracker } from './termination-tracker.js';
+import { checkTaskLiveness } from './wait-for-termination.js';
 
 export interface KillOptions extends ConfirmOptions, KillRequest {
   readonly dryRun: boolean;
@@ -76,7 +76,11 @@ export async function killTasks(options: KillOptions, session: ClusterSession): 
 }
 
 /** Prompts for confirmation, except for a single, exactly named task in a context that does not require it. */
-async function confirmKill(targets: readonly KillTarget[], options: KillOptions, session: ClusterSession): Promise<boolean> {
+async function confirmKill(
+  targets: readonly KillTarget[],
+  options: KillOptions,
+  session: ClusterSession,
+): Promise<boolean> {
   if (options.dryRun || targets.length === 0) return true;
   const guesses = targets.filter(({ guessedFrom }) => guessedFrom !== undefined);
   const isNamed = targets.length === 1 && options.filter === undefined && guesses.length === 0;
@@ -129,7 +133,11 @@ const PER_TASK_ERROR_CODES: ReadonlySet<MesoErrorCode> = new Set(['REFUSED', 'NO
  * Sends all kills, treating an already terminated task as a success. Rejects on errors that are not specific to one
  * task.
  */
-async function sendKills(targets: readonly KillTarget[], { client }: ClusterSession, dryRun: boolean): Promise<SentKills> {
+async function sendKills(
+  targets: readonly KillTarget[],
+  { client }: ClusterSession,
+  dryRun: boolean,
+): Promise<SentKills> {
   const waits = new Set<string>();
   const refused = new Map<string, unknown>();
   const failures: unknown[] = [];
@@ -237,7 +245,8 @@ class KillOperation {
       return [];
     }
     await warnOfForcedKills([...this.#results.values()], this.#session);
-    if (!this.#isSent && this.#ends.pending.size > 0) throw responseTimeoutError('the list of tasks', this.#session.timeoutMs);
+    if (!this.#isSent && this.#ends.pending.size > 0)
+      throw responseTimeoutError('the list of tasks', this.#session.timeoutMs);
     if (this.#ends.pending.size > 0) throw this.#lateError();
     if (this.#refused.size > 0) throw joinFailures([...this.#refused.values()]);
     return [...this.#targets.keys()].flatMap((key) => this.#results.get(key) ?? []);

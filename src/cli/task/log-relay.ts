@@ -7,7 +7,7 @@ import { systemClock } from '../../base/system/clock.js';
 import { systemRandom } from '../../base/system/random.js';
 import { BackOff, pause } from '../../client/back-off.js';
 import { type FileSource, LogFollower } from '../../client/log-follower.js';
-import type { AgentFiles } from '../../client/roaming-agent.js';
+import type { AgentFiles } from '../../client/relocating-agent-client.js';
 import { AttachedLog } from './attached-log.js';
 
 export interface LogRelayOptions {

@@ -3,8 +3,8 @@
  * which kills a task that it launched.
  */
 import { escapeControls } from '../../base/text/sanitize.js';
-import { type Interrupts, SIGPIPE_NUMBER } from '../interrupts.js';
-import { stdoutWriteError } from '../lost-output.js';
+import { stdoutWriteError } from '../errors/lost-output.js';
+import { type Interrupts, SIGPIPE_NUMBER } from '../input/interrupts.js';
 
 export interface Output {
   write(stream: 'stdout' | 'stderr', data: Uint8Array): Promise<void>;

@@ -2,14 +2,14 @@
 import {
   type OutputCall,
   openOutput,
+  type SessionEndpoint,
   SessionInput,
   type SessionOutput,
-  type SessionEndpoint,
 } from '../../client/container-session.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { DetachKeys } from './detach-keys.js';
+import { startTerminalPassthrough } from './local-terminal.js';
 import type { Output } from './output.js';
-import { startTerminalPassthrough } from './own-terminal.js';
 import { TerminalModes } from './terminal-modes.js';
 
 export interface RelaySessionOptions {
@@ -61,7 +61,8 @@ export async function relaySession(job: RelaySessionOptions): Promise<SessionOut
           if (why === 'taken') job.onInputTaken?.();
         });
   const passthrough = { hasKeys: job.input === 'passed-on', paintsAnew: job.paintsAnew === true };
-  const restoreTerminal = input === undefined || !job.hasTerminal ? undefined : await startTerminalPassthrough(input, passthrough);
+  const restoreTerminal =
+    input === undefined || !job.hasTerminal ? undefined : await startTerminalPassthrough(input, passthrough);
   const detachKeys = job.hasTerminal && process.stdin.isTTY && job.canDetach !== false ? new DetachKeys() : undefined;
   const stopReading = input === undefined ? undefined : feed(input, job, detachKeys, () => keys.abort());
   const modes = job.hasTerminal ? new TerminalModes() : undefined;
@@ -105,7 +106,11 @@ async function copyOutput(
  * Forwards only stdin, for a program whose output is read elsewhere. Calls `onFailure` if input is lost. Returns a stop
  * function.
  */
-export function forwardStdin(address: SessionEndpoint, containerId: mesos.ContainerID, onFailure: () => void): () => void {
+export function forwardStdin(
+  address: SessionEndpoint,
+  containerId: mesos.ContainerID,
+  onFailure: () => void,
+): () => void {
   const input = new SessionInput(address, containerId, onFailure);
   const stopReading = feed(input, { hasTerminal: false, input: 'passed-on' });
   return () => {

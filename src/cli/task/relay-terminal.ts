@@ -1,7 +1,7 @@
 /** Relays a task's terminal and reconnects after an agent restart, which the terminal survives. */
 import { MesoError, type MesoErrorCode } from '../../base/error.js';
 import { pause } from '../../client/back-off.js';
-import { relaySession, type RelaySessionOptions, type SessionOutcome } from './relay-session.js';
+import { type RelaySessionOptions, relaySession, type SessionOutcome } from './relay-session.js';
 
 /** Errors from an agent that is down, starting or still recovering. */
 const TRANSIENT_CODES: ReadonlySet<MesoErrorCode> = new Set(['CONNECTION_LOST', 'OUTCOME_UNKNOWN', 'NO_LEADER']);

@@ -8,9 +8,9 @@ import { sh } from '../../base/text/shell-word.js';
 import { formatExactAmounts, parseAmount } from '../../offers/resources/amount-text.js';
 import { sanitize } from '../../views/text/width.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { invalidFlagError, checkFlag } from '../bad-flag.js';
-import { resolveReference, TASK_REFERENCE } from '../cluster/find-one.js';
+import { checkFlag, invalidFlagError } from '../args/bad-flag.js';
 import { outcomeUnknown } from '../cluster/outcome-unknown.js';
+import { resolveReference, TASK_REFERENCE } from '../cluster/resolve-reference.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { frameworkIdOf } from '../show/show-one.js';
 

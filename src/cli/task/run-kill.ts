@@ -1,7 +1,7 @@
 /** Validates the arguments of `task kill` before running the command. */
 import { MesoError } from '../../base/error.js';
 import { type SessionFlags, withSession } from '../cluster/session.js';
-import { expandReferences } from '../references.js';
+import { expandReferences } from '../input/references.js';
 import { killTasks } from './kill-tasks.js';
 
 export interface KillFlags extends SessionFlags {

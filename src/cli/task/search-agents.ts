@@ -4,9 +4,9 @@
  */
 
 import { sharedSignal } from '../../base/system/shared-signal.js';
-import { createAgentClient } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { taskSandboxPath } from '../../views/facts/task-detail.js';
+import { taskSandboxPath } from '../../views/fields/entities/task-detail.js';
 import type { Agent, Task } from '../../wire/gen/mesoctl-api.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
@@ -23,7 +23,9 @@ export async function searchAgents(client: Client, task: Task, signal: AbortSign
   const { matches = [] } = await client.find(request, { signal });
   const finished = new AbortController();
   const either = sharedSignal(AbortSignal.any([signal, finished.signal]));
-  const agents = matches.flatMap(({ agent }) => (agent === undefined || UNAVAILABLE_STATES.has(agent.state) ? [] : [agent]));
+  const agents = matches.flatMap(({ agent }) =>
+    agent === undefined || UNAVAILABLE_STATES.has(agent.state) ? [] : [agent],
+  );
   try {
     return await Promise.any(agents.map((agent) => searchAgent(client, agent, task, either)));
   } catch {
@@ -38,7 +40,11 @@ async function searchAgent(client: Client, agent: Agent, task: Task, signal: Abo
   const { agent_id, ip: host, port } = agent;
   const path = taskSandboxPath({ task: { ...task, agent_id } });
   if (host === undefined || port === undefined || path === undefined) throw new Error('the agent has no address');
-  const connection = createAgentClient(client, { agentId: agent_id.value, host, port }, { timeoutMs: AGENT_TIMEOUT_MS });
+  const connection = createAgentClient(
+    client,
+    { agentId: agent_id.value, host, port },
+    { timeoutMs: AGENT_TIMEOUT_MS },
+  );
   try {
     await connection.listFiles(path, signal);
     const { get_tasks: known = {} } = await connection.call({ type: 'GET_TASKS' }, signal);

@@ -2,14 +2,14 @@
 
 import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
-import { type AgentEndpointWithAccess, withAgentAccess } from '../../client/agent-place.js';
-import { taskStateLabel } from '../../views/facts/task.js';
-import { taskContainerId } from '../../views/facts/task-detail.js';
+import { type AgentEndpointWithAccess, withAgentAccess } from '../../client/agent-endpoint.js';
+import { taskStateLabel } from '../../views/fields/entities/task.js';
+import { taskContainerId } from '../../views/fields/entities/task-detail.js';
 import { sanitize } from '../../views/text/width.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminalOrCompleted } from '../../wire/task-state.js';
-import { resolveReference, TASK_REFERENCE } from '../cluster/find-one.js';
+import { resolveReference, TASK_REFERENCE } from '../cluster/resolve-reference.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { frameworkIdOf } from '../show/show-one.js';
 import { findAgentOf } from './task-agent.js';
@@ -30,7 +30,10 @@ export interface TaskReference {
 }
 
 /** Throws NOT_FOUND, AMBIGUOUS, AGENT_UNREACHABLE, or REFUSED if the task is not running. */
-export async function findContainer({ framework, reference }: TaskReference, session: ClusterSession): Promise<TaskContainer> {
+export async function findContainer(
+  { framework, reference }: TaskReference,
+  session: ClusterSession,
+): Promise<TaskContainer> {
   const match = await withinTimeout(session.timeoutMs, 'the task', async (signal) => {
     const frameworkId = await frameworkIdOf(session, framework, signal);
     return resolveReference(session.client, TASK_REFERENCE, reference, { signal, frameworkId });

@@ -4,19 +4,19 @@
  */
 import { sh } from '../../base/text/shell-word.js';
 import { type FileSource, LogFollower } from '../../client/log-follower.js';
-import { taskCauseLabel, isTaskFailure } from '../../views/facts/health.js';
-import { taskStateLabel } from '../../views/facts/task.js';
+import { taskStateLabel } from '../../views/fields/entities/task.js';
+import { isTaskFailure, taskCauseLabel } from '../../views/fields/health/health.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { ClusterSession } from '../cluster/session.js';
-import { Interrupts } from '../interrupts.js';
+import { Interrupts } from '../input/interrupts.js';
 import { openSandbox, type Sandbox, unreadableError } from '../sandbox/open-sandbox.js';
 import type { TaskSource } from './find-task.js';
 import { lastLines } from './last-lines.js';
 import { LogRelay } from './log-relay.js';
 import { openOutput } from './output.js';
-import { waitForTermination } from './task-end.js';
+import { waitForTermination } from './wait-for-termination.js';
 
 export type LogName = 'stdout' | 'stderr';
 

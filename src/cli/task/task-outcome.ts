@@ -1,5 +1,5 @@
 /** Converts a task's terminal status into the command's exit status and an optional error message. */
-import { findProcessEnd } from '../../client/task-end.js';
+import { findProcessEnd } from '../../client/task-exit.js';
 import { failureCauseOf } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 

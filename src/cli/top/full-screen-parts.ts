@@ -2,12 +2,12 @@
 
 import { writeFile } from 'node:fs/promises';
 import { systemRandom } from '../../base/system/random.js';
-import { createAgentClient } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-endpoint.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { ClusterFeed } from '../../views/control/cluster-feed.js';
+import { CommandDispatcher } from '../../views/control/command-dispatcher.js';
 import { followServiceProblems } from '../../views/control/service-problems.js';
-import type { ViewClock } from '../../views/control/wish.js';
-import { CommandDispatcher } from '../../views/control/wishes.js';
+import type { ViewClock } from '../../views/control/ui-commands.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
 import { createUi } from '../../views/tui/screens/create-ui.js';
@@ -65,7 +65,7 @@ export function createTopComponents(options: TopComponentOptions): TopComponents
     onChange,
   });
   const reachServices = async (asking: AbortSignal) =>
-    (await import('../../services/client/reach-services.js')).findServicesClient({ access, client }, asking);
+    (await import('../../services/client/find-client.js')).findServicesClient({ access, client }, asking);
   void followServiceProblems({ reach: reachServices, clock }, signal, (problems) => {
     model.setServiceProblems(problems);
     onChange(1);

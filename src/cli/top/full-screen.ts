@@ -5,13 +5,18 @@
 import { setFlagsFromString } from 'node:v8';
 import { systemClock } from '../../base/system/clock.js';
 import { pause } from '../../client/back-off.js';
-import type { CommandDispatcher } from '../../views/control/wishes.js';
+import type { CommandDispatcher } from '../../views/control/command-dispatcher.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
-import { systemTuiTimers } from '../../views/tui/schedule.js';
-import { type TerminalExitReason, type Terminal, type TerminalHandlers, withTerminal } from '../../views/tui/terminal.js';
+import {
+  type Terminal,
+  type TerminalExitReason,
+  type TerminalHandlers,
+  withTerminal,
+} from '../../views/tui/terminal.js';
+import { systemTuiTimers } from '../../views/tui/timers.js';
 import { TopScreen } from '../../views/tui/top-screen.js';
-import { closingLine, firstFrame } from './edge-lines.js';
 import type { TopSettings } from './settings.js';
+import { closingLine, firstFrame } from './start-exit-text.js';
 
 /**
  * Heap growth over the live set, in percent, that triggers garbage collection. V8's default is about twice this, which

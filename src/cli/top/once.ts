@@ -4,7 +4,7 @@ import { MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import { pause } from '../../client/back-off.js';
 import { OperatorClient } from '../../client/operator-client.js';
-import { findServicesClient } from '../../services/client/reach-services.js';
+import { findServicesClient } from '../../services/client/find-client.js';
 import { fetchServiceProblems } from '../../views/control/service-problems.js';
 import type { ClusterModel } from '../../views/model/cluster-model.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';

@@ -1,9 +1,9 @@
 /** Implements the `e` key of `top`: suspends the UI and runs the equivalent of `mesoctl task exec -it TASK -- sh`. */
 import { systemClock } from '../../base/system/clock.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import type { OpenShellCommand } from '../../views/control/wish.js';
+import type { OpenShellCommand } from '../../views/control/ui-commands.js';
 import type { Terminal } from '../../views/tui/terminal.js';
-import { openConsole } from '../console.js';
+import { openConsole } from '../output/console.js';
 import { runInContainer } from '../task/exec-task.js';
 import { findContainer } from '../task/task-container.js';
 

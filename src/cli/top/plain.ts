@@ -7,13 +7,17 @@ import { systemClock } from '../../base/system/clock.js';
 import { systemRandom } from '../../base/system/random.js';
 import { pause } from '../../client/back-off.js';
 import { OperatorClient } from '../../client/operator-client.js';
-import { findServicesClient } from '../../services/client/reach-services.js';
+import { findServicesClient } from '../../services/client/find-client.js';
 import { ClusterFeed } from '../../views/control/cluster-feed.js';
 import { followServiceProblems } from '../../views/control/service-problems.js';
 import { createClusterModel } from '../../views/model/cluster-model.js';
-import { announceChanges, currentAnnouncementCursor, INITIAL_ANNOUNCEMENT_CURSOR } from '../../views/plain/change-sentences.js';
-import { announceTotals } from '../../views/plain/totals-sentences.js';
-import { Interrupts, SIGPIPE_NUMBER } from '../interrupts.js';
+import {
+  announceChanges,
+  currentAnnouncementCursor,
+  INITIAL_ANNOUNCEMENT_CURSOR,
+} from '../../views/plain/announce-changes.js';
+import { announceTotals } from '../../views/plain/announce-totals.js';
+import { Interrupts, SIGPIPE_NUMBER } from '../input/interrupts.js';
 import type { TopSettings } from './settings.js';
 
 /** Interval between announcements, slow enough for speech output. */

@@ -1,8 +1,9 @@
 /**
  * Entry point of `mesoctl top`: selects a display mode from the flags and the environment, and loads only that mode.
  */
-import { wantsColor } from '../color.js';
-import { resolveClusterAccess, refreshContext } from '../context/reach-cluster.js';
+
+import { refreshContext, resolveClusterAccess } from '../context/resolve-cluster.js';
+import { wantsColor } from '../output/color.js';
 import { resolveTopSettings, type TopFlags, type TopSettings } from './settings.js';
 
 /** Returns the exit status. Throws BAD_INPUT or NOT_FOUND for an invalid cluster selection. */

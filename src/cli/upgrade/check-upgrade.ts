@@ -9,9 +9,9 @@ import { pause } from '../../client/back-off.js';
 import { readProductVersion } from '../../daemon/http/version.js';
 import { sanitize } from '../../views/text/width.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
-import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
-import { Progress } from '../progress.js';
-import { evaluateUpgrade } from './judge-upgrade.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output/output-format.js';
+import { Progress } from '../output/progress.js';
+import { evaluateUpgrade } from './evaluate-upgrade.js';
 import { findMachine, type ReleasesClient, readReleases } from './read-releases.js';
 import { type UpgradeReport, upgradeRecord, upgradeText } from './upgrade-report.js';
 
@@ -55,7 +55,10 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
 }
 
 /** Polls until the result is not WAIT. Rejects with TIMEOUT and the remaining blockers. */
-async function waitUntilUnblocked(check: UpgradeCheck, { console, nowMs, timeoutMs }: ClusterSession<ReleasesClient>): Promise<UpgradeReport> {
+async function waitUntilUnblocked(
+  check: UpgradeCheck,
+  { console, nowMs, timeoutMs }: ClusterSession<ReleasesClient>,
+): Promise<UpgradeReport> {
   let why = 'no master has answered';
   const progress = new Progress(console, `Waiting: ${why}`, nowMs);
   try {

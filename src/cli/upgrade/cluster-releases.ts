@@ -1,7 +1,7 @@
 /** The input of an upgrade check: the releases that masters and agents run, and which machines are unavailable. */
 import { compareVersions } from '../../base/release.js';
 import type { ReleaseGroup } from '../../base/release-groups.js';
-import type { MemberRow } from '../../views/facts/member-rows.js';
+import type { MemberRow } from '../../views/fields/cluster/member-rows.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 
 /** Agents that run the same release. The version is undefined if the leader does not report it. */

@@ -3,7 +3,7 @@ import { MesoError } from '../../base/error.js';
 import { ReleaseGroups } from '../../base/release-groups.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { AGENT_REFERENCE, resolveReference } from '../cluster/find-one.js';
+import { AGENT_REFERENCE, resolveReference } from '../cluster/resolve-reference.js';
 import { rowsWithReleases } from '../master/member-releases.js';
 import type { AgentReleases, ClusterReleases, UpgradeMachine } from './cluster-releases.js';
 

@@ -3,13 +3,13 @@
 import { compareVersions } from '../../base/release.js';
 import { formatCount } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { memberStateText } from '../../views/facts/member-columns.js';
-import type { MemberRow } from '../../views/facts/member-rows.js';
+import { memberStateText } from '../../views/fields/cluster/member-columns.js';
+import type { MemberRow } from '../../views/fields/cluster/member-rows.js';
 import { sanitize } from '../../views/text/width.js';
+import { formatAgentCount } from './agent-count.js';
 import { type AgentGroup, type ClusterReleases, totalAgentCount, type UpgradeMachine } from './cluster-releases.js';
-import type { UpgradeEvaluation, UpgradeStep } from './judge-upgrade.js';
-import type { DowngradeCheck } from './way-back.js';
-import { formatAgentCount } from './words.js';
+import type { DowngradeCheck } from './downgrade-check.js';
+import type { UpgradeEvaluation, UpgradeStep } from './evaluate-upgrade.js';
 
 export interface UpgradeReport {
   readonly cluster: ClusterReleases;

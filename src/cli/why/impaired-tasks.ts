@@ -1,11 +1,11 @@
 /** Asks agents about problems that produce no status update: a task at its pids limit, or in a Docker Engine that has stopped, stays TASK_RUNNING. */
 import { sh } from '../../base/text/shell-word.js';
-import { createAgentClient } from '../../client/agent-place.js';
+import { createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
-import { taskContainerId } from '../../views/facts/task-detail.js';
+import { taskContainerId } from '../../views/fields/entities/task-detail.js';
 import { type LabelledCause, parseLabelledCause } from '../../wire/failure-cause.js';
 import { remedyFor } from './failure-remedy.js';
-import type { WhyExplanation } from './why-answer.js';
+import type { WhyExplanation } from './why-output.js';
 
 type Client = Pick<OperatorClient, 'accessToAgent' | 'find'>;
 

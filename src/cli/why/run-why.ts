@@ -7,21 +7,21 @@ import { validateRole } from '../../wire/validation/roles.js';
 import {
   AGENT_REFERENCE,
   FRAMEWORK_REFERENCE,
-  resolveReference,
   type ReferenceKind,
   ROLE_REFERENCE,
+  resolveReference,
   TASK_REFERENCE,
-} from '../cluster/find-one.js';
+} from '../cluster/resolve-reference.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
-import { formatDocument, type OutputFormat, outputFormatOf } from '../output-form.js';
+import { formatDocument, type OutputFormat, outputFormatOf } from '../output/output-format.js';
 import { findTask } from '../task/find-task.js';
-import { type WhyExplanation, type WhySubject, whyRecord, whyText } from './why-answer.js';
+import { type WhyExplanation, type WhySubject, whyRecord, whyText } from './why-output.js';
 import {
+  buildWhyCall,
   missingSubjectError,
   refuseTaskFlags,
   subjectOf,
   type TaskFlags,
-  buildWhyCall,
   type WhyArgs,
   type WhyKind,
 } from './why-request.js';
@@ -98,7 +98,10 @@ export async function requestExplanation(
     agent_id: match?.agent?.agent_id ?? wrap(agentId),
     role: match?.role?.name ?? question.role,
   };
-  const answer = await client.why({ ...question, ...ids, max_findings: flags.agents ? DETAILED_MAX_RESULTS : DEFAULT_MAX_RESULTS }, { signal });
+  const answer = await client.why(
+    { ...question, ...ids, max_findings: flags.agents ? DETAILED_MAX_RESULTS : DEFAULT_MAX_RESULTS },
+    { signal },
+  );
   refuseMisunderstood(question, answer);
   return {
     subject: {

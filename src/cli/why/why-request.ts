@@ -8,7 +8,7 @@ import type * as extension from '../../wire/gen/mesoctl-api.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
 import { validateOfferConstraints } from '../../wire/validation/offer-constraints.js';
 import { DEFAULT_ROLE, validateRole } from '../../wire/validation/roles.js';
-import { checkFlag } from '../bad-flag.js';
+import { checkFlag } from '../args/bad-flag.js';
 import { parseCpus, plainResource } from '../launch/task-resources.js';
 
 export type WhyKind = 'task' | 'framework' | 'role' | 'agent';

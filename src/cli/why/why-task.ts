@@ -5,15 +5,21 @@
 
 import { formatAgeOf } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import { findFailedGroupTask } from '../../client/task-end.js';
-import { isTaskFailure } from '../../views/facts/health.js';
-import { taskStateLabel } from '../../views/facts/task.js';
-import { expiredGraceOf, taskNeverStarted, taskStatusHistory, type TaskMatch, taskRow } from '../../views/facts/task-detail.js';
+import { findFailedGroupTask } from '../../client/task-exit.js';
+import { taskStateLabel } from '../../views/fields/entities/task.js';
+import {
+  expiredGraceOf,
+  type TaskMatch,
+  taskNeverStarted,
+  taskRow,
+  taskStatusHistory,
+} from '../../views/fields/entities/task-detail.js';
+import { isTaskFailure } from '../../views/fields/health/health.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { Task } from '../../wire/gen/mesoctl-api.js';
 import { isDroppedAtLaunch, isTerminal } from '../../wire/task-state.js';
 import { FORCED_KILL_REMEDY, forcedKillText } from './failure-remedy.js';
-import type { WhyExplanation } from './why-answer.js';
+import type { WhyExplanation } from './why-output.js';
 
 const HEALTH_UPDATE_REASON = 'REASON_TASK_HEALTH_CHECK_STATUS_UPDATED';
 

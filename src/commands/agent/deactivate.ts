@@ -1,5 +1,5 @@
+import { agentArgs, membershipFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentArgs, membershipFlags, queryFlags } from '../../cli/client-flags.js';
 
 /** Deactivates an agent, so that its resources are no longer offered. */
 export default class AgentDeactivate extends BaseCommand {

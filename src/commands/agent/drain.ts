@@ -1,5 +1,11 @@
+import {
+  agentArgs,
+  changeFlags,
+  irreversibleFlags,
+  parseDurationFlag,
+  queryFlags,
+} from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentArgs, changeFlags, parseDurationFlag, irreversibleFlags, queryFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
 /** Drains an agent: kills its tasks and stops offering its resources. */

@@ -1,5 +1,5 @@
+import { agentArgs, irreversibleFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentArgs, irreversibleFlags, queryFlags } from '../../cli/client-flags.js';
 
 /** Marks an agent as permanently gone. */
 export default class AgentGone extends BaseCommand {

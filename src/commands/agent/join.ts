@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { daemonFlagsOf, givenFlags, splitDaemonArguments } from '../../cli/daemon-flags.js';
+import { daemonFlagsOf, givenFlags, splitDaemonArguments } from '../../cli/daemon/daemon-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { AGENT_FLAGS } from '../../daemon/config/agent-flags.js';
 import { MESOS_AGENT_FLAGS } from '../../daemon/config/mesos-flags.js';
@@ -36,7 +36,7 @@ export default class AgentJoin extends BaseCommand {
     this.argv = words;
     const { args, flags } = await this.parse(AgentJoin);
     const given = { ...mesosFlags, ...givenFlags(AGENT_FLAGS, flags) };
-    const { runAgent } = await import('../../cli/run-agent.js');
+    const { runAgent } = await import('../../cli/daemon/run-agent.js');
     await runAgent(
       { flags: { ...given, master: args.masters ?? given.master }, env: process.env, configFile: flags.config },
       flags.debug,

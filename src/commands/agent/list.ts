@@ -1,5 +1,5 @@
+import { listFlags, queryFlags, watchFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { listFlags, queryFlags, watchFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
 /** Lists the cluster's agents. */
@@ -23,7 +23,7 @@ export default class AgentList extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(AgentList);
     const { listObjects } = await import('../../cli/list/list-objects.js');
-    const { AGENTS } = await import('../../cli/cluster/nouns.js');
+    const { AGENTS } = await import('../../cli/cluster/entity-types.js');
     process.exitCode = await listObjects(AGENTS, flags);
   }
 }

@@ -1,5 +1,5 @@
+import { agentArgs, logFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentArgs, logFlags, queryFlags } from '../../cli/client-flags.js';
 
 /** Prints an agent's daemon log. */
 export default class AgentLogs extends BaseCommand {

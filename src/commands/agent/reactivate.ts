@@ -1,5 +1,5 @@
+import { agentArgs, membershipFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentArgs, membershipFlags, queryFlags } from '../../cli/client-flags.js';
 
 /** Reactivates an agent, so that its resources are offered again. */
 export default class AgentReactivate extends BaseCommand {

@@ -1,5 +1,5 @@
+import { agentArgs, queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentArgs, queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Shows the details of an agent. */
 export default class AgentShow extends BaseCommand {

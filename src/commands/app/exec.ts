@@ -1,4 +1,4 @@
-import { splitAtDoubleDash } from '../../cli/arguments.js';
+import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';

@@ -1,6 +1,6 @@
 import { APP_COLUMNS } from '../../cli/app/app-rows.js';
+import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { listFlags, showFlags } from '../../cli/client-flags.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Lists the apps. */

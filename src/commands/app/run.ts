@@ -1,5 +1,5 @@
 import { appFlags } from '../../cli/app/app-flags.js';
-import { splitAtDoubleDash } from '../../cli/arguments.js';
+import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { taskInputOf } from '../../cli/launch/task-flags.js';
 import { Args } from '../../cli/oclif.js';

@@ -1,5 +1,5 @@
+import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { showFlags } from '../../cli/client-flags.js';
 import { appArgs, servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Shows the details of an app. */

@@ -39,7 +39,7 @@ export default class ContextAdd extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ContextAdd);
-    const { openConsole } = await import('../../cli/console.js');
+    const { openConsole } = await import('../../cli/output/console.js');
     const { addContext } = await import('../../cli/context/change-contexts.js');
     const { bar: color, force, master: masters, readonly, use } = flags;
     const options = { name: args.name, masters, force, use, readonly, askName: flags['ask-name'], color };

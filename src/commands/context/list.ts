@@ -1,5 +1,5 @@
+import { jsonFlag, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand, globalFlags } from '../../cli/base-command.js';
-import { jsonFlag, showFlags } from '../../cli/client-flags.js';
 
 /** Lists the saved contexts. */
 export default class ContextList extends BaseCommand {
@@ -11,9 +11,9 @@ export default class ContextList extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(ContextList);
-    const { openConsole } = await import('../../cli/console.js');
+    const { openConsole } = await import('../../cli/output/console.js');
     const { listContexts } = await import('../../cli/context/list-contexts.js');
-    const { outputFormatOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output/output-format.js');
     await listContexts(outputFormatOf(flags), process.env, openConsole());
   }
 }

@@ -11,7 +11,7 @@ export default class ContextRemove extends BaseCommand {
 
   async run(): Promise<void> {
     const { args } = await this.parse(ContextRemove);
-    const { openConsole } = await import('../../cli/console.js');
+    const { openConsole } = await import('../../cli/output/console.js');
     const { removeContext } = await import('../../cli/context/change-contexts.js');
     await removeContext(args.context, process.env, openConsole());
   }

@@ -1,5 +1,5 @@
+import { clientFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { clientFlags, showFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
 /** Shows which cluster commands currently target. */
@@ -28,10 +28,10 @@ export default class ContextShow extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ContextShow);
-    const { openConsole } = await import('../../cli/console.js');
+    const { openConsole } = await import('../../cli/output/console.js');
     const { chooseCluster } = await import('../../cli/context/choose-cluster.js');
     const { showContext } = await import('../../cli/context/show-context.js');
-    const { outputFormatOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output/output-format.js');
     const cluster = await chooseCluster({ master: flags.master, context: args.context ?? flags.context }, process.env);
     await showContext(cluster, { form: outputFormatOf(flags), origin: flags.origin }, process.env, openConsole());
   }

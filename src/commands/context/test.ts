@@ -1,5 +1,5 @@
+import { clientFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { clientFlags, showFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
 /** Tests connectivity to each master of a cluster. */
@@ -20,11 +20,14 @@ export default class ContextTest extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ContextTest);
-    const { openConsole } = await import('../../cli/console.js');
-    const { resolveClusterAccess } = await import('../../cli/context/reach-cluster.js');
+    const { openConsole } = await import('../../cli/output/console.js');
+    const { resolveClusterAccess } = await import('../../cli/context/resolve-cluster.js');
     const { testContext } = await import('../../cli/context/test-context.js');
-    const { outputFormatOf } = await import('../../cli/output-form.js');
-    const cluster = await resolveClusterAccess({ master: flags.master, context: args.context ?? flags.context }, process.env);
+    const { outputFormatOf } = await import('../../cli/output/output-format.js');
+    const cluster = await resolveClusterAccess(
+      { master: flags.master, context: args.context ?? flags.context },
+      process.env,
+    );
     process.exitCode = await testContext(cluster, outputFormatOf(flags), openConsole());
   }
 }

@@ -20,7 +20,7 @@ export default class ContextUse extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(ContextUse);
     const { MesoError } = await import('../../base/error.js');
-    const { openConsole } = await import('../../cli/console.js');
+    const { openConsole } = await import('../../cli/output/console.js');
     const { switchContext } = await import('../../cli/context/change-contexts.js');
     if ((args.context === undefined) !== flags.none)
       throw new MesoError('BAD_INPUT', 'name one context, or --none', { suggestions: ['mesoctl context list'] });

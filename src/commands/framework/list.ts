@@ -1,5 +1,5 @@
+import { listFlags, queryFlags, watchFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { listFlags, queryFlags, watchFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
 /** Lists the frameworks. */
@@ -21,7 +21,7 @@ export default class FrameworkList extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(FrameworkList);
     const { listObjects } = await import('../../cli/list/list-objects.js');
-    const { FRAMEWORKS } = await import('../../cli/cluster/nouns.js');
+    const { FRAMEWORKS } = await import('../../cli/cluster/entity-types.js');
     process.exitCode = await listObjects(FRAMEWORKS, flags);
   }
 }

@@ -1,5 +1,5 @@
+import { agentFlags, listFlags, queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentFlags, listFlags, queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Lists the images that agents store. */
 export default class ImageList extends BaseCommand {

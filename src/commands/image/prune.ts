@@ -1,5 +1,5 @@
+import { agentFlags, longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentFlags, longTimeoutFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
 /** Deletes unused images from agents. */

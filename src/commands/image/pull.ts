@@ -1,5 +1,5 @@
+import { agentFlags, longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { agentFlags, longTimeoutFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
 /** Pulls an image on agents ahead of time. */

@@ -1,5 +1,5 @@
+import { listFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { listFlags, showFlags } from '../../cli/client-flags.js';
 import { JOB_COLUMNS } from '../../cli/job/job-rows.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 

@@ -1,4 +1,4 @@
-import { splitAtDoubleDash } from '../../cli/arguments.js';
+import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { jobFlags } from '../../cli/job/job-flags.js';
 import { taskInputOf } from '../../cli/launch/task-flags.js';

@@ -1,5 +1,5 @@
+import { machineArgs, membershipFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { machineArgs, membershipFlags, queryFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
 /** Schedules or clears maintenance windows. */

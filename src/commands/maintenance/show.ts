@@ -1,5 +1,5 @@
+import { queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Shows the maintenance schedule and the state of each machine. */
 export default class MaintenanceShow extends BaseCommand {

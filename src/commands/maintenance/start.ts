@@ -1,5 +1,5 @@
+import { changeFlags, machineArgs, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { changeFlags, machineArgs, queryFlags } from '../../cli/client-flags.js';
 
 /** Takes machines out of service. */
 export default class MaintenanceStart extends BaseCommand {

@@ -1,5 +1,5 @@
+import { longTimeoutFlags, membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { membershipFlags, longTimeoutFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
 /** Adds a master as a voting member. */

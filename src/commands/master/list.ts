@@ -1,6 +1,6 @@
+import { listFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { listFlags, queryFlags } from '../../cli/client-flags.js';
-import { MEMBER_COLUMNS } from '../../views/facts/member-columns.js';
+import { MEMBER_COLUMNS } from '../../views/fields/cluster/member-columns.js';
 
 /** Lists the masters and how many failures they tolerate. */
 export default class MasterList extends BaseCommand {

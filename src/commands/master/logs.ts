@@ -1,5 +1,5 @@
+import { logFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { logFlags, queryFlags } from '../../cli/client-flags.js';
 
 /** Prints the leading master's daemon log. */
 export default class MasterLogs extends BaseCommand {

@@ -1,5 +1,5 @@
+import { irreversibleFlags, longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { irreversibleFlags, longTimeoutFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
 /** Permanently removes a master from the cluster. */

@@ -1,5 +1,5 @@
+import { queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Shows the leading master and the cluster's totals. */
 export default class MasterShow extends BaseCommand {

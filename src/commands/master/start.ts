@@ -1,5 +1,5 @@
 import { BaseCommand } from '../../cli/base-command.js';
-import { daemonFlagsOf, givenFlags, splitDaemonArguments } from '../../cli/daemon-flags.js';
+import { daemonFlagsOf, givenFlags, splitDaemonArguments } from '../../cli/daemon/daemon-flags.js';
 import { MASTER_FLAGS } from '../../daemon/config/master-flags.js';
 import { MESOS_MASTER_FLAGS } from '../../daemon/config/mesos-flags.js';
 
@@ -26,7 +26,7 @@ export default class MasterStart extends BaseCommand {
     const { words, mesosFlags } = splitDaemonArguments(this.argv, MASTER_FLAGS, MESOS_MASTER_FLAGS);
     this.argv = words;
     const { flags } = await this.parse(MasterStart);
-    const { runMaster } = await import('../../cli/run-master.js');
+    const { runMaster } = await import('../../cli/daemon/run-master.js');
     await runMaster(
       { flags: { ...mesosFlags, ...givenFlags(MASTER_FLAGS, flags) }, env: process.env, configFile: flags.config },
       flags.debug,

@@ -1,5 +1,5 @@
+import { membershipFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { membershipFlags, queryFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 
 /** Transfers leadership to another master, for example before maintenance. */

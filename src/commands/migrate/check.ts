@@ -1,5 +1,5 @@
+import { jsonFlag, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { jsonFlag, queryFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
 /** Checks whether an Apache Mesos cluster can migrate to mesoctl. */

@@ -1,5 +1,5 @@
+import { listFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { listFlags, queryFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
 /** A more discoverable name for `offer list --watch`. */
@@ -20,7 +20,7 @@ export default class OfferWatch extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(OfferWatch);
     const { listObjects } = await import('../../cli/list/list-objects.js');
-    const { OFFERS } = await import('../../cli/cluster/nouns.js');
+    const { OFFERS } = await import('../../cli/cluster/entity-types.js');
     process.exitCode = await listObjects(OFFERS, { ...flags, watch: true });
   }
 }

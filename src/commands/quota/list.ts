@@ -1,5 +1,5 @@
+import { listFlags, queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { listFlags, queryFlags, showFlags } from '../../cli/client-flags.js';
 import { QUOTA_COLUMNS } from '../../cli/quota/quota-columns.js';
 
 /** Lists the quotas of roles and their usage. */

@@ -1,5 +1,5 @@
+import { listFlags, queryFlags, watchFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { listFlags, queryFlags, watchFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
 /** Lists the roles with their weights and shares. */
@@ -17,7 +17,7 @@ export default class RoleList extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(RoleList);
     const { listObjects } = await import('../../cli/list/list-objects.js');
-    const { ROLES } = await import('../../cli/cluster/nouns.js');
+    const { ROLES } = await import('../../cli/cluster/entity-types.js');
     process.exitCode = await listObjects(ROLES, flags);
   }
 }

@@ -21,8 +21,8 @@ export default class SecurityInit extends BaseCommand {
 
   async run(): Promise<void> {
     const { flags } = await this.parse(SecurityInit);
-    const { openConsole } = await import('../../cli/console.js');
-    const { createCaFile } = await import('../../cli/security/authority-files.js');
+    const { openConsole } = await import('../../cli/output/console.js');
+    const { createCaFile } = await import('../../cli/security/ca-files.js');
     await createCaFile(flags.out, openConsole());
   }
 }

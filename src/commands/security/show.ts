@@ -1,5 +1,5 @@
+import { queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Shows the cluster's CAs and node certificates. */
 export default class SecurityShow extends BaseCommand {
@@ -18,7 +18,7 @@ export default class SecurityShow extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(SecurityShow);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormatOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output/output-format.js');
     const { showSecurity } = await import('../../cli/security/cluster-nodes.js');
     await withSession(flags, (session) => showSecurity(outputFormatOf(flags), session));
   }

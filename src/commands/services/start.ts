@@ -1,5 +1,5 @@
+import { clusterFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { clusterFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
 /** Runs the app and job scheduler as a standalone process. */

@@ -1,5 +1,5 @@
+import { queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, showFlags } from '../../cli/client-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { namespaceArgs } from '../../cli/store/store-flags.js';
 
@@ -18,7 +18,7 @@ export default class StoreList extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(StoreList);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormatOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output/output-format.js');
     const { listKeys } = await import('../../cli/store/read-store.js');
     await withSession(flags, (session) => listKeys({ ...args, form: outputFormatOf(flags) }, session));
   }

@@ -1,5 +1,5 @@
+import { confirmationFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, confirmationFlags } from '../../cli/client-flags.js';
 import { keyArgs, revisionFlag } from '../../cli/store/store-flags.js';
 
 /** Stores stdin as the value of a key. */

@@ -1,5 +1,5 @@
+import { queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags } from '../../cli/client-flags.js';
 import { keyArgs } from '../../cli/store/store-flags.js';
 
 /** Prints the value of a key. */

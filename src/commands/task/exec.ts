@@ -1,6 +1,6 @@
-import { splitAtDoubleDash } from '../../cli/arguments.js';
+import { splitAtDoubleDash } from '../../cli/args/arguments.js';
+import { queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
 /** Runs a command inside a running task's container. */

@@ -1,5 +1,5 @@
+import { queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, showFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
 /** Lists the files in a task's sandbox. */
@@ -28,7 +28,7 @@ export default class TaskFiles extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(TaskFiles);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormatOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output/output-format.js');
     const { listSandbox } = await import('../../cli/sandbox/list-files.js');
     const { framework, recursive } = flags;
     const options = { reference: args.task, framework, path: args.path, recursive, form: outputFormatOf(flags) };

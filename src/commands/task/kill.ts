@@ -1,5 +1,5 @@
+import { changeFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { changeFlags, queryFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 import { Args, Flags } from '../../cli/oclif.js';
 

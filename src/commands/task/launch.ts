@@ -1,6 +1,6 @@
-import { splitAtDoubleDash } from '../../cli/arguments.js';
+import { splitAtDoubleDash } from '../../cli/args/arguments.js';
+import { clientFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { clientFlags } from '../../cli/client-flags.js';
 import { taskFlags, taskInputOf } from '../../cli/launch/task-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
@@ -68,7 +68,7 @@ export default class TaskLaunch extends BaseCommand {
       return;
     }
     const input = await taskInputOf(flags, after ?? []);
-    const { variablesOfTerminal } = await import('../../cli/task/own-terminal.js');
+    const { variablesOfTerminal } = await import('../../cli/task/local-terminal.js');
     const terminal = Object.entries(flags.tty ? variablesOfTerminal() : {}).map(([name, value]) => `${name}=${value}`);
     process.exitCode = await launchTask({ ...input, env: [...terminal, ...input.env], role: flags.role }, flags);
   }

@@ -1,5 +1,5 @@
+import { listFlags, queryFlags, watchFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { listFlags, queryFlags, watchFlags } from '../../cli/client-flags.js';
 import { listColumnsOf } from '../../cli/list/list-columns.js';
 
 /** Lists active and recently terminated tasks. */
@@ -23,7 +23,7 @@ export default class TaskList extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(TaskList);
     const { listObjects } = await import('../../cli/list/list-objects.js');
-    const { TASKS } = await import('../../cli/cluster/nouns.js');
+    const { TASKS } = await import('../../cli/cluster/entity-types.js');
     process.exitCode = await listObjects(TASKS, flags);
   }
 }

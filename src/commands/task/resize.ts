@@ -1,5 +1,5 @@
+import { longTimeoutFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { longTimeoutFlags } from '../../cli/client-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 
 /** Changes a running task's CPUs and memory. */

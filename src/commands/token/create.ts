@@ -1,6 +1,6 @@
 import { driverFlag } from '../../cli/account/account-flags.js';
+import { queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
 /** Creates an access token or a join token. */

@@ -1,5 +1,5 @@
+import { queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, showFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
 /** Lists the valid tokens. */
@@ -19,7 +19,7 @@ export default class TokenList extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(TokenList);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormatOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output/output-format.js');
     const { listTokens } = await import('../../cli/account/tokens.js');
     await withSession(flags, (session) => listTokens({ form: outputFormatOf(flags), user: flags.user }, session));
   }

@@ -1,6 +1,6 @@
 import { userArgs } from '../../cli/account/account-flags.js';
+import { confirmationFlags, queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, confirmationFlags } from '../../cli/client-flags.js';
 
 /** Deletes a user account and its tokens. */
 export default class UserDelete extends BaseCommand {

@@ -1,5 +1,5 @@
+import { queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Lists the user accounts. */
 export default class UserList extends BaseCommand {
@@ -18,7 +18,7 @@ export default class UserList extends BaseCommand {
   async run(): Promise<void> {
     const { flags } = await this.parse(UserList);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormatOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output/output-format.js');
     const { listUsers } = await import('../../cli/account/users.js');
     await withSession(flags, (session) => listUsers(outputFormatOf(flags), session));
   }

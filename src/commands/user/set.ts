@@ -1,6 +1,6 @@
 import { levelOptions, userArgs, userFlags } from '../../cli/account/account-flags.js';
+import { queryFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags } from '../../cli/client-flags.js';
 import { Flags } from '../../cli/oclif.js';
 
 /** Changes a user's permissions or password. */

@@ -1,6 +1,6 @@
 import { userArgs } from '../../cli/account/account-flags.js';
+import { queryFlags, showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { queryFlags, showFlags } from '../../cli/client-flags.js';
 
 /** Shows a user's permissions. */
 export default class UserShow extends BaseCommand {
@@ -17,7 +17,7 @@ export default class UserShow extends BaseCommand {
   async run(): Promise<void> {
     const { args, flags } = await this.parse(UserShow);
     const { withSession } = await import('../../cli/cluster/session.js');
-    const { outputFormatOf } = await import('../../cli/output-form.js');
+    const { outputFormatOf } = await import('../../cli/output/output-format.js');
     const { showUser } = await import('../../cli/account/users.js');
     await withSession(flags, (session) => showUser(args.user, outputFormatOf(flags), session));
   }

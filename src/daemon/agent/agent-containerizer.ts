@@ -2,19 +2,19 @@
 import { mkdirSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Logger } from '../../base/system/logger.js';
-import { ComposingContainerizer } from '../../runtime/containerizers.js';
+import { ComposingContainerizer } from '../../runtime/composing-containerizer.js';
 import { DockerContainerizer } from '../../runtime/docker/docker-containerizer.js';
 import type { DockerEngine } from '../../runtime/docker/engine/engine.js';
 import { DockerEngineClient } from '../../runtime/docker/engine/engine-client.js';
-import { checkDockerEngine } from '../../runtime/docker/engine-finding.js';
+import { checkDockerEngine } from '../../runtime/docker/engine-check.js';
 import { readBootId } from '../../runtime/fingerprint/machine.js';
-import { createLinuxContainerizer } from '../../runtime/linux-containerizer.js';
-import type { LinuxContainerizerOptions } from '../../runtime/linux-containerizer-options.js';
+import { createLinuxContainerizer } from '../../runtime/linux/linux-containerizer.js';
+import type { LinuxContainerizerOptions } from '../../runtime/linux/linux-containerizer-options.js';
 import { findMissingProgram } from '../../runtime/lxc/programs.js';
 import { findLxcIsolationConflict } from '../../runtime/lxc/support.js';
 import type { AgentConfig } from '../config/agent-config.js';
 import { checkpointDirectory } from './checkpoint/location.js';
-import { storeIsolation, resolveAgentIsolation } from './shell/settled-isolation.js';
+import { resolveAgentIsolation, storeIsolation } from './shell/resolve-isolation.js';
 
 export async function createAgentContainerizer(
   config: AgentConfig,
@@ -26,7 +26,8 @@ export async function createAgentContainerizer(
   const isolation = await resolveAgentIsolation({ asked, cgroupsRoot, directory, hasRunBefore, logger });
   const mesos = await createLinuxContainerizer({ ...options, isolation });
   await storeIsolation(directory, mesos.isolation);
-  if (process.getuid?.() === 0 && mesos.isolation.includes('namespaces/user')) warnIfNotTraversable(config.workDir, logger);
+  if (process.getuid?.() === 0 && mesos.isolation.includes('namespaces/user'))
+    warnIfNotTraversable(config.workDir, logger);
   if (config.containerizers.includes('lxc')) warnIfLxcUnavailable(mesos.isolation, logger);
   const engine = new DockerEngineClient(config.dockerSocket);
   const docker = await createDockerContainerizer(config, engine, options, () => mesos.usesVolumeLinks());

@@ -6,8 +6,8 @@ import type { Trust } from '../../net/trust.js';
 import type { AgentConfig } from '../config/agent-config.js';
 import { AgentKeys, type AgentKeysOptions } from '../security/agent-keys.js';
 import { hasKeys } from '../security/key-files.js';
-import type { OperatorTls } from '../security/own-tls.js';
-import { retryWithBackoff } from '../security/persist.js';
+import type { OperatorTls } from '../security/operator-tls.js';
+import { retryWithBackoff } from '../security/retry.js';
 import { chooseSecurity, type SecurityMode } from '../security/security-mode.js';
 
 const NO_ROUTE = 'there is no way to the masters';

@@ -2,10 +2,10 @@
 import { resolve as absolute, join } from 'node:path';
 import { systemClock } from '../../base/system/clock.js';
 import type { RangeList } from '../../offers/resources/resource-value.js';
-import type { LinuxContainerizerOptions } from '../../runtime/linux-containerizer-options.js';
-import { openRuntimeDir } from '../../runtime/runtime-dir.js';
+import type { LinuxContainerizerOptions } from '../../runtime/linux/linux-containerizer-options.js';
+import { openRuntimeDir } from '../../runtime/state/runtime-dir.js';
 import type { AgentConfig } from '../config/agent-config.js';
-import { findKeysOwnedBy, ownKeyDirectories } from './access/key-keepers.js';
+import { findKeysOwnedBy, ownKeyDirectories } from './access/key-owners.js';
 import { checkpointDirectory } from './checkpoint/location.js';
 import { masterDirectoryFinder } from './master-directories.js';
 

@@ -1,7 +1,7 @@
-import type { SocketEndpoint } from '../../net/place.js';
-import type { CapabilityName } from '../../runtime/capability-sets.js';
+import type { SocketEndpoint } from '../../net/socket-endpoint.js';
 import type { HugetlbLimits } from '../../runtime/cgroups/hugetlb.js';
 import type { IoLimits } from '../../runtime/cgroups/io.js';
+import type { CapabilityName } from '../../runtime/users/capability-sets.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { AgentAccessConfig } from './agent-access-flags.js';
 import type { AgentDriverConfig } from './agent-driver-flags.js';

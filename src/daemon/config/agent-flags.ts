@@ -1,25 +1,25 @@
 /** The flags of `mesoctl agent join`, one row each: names, defaults and limits as in Mesos (docs/protocol.md#flags). */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
-import type { SocketEndpoint } from '../../net/place.js';
+import type { SocketEndpoint } from '../../net/socket-endpoint.js';
 import { parseAttributes } from '../../offers/resources/attributes.js';
 import { Resources } from '../../offers/resources/resources.js';
-import type { CapabilityName } from '../../runtime/capability-sets.js';
 import type { HugetlbLimits } from '../../runtime/cgroups/hugetlb.js';
 import type { IoLimits } from '../../runtime/cgroups/io.js';
 import { checkContainerizers } from '../../runtime/containerizer-names.js';
 import { parseIsolation } from '../../runtime/isolators/names.js';
 import { parseSubnet } from '../../runtime/network/bridge/subnet.js';
+import type { CapabilityName } from '../../runtime/users/capability-sets.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import { AGENT_ACCESS_FLAGS } from './agent-access-flags.js';
 import { AGENT_DRIVER_FLAGS } from './agent-driver-flags.js';
 import { AGENT_IMAGE_FLAGS } from './agent-image-flags.js';
-import { attributesWarning } from './doubts.js';
 import { type FlagTable, flag, optionalFlag } from './flag.js';
 import * as kinds from './flag-kinds.js';
 import * as imageKinds from './image-kinds.js';
 import * as limitKinds from './limit-kinds.js';
 import { sharedFlags } from './shared-flags.js';
+import { attributesWarning } from './warnings.js';
 
 const MINUTE_MS = 60_000;
 

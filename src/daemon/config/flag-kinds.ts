@@ -12,12 +12,12 @@ import { isIpAddress } from '../../net/ip.js';
 import type { RangeList } from '../../offers/resources/resource-value.js';
 import { parseValue } from '../../offers/resources/value-text.js';
 import type { NamedAddress } from '../../raft/node/settings.js';
-import { type CapabilityName, findCapability } from '../../runtime/capability-sets.js';
+import { type CapabilityName, findCapability } from '../../runtime/users/capability-sets.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { decodeJsonValue, parseHandwrittenJsonText } from '../../wire/json.js';
 import { MEMBER_NAME } from '../../wire/validation/extension-call.js';
-import { pathWarning } from './doubts.js';
 import type { FlagKind } from './flag.js';
+import { pathWarning } from './warnings.js';
 
 export type { NamedAddress };
 

@@ -1,7 +1,7 @@
 /** Parsers for image-related flag values. Pure. See docs/protocol.md#flags. */
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
-import { type SocketEndpoint, parseSocketEndpointOrPath } from '../../net/place.js';
+import { parseSocketEndpointOrPath, type SocketEndpoint } from '../../net/socket-endpoint.js';
 import { parseImageReference } from '../../runtime/provision/reference.js';
 import { parseHandwrittenJsonText } from '../../wire/json.js';
 import type { FlagKind } from './flag.js';

@@ -14,7 +14,7 @@ import { AUTO_ISOLATION, type IsolatorName, parseIsolation } from '../../runtime
 import { parseHandwrittenJsonText } from '../../wire/json.js';
 import type { AgentConfig } from './agent-config.js';
 import { AGENT_FLAGS } from './agent-flags.js';
-import { environmentWarnings } from './environment-doubts.js';
+import { environmentWarnings } from './environment-warnings.js';
 import type { FlagTable } from './flag.js';
 import { checkIgnoredFlags, withoutIgnoredFlags } from './ignored-flags.js';
 import type { MasterConfig } from './master-config.js';
@@ -118,7 +118,10 @@ export function loadAgentConfig(sources: ConfigSources): LoadedConfig<AgentConfi
 
 type AgentValues = Pick<AgentConfig, 'isolation' | (typeof FLAGS_OF_ISOLATORS)[number][0]>;
 
-function checkCapabilities({ boundingCapabilities: bounding, effectiveCapabilities: effective = [] }: AgentValues): void {
+function checkCapabilities({
+  boundingCapabilities: bounding,
+  effectiveCapabilities: effective = [],
+}: AgentValues): void {
   const excess = effective.filter((name) => bounding?.includes(name) === false);
   if (excess.length > 0)
     throw new MesoError('BAD_INPUT', `--effective-capabilities has ${excess.join()}, and --bounding-capabilities not`);

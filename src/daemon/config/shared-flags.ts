@@ -3,10 +3,10 @@ import { isRejection, type Rejection } from '../../base/rejection.js';
 import type { LogLevel } from '../../base/system/logger.js';
 import { validateRole } from '../../wire/validation/roles.js';
 import { SECURITY_MODES, type SecurityMode } from '../security/security-mode.js';
-import { hostnameWarning } from './doubts.js';
 import { type FlagKind, flag, optionalFlag } from './flag.js';
 import * as kinds from './flag-kinds.js';
 import { TLS_FLAGS } from './tls-flags.js';
+import { hostnameWarning } from './warnings.js';
 import { defaultWorkDir } from './work-dir.js';
 
 const LOG_LEVELS: readonly LogLevel[] = ['debug', 'info', 'warn', 'error', 'silent'];

@@ -1,8 +1,8 @@
 /** Wrappers that stop a dev cluster's master and agents and restart them from their persisted state. */
 import type { Logger } from '../../base/system/logger.js';
 import type { Endpoint } from '../../net/address.js';
-import { SerialQueue } from '../../runtime/in-turn.js';
-import { removeRuntimeDir } from '../../runtime/runtime-dir.js';
+import { removeRuntimeDir } from '../../runtime/state/runtime-dir.js';
+import { SerialQueue } from '../../runtime/util/serial-queue.js';
 import type { AgentHandle } from '../agent/agent-handle.js';
 import { startAgent } from '../agent/main.js';
 import type { AgentConfig } from '../config/agent-config.js';

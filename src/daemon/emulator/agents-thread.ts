@@ -11,7 +11,7 @@ import { type PlainError, restoreError } from '../../base/plain-error.js';
 import type { Random } from '../../base/random.js';
 import type { LogLevel } from '../../base/system/logger.js';
 import { openWorker } from '../../base/system/worker.js';
-import type { EmulatedAgents, EmulatedAgentsOptions, AgentCountsByMaster } from './emulated-agents.js';
+import type { AgentCountsByMaster, EmulatedAgents, EmulatedAgentsOptions } from './emulated-agents.js';
 
 export interface AgentsThreadOptions
   extends Pick<EmulatedAgentsOptions, 'count' | 'masters' | 'perConnection' | 'reportsStarting' | 'resources'> {
@@ -85,7 +85,11 @@ export class AgentsThread {
     this.#worker.postMessage(query);
     this.#hasPendingQuery = true;
     // A wake-up can be spurious: the previous response may have been consumed before its `Atomics.notify` call.
-    for (let waitedMs = 0; Atomics.wait(this.#isAnswered, 0, 0, LIVENESS_POLL_MS) !== 'not-equal'; waitedMs += LIVENESS_POLL_MS) {
+    for (
+      let waitedMs = 0;
+      Atomics.wait(this.#isAnswered, 0, 0, LIVENESS_POLL_MS) !== 'not-equal';
+      waitedMs += LIVENESS_POLL_MS
+    ) {
       if (this.#hasExited) throw new MesoError('INTERNAL', 'the thread of the emulated agents has ended');
       if (waitedMs >= WORKER_TIMEOUT_MS)
         throw new MesoError('TIMEOUT', 'the emulated agents have not answered within two minutes');
@@ -100,7 +104,8 @@ export class AgentsThread {
    */
   async close({ leaves }: { readonly leaves: boolean }): Promise<void> {
     if (leaves) this.#worker.postMessage('leave');
-    if (leaves || this.#hasExited) await Promise.race([this.#exited, sleep(WORKER_TIMEOUT_MS, undefined, { ref: false })]);
+    if (leaves || this.#hasExited)
+      await Promise.race([this.#exited, sleep(WORKER_TIMEOUT_MS, undefined, { ref: false })]);
     await this.#worker.terminate();
     if (this.#hasPendingQuery && this.#failure !== undefined) throw this.#failure;
   }

@@ -7,7 +7,7 @@ import { flattenError } from '../../base/plain-error.js';
 import { seededRandom } from '../../base/random.js';
 import { systemClock } from '../../base/system/clock.js';
 import { createLogger } from '../../base/system/logger.js';
-import type { AgentsWorkerEvent, AgentsWorkerQuery, AgentsWorkerData } from './agents-thread.js';
+import type { AgentsWorkerData, AgentsWorkerEvent, AgentsWorkerQuery } from './agents-thread.js';
 import { EmulatedAgents } from './emulated-agents.js';
 
 const port = present(parentPort, 'this is a worker thread');

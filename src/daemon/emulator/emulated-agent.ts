@@ -129,7 +129,8 @@ export class EmulatedAgent {
     else if (frame.kill_task !== undefined) this.#kill(frame.kill_task);
     else if (frame.reconcile_tasks !== undefined) this.#reconcile(frame.reconcile_tasks);
     else if (frame.update_framework !== undefined) this.#resendUpdates(frame.update_framework.framework_info.id?.value);
-    else if (frame.shutdown_framework !== undefined) this.#shutdownFramework(frame.shutdown_framework.framework_id.value);
+    else if (frame.shutdown_framework !== undefined)
+      this.#shutdownFramework(frame.shutdown_framework.framework_id.value);
     else if (frame.drain_agent !== undefined) this.#beginDrain(frame.drain_agent);
     else if (frame.apply_operation !== undefined) this.#refuse(frame.apply_operation);
   }

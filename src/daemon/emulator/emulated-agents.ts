@@ -14,15 +14,18 @@ import { LinkClient } from '../link/link-client.js';
 import type { AgentFrameBody } from '../link/link-protocol.js';
 import { joinCluster } from '../security/join-cluster.js';
 import type { ConfiguredJoinToken } from '../security/join-token.js';
-import { retryWithBackoff } from '../security/persist.js';
-import { type EmulatedAgentContext, EmulatedAgent, type EmulatedTask } from './emulated-agent.js';
+import { retryWithBackoff } from '../security/retry.js';
+import { EmulatedAgent, type EmulatedAgentContext, type EmulatedTask } from './emulated-agent.js';
 import type { EmulatorCredentials, TargetMasters } from './masters.js';
-import type { AgentTaskStates } from './task-book.js';
-import { TaskFieldCache } from './task-shapes.js';
-import type { ProgressWatchdog } from './vigil.js';
+import type { ProgressWatchdog } from './progress-watchdog.js';
+import { TaskFieldCache } from './task-field-cache.js';
+import type { AgentTaskStates } from './task-tracker.js';
 
-export interface EmulatedAgentsOptions extends Pick<EmulatedAgentContext, 'hostname' | 'reportsStarting' | 'resources'> {
-  readonly masters: Pick<TargetMasters, 'addresses'> & { readonly credentials?: Pick<EmulatorCredentials, 'joinToken'> | undefined };
+export interface EmulatedAgentsOptions
+  extends Pick<EmulatedAgentContext, 'hostname' | 'reportsStarting' | 'resources'> {
+  readonly masters: Pick<TargetMasters, 'addresses'> & {
+    readonly credentials?: Pick<EmulatorCredentials, 'joinToken'> | undefined;
+  };
   readonly count: number;
   readonly perConnection: number;
   readonly clock: Clock;
@@ -52,7 +55,11 @@ export function countLeaderChanges(registered: AgentCountsByMaster): number {
 }
 
 /** Waits until `count` agents have registered. Resolves to false if the run finishes first. */
-export function waitForAgentsToJoin(watchdog: ProgressWatchdog, count: number, countJoined: () => number): Promise<boolean> {
+export function waitForAgentsToJoin(
+  watchdog: ProgressWatchdog,
+  count: number,
+  countJoined: () => number,
+): Promise<boolean> {
   return watchdog.until(
     () => countJoined() === count,
     () => ({ count: countJoined(), what: 'agents have joined' }),
@@ -98,7 +105,8 @@ export class EmulatedAgents {
     this.#timer = new DeadlineTimer(clock, () => this.#onDue());
     this.#sweep = setInterval(() => this.#repeatUpdates(), SWEEP_MS);
     setMaxListeners(0, this.#closing.signal);
-    for (let i = 0; i < (masters.credentials === undefined ? MAX_CONCURRENT_DIALS : MAX_CONCURRENT_JOINS); i++) this.#addConnection();
+    for (let i = 0; i < (masters.credentials === undefined ? MAX_CONCURRENT_DIALS : MAX_CONCURRENT_JOINS); i++)
+      this.#addConnection();
   }
 
   get registered(): AgentCountsByMaster {

@@ -4,12 +4,12 @@
  */
 import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
-import { RemainingOffer } from '../../client/offer-room.js';
+import { RemainingOffer } from '../../client/remaining-offer.js';
 import { SchedulerClient } from '../../client/scheduler-client.js';
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { TargetMasters } from './masters.js';
-import { type AgentTaskStates, EmulatedTaskTracker } from './task-book.js';
+import { type AgentTaskStates, EmulatedTaskTracker } from './task-tracker.js';
 import type { Workload } from './workload.js';
 
 export interface EmulatedFrameworkOptions {

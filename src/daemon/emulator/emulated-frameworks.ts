@@ -1,6 +1,6 @@
 /** The frameworks of an emulation. They answer offers round-robin whenever the workload allows more launches. */
 import { EmulatedFramework, type EmulatedFrameworkOptions } from './emulated-framework.js';
-import type { AgentTaskStates } from './task-book.js';
+import type { AgentTaskStates } from './task-tracker.js';
 
 export interface EmulatedFrameworksOptions
   extends Omit<EmulatedFrameworkOptions, 'name' | 'onChance' | 'onOffers' | 'roles'> {
@@ -52,7 +52,10 @@ export class EmulatedFrameworks {
       for (const framework of this.#frameworks) framework.reconcileLaunches();
     };
     const isPaced = options.workload.options.rate !== undefined;
-    this.#timers = [setInterval(reconcile, RECONCILE_INTERVAL_MS), isPaced ? setInterval(() => this.#launch(), PACE_MS) : undefined];
+    this.#timers = [
+      setInterval(reconcile, RECONCILE_INTERVAL_MS),
+      isPaced ? setInterval(() => this.#launch(), PACE_MS) : undefined,
+    ];
   }
 
   /** Counts the frameworks subscribed to any leader other than `formerId`. */

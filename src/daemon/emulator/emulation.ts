@@ -4,15 +4,15 @@
  */
 import type { Clock } from '../../base/clock.js';
 import { AgentsThread, type AgentsThreadOptions } from './agents-thread.js';
-import type { UnfinishedDurations, Quantiles } from './durations.js';
+import type { Quantiles, UnfinishedDurations } from './durations.js';
 import { countLeaderChanges, countRegistered, waitForAgentsToJoin } from './emulated-agents.js';
 import { EmulatedFrameworks, emulatedFrameworkName } from './emulated-frameworks.js';
-import { type OperatorCallCounts, EmulatedOperator } from './emulated-operator.js';
-import type { LeaderFailureMode, TargetMasters, MasterUsage } from './masters.js';
-import { maxPauses, type LeaderPauses, readPauses } from './pauses.js';
+import { EmulatedOperator, type OperatorCallCounts } from './emulated-operator.js';
+import type { LeaderFailureMode, MasterUsage, TargetMasters } from './masters.js';
+import { type LeaderPauses, maxPauses, readPauses } from './pauses.js';
 import { LatencyProbes } from './probes.js';
-import { type WaitProgress, ProgressWatchdog } from './vigil.js';
-import { type WorkloadTally, Workload, type WorkloadOptions } from './workload.js';
+import { ProgressWatchdog, type WaitProgress } from './progress-watchdog.js';
+import { Workload, type WorkloadOptions, type WorkloadTally } from './workload.js';
 
 export interface EmulationOptions {
   readonly masters: TargetMasters;
@@ -133,7 +133,9 @@ export class Emulation {
 
   async #run(): Promise<EmulationResult> {
     const start = this.#sample();
-    await waitForAgentsToJoin(this.#watchdog, this.#options.agents.count, () => countRegistered(this.#agents.registered));
+    await waitForAgentsToJoin(this.#watchdog, this.#options.agents.count, () =>
+      countRegistered(this.#agents.registered),
+    );
     const joining = await readPauses(this.#options.masters);
     const joined = this.#sample();
     this.#beginWork();

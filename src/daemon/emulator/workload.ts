@@ -1,7 +1,7 @@
 /** The workload shared by the emulated frameworks: task definition, launch rate limits and outcome counters. */
-import type { ScalarName } from '../../client/offer-room.js';
+import type { ScalarName } from '../../client/remaining-offer.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { DurationHistogram, type UnfinishedDurations, type Quantiles } from './durations.js';
+import { DurationHistogram, type Quantiles, type UnfinishedDurations } from './durations.js';
 
 export interface WorkloadOptions {
   /** Resources per task, in thousandths. */

@@ -98,6 +98,6 @@ async function receive<Call extends TypedCall>(
   const format = api.responseFormat?.(exchange, call) ?? negotiateFormat(exchange.header('accept'));
   if (isRejection(format)) return format;
   const type = (call.type ?? 'UNKNOWN') as NonNullable<Call['type']>;
-  exchange.tellAuditor(() => auditLineOfCall(type, api.needs[type], call));
-  return exchange.refusalAtDoor(api.needs[type], type) ?? { exchange, call, format };
+  exchange.setAuditLine(() => auditLineOfCall(type, api.needs[type], call));
+  return exchange.checkRouteAccess(api.needs[type], type) ?? { exchange, call, format };
 }

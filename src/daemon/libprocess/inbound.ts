@@ -1,6 +1,6 @@
 /** Reads messages from one inbound libprocess connection. There is no idle timeout. */
 import type { Socket } from 'node:net';
-import { formatHttpResponse, acceptsResponses } from './framing.js';
+import { acceptsResponses, formatHttpResponse } from './framing.js';
 import type { LibprocessLimits } from './limits.js';
 import { type LibprocessRequest, RequestReader } from './request-reader.js';
 

@@ -7,8 +7,8 @@ import { MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { formatDuration } from '../../base/text/duration.js';
 import { pause } from '../../client/back-off.js';
-import { isNonLocalAddress } from '../../net/foreign-address.js';
 import { externalIp, isLoopback, isWildcard } from '../../net/ip.js';
+import { isNonLocalAddress } from '../../net/non-local-address.js';
 
 const POLL_INTERVAL_MS = 250;
 
@@ -30,7 +30,10 @@ interface AwaitAddressDeps {
  * Waits up to `ipWaitMs` for the addresses, then rejects with the retryable ADDRESS_MISSING. Without `ipWaitMs`, a
  * missing address rejects immediately with BAD_INPUT or ADDRESS_NOT_ALLOWED. An abort rejects with the signal's reason.
  */
-export async function awaitAddresses(config: AddressConfig, { clock, logger, signal }: AwaitAddressDeps): Promise<void> {
+export async function awaitAddresses(
+  config: AddressConfig,
+  { clock, logger, signal }: AwaitAddressDeps,
+): Promise<void> {
   const { ipWaitMs } = config;
   let missing = await findMissingAddress(config);
   if (missing === undefined) return;

@@ -11,7 +11,7 @@ import type { Random } from '../../base/random.js';
 import type { Trust } from '../../net/trust.js';
 import type * as link from '../../wire/gen/mesoctl-link.js';
 import { LinkConnection } from './link-connection.js';
-import { RELAY_OPT_IN_HEADERS, type UpgradedSocket, dialLink } from './link-dial.js';
+import { dialLink, RELAY_OPT_IN_HEADERS, type UpgradedSocket } from './link-dial.js';
 import { LINK_VERSION, type LinkLimits } from './link-protocol.js';
 
 export interface LeaderWatchOptions {

@@ -3,7 +3,7 @@
  * each frame's sequence number and term, and passes frames to the core, which makes all decisions about agents.
  *
  * To scale to tens of thousands of idle connections, it keeps one object per connection, uses one sweep timer for all,
- * and buffers only registrations (registration-line.ts).
+ * and buffers only registrations (registration-queue.ts).
  *
  * Invariants: frames are delivered at most once and in channel order. Nothing is delivered after a connection's
  * `onClosed`. Frames whose term differs from that of Welcome are not delivered.
@@ -22,7 +22,7 @@ import { decodeProtobuf } from '../../wire/codec.js';
 import * as link from '../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { Channels } from './channels.js';
-import { LeaderChangeNotifier, plaintextReconnectJitterMs } from './herald.js';
+import { LeaderChangeNotifier, plaintextReconnectJitterMs } from './leader-change-notifier.js';
 import { decodeRecord, LinkConnection, type LinkConnectionObserver } from './link-connection.js';
 import {
   DEFAULT_LINK_LIMITS,
@@ -37,9 +37,9 @@ import {
   switchingProtocolsResponse,
 } from './link-protocol.js';
 import { MasterListPublisher } from './master-list-publisher.js';
-import { type LinkDirection, RelayedLink } from './passed-line.js';
 import { RejectedAgentLog } from './refused-agents.js';
-import { RegistrationQueue } from './registration-line.js';
+import { RegistrationQueue } from './registration-queue.js';
+import { type LinkDirection, RelayedLink } from './relayed-link.js';
 
 /** This master's leadership state, which determines the response to a Hello. */
 export type LinkLeadership =
@@ -345,7 +345,12 @@ export class LinkAcceptor {
     if (!this.#checkEnvelope(accepted, channels, frame)) return;
     const { channel } = frame;
     if (frame.register !== undefined || frame.reregister !== undefined) {
-      this.#registrations.join({ connectionId: accepted.id, channel, bytes, admit: () => this.#deliver(accepted, frame) });
+      this.#registrations.join({
+        connectionId: accepted.id,
+        channel,
+        bytes,
+        admit: () => this.#deliver(accepted, frame),
+      });
       return;
     }
     this.#registrations.admitNow(accepted.id, channel);
@@ -372,7 +377,11 @@ export class LinkAcceptor {
   }
 
   /** Validates a frame's term and sequence number. Returns whether to deliver it. */
-  #checkEnvelope(accepted: AcceptedLink, channels: Channels, frame: Omit<link.RecordGlance_Frame, 'reregister'>): boolean {
+  #checkEnvelope(
+    accepted: AcceptedLink,
+    channels: Channels,
+    frame: Omit<link.RecordGlance_Frame, 'reregister'>,
+  ): boolean {
     const term = Number(frame.term);
     if (term > accepted.term) {
       accepted.connection.close('protocol', `a frame of term ${term} on a link of term ${accepted.term}`);

@@ -25,7 +25,7 @@ import { Channels } from './channels.js';
 import { FailedAttempts } from './failed-attempts.js';
 import { LeaderWatch, type OpenMasterConnection } from './leader-watch.js';
 import { LinkConnection, type LinkConnectionObserver } from './link-connection.js';
-import { RELAY_OPT_IN_HEADERS, type UpgradedSocket, dialLink } from './link-dial.js';
+import { dialLink, RELAY_OPT_IN_HEADERS, type UpgradedSocket } from './link-dial.js';
 import {
   type AgentFrameBody,
   DEFAULT_LINK_LIMITS,
@@ -34,7 +34,7 @@ import {
   type LinkLimits,
   MASTERS_CAPABILITY,
 } from './link-protocol.js';
-import { RestoredClusterCheck } from './succession.js';
+import { RestoredClusterCheck } from './restored-cluster-check.js';
 
 export interface LinkClientObserver {
   /**
@@ -486,7 +486,8 @@ export class LinkClient {
     const never = Number.POSITIVE_INFINITY;
     const idleMs = Math.min(live.heldSilenceMs ?? never, (live.welcome?.total_ping_timeout_seconds ?? never) * 1000);
     const silentMs = this.#options.clock.now().monotonicMs - live.connection.lastReceivedMs;
-    if (silentMs < idleMs) this.#timer = setTimeout(() => this.#watchIdle(live), clampTimerDelay(idleMs - silentMs + 1));
+    if (silentMs < idleMs)
+      this.#timer = setTimeout(() => this.#watchIdle(live), clampTimerDelay(idleMs - silentMs + 1));
     // This process may have been stalled, so read pending input first.
     else if (!isRecheck) setImmediate(() => this.#watchIdle(live, true));
     else live.connection.close('idle', `nothing was received for ${Math.round(idleMs)} ms`);

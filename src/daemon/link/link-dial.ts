@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { DEFAULT_MASTER_PORT, splitAddress } from '../../net/address.js';
 import { dialHttp } from '../../net/dial.js';
 import { HTTPS_REQUIRED_MESSAGE, type Trust } from '../../net/trust.js';
-import { RELAY_HEADER, LINK_PATH, LINK_UPGRADE_PROTOCOL } from './link-protocol.js';
+import { LINK_PATH, LINK_UPGRADE_PROTOCOL, RELAY_HEADER } from './link-protocol.js';
 
 export interface UpgradedSocket {
   readonly socket: Socket;

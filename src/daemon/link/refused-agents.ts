@@ -5,7 +5,7 @@
 import type { Clock } from '../../base/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import type * as link from '../../wire/gen/mesoctl-link.js';
-import { LogRateLimiter } from './reminder.js';
+import { LogRateLimiter } from './log-rate-limiter.js';
 
 const CAUSES: Readonly<Partial<Record<link.Refused_Code, string>>> = {
   CLUSTER:

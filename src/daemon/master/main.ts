@@ -13,7 +13,7 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { warnAboutOpenFiles } from '../../base/system/open-files.js';
-import { PUBLIC_ACCESS, FILTERED_UI_ACCESS, UNFILTERED_UI_ACCESS } from '../../http/access.js';
+import { FILTERED_UI_ACCESS, PUBLIC_ACCESS, UNFILTERED_UI_ACCESS } from '../../http/access.js';
 import type { Auditor } from '../../http/audit/auditor.js';
 import { createHostGuard } from '../../http/host-guard.js';
 import { Router } from '../../http/router.js';
@@ -22,8 +22,8 @@ import { type Address, type Endpoint, hostAndPort } from '../../net/address.js';
 import { isWildcard, loopbackOf } from '../../net/ip.js';
 import type { AllocatorOptions } from '../../offers/allocator/allocator.js';
 import type { OpenedMember } from '../../raft/node/raft-member.js';
-import { deferred } from '../../runtime/deferred.js';
 import { SandboxFiles } from '../../runtime/sandbox/files.js';
+import { deferred } from '../../runtime/util/deferred.js';
 import type { Caller } from '../../security/caller.js';
 import type { Approver } from '../../security/rules/approver.js';
 import { createApprover } from '../../security/rules/create-approver.js';
@@ -34,7 +34,7 @@ import { openAudit } from '../http/audit/open-audit.js';
 import { serveExternalLog } from '../http/files.js';
 import { Verbosity } from '../http/verbosity.js';
 import { readProductVersion } from '../http/version.js';
-import { LibprocessTransport } from '../libprocess/post-office.js';
+import { LibprocessTransport } from '../libprocess/transport.js';
 import { awaitAddresses } from '../lifecycle/await-address.js';
 import { Lifecycle } from '../lifecycle/lifecycle.js';
 import { ownNames } from '../lifecycle/own-address.js';
@@ -43,39 +43,48 @@ import { createWorkDir } from '../lifecycle/work-dir.js';
 import { LINK_UPGRADE_PROTOCOL } from '../link/link-protocol.js';
 import type { LinkRelay } from '../link/relay/link-relay.js';
 import { TRUNK_UPGRADE_PROTOCOL } from '../link/relay/trunk.js';
-import { dialerOfDrivers, type OperatorTls, readOperatorTls, securePortOf, warnAboutOwnClients } from '../security/own-tls.js';
+import {
+  dialerOfDrivers,
+  type OperatorTls,
+  readOperatorTls,
+  securePortOf,
+  warnAboutOwnClients,
+} from '../security/operator-tls.js';
 import type { SecurityMode } from '../security/security-mode.js';
-import { openAdminSocket } from './admin-socket.js';
-import { createRelay, addRelayMetrics, relaysAgents } from './agent-relay.js';
-import { readAllocatorOptions } from './allocator-options.js';
-import { masterSecurityMode } from './authority/master-security.js';
-import { SecuredMaster } from './authority/secured-master.js';
-import { MasterAuthenticator } from './callers/doorman.js';
-import { startRevalidation } from './callers/review.js';
-import { approverOptionsOf } from './callers/rules-of.js';
-import { createServicesAccess } from './callers/services-access.js';
-import { createWebUiAccess } from './callers/tab-access.js';
-import { createTokenReaders } from './callers/token-readers.js';
-import type { MasterView } from './core/model/view.js';
-import { createTerm, type TermDeps } from './create-term.js';
-import { ResponseCache } from './documents/document-desk.js';
+import { openAdminSocket } from './auth/admin-socket.js';
+import { approverOptionsOf } from './auth/approver-options.js';
+import { MasterAuthenticator } from './auth/master-authenticator.js';
+import { startRevalidation } from './auth/revalidation.js';
+import { createServicesAccess } from './auth/services-access.js';
+import { createTokenReaders } from './auth/token-readers.js';
+import { createWebUiAccess } from './auth/web-ui-access.js';
+import { masterSecurityMode } from './ca/master-security.js';
+import { SecuredMaster } from './ca/secured-master.js';
+import { addSignInRoutes } from './http/auth/sign-in.js';
+import { Tunnels } from './http/auth/tunnels.js';
+import { VisibilityFilters } from './http/auth/visibility-filters.js';
 import { addMasterRoutes } from './http/routes.js';
-import { SCHEDULER_FAST_PATH } from './http/scheduler-api.js';
-import { VisibilityFilters } from './http/sights.js';
-import { addSignInRoutes } from './http/sign-in.js';
-import { Tunnels } from './http/tunnels.js';
-import { apiAddressOf } from './identity.js';
+import { SCHEDULER_FAST_PATH } from './http/v1/scheduler-api.js';
 import type { MasterHandle, MasterStartOptions } from './master-handle.js';
-import { MasterShell } from './master-shell.js';
-import type { MasterTerm } from './master-term.js';
-import { MasterMetrics, type MetricSources } from './metrics/master-metrics.js';
+import { MasterMetrics } from './metrics/master-metrics.js';
 import { openRaft } from './registry/open-raft.js';
 import { RaftRegistry } from './registry/raft-registry.js';
 import type { RegistryLeadership } from './registry/registry.js';
-import { type ServicesSubprocess, type ServicesSubprocessDeps, startServicesSubprocess } from './services-beside.js';
 import { shouldRunServices } from './services-choice.js';
+import {
+  type ServicesSubprocess,
+  type ServicesSubprocessDeps,
+  startServicesSubprocess,
+} from './services-subprocess.js';
+import { ResponseCache } from './state-cache/response-cache.js';
 import { storeLimits } from './store/limits.js';
-import { StoreService } from './store/store-desk.js';
+import { StoreService } from './store/store-service.js';
+import { addRelayMetrics, createRelay, relaysAgents } from './term/agent-relay.js';
+import { readAllocatorOptions } from './term/allocator-options.js';
+import { createTerm, type TermDeps } from './term/create-term.js';
+import { apiAddressOf } from './term/identity.js';
+import { MasterShell } from './term/master-shell.js';
+import { metricSourcesOf } from './term/metric-sources.js';
 import { addWebUi } from './views/web-ui.js';
 import { readWhitelist, type Whitelist, watchWhitelist } from './whitelist.js';
 import { checkWorkDirAccess } from './work-dir-owner.js';
@@ -340,7 +349,10 @@ class MasterStart {
   #createShell(
     registry: RaftRegistry,
     given: Pick<TermDeps, 'acceptedCount' | 'allocatorOptions' | 'bound' | 'secured'>,
-    { auditor, postOffice }: { readonly auditor: Auditor | undefined; readonly postOffice: LibprocessTransport | undefined },
+    {
+      auditor,
+      postOffice,
+    }: { readonly auditor: Auditor | undefined; readonly postOffice: LibprocessTransport | undefined },
   ): MasterShell {
     const { config, logger, options, tls } = this.#context;
     const { secured } = given;
@@ -395,11 +407,11 @@ class MasterStart {
         snapshotSavedAt: () => metrics.snapshotSavedAt,
         onSnapshotSaved: () => metrics.onSnapshotSaved(),
       },
-      metrics: (term, seen) => metrics.collect(sourcesOf(term, registry, seen)),
+      metrics: (term, seen) => metrics.collect(metricSourcesOf(term, registry, seen)),
       expose: (term, into, seen) => {
         this.#announcer?.expose(into);
         if (this.#relay !== undefined) addRelayMetrics(into, this.#relay.counts());
-        return metrics.expose(sourcesOf(term, registry, seen), into);
+        return metrics.expose(metricSourcesOf(term, registry, seen), into);
       },
       electionEvents: () => [{ kind: 'whitelist', hostnames: this.#whitelist }],
       onLeadership: (leadership) => {
@@ -572,18 +584,6 @@ async function createAnnouncer(
   if (zk === undefined) return undefined;
   const zookeeper = await import('./zookeeper/announcer.js');
   return new zookeeper.Announcer({ url: zk, sessionTimeoutMs: zkSessionTimeoutMs, clock: systemClock, logger });
-}
-
-function sourcesOf({ core, loop, pending }: MasterTerm, registry: RaftRegistry, seen?: MasterView): MetricSources {
-  return {
-    view: seen ?? core.view,
-    queueLength: loop.queueLength,
-    pendingRequests: pending.size,
-    ensembleSize: registry.ensembleSize,
-    members: () => registry.members(),
-    // Namespaces have no role, and their names show which frameworks exist.
-    namespaces: async () => (seen ? [] : ((await registry.askStore({ all_namespaces: true })).namespaces ?? [])),
-  };
 }
 
 /** Returns the stack trace only for internal errors, where it is useful. */

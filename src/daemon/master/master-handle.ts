@@ -2,8 +2,8 @@
 import type { HttpLimits } from '../../http/http-limits.js';
 import type { Endpoint } from '../../net/address.js';
 import type { LinkLimits } from '../link/link-protocol.js';
-import type { StreamLimitOverrides } from './event-streams.js';
-import type { ServicesSubprocess } from './services-beside.js';
+import type { ServicesSubprocess } from './services-subprocess.js';
+import type { StreamLimitOverrides } from './term/event-streams.js';
 
 export interface MasterHandle {
   /** This master's Raft member id, generated randomly with its work directory. */

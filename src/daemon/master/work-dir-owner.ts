@@ -6,7 +6,7 @@ import { accessSync, constants, existsSync, lchownSync, readFileSync, statSync }
 import { MesoError, messageOf } from '../../base/error.js';
 import { shellQuote } from '../../base/text/shell-word.js';
 import { LOCK_FILES } from '../../raft/sqlite/lock-files.js';
-import { findPasswdEntry } from '../../runtime/account-files.js';
+import { findPasswdEntry } from '../../runtime/users/account-files.js';
 import type { MasterConfig } from '../config/master-config.js';
 import { defaultAuditLogPath } from '../http/audit/open-audit.js';
 import { hasKeys, keyFiles, securityDirectory } from '../security/key-files.js';
@@ -57,7 +57,10 @@ export function checkWorkDirAccess(config: Pick<MasterConfig, 'auditLog' | 'work
 }
 
 /** Lists the required paths and access modes, directories first. Other files, such as backups, are ignored. */
-function requiredAccess({ auditLog, workDir }: Pick<MasterConfig, 'auditLog' | 'workDir'>): readonly [string, number][] {
+function requiredAccess({
+  auditLog,
+  workDir,
+}: Pick<MasterConfig, 'auditLog' | 'workDir'>): readonly [string, number][] {
   const [directory, file] = [registryDirectory(workDir), registryFile(workDir)];
   const written = [
     file,

@@ -1,8 +1,8 @@
 /** Serves `GET /metrics` for Prometheus on both daemons. Mesos does not use this path. See docs/monitoring.md. */
 import type { Exchange } from '../../http/exchange.js';
-import { readDiskSpace } from '../../runtime/sandbox/disk-room.js';
+import { readDiskSpace } from '../../runtime/sandbox/disk-space.js';
 import { Exposition } from './exposition.js';
-import { withMetricTimeout } from './in-time.js';
+import { withMetricTimeout } from './metric-timeout.js';
 import { exposeProcess } from './process-metrics.js';
 
 export interface ScrapeContext {

@@ -14,12 +14,12 @@ import { KeyRing } from '../../net/key-ring.js';
 import { pinOf, publicKeyOf } from '../../security/certificates/certificate.js';
 import type { AgentConfig } from '../config/agent-config.js';
 import { aliasesOf } from './aliases.js';
-import { requestCertificate } from './ask-leader.js';
 import { joinCluster, requestedCertificateNames } from './join-cluster.js';
 import { loadJoinToken } from './join-token.js';
 import { type NodeKeys, readKeys, writeKeys } from './key-files.js';
-import { retryWithBackoff } from './persist.js';
 import { hasAllNames, isRenewalDue, RENEWAL_CHECK_INTERVAL_MS } from './renewal.js';
+import { requestCertificate } from './request-certificate.js';
+import { retryWithBackoff } from './retry.js';
 
 export interface AgentKeysOptions {
   readonly config: Pick<AgentConfig, 'allowedHosts' | 'hostname' | 'masters' | 'token' | 'tokenFile' | 'workDir'>;
@@ -91,7 +91,10 @@ export class AgentKeys {
     } = await requestCertificate({
       masters: masters?.() ?? config.masters,
       path: '/api/mesoctl/v1/renew',
-      request: { public_key: publicKeyOf(identity.key), names: requestedCertificateNames(config.hostname, config.allowedHosts) },
+      request: {
+        public_key: publicKeyOf(identity.key),
+        names: requestedCertificateNames(config.hostname, config.allowedHosts),
+      },
       trust: { role: 'master', keys: this.ring },
       signal,
     });
@@ -110,9 +113,13 @@ export class AgentKeys {
     for (let isFirst = true; !signal.aborted; isFirst = false)
       try {
         if (isRenewalDue(this.ring.identity, clock.now().unixMs))
-          await retryWithBackoff(this.#options, 'the certificate of this agent ends, and nobody renews it', () => this.renew());
+          await retryWithBackoff(this.#options, 'the certificate of this agent ends, and nobody renews it', () =>
+            this.renew(),
+          );
         else if (isFirst && lacksNames)
-          await retryWithBackoff(this.#options, 'cannot add host names to the certificate of this agent', () => this.renew());
+          await retryWithBackoff(this.#options, 'cannot add host names to the certificate of this agent', () =>
+            this.renew(),
+          );
         // Add jitter, because agents are often started together.
         await pause(RENEWAL_CHECK_INTERVAL_MS * (0.5 + systemRandom.next()), undefined, { signal, ref: false });
       } catch (error) {
@@ -129,7 +136,9 @@ async function join(options: AgentKeysOptions, former?: NodeKeys): Promise<NodeK
   if (token === undefined) throw new MesoError('BAD_INPUT', 'an agent enters a secured cluster with a join token');
   const request = { kind: 'AGENT' as const, names: requestedCertificateNames(config.hostname, config.allowedHosts) };
   const attempt = () => joinCluster({ former, masters: config.masters, token, request, signal });
-  const keys = await (former === undefined ? retryWithBackoff(options, 'no master lets this agent join', attempt) : attempt());
+  const keys = await (former === undefined
+    ? retryWithBackoff(options, 'no master lets this agent join', attempt)
+    : attempt());
   await writeKeys(config.workDir, keys);
   logger.info({}, 'this agent has joined the cluster; it needs no token any more');
   return keys;

@@ -9,9 +9,9 @@ import { isCertificateName } from '../../security/certificates/names.js';
 import { isKeyOf } from '../../security/certificates/verify-node.js';
 import type { JoinRequest } from '../../wire/gen/mesoctl-security.js';
 import { aliasesOf } from './aliases.js';
-import { requestCertificate } from './ask-leader.js';
 import type { ConfiguredJoinToken } from './join-token.js';
 import type { NodeKeys } from './key-files.js';
+import { requestCertificate } from './request-certificate.js';
 
 export interface JoinOptions {
   readonly masters: readonly string[];

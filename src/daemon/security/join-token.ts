@@ -3,7 +3,7 @@ import { MesoError } from '../../base/error.js';
 import { normalizePastedToken } from '../../security/tokens/pasted.js';
 import { readJoinToken } from '../../security/tokens/tokens.js';
 import type { DaemonConfig } from '../config/daemon-config.js';
-import { readFlagFile } from '../config/given-file.js';
+import { readFlagFile } from '../config/flag-file.js';
 
 /** A join token. `pin` is the digest of the cluster's CA. */
 export interface ConfiguredJoinToken {
@@ -12,7 +12,10 @@ export interface ConfiguredJoinToken {
 }
 
 /** Reads --token or --token-file. Returns undefined if neither is set, and throws BAD_INPUT for a malformed token. */
-export function loadJoinToken({ token, tokenFile }: Pick<DaemonConfig, 'token' | 'tokenFile'>): ConfiguredJoinToken | undefined {
+export function loadJoinToken({
+  token,
+  tokenFile,
+}: Pick<DaemonConfig, 'token' | 'tokenFile'>): ConfiguredJoinToken | undefined {
   const text = token ?? (tokenFile === undefined ? undefined : readFlagFile('--token-file', tokenFile));
   if (text === undefined) return undefined;
   const pasted = normalizePastedToken(text);

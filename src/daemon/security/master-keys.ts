@@ -25,9 +25,9 @@ import { unverifiedNodeName } from '../../security/certificates/verify-node.js';
 import type { NodeIdentity, NodeName } from '../../security/identity.js';
 import type { MasterConfig } from '../config/master-config.js';
 import { aliasesOf } from './aliases.js';
-import { readSecurityFile } from './cluster-file.js';
 import { type NodeKeys, readKeys, securityDirectory, writeKeys } from './key-files.js';
 import { hasAllNames, isRenewalDue } from './renewal.js';
+import { readSecurityFile } from './security-file.js';
 
 type AddressConfig = Pick<MasterConfig, 'advertiseIp' | 'allowedHosts' | 'hostname' | 'ip' | 'workDir'>;
 
@@ -61,7 +61,11 @@ export class MasterKeys {
   /** Tail of the promise chain that serializes renewals and CA updates. */
   #queueTail: Promise<void> = Promise.resolve();
 
-  private constructor(keys: NodeKeys & { readonly authority: CertificateAuthority }, isNew: boolean, options: MasterKeysOptions) {
+  private constructor(
+    keys: NodeKeys & { readonly authority: CertificateAuthority },
+    isNew: boolean,
+    options: MasterKeysOptions,
+  ) {
     const { authority, ...identity } = keys;
     this.ring = new KeyRing(identity);
     this.isNew = isNew;
@@ -179,7 +183,10 @@ function createInitialKeys(config: MasterKeysOptions['config'], nowMs: number): 
 
 function certify(
   authority: CertificateAuthority,
-  { key, ...rest }: { readonly key: string } & Pick<Parameters<typeof issueNodeCertificate>[0], 'names' | 'node' | 'nowMs'>,
+  {
+    key,
+    ...rest
+  }: { readonly key: string } & Pick<Parameters<typeof issueNodeCertificate>[0], 'names' | 'node' | 'nowMs'>,
 ): string {
   return issueNodeCertificate({ ...rest, authority, publicKey: publicKeyOf(key) });
 }

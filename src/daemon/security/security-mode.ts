@@ -39,7 +39,9 @@ export function chooseSecurity(input: SecurityModeInput): SecurityMode {
   if (hasKeys || enters !== undefined) {
     const what = hasKeys ? `${workDir} belongs to a secured cluster` : `${enters} is for secured clusters`;
     if (asked === 'off')
-      throw new MesoError('BAD_INPUT', `${what}: leave out --security off`, { suggestions: unsecureSuggestions(input) });
+      throw new MesoError('BAD_INPUT', `${what}: leave out --security off`, {
+        suggestions: unsecureSuggestions(input),
+      });
     if (insecure && asked === undefined)
       throw new MesoError('BAD_INPUT', `${what}: leave out --insecure`, { suggestions: unsecureSuggestions(input) });
   }

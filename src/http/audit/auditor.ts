@@ -9,8 +9,8 @@ import type { IncomingMessage } from 'node:http';
 import type { Clock } from '../../base/clock.js';
 import type { Caller } from '../../security/caller.js';
 import type { RequiredPermission } from '../access.js';
-import { LoginRateLimiter } from '../guesses.js';
-import { auditObjectOf } from './object-of.js';
+import { LoginRateLimiter } from '../login-rate-limiter.js';
+import { auditObjectOf } from './audit-object.js';
 
 export interface AuditLine {
   readonly event: 'call' | 'request' | 'login' | 'logout' | 'join' | 'refused';
@@ -55,7 +55,8 @@ export class Auditor {
     if (line === undefined && (!isDenied || isChallenge)) return;
     const { member, clock, write } = this.#options;
     const { unixMs } = clock.now();
-    if (isDenied && caller.proof === 'none' && !this.#anonymousLimiter.admits(line?.event ?? '', remoteIp, unixMs)) return;
+    if (isDenied && caller.proof === 'none' && !this.#anonymousLimiter.admits(line?.event ?? '', remoteIp, unixMs))
+      return;
     write(
       JSON.stringify({
         time: new Date(unixMs).toISOString(),
@@ -86,7 +87,9 @@ export function auditLineOfRequest(
 ): AuditLine | undefined {
   const actions = actionsOf(need);
   const isAudited = isRead ? actions.some((action) => FILES.test(action)) : actions.length > 0;
-  return isAudited ? { event: 'request', action: `${method} ${path}`, object: query.get('path') ?? undefined } : undefined;
+  return isAudited
+    ? { event: 'request', action: `${method} ${path}`, object: query.get('path') ?? undefined }
+    : undefined;
 }
 
 function outcomeOf(status: number): string {

@@ -11,7 +11,7 @@ import * as api from '../../wire/gen/mesoctl-api.js';
 import * as scheduler from '../../wire/gen/scheduler.js';
 import { decodeMessage } from '../../wire/message-body.js';
 import type { DecodeReply, DecodeRequest } from './messages.js';
-import { splitTree, type TreeChunk } from './pieces.js';
+import { splitTree, type TreeChunk } from './tree-chunks.js';
 
 /** Values per chunk, which the main thread can receive in a few milliseconds. */
 const CHUNK_VALUES = 10_000;

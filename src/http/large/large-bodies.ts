@@ -10,7 +10,7 @@ import { openWorker } from '../../base/system/worker.js';
 import type { MessageFormat } from '../../wire/media-type.js';
 import type { MessageType } from '../../wire/schema.js';
 import type { DecodeReply, DecodeRequest } from './messages.js';
-import { TreeAssembler } from './pieces.js';
+import { TreeAssembler } from './tree-chunks.js';
 
 /** Maximum total size of queued bodies, which the server's body budget no longer covers. */
 const MAX_WAITING_BYTES = 128 * 1024 * 1024;

@@ -1,5 +1,5 @@
 import type { MessageFormat } from '../../wire/media-type.js';
-import type { TreeChunk } from './pieces.js';
+import type { TreeChunk } from './tree-chunks.js';
 
 /**
  * Protocol of the decode worker. `decode` returns the first chunk or an error, and each `next` returns the following

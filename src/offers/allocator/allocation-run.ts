@@ -10,7 +10,7 @@ import type { Random } from '../../base/random.js';
 import { Resources } from '../resources/resources.js';
 import type { OfferDecision } from './allocator.js';
 import type { AgentState, AllocatorClient } from './allocator-state.js';
-import { isQuotaResource, type OfferContext, findOfferBlocker, findPairBlocker, visibleTo } from './eligibility.js';
+import { findOfferBlocker, findPairBlocker, isQuotaResource, type OfferContext, visibleTo } from './eligibility.js';
 import type { Ledger } from './ledger.js';
 import type { MinAllocatable } from './min-allocatable.js';
 import { type FractionContext, limitToOfferFraction } from './offer-fraction.js';
@@ -192,10 +192,16 @@ export class AllocationRun {
     const limits = quota.remainingLimits(client.role);
     this.#guaranteed.take(guaranteed);
     for (let i = 0; i < limits.length; i++) limits[i] = (limits[i] ?? 0) - this.#guaranteed.all.get(i);
-    const additional = shrinkScalars(quotaResources.subtract(guaranteed), quota.boundByHeadroom(limits), ledger.names, random);
+    const additional = shrinkScalars(
+      quotaResources.subtract(guaranteed),
+      quota.boundByHeadroom(limits),
+      ledger.names,
+      random,
+    );
     const role = client.role.path;
     const others = visible.filter(
-      (entry) => !isQuotaResource(entry) && (entry.kind.reservations.length === 0 || entry.kind.reservationRole === role),
+      (entry) =>
+        !isQuotaResource(entry) && (entry.kind.reservations.length === 0 || entry.kind.reservationRole === role),
     );
     const offer = guaranteed.add(additional).add(others);
     if (findOfferBlocker(agent, client, offer, this.#offerContext) !== undefined) return;

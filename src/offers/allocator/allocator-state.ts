@@ -7,7 +7,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { Resources } from '../resources/resources.js';
-import { AgentAllocations } from './holdings.js';
+import { AgentAllocations } from './agent-allocations.js';
 import { frameworkMinAllocatable, isAllocatable, type MinAllocatable } from './min-allocatable.js';
 import { type AgentPredicate, compileConstraints } from './offer-constraints.js';
 import type { RoleNode } from './role-tree.js';

@@ -10,7 +10,7 @@ import type { Rejection } from '../../base/rejection.js';
 import type * as wire from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
-import type { ExplainResult, ExplainMasterState, IncrementalExplain, ExplainQuery } from '../explain/answer.js';
+import type { ExplainMasterState, ExplainQuery, ExplainResult, IncrementalExplain } from '../explain/types.js';
 import type { Resources } from '../resources/resources.js';
 import type { Decline } from './refuse-filters.js';
 

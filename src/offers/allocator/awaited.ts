@@ -5,7 +5,7 @@
  */
 import { Resources } from '../resources/resources.js';
 import type { AgentState, AllocatorClient } from './allocator-state.js';
-import { isQuotaResource, isResourceVisible, findPairBlocker } from './eligibility.js';
+import { findPairBlocker, isQuotaResource, isResourceVisible } from './eligibility.js';
 import type { Ledger } from './ledger.js';
 import { isAllocatable, type MinAllocatable } from './min-allocatable.js';
 import { limitToOfferFraction } from './offer-fraction.js';
@@ -53,7 +53,12 @@ function wouldTake(context: AwaitedContext, client: AllocatorClient, { agent, re
 }
 
 /** Shrinks `visible` to the quota limits of the role and its ancestors, as if `given` had been released. */
-function withinLimits({ ledger }: AwaitedContext, client: AllocatorClient, visible: Resources, given: Resources): Resources {
+function withinLimits(
+  { ledger }: AwaitedContext,
+  client: AllocatorClient,
+  visible: Resources,
+  given: Resources,
+): Resources {
   const { names, tree } = ledger;
   const role = given.allocationRole;
   const holder = role === undefined ? undefined : tree.find(role);

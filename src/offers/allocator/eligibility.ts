@@ -6,7 +6,13 @@
 import type { ResourceKind } from '../resources/resource-kind.js';
 import type { ResourceEntry, Resources } from '../resources/resources.js';
 import { isAllocatableToRole } from '../resources/roles.js';
-import { type AgentState, type AllocatorClient, DEMANDS_GPU, DEMANDS_REGION, type OfferTraits } from './allocator-state.js';
+import {
+  type AgentState,
+  type AllocatorClient,
+  DEMANDS_GPU,
+  DEMANDS_REGION,
+  type OfferTraits,
+} from './allocator-state.js';
 import { isAllocatable, type MinAllocatable } from './min-allocatable.js';
 import type { RefuseFilters } from './refuse-filters.js';
 
@@ -14,7 +20,10 @@ import type { RefuseFilters } from './refuse-filters.js';
 export type OfferBlocker = 'capability' | 'region' | 'constraints' | 'too-small' | 'filtered';
 
 /** Returns the first incompatibility between the agent and the client that does not depend on free resources. */
-export function findPairBlocker(agent: AgentState, client: AllocatorClient): 'capability' | 'region' | 'constraints' | undefined {
+export function findPairBlocker(
+  agent: AgentState,
+  client: AllocatorClient,
+): 'capability' | 'region' | 'constraints' | undefined {
   const missing = agent.demands & ~client.can;
   if ((client.needs & ~agent.can) !== 0 || (missing & DEMANDS_GPU) !== 0) return 'capability';
   if ((missing & DEMANDS_REGION) !== 0) return 'region';
@@ -34,7 +43,9 @@ export function visibleTo(
 
 /** Whether the client could be offered such a resource, were it free. */
 export function isResourceVisible(client: AllocatorClient, { kind }: ResourceEntry): boolean {
-  return isAllocatableToRole(kind.reservationRole, client.role.path) && missingCapabilityForKind(client, kind) === undefined;
+  return (
+    isAllocatableToRole(kind.reservationRole, client.role.path) && missingCapabilityForKind(client, kind) === undefined
+  );
 }
 
 /** Returns the capability that the client is missing to be offered this kind of resource, if any. */

@@ -11,9 +11,15 @@ import { type Random, seededRandom } from '../../base/random.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as wire from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { type ExplainResult, type ExplainMasterState, type IncrementalExplain, NO_MASTER_STATE, type ExplainQuery } from '../explain/answer.js';
 import type { ExplainContext } from '../explain/context.js';
 import { explain, explainInSlices } from '../explain/explain.js';
+import {
+  type ExplainMasterState,
+  type ExplainQuery,
+  type ExplainResult,
+  type IncrementalExplain,
+  NO_MASTER_STATE,
+} from '../explain/types.js';
 import { sameAttributes } from '../resources/attributes.js';
 import { toMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
@@ -44,7 +50,7 @@ import { type MinAllocatable, minAllocatableOf } from './min-allocatable.js';
 import { QuotaRun } from './quota-run.js';
 import type { Decline } from './refuse-filters.js';
 import { DrfRoleOrder, RandomRoleOrder, type RoleOrder } from './role-order.js';
-import { describeRoles, describeTotals, describeUnused } from './role-use.js';
+import { describeRoles, describeTotals, describeUnused } from './role-usage.js';
 import { takeSnapshot } from './snapshot.js';
 
 export function createAllocator(options: AllocatorOptions): Allocator {
@@ -391,7 +397,11 @@ export class HierarchicalAllocator implements Allocator {
     return explain(this.#explainContext(now, facts), question);
   }
 
-  explainInSlices(question: ExplainQuery, now: Instant, facts: ExplainMasterState = NO_MASTER_STATE): IncrementalExplain {
+  explainInSlices(
+    question: ExplainQuery,
+    now: Instant,
+    facts: ExplainMasterState = NO_MASTER_STATE,
+  ): IncrementalExplain {
     return explainInSlices((at) => this.#explainContext(at, facts), question, now);
   }
 

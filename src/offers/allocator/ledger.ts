@@ -12,7 +12,14 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { Resources } from '../resources/resources.js';
 import { AgentState, AllocatorClient, type FrameworkState } from './allocator-state.js';
 import type { MinAllocatable } from './min-allocatable.js';
-import { type Amounts, ClusterTotals, AmountsBuffer, Quantities, ScalarNames, StandardScalarTable } from './quantities.js';
+import {
+  type Amounts,
+  AmountsBuffer,
+  ClusterTotals,
+  Quantities,
+  ScalarNames,
+  StandardScalarTable,
+} from './quantities.js';
 import { RefuseFilters } from './refuse-filters.js';
 import { type RoleNode, RoleTree } from './role-tree.js';
 import { type OrderKeys, orderKeys, ShareTable } from './share-table.js';

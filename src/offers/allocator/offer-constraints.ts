@@ -26,7 +26,9 @@ export function compileConstraints(
 }
 
 export function compileGroups(constraints: scheduler.OfferConstraints_RoleConstraints): AgentPredicate {
-  const groups = (constraints.groups ?? []).map((group) => (group.attribute_constraints ?? []).map(compileAttributeConstraint));
+  const groups = (constraints.groups ?? []).map((group) =>
+    (group.attribute_constraints ?? []).map(compileAttributeConstraint),
+  );
   return { matches: (agent) => groups.some((tests) => tests.every((test) => test(agent))) };
 }
 

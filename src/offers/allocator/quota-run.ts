@@ -8,7 +8,7 @@
  */
 import type { Ledger } from './ledger.js';
 import { Quantities } from './quantities.js';
-import type { QuotaTracker } from './quota-books.js';
+import type { QuotaTracker } from './quota-tracker.js';
 import type { RoleNode } from './role-tree.js';
 
 export class QuotaRun {

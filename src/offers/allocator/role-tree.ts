@@ -9,7 +9,7 @@ import { assert } from '../../base/assert.js';
 import { parentRole } from '../resources/roles.js';
 import type { AllocatorClient } from './allocator-state.js';
 import { type Amounts, Quantities } from './quantities.js';
-import { type MinimumByIndex, QuotaTracker, RoleQuotaState } from './quota-books.js';
+import { type MinimumByIndex, QuotaTracker, RoleQuotaState } from './quota-tracker.js';
 import { type OrderKeys, orderKeys, type ShareTable } from './share-table.js';
 import { SiblingOrder, type SlotOrder } from './sibling-order.js';
 

@@ -5,8 +5,8 @@ import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import type { AgentPredicate } from '../allocator/offer-constraints.js';
 import type { QuotaRun } from '../allocator/quota-run.js';
-import type { ExplainMasterState, ExplainQuery } from './answer.js';
-import { type ResourceRequest, resourceRequestFor } from './wish.js';
+import { type ResourceRequest, resourceRequestFor } from './resource-request.js';
+import type { ExplainMasterState, ExplainQuery } from './types.js';
 
 export interface ExplainContext {
   readonly ledger: Ledger;
@@ -31,7 +31,10 @@ export interface ExplainQueryContext extends ExplainContext {
   readonly constraints: AgentPredicate | undefined;
 }
 
-export function resourceRequestOf({ question, minimum }: ExplainQueryContext, client: AllocatorClient): ResourceRequest {
+export function resourceRequestOf(
+  { question, minimum }: ExplainQueryContext,
+  client: AllocatorClient,
+): ResourceRequest {
   return resourceRequestFor(question.wanted, client.minAllocatable ?? minimum);
 }
 

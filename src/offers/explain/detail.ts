@@ -7,11 +7,11 @@ import type { RoleNode } from '../allocator/role-tree.js';
 import { fromMilli } from '../resources/resource-value.js';
 import { Resources } from '../resources/resources.js';
 import { isAllocatableToRole, isStrictSubroleOf } from '../resources/roles.js';
-import type { ExplainCode, ReasonDetail, ResourceHolder, ResourceShortfall } from './answer.js';
+import { applyOfferFraction, missingCapability, offerableResources, visibleFreeResources } from './blocking-reasons.js';
 import { describeFailedConstraint } from './constraint-text.js';
-import { type ExplainQueryContext, type AgentClientPair, resourceRequestOf } from './context.js';
-import { missingCapability, applyOfferFraction, visibleFreeResources, offerableResources } from './obstacles.js';
-import { isForRevocable, isRequestMet, shortfallsOf } from './wish.js';
+import { type AgentClientPair, type ExplainQueryContext, resourceRequestOf } from './context.js';
+import { isForRevocable, isRequestMet, shortfallsOf } from './resource-request.js';
+import type { ExplainCode, ReasonDetail, ResourceHolder, ResourceShortfall } from './types.js';
 
 /** Maximum number of holders listed per reason. */
 const MAX_HOLDERS = 5;
@@ -65,13 +65,17 @@ function capabilityDetail(query: ExplainQueryContext, pair: AgentClientPair): Re
   if (missing !== undefined) return { code: 'CAPABILITY', ...missing };
   const withheld = agent.total.entries.find(
     ({ kind }) =>
-      isAllocatableToRole(kind.reservationRole, client.role.path) && missingCapabilityForKind(client, kind) !== undefined,
+      isAllocatableToRole(kind.reservationRole, client.role.path) &&
+      missingCapabilityForKind(client, kind) !== undefined,
   );
   const capability = withheld === undefined ? undefined : missingCapabilityForKind(client, withheld.kind);
   return { code: 'CAPABILITY', capability, lackedBy: 'framework' };
 }
 
-function constraintOf({ question, ledger }: ExplainQueryContext, { agent, client }: AgentClientPair): string | undefined {
+function constraintOf(
+  { question, ledger }: ExplainQueryContext,
+  { agent, client }: AgentClientPair,
+): string | undefined {
   const ofFramework = ledger.frameworks.get(client.frameworkId)?.offerConstraints?.role_constraints;
   const constraints = question.constraints ?? ofFramework?.[client.role.path];
   return constraints === undefined ? undefined : describeFailedConstraint(constraints, agent.info);
@@ -121,7 +125,12 @@ function heldDetail(query: ExplainQueryContext, code: 'IN_USE' | 'OFFERED', pair
   return { code, shortages, holders: listed, sinceUnixMs, ...(isOwn ? { isOwn } : {}) };
 }
 
-function isQueried({ question }: ExplainQueryContext, { client }: AgentClientPair, frameworkId: string | undefined, role: string): boolean {
+function isQueried(
+  { question }: ExplainQueryContext,
+  { client }: AgentClientPair,
+  frameworkId: string | undefined,
+  role: string,
+): boolean {
   return question.frameworkId !== undefined && frameworkId === client.frameworkId && role === client.role.path;
 }
 
@@ -240,7 +249,12 @@ function headroomDetail(query: ExplainQueryContext, pair: AgentClientPair): Reas
 }
 
 /** Returns the request's shortfalls when unreserved, non-revocable scalars are capped at `allowance`. */
-function quotaShortfalls(query: ExplainQueryContext, { client }: AgentClientPair, free: Resources, allowance: Float64Array): readonly ResourceShortfall[] {
+function quotaShortfalls(
+  query: ExplainQueryContext,
+  { client }: AgentClientPair,
+  free: Resources,
+  allowance: Float64Array,
+): readonly ResourceShortfall[] {
   const { names } = query.ledger;
   const request = resourceRequestOf(query, client);
   const wanted = shortfallsOf(request, Resources.empty);

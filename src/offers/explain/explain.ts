@@ -16,11 +16,25 @@ import type { Instant } from '../../base/clock.js';
 import { formatCounted } from '../../base/text/format.js';
 import type { AllocatorClient } from '../allocator/allocator-state.js';
 import { compileGroups } from '../allocator/offer-constraints.js';
-import type { ExplainResult, ReasonDetail, IncrementalExplain, ExplainEntry, ExplainQuery, ExplainReason } from './answer.js';
+import { visibleFreeResources } from './blocking-reasons.js';
 import type { ExplainContext, ExplainQueryContext } from './context.js';
-import { visibleFreeResources } from './obstacles.js';
-import { CLIENT_CODES, type AgentEvaluation, ExplainScan } from './survey.js';
-import { amountsText, recommendedStepFor, capitalizeSentence, REASON_LABELS, formatReason, type ReasonMessageContext } from './words.js';
+import {
+  amountsText,
+  capitalizeSentence,
+  formatReason,
+  REASON_LABELS,
+  type ReasonMessageContext,
+  recommendedStepFor,
+} from './messages.js';
+import { type AgentEvaluation, CLIENT_CODES, ExplainScan } from './scan.js';
+import type {
+  ExplainEntry,
+  ExplainQuery,
+  ExplainReason,
+  ExplainResult,
+  IncrementalExplain,
+  ReasonDetail,
+} from './types.js';
 
 const MAX_BLOCKED_ROLES = 5;
 
@@ -96,7 +110,11 @@ class Report {
       return { best, ...this.#reasonOf(this.#scan.detailOf(code, best), group, best) };
     });
     particular.sort((a, b) => a.best.distance - b.best.distance || b.reason.agents - a.reason.agents);
-    return [...general, ...particular, ...this.#blockedRoleDetails().map((detail) => this.#reasonOf(detail, [], undefined))];
+    return [
+      ...general,
+      ...particular,
+      ...this.#blockedRoleDetails().map((detail) => this.#reasonOf(detail, [], undefined)),
+    ];
   }
 
   /** Returns the reasons that apply regardless of the agent, most important first. */
@@ -158,7 +176,11 @@ class Report {
     return { reason: { ...reason, message: formatReason(told) }, told };
   }
 
-  #messageContextOf(detail: ReasonDetail, count: number, evaluation: AgentEvaluation | undefined): ReasonMessageContext {
+  #messageContextOf(
+    detail: ReasonDetail,
+    count: number,
+    evaluation: AgentEvaluation | undefined,
+  ): ReasonMessageContext {
     const { byFramework } = this.#scan;
     const agent = evaluation?.pair?.agent;
     return {
@@ -215,7 +237,9 @@ class Report {
 }
 
 /** Strips an absent agent's id and hostname, which are reported in other fields. */
-function withoutIdentity(detail: ReasonDetail & { readonly id?: string; readonly hostname?: string | undefined }): ReasonDetail {
+function withoutIdentity(
+  detail: ReasonDetail & { readonly id?: string; readonly hostname?: string | undefined },
+): ReasonDetail {
   const { id: _id, hostname: _hostname, ...rest } = detail;
   return rest;
 }

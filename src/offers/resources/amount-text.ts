@@ -37,7 +37,9 @@ function lettersOf(name: string): string {
 export function validateResourceSpelling(name: string): Rejection | undefined {
   if (KNOWN.includes(name)) return undefined;
   const lower = name.toLowerCase();
-  const meant = Object.hasOwn(COMMON_MISSPELLINGS, lower) ? COMMON_MISSPELLINGS[lower] : NAME_OF_LETTERS.get(lettersOf(lower));
+  const meant = Object.hasOwn(COMMON_MISSPELLINGS, lower)
+    ? COMMON_MISSPELLINGS[lower]
+    : NAME_OF_LETTERS.get(lettersOf(lower));
   return meant === undefined ? undefined : reject('invalid', `no resource ${name}: did you mean ${meant}?`);
 }
 

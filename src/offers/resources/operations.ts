@@ -293,7 +293,10 @@ function describeVolume(roleAndId: string): string {
 // Validation common to all operations.
 
 /** Validates a non-empty resource list and converts it to post-refinement format. */
-function normalizeResources(resources: readonly mesos.Resource[] | undefined, field: string): mesos.Resource[] | Rejection {
+function normalizeResources(
+  resources: readonly mesos.Resource[] | undefined,
+  field: string,
+): mesos.Resource[] | Rejection {
   if (resources === undefined || resources.length === 0) return reject('invalid', `\`${field}\` is empty`);
   const invalid = validateResources(resources);
   if (invalid !== undefined) return invalid;

@@ -8,7 +8,7 @@ import { splitList, withoutComments } from '../../base/text/split-list.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { decodeJsonValue, parseHandwrittenJsonText } from '../../wire/json.js';
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
-import { validateResourceSpelling, validateResourceType, parseAmount } from './amount-text.js';
+import { parseAmount, validateResourceSpelling, validateResourceType } from './amount-text.js';
 import type { ResourceKind } from './resource-kind.js';
 import { fromMilli } from './resource-value.js';
 import type { ResourceEntry } from './resources.js';

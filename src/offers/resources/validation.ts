@@ -14,10 +14,7 @@ import { isStrictSubroleOf } from './roles.js';
 export function validateResources(resources: readonly mesos.Resource[]): Rejection | undefined {
   for (const resource of resources) {
     const error =
-      validateValue(resource) ??
-      validateDisk(resource) ??
-      validateReservation(resource) ??
-      validateShared(resource);
+      validateValue(resource) ?? validateDisk(resource) ?? validateReservation(resource) ?? validateShared(resource);
     if (error !== undefined) return reject('invalid', `Resource '${resource.name}' is invalid: ${error}`);
   }
   return undefined;

@@ -4,7 +4,7 @@
  * a different snapshot arrives.
  */
 
-import { recordLeaderContact, assertNotCommitted } from './follower.js';
+import { assertNotCommitted, recordLeaderContact } from './follower.js';
 import type { Node } from './node.js';
 import type { SnapshotChunk } from './protocol.js';
 

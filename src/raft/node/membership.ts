@@ -16,9 +16,9 @@ import type {
   BootstrapEffect,
   BootstrapEvent,
   BootstrapMessage,
+  BootstrapState,
   Followers,
   PeerAnnouncement,
-  BootstrapState,
 } from '../core/bootstrap/protocol.js';
 import {
   type Configuration,

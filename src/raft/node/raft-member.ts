@@ -52,7 +52,10 @@ const CLOSE_TIMEOUT_MS = 10_000;
 
 type WorkerResponse = Extract<HostReply, { readonly requestId: number }>;
 type WorkerRequest = Extract<HostRequest, { readonly requestId: number }>;
-type RequestFields<Kind extends WorkerRequest['kind']> = Omit<Extract<WorkerRequest, { readonly kind: Kind }>, 'requestId' | 'kind'>;
+type RequestFields<Kind extends WorkerRequest['kind']> = Omit<
+  Extract<WorkerRequest, { readonly kind: Kind }>,
+  'requestId' | 'kind'
+>;
 
 interface Pending {
   readonly resolve: (response: WorkerResponse) => void;
@@ -240,7 +243,10 @@ export class RaftMember {
   }
 }
 
-function expect<Kind extends WorkerResponse['kind']>(response: WorkerResponse, kind: Kind): Extract<WorkerResponse, { readonly kind: Kind }> {
+function expect<Kind extends WorkerResponse['kind']>(
+  response: WorkerResponse,
+  kind: Kind,
+): Extract<WorkerResponse, { readonly kind: Kind }> {
   if (response.kind !== kind) throw new MesoError('INTERNAL', `the raft thread answered ${response.kind}, not ${kind}`);
   return response as Extract<WorkerResponse, { readonly kind: Kind }>;
 }

@@ -16,15 +16,21 @@ import { DivergedLogError, LostEntriesError } from '../core/follower.js';
 import type { Leadership, StoredState } from '../core/protocol.js';
 import { createRaftCore, type RaftCore } from '../core/raft-core.js';
 import type { Identity, LogReply, LogRequest, StateMachineNotice } from '../sqlite/protocol.js';
-import type { Transport, TransportObserver, PeerTransportFailure } from '../transport/transport.js';
+import type { PeerTransportFailure, Transport, TransportObserver } from '../transport/transport.js';
 import { CoreDriver, type NotificationEffect } from './core-driver.js';
-import { describeMembers } from './members-picture.js';
+import {
+  addressesToProbe,
+  duplicateMemberError,
+  type IdentityCheckInput,
+  MemberIdentityCheck,
+  selfJoinError,
+} from './identity-check.js';
+import { describeMembers } from './members-view.js';
 import { Membership } from './membership.js';
 import { PendingProposals } from './proposals.js';
 import type { HostReply, HostRequest } from './protocol.js';
 import { errorOfRefusal, peersLostDataError } from './refusals.js';
 import type { RaftSettings } from './settings.js';
-import { addressesToProbe, selfJoinError, type IdentityCheckInput, MemberIdentityCheck, duplicateMemberError } from './surroundings.js';
 import { PING_INTERVAL_MS, Watchdog, type WatchdogAction } from './watchdog.js';
 
 export interface RaftNodeOptions {
@@ -88,7 +94,8 @@ export class RaftNode {
       clock: options.clock,
       transport: this.#transport,
       newId: options.newId,
-      persistBootstrapState: (standing, configuration) => options.askLog({ kind: 'keep-standing', standing, configuration }),
+      persistBootstrapState: (standing, configuration) =>
+        options.askLog({ kind: 'keep-standing', standing, configuration }),
       start: (clusterId, configuration) => this.#start(clusterId, configuration),
       changeMembership: (requestId, changes) => this.#driver?.post({ kind: 'change-membership', requestId, changes }),
       progress: () => this.#core?.status ?? { followers: new Map(), commit: 0 },

@@ -14,18 +14,18 @@ import { MesoError } from '../../base/error.js';
 import type { BootstrapState } from '../core/bootstrap/protocol.js';
 import { type Configuration, EMPTY_CONFIGURATION } from '../core/configuration.js';
 import type { Entry, PersistBatch, SnapshotInfo } from '../core/protocol.js';
+import { checkDataLossMarker, writeDataLossMarker } from './data-loss-marker.js';
 import { type LoadedLog, loadLog } from './load-log.js';
 import { formatOf, type LogDatabase, type Migration, migrate, openLogDatabase } from './log-database.js';
 import { fileError } from './log-error.js';
-import { LogRetentionPins } from './log-holds.js';
-import type { Identity, LogReply, StateMachineNotice, StateMachine, StateMachineOptions } from './protocol.js';
+import { LogRetentionPins } from './log-retention-pins.js';
+import type { Identity, LogReply, StateMachine, StateMachineNotice, StateMachineOptions } from './protocol.js';
 import { publishFile, syncDirectory } from './publish-file.js';
 import { type Applied, type Base, putInitialRaftRows, sizeOnDisk } from './raft-tables.js';
-import { replaceStateTables, SnapshotReceiver } from './snapshot-reception.js';
-import { SnapshotCache } from './snapshot-shelf.js';
+import { SnapshotCache } from './snapshot-cache.js';
+import { replaceStateTables, SnapshotReceiver } from './snapshot-receiver.js';
 import { writeSnapshot } from './snapshot-writer.js';
 import { UnappliedTail } from './unapplied-tail.js';
-import { checkDataLossMarker, writeDataLossMarker } from './verdict.js';
 
 const MIB = 1024 * 1024;
 /**

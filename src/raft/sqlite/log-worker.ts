@@ -10,7 +10,7 @@ import { type MessagePort, receiveMessageOnPort, type TransferListItem } from 'n
 import { unreachable } from '../../base/assert.js';
 import { flattenError } from '../../base/plain-error.js';
 import type { LogStore } from './log-store.js';
-import { packEntries, pack, transferable } from './pack.js';
+import { pack, packEntries, transferable } from './pack.js';
 import { APPLY_COMMIT_MS, type LogReply, type LogRequest } from './protocol.js';
 
 /**

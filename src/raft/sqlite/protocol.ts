@@ -82,7 +82,11 @@ export type LogRequest =
    * Persists the bootstrap state; answered by `standing-kept`. For a `member`, `configuration` becomes the log's base
    * at index 0.
    */
-  | { readonly kind: 'keep-standing'; readonly standing: BootstrapState; readonly configuration: Configuration | undefined }
+  | {
+      readonly kind: 'keep-standing';
+      readonly standing: BootstrapState;
+      readonly configuration: Configuration | undefined;
+    }
   /** Persists a changed member name. */
   | { readonly kind: 'keep-name'; readonly name: string }
   | {

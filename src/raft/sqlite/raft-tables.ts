@@ -91,7 +91,9 @@ export class RaftTables {
     this.#putState = database.prepare('INSERT OR REPLACE INTO raft_state VALUES (?, ?, ?)');
     this.#getState = database.prepare('SELECT value, crc FROM raft_state WHERE key = ?');
     this.#putOne = database.prepare('INSERT INTO raft_entries VALUES (?, ?, ?, ?, ?)');
-    this.#putBatch = database.prepare(`INSERT INTO raft_entries VALUES ${Array(ROWS_PER_INSERT).fill('(?, ?, ?, ?, ?)').join(', ')}`);
+    this.#putBatch = database.prepare(
+      `INSERT INTO raft_entries VALUES ${Array(ROWS_PER_INSERT).fill('(?, ?, ?, ?, ?)').join(', ')}`,
+    );
     this.#deleteFrom = database.prepare('DELETE FROM raft_entries WHERE idx >= ?');
     this.#deleteTo = database.prepare('DELETE FROM raft_entries WHERE idx <= ?');
     this.#select = database

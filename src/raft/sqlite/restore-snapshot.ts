@@ -14,7 +14,7 @@ import type { Identity } from './protocol.js';
 import { publishFile } from './publish-file.js';
 import { putInitialRaftRows, RaftTables } from './raft-tables.js';
 import { readSnapshotFile, type SnapshotFileInfo } from './snapshot-file.js';
-import { unsealSnapshot } from './snapshot-reception.js';
+import { unsealSnapshot } from './snapshot-receiver.js';
 
 /**
  * Added to the snapshot's term. The lost cluster may have held any number of later elections, and agents reject a

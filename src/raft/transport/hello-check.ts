@@ -1,7 +1,7 @@
 /** Validates the peer handshake. Both sides run the same checks and reach the same result. Pure. */
 import { createHash, timingSafeEqual } from 'node:crypto';
 import type { PeerAnnouncement } from '../core/bootstrap/protocol.js';
-import { type Hello, PEER_VERSION, type HandshakeRejection } from './peer-protocol.js';
+import { type HandshakeRejection, type Hello, PEER_VERSION } from './peer-protocol.js';
 
 export interface LocalPeerIdentity {
   readonly introduction: PeerAnnouncement;

@@ -6,11 +6,11 @@ import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { decodeProtobuf } from '../../wire/codec.js';
 import * as peer from '../../wire/gen/mesoctl-peer.js';
 import type { Standing as WireStanding } from '../../wire/gen/mesoctl-raft.js';
-import type { BootstrapMessage, PeerAnnouncement, RefuseCode, BootstrapState } from '../core/bootstrap/protocol.js';
+import type { BootstrapMessage, BootstrapState, PeerAnnouncement, RefuseCode } from '../core/bootstrap/protocol.js';
 import { configurationFromWire, configurationToWire } from '../wire-configuration.js';
 import { decodeAppend, startsAppend } from './append-codec.js';
 import { appendFrom, encodePeerRecord, messageFromWire } from './message-codec.js';
-import type { Direction, Hello, PeerFrame, HandshakeRejection, HandshakeRejectionCode } from './peer-protocol.js';
+import type { Direction, HandshakeRejection, HandshakeRejectionCode, Hello, PeerFrame } from './peer-protocol.js';
 
 /** Maximum length, in characters, of an id, name, address or digest from a peer. */
 const MAX_TEXT = 1024;
@@ -170,7 +170,10 @@ function refusedFrame(wire: peer.Refused): PeerFrame {
   const name = peer.Refused_Code.nameOf.get(wire.code);
   const code: HandshakeRejectionCode = name === undefined || name === 'UNKNOWN' ? 'PROTOCOL' : name;
   // The message is logged, so truncate it and remove control characters.
-  return { kind: 'refused', refusal: { code, message: wire.message.slice(0, MAX_REFUSAL_CHARS).replace(/\p{Cc}/gu, ' ') } };
+  return {
+    kind: 'refused',
+    refusal: { code, message: wire.message.slice(0, MAX_REFUSAL_CHARS).replace(/\p{Cc}/gu, ' ') },
+  };
 }
 
 function introductionFromWire(wire: peer.Introduction): PeerAnnouncement | Rejection {

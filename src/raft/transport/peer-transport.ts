@@ -18,22 +18,28 @@ import type { BootstrapMessage, PeerAnnouncement } from '../core/bootstrap/proto
 import type { MemberId } from '../core/configuration.js';
 import type { Message } from '../core/protocol.js';
 import { Dialer, type RetryClass } from './dialer.js';
-import { validateSameCluster, validateHello, duplicateIdMessage } from './hello-check.js';
+import { TransportErrorLimiter } from './error-limiter.js';
+import { duplicateIdMessage, validateHello, validateSameCluster } from './hello-check.js';
 import { encodeMessage } from './message-codec.js';
-import { encodeBootstrap, encodeHello, encodeAnnouncement, encodeRefusal } from './peer-codec.js';
+import { encodeAnnouncement, encodeBootstrap, encodeHello, encodeRefusal } from './peer-codec.js';
 import { type CloseReason, PeerConnection, TICKS_PER_IDLE_TIMEOUT } from './peer-connection.js';
 import { PeerListener } from './peer-listener.js';
-import { DEFAULT_TRANSPORT_LIMITS, type Hello, PEER_VERSION, type PeerFrame, type HandshakeRejection } from './peer-protocol.js';
+import {
+  DEFAULT_TRANSPORT_LIMITS,
+  type HandshakeRejection,
+  type Hello,
+  PEER_VERSION,
+  type PeerFrame,
+} from './peer-protocol.js';
 import { type Peer, PeerRoster } from './peer-roster.js';
 import type {
   PeerStatus,
+  PeerTransportFailure,
   Transport,
   TransportLimits,
   TransportObserver,
   TransportOptions,
-  PeerTransportFailure,
 } from './transport.js';
-import { TransportErrorLimiter } from './trouble-log.js';
 
 /** An address that this member stays connected to. */
 interface Target {
@@ -391,7 +397,11 @@ export class PeerTransport implements Transport {
     link.connection.close('closed', refusal.message);
     // For a self-connection only the dialling side reports, because it knows the address.
     if (refusal.code === 'SELF' && link.target === undefined) return;
-    this.#errors.report({ address: link.address, code: ERROR_CODE_BY_REJECTION[refusal.code], detail: refusal.message });
+    this.#errors.report({
+      address: link.address,
+      code: ERROR_CODE_BY_REJECTION[refusal.code],
+      detail: refusal.message,
+    });
   }
 
   #onRefused(link: Link, { code, message }: HandshakeRejection): void {

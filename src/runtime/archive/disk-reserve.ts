@@ -18,7 +18,11 @@ export class DiskFullError extends ArchiveFailure {}
 /** Whether the error, or one of its causes, means that the disk is full. */
 export function isOutOfDiskSpace(error: unknown): boolean {
   if (!(error instanceof Error)) return false;
-  return error instanceof DiskFullError || (error as NodeJS.ErrnoException).code === 'ENOSPC' || isOutOfDiskSpace(error.cause);
+  return (
+    error instanceof DiskFullError ||
+    (error as NodeJS.ErrnoException).code === 'ENOSPC' ||
+    isOutOfDiskSpace(error.cause)
+  );
 }
 
 export class DiskReserve {

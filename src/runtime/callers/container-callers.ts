@@ -14,7 +14,7 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Endpoint } from '../../net/address.js';
-import { pidBatches } from '../process-tree.js';
+import { pidBatches } from '../process/process-tree.js';
 import { findSocket, type TcpTables } from './tcp-table.js';
 
 export interface Connection {

@@ -98,7 +98,10 @@ export async function findCgroupHierarchy(mountOverride?: string | null): Promis
  * The first cgroup from the mount down to `path` below which controllers are off and cannot be turned on, because it holds
  * processes itself. Only the real root may (it has no cgroup.type). Source: cgroup-v2.rst, "No Internal Process Constraint".
  */
-export async function findAncestorWithProcesses({ mount, controllers }: CgroupHierarchy, path: string): Promise<string | undefined> {
+export async function findAncestorWithProcesses(
+  { mount, controllers }: CgroupHierarchy,
+  path: string,
+): Promise<string | undefined> {
   if (controllers.length === 0) return undefined;
   const read = (at: string, file: string) => readFile(join(at, file), 'utf8').catch(() => '');
   for (const at of ancestors(mount, path)) {

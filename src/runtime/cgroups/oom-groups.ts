@@ -7,9 +7,9 @@
 import { readFileSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Container } from '../container.js';
 import type { ContainerSpec } from '../containerizer.js';
-import type { ContainerStatusRecord } from '../records.js';
+import type { Container } from '../linux/container.js';
+import type { ContainerStatusRecord } from '../state/records.js';
 import { parseMemoryEvents } from './memory.js';
 
 const OOM_GROUP = 'memory.oom.group';

@@ -1,5 +1,5 @@
 /** The memory counters of a cgroup whose supervisor died before it could record them. */
-import type { MemoryRecord } from '../records.js';
+import type { MemoryRecord } from '../state/records.js';
 import type { Cgroup } from './cgroup.js';
 import { parseFlatKeyed } from './flat-keyed.js';
 import { parseMemoryBytes, parseMemoryEvents } from './memory.js';

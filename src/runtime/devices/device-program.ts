@@ -2,7 +2,7 @@
  * Rules about devices as a program for the kernel, which runs it whenever a process of the cgroup opens or makes one (eBPF, type CGROUP_DEVICE).
  * Pure. Sources: bpf.h (struct bpf_cgroup_dev_ctx), instruction-set.rst.
  */
-import { type DeviceRule, mergeDeviceRules, MAY_ALL } from './device-rules.js';
+import { type DeviceRule, MAY_ALL, mergeDeviceRules } from './device-rules.js';
 
 const TYPES = { block: 1, char: 2 } as const;
 

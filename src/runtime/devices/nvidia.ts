@@ -47,13 +47,17 @@ export function findNvidia(root = '/', indexes?: readonly number[]): NvidiaDrive
   if (found.length === 0) return diagnoseMissingDriver(root);
   const strange = indexes?.find((place) => found[place] === undefined);
   if (strange !== undefined)
-    return unavailable(`--nvidia-gpu-devices names ${strange}: the last one here is ${found.length - 1}`, 'nvidia-smi -L');
+    return unavailable(
+      `--nvidia-gpu-devices names ${strange}: the last one here is ${found.length - 1}`,
+      'nvidia-smi -L',
+    );
   const chosen = indexes === undefined ? found : indexes.flatMap((place) => found[place] ?? []);
   const deviceOf = (name: string) => findDevice(join(root, 'dev', name));
   const missing = [...chosen.map(({ name }) => name), ...CONTROL].find((name) => deviceOf(name) === undefined);
   if (missing !== undefined) return unavailable(`there is no /dev/${missing}`, NODES_REMEDY);
   const sleeping = chosen.find(({ uuid }) => uuid.includes('?'));
-  if (sleeping !== undefined) return unavailable(`the driver does not know which GPU /dev/${sleeping.name} is`, WAKE_REMEDY);
+  if (sleeping !== undefined)
+    return unavailable(`the driver does not know which GPU /dev/${sleeping.name} is`, WAKE_REMEDY);
   return {
     gpus: chosen.flatMap(({ name, uuid }) => {
       const device = deviceOf(name);

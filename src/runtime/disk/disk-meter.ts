@@ -1,9 +1,9 @@
 /** Measures disk usage with `mesoctl-supervisor --disk`, so that large walks do not block the agent. */
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import type { WatchedGroup } from '../monitoring/watched-containers.js';
 import { SystemHelper } from '../process/system-helper.js';
 import { nestedSandboxDir } from '../sandbox/paths.js';
-import type { WatchedGroup } from '../watched-containers.js';
 
 export interface DiskMeter {
   /** Returns the usage in bytes. Throws system errors with their code. */

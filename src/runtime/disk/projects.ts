@@ -4,8 +4,8 @@
  */
 import { MesoError } from '../../base/error.js';
 import type { RangeList } from '../../offers/resources/resource-value.js';
-import type { ContainerStateStore, ContainerStateSection } from '../container-memory.js';
-import type { WatchedGroup } from '../watched-containers.js';
+import type { WatchedGroup } from '../monitoring/watched-containers.js';
+import type { ContainerStateSection, ContainerStateStore } from '../state/container-state-store.js';
 import type { DiskMeter } from './disk-meter.js';
 import type { ProjectQuotas } from './project-quotas.js';
 

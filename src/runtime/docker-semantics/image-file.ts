@@ -5,7 +5,7 @@
 import { constants, type Stats } from 'node:fs';
 import { type FileHandle, lstat, open, readlink } from 'node:fs/promises';
 import { MesoError, messageOf } from '../../base/error.js';
-import { readOpaqueDirectories } from '../provision/store/layer-facts.js';
+import { readOpaqueDirectories } from '../provision/store/layer-metadata.js';
 import { pathOfHandle } from '../sandbox/opened-node.js';
 
 /** Opens a file without the side effects of opening a device or a FIFO. Node has no constant for it. */

@@ -1,6 +1,6 @@
 /** Resolves `USER[:GROUP]` against the account files of an image, by the rules of Docker. Pure. */
 import { MesoError } from '../../base/error.js';
-import type { UserIds } from '../users.js';
+import type { UserIds } from '../users/users.js';
 
 /** Docker's limit. It also keeps out 2^32 - 1, with which setresuid(2) would leave the process root. */
 const MAX_ID = 0x7fff_ffff;

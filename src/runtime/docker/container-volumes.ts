@@ -6,7 +6,7 @@ import { posix } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { type ContainerSpec, type ContainerVolume, SANDBOX_IN_ROOT } from '../containerizer.js';
-import { findInSandbox } from '../volumes/asked-volumes.js';
+import { findInSandbox } from '../volumes/requested-volumes.js';
 import type { EngineMount } from './engine/engine.js';
 
 interface VolumeMembers {
@@ -25,7 +25,11 @@ export function dockerVolumeFields(
   const sandbox: EngineMount = { Type: 'bind', Source: spec.sandboxDir, Target: SANDBOX_IN_ROOT };
   return {
     Binds: requested.filter((one) => typeof one === 'string'),
-    Mounts: [sandbox, ...(spec.volumes ?? []).map(mountDirectory), ...requested.filter((one) => typeof one === 'object')],
+    Mounts: [
+      sandbox,
+      ...(spec.volumes ?? []).map(mountDirectory),
+      ...requested.filter((one) => typeof one === 'object'),
+    ],
   };
 }
 

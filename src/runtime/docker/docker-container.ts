@@ -12,20 +12,14 @@ import type { Clock } from '../../base/clock.js';
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import type { ContainerSpec, ContainerTermination } from '../containerizer.js';
+import { killedTermination } from '../linux/termination.js';
 import { sendSignal } from '../process/send-signal.js';
-import { killedTermination } from '../termination.js';
 import { containerName } from './container-config.js';
 import type { DockerEngine, EngineContainer, EngineContainerConfig } from './engine/engine.js';
-import { type DockerReconnector, isDockerUnavailable, dockerTimeout } from './engine-absence.js';
-import {
-  type InitProcess,
-  findInitProcess,
-  isRunning,
-  saveInitProcess,
-  loadInitProcess,
-} from './first-process.js';
+import { findInitProcess, type InitProcess, isRunning, loadInitProcess, saveInitProcess } from './init-process.js';
 import { ContainerOutput } from './output/container-output.js';
 import { flagIncompleteOutput, hasAttachedClient } from './output/streamed-output.js';
+import { type DockerReconnector, dockerTimeout, isDockerUnavailable } from './reconnect.js';
 import { signalNumberOf } from './signal-number.js';
 import { ProgramConnection } from './streams/program-connection.js';
 import { terminationOf } from './termination.js';

@@ -17,9 +17,10 @@ import type { LabelledCause } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { memoryInUseError } from '../cgroups/memory.js';
 import { isContainerId } from '../cgroups/root.js';
+import type { OtherContainerizer } from '../composing-containerizer.js';
 import type {
-  ContainerFeatures,
   ContainerCheckpoint,
+  ContainerFeatures,
   ContainerizerEvents,
   ContainerProcess,
   ContainerResize,
@@ -30,25 +31,23 @@ import type {
   VolumeFailures,
   VolumeUpdate,
 } from '../containerizer.js';
-import type { OtherContainerizer } from '../containerizers.js';
-import { limitStatistics } from '../limit-statistics.js';
+import { limitStatistics } from '../monitoring/limit-statistics.js';
 import type { ContainerStreams } from '../streams/container-streams.js';
-import { restrictVolumeAccess } from '../volumes/ids-in-volumes.js';
+import { restrictVolumeAccess } from '../volumes/id-mapped-mounts.js';
 import { SecretFiles } from '../volumes/secret-files.js';
 import { ContainerAccess } from './container-access.js';
 import { AGENT_LABEL, containerConfig, containerIdOf } from './container-config.js';
 import { changedResources, loweredMemory } from './container-resources.js';
 import { DockerContainer, type DockerContainerDeps, removeContainer } from './docker-container.js';
 import type { EngineContainer } from './engine/engine.js';
-import { DockerReconnector, isDockerUnavailable, dockerTimeout } from './engine-absence.js';
 import { engineCheckpoint } from './engine-checkpoint.js';
 import { makeLaunchFiles } from './launch-files.js';
 import { networkInfosOf } from './network-infos.js';
 import { populateVolumes } from './populate-volumes.js';
+import { DockerReconnector, dockerTimeout, isDockerUnavailable } from './reconnect.js';
 import { isAtPidsLimit, memoryInUseOf, statisticsOf } from './statistics.js';
 
-export interface DockerContainerizerOptions
-  extends Omit<DockerContainerDeps, 'absence' | 'closing' | 'warnings'> {
+export interface DockerContainerizerOptions extends Omit<DockerContainerDeps, 'absence' | 'closing' | 'warnings'> {
   /** Identifies this agent in container labels. It is unique and stable across restarts. */
   readonly agentDir: string;
   readonly enableCfs: boolean;
@@ -340,7 +339,10 @@ export class DockerContainerizer implements OtherContainerizer {
     const { agentDir, engine, logger } = this.#options;
     const { absence, closing } = this.#deps;
     try {
-      const own = await absence.retryWhileUnavailable(() => engine.listContainers(`${AGENT_LABEL}=${agentDir}`), closing);
+      const own = await absence.retryWhileUnavailable(
+        () => engine.listContainers(`${AGENT_LABEL}=${agentDir}`),
+        closing,
+      );
       const isKnown = (name: string) => this.#containers.has(containerIdOf(name) ?? '');
       // A linked container also has its link aliases as names.
       const orphans = own.flatMap(({ Id, Names }) => (Names.some(isKnown) ? [] : [Id]));

@@ -9,7 +9,7 @@ import {
   serverAddressOf,
   splitBasic,
 } from '../provision/registry/docker-config.js';
-import { credentialsAdvice } from '../provision/registry/refusal.js';
+import { credentialsAdvice } from '../provision/registry/registry-error.js';
 import type { DockerEngine, EngineCredentials, EnginePull } from './engine/engine.js';
 
 export interface DockerImageRequest extends Pick<EnginePull, 'image' | 'onProgress'> {

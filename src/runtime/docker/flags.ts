@@ -47,7 +47,10 @@ function changeAt(
   change: (was: unknown) => unknown,
 ): DockerFields {
   const was = members[name];
-  return { ...members, [name]: inner.length === 0 ? change(was) : changeAt((was ?? {}) as DockerFields, inner, change) };
+  return {
+    ...members,
+    [name]: inner.length === 0 ? change(was) : changeAt((was ?? {}) as DockerFields, inner, change),
+  };
 }
 
 /**

@@ -2,7 +2,7 @@
 import { stat } from 'node:fs/promises';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ContainerSpec } from '../containerizer.js';
-import { createMountPoints } from '../volumes/place-volumes.js';
+import { createMountPoints } from '../volumes/create-mount-points.js';
 import type { SecretFiles } from '../volumes/secret-files.js';
 import { directoriesToMake } from './container-volumes.js';
 

@@ -4,7 +4,7 @@ import { parseDuration } from '../../base/text/duration.js';
 import { parseSize } from '../../base/text/size.js';
 import type { Ulimit } from './container-ulimits.js';
 import type { EngineDevice } from './engine/engine.js';
-import { type Flags, list, type DockerFields, map, one, type Reader, readFields } from './flags.js';
+import { type DockerFields, type Flags, list, map, one, type Reader, readFields } from './flags.js';
 
 const NS_PER_MS = 1e6;
 const MAX_PORT = 65_535;

@@ -6,8 +6,9 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { isRedundantParameter } from '../../wire/docker-parameters.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { type Flag, type Flags, list, type DockerFields, map, one, withFlag } from './flags.js';
+import { type DockerFields, type Flag, type Flags, list, map, one, withFlag } from './flags.js';
 import {
+  deviceValueParser,
   readBoolean,
   readBytes,
   readDevice,
@@ -16,7 +17,6 @@ import {
   readMount,
   readNanoseconds,
   readNumber,
-  deviceValueParser,
   readSecurity,
   readSwap,
   readTmpfs,

@@ -6,7 +6,7 @@
 import { chmod, readdir } from 'node:fs/promises';
 import { posix } from 'node:path';
 import { type ContainerSpec, SANDBOX_IN_ROOT } from '../containerizer.js';
-import { isBelow } from '../path-below.js';
+import { isBelow } from '../util/path-below.js';
 import { containerName } from './container-config.js';
 import type { DockerEngine, EngineContainerConfig, EngineMount } from './engine/engine.js';
 

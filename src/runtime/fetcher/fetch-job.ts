@@ -7,12 +7,12 @@ import { closeSync, constants, fchmodSync, fstatSync, openSync } from 'node:fs';
 import { basename } from 'node:path';
 import { formatSpan } from '../../base/text/format.js';
 import type { Bytes } from '../archive/byte-reader.js';
+import { MissingProgram } from '../archive/compression.js';
 import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
-import { MissingProgram } from '../archive/packing.js';
-import { describeSystemError } from '../reason-of.js';
+import { describeSystemError } from '../util/system-error.js';
 import { FetchFailure } from './fetch-failure.js';
 import { describeUri } from './fetch-plan.js';
-import { readFileRange, openSource } from './fetch-source.js';
+import { openSource, readFileRange } from './fetch-source.js';
 import type { FetchJob, FetchProgress } from './messages.js';
 import { SandboxTree, writeAt } from './sandbox-tree.js';
 import { StallDetector } from './stall-watch.js';
@@ -64,7 +64,10 @@ export async function runFetchJob(job: FetchJob, surroundings: FetchCallbacks): 
       await fetchWithDiskRetry(item, context);
     } catch (error) {
       const tookMs = performance.now() - startedAt;
-      throw new FetchFailure(`Failed to fetch ${uri}: ${describeSystemError(error)}, after ${formatSpan(tookMs)}`, error);
+      throw new FetchFailure(
+        `Failed to fetch ${uri}: ${describeSystemError(error)}, after ${formatSpan(tookMs)}`,
+        error,
+      );
     }
   }
   tree.close();
@@ -188,7 +191,9 @@ class ItemFetch {
       this.#context.tree.makeHardLink(name, path);
     } catch (error) {
       // A directory can have that name, as with `app/app.gz`.
-      this.#context.surroundings.onNote(`${path} is not linked into the top of the sandbox: ${describeSystemError(error)}`);
+      this.#context.surroundings.onNote(
+        `${path} is not linked into the top of the sandbox: ${describeSystemError(error)}`,
+      );
     }
   }
 

@@ -5,8 +5,8 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../base/error.js';
 import type { Confinement } from '../containerizer.js';
-import { type ChildProcess, killGroup, captureStderrTail, startWorkerProcess } from '../process/start-process.js';
-import type { FetchJob, FetchCommand, FetchProgress, FetchReport } from './messages.js';
+import { type ChildProcess, captureStderrTail, killGroup, startWorkerProcess } from '../process/start-process.js';
+import type { FetchCommand, FetchJob, FetchProgress, FetchReport } from './messages.js';
 
 /** Timeout for a silent worker. It reports twice a second unless a system call blocks. */
 const IDLE_TIMEOUT_MS = 120_000;

@@ -3,11 +3,11 @@ import { closeSync, constants, fstatSync, openSync, read } from 'node:fs';
 import { promisify } from 'node:util';
 import type { Bytes } from '../archive/byte-reader.js';
 import { captureStderrTail, startProcess } from '../process/start-process.js';
-import { describeSystemError } from '../reason-of.js';
+import { describeSystemError } from '../util/system-error.js';
 import { FetchFailure } from './fetch-failure.js';
 import type { FetchItem } from './fetch-plan.js';
+import { hintGarbageCollection } from './gc-hint.js';
 import { type DownloadOptions, download } from './http-download.js';
-import { hintGarbageCollection } from './passing-bytes.js';
 
 const CHUNK_BYTES = 256 * 1024;
 const MAX_STDERR_CHARS = 300;
@@ -33,7 +33,11 @@ export function openSource({ source, uri }: Pick<FetchItem, 'source' | 'uri'>, o
  * Streams a range of an open file without moving its offset. A ReadStream would close the descriptor when its reader
  * stops.
  */
-export async function* readFileRange(descriptor: number, start = 0, end = Number.POSITIVE_INFINITY): AsyncGenerator<Buffer> {
+export async function* readFileRange(
+  descriptor: number,
+  start = 0,
+  end = Number.POSITIVE_INFINITY,
+): AsyncGenerator<Buffer> {
   for (let position = start; position < end; ) {
     const wanted = Math.min(CHUNK_BYTES, end - position);
     const { buffer, bytesRead } = await readPart(descriptor, Buffer.allocUnsafe(wanted), 0, wanted, position);

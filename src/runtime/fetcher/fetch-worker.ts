@@ -5,7 +5,7 @@
 import { messageOf } from '../../base/error.js';
 import { killGroup } from '../process/start-process.js';
 import { runFetchJob } from './fetch-job.js';
-import type { FetchJob, FetchCommand, FetchProgress, FetchReport } from './messages.js';
+import type { FetchCommand, FetchJob, FetchProgress, FetchReport } from './messages.js';
 
 const REPORT_INTERVAL_MS = 500;
 

@@ -7,10 +7,10 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
-import { Semaphore } from '../../base/system/slots.js';
+import { Semaphore } from '../../base/system/semaphore.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { Confinement } from '../containerizer.js';
-import { readDiskSpace } from '../sandbox/disk-room.js';
+import { readDiskSpace } from '../sandbox/disk-space.js';
 import { removeTree } from '../sandbox/remove-tree.js';
 import type { CacheLease, FetchCache } from './fetch-cache.js';
 import { type FetchItem, type FetchRules, planFetch } from './fetch-plan.js';

@@ -7,7 +7,7 @@ import type { IncomingMessage } from 'node:http';
 import { setTimeout as delay } from 'node:timers/promises';
 import { dialUrl } from '../../net/dial.js';
 import { findProxy } from '../../net/proxy.js';
-import { describeSystemError } from '../reason-of.js';
+import { describeSystemError } from '../util/system-error.js';
 import { FetchFailure } from './fetch-failure.js';
 import { trustedCertificates } from './trusted-certificates.js';
 
@@ -110,7 +110,9 @@ class RemoteFile {
       request.once('response', resolve);
       request.on('error', (error) =>
         reject(
-          proxy === undefined ? error : new Error(`${describeSystemError(error)} (by the proxy ${proxy.host}:${proxy.port})`),
+          proxy === undefined
+            ? error
+            : new Error(`${describeSystemError(error)} (by the proxy ${proxy.host}:${proxy.port})`),
         ),
       );
       request.end();

@@ -1,7 +1,7 @@
 /** Creates FIFOs, for which Node has no call. It runs `mkfifo`, because the task's user may have no access to the supervisor's file. */
 import { once } from 'node:events';
 import { captureStderrTail, startProcess } from '../process/start-process.js';
-import { describeSystemError } from '../reason-of.js';
+import { describeSystemError } from '../util/system-error.js';
 import { FetchFailure } from './fetch-failure.js';
 
 const TIMEOUT_MS = 60_000;

@@ -21,13 +21,13 @@ import {
 } from 'node:fs';
 import { DirectoryStack } from '../archive/directory-stack.js';
 import { DiskReserve } from '../archive/disk-reserve.js';
-import { splitEntryPath, invalidFileName, shortName } from '../archive/entry-path.js';
+import { invalidFileName, shortName, splitEntryPath } from '../archive/entry-path.js';
 import { isSameFile, resolveDirectory } from '../archive/links.js';
 import { bytesOfPath } from '../archive/raw-name.js';
-import { describeSystemError } from '../reason-of.js';
+import { describeSystemError } from '../util/system-error.js';
 import { FetchFailure } from './fetch-failure.js';
+import { hintGarbageCollection } from './gc-hint.js';
 import { makeFifo } from './make-fifo.js';
-import { hintGarbageCollection } from './passing-bytes.js';
 
 const SANDBOX = 'sandbox';
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_RDWR } = constants;

@@ -4,7 +4,7 @@ import { pipeline } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { crc32, createInflateRaw, inflateRawSync } from 'node:zlib';
 import type { Bytes } from '../archive/byte-reader.js';
-import { type Compression, decompress } from '../archive/packing.js';
+import { type Compression, decompress } from '../archive/compression.js';
 import { textOfName } from '../archive/raw-name.js';
 import { FetchFailure } from './fetch-failure.js';
 import { readFileRange } from './fetch-source.js';

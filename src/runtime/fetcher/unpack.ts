@@ -1,7 +1,7 @@
 /** Unpacks archives and compressed files. The format is detected from the content, because names are unreliable. */
 import { readSync } from 'node:fs';
 import type { Bytes } from '../archive/byte-reader.js';
-import { type Compression, detectCompression, decompress } from '../archive/packing.js';
+import { type Compression, decompress, detectCompression } from '../archive/compression.js';
 import { startsTarArchive, TAR_BLOCK_BYTES } from '../archive/tar-header.js';
 import { FetchFailure } from './fetch-failure.js';
 import { readFileRange } from './fetch-source.js';

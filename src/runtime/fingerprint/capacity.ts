@@ -45,11 +45,17 @@ export function usableMemBytes({ limits, memTotalBytes }: MachineCapacity): numb
  * Returns detected resources by name, in --resources syntax. Previously advertised values (`advertised`) are retained while
  * the host can provide them.
  */
-export function detectedValues(capacity: MachineCapacity, advertised?: AdvertisedResources): ReadonlyMap<string, string> {
+export function detectedValues(
+  capacity: MachineCapacity,
+  advertised?: AdvertisedResources,
+): ReadonlyMap<string, string> {
   const { gpus = 0, memTotalBytes, onlineCpus = DEFAULT_CPUS } = capacity;
   return new Map([
     ['cpus', String(retainIfFits(advertised?.cpus, onlineCpus) ?? usableCpus(capacity))],
-    ['mem', String(retainIfFits(advertised?.mem, offeredMemMb(memTotalBytes)) ?? offeredMemMb(usableMemBytes(capacity)))],
+    [
+      'mem',
+      String(retainIfFits(advertised?.mem, offeredMemMb(memTotalBytes)) ?? offeredMemMb(usableMemBytes(capacity))),
+    ],
     ['disk', String(offeredDiskMb(capacity.workDirDiskBytes))],
     ['ports', DEFAULT_PORTS],
     ...(gpus === 0 ? [] : [['gpus', String(gpus)] as const]),

@@ -8,7 +8,7 @@ import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { readTextFile } from '../../base/system/read-text.js';
 import { parseResourceList } from '../../offers/resources/resource-text.js';
 import { Resources } from '../../offers/resources/resources.js';
-import { type MachineCapacity, missingResources, type AdvertisedResources } from './capacity.js';
+import { type AdvertisedResources, type MachineCapacity, missingResources } from './capacity.js';
 
 export interface DetectResourcesOptions {
   /** Value of --resources: text form, JSON array, or file:// with either; undefined: detect everything. */

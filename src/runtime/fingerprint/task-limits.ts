@@ -36,7 +36,9 @@ interface Chain extends Pick<CgroupMount, 'version' | 'options'> {
 export function findTaskLimits(sources: LimitSources): TaskLimits {
   const ownCgroups = sources.readText('/proc/self/cgroup') ?? '';
   const mounts = parseMountinfo(sources.readText('/proc/self/mountinfo') ?? '');
-  const own = mounts.map((mount): Chain => ({ ...mount, dirs: ancestors(mount.path, ownCgroupDir(mount, ownCgroups)) }));
+  const own = mounts.map(
+    (mount): Chain => ({ ...mount, dirs: ancestors(mount.path, ownCgroupDir(mount, ownCgroups)) }),
+  );
   const { containersDir } = sources;
   const mount = mounts.findLast(({ path, version }) => version === 2 && containersDir?.startsWith(`${path}/`));
   const elsewhere: Chain | undefined =

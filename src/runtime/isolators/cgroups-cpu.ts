@@ -3,7 +3,7 @@
  * docs/protocol.md#cgroup-limits.
  */
 import { cpuStatistics, cpuWeightWrite, cpuWrites, parseCpuLimit } from '../cgroups/cpu.js';
-import { hasOwnLimits } from '../support.js';
+import { hasOwnLimits } from '../validation/support.js';
 import { type ContainerResources, type Isolator, isolator } from './isolator.js';
 
 export interface CpuSettings {

@@ -17,8 +17,8 @@ import {
 } from '../cgroups/memory.js';
 import type { ProtectedMemory } from '../cgroups/protected-memory.js';
 import type { ContainerSpec } from '../containerizer.js';
-import type { MemoryRecord } from '../records.js';
-import { hasOwnLimits } from '../support.js';
+import type { MemoryRecord } from '../state/records.js';
+import { hasOwnLimits } from '../validation/support.js';
 import { type ContainerResources, type Isolator, isolator, type Limitation } from './isolator.js';
 
 const BYTES_PER_MB = 1024 * 1024;

@@ -3,9 +3,14 @@
  * kernel change cannot silently remove limits. Pure.
  */
 import { MesoError } from '../../base/error.js';
-import { describeMissingIsolation } from './losses.js';
+import { describeMissingIsolation } from './missing-isolation.js';
 import { DEFAULT_ISOLATION } from './names.js';
-import { type IsolationProbeResults, requireIsolation, type StrongestIsolation, strongestIsolation } from './requirements.js';
+import {
+  type IsolationProbeResults,
+  requireIsolation,
+  type StrongestIsolation,
+  strongestIsolation,
+} from './requirements.js';
 
 /** `before`: what the agent ran with last; empty for a new one. Throws ISOLATION_MISSING. */
 export function chooseIsolation(facts: IsolationProbeResults, before: readonly string[]): StrongestIsolation {

@@ -1,10 +1,10 @@
 /** Makes the isolators that --isolation names, and those that are always there, with the settings they need. */
 import type { ProtectedMemory } from '../cgroups/protected-memory.js';
 import type { MachineDevice } from '../devices/allowed-devices.js';
+import type { ResourceMonitors } from '../monitoring/monitors.js';
 import type { SeccompProfiles } from '../seccomp/profiles.js';
 import type { VolumeDrivers } from '../volumes/drivers/volume-drivers.js';
 import type { SecretFiles } from '../volumes/secret-files.js';
-import type { ResourceMonitors } from '../watches.js';
 import { cgroupsCpu } from './cgroups-cpu.js';
 import { cgroupsCpuset } from './cgroups-cpuset.js';
 import { cgroupsDevices } from './cgroups-devices.js';

@@ -2,9 +2,9 @@
  * disk/du: measures sandboxes and writable layers, but not volumes, and kills containers over quota with
  * --enforce-container-disk-quota. See docs/protocol.md#isolators.
  */
-import { type DiskExcess, type DiskUsageMonitor, quotaOf } from '../disk/disk-watch.js';
+import { type DiskExcess, type DiskUsageMonitor, quotaOf } from '../disk/usage-monitor.js';
 import { type Isolator, isolator, type Limitation } from './isolator.js';
-import { pollingIsolator } from './watching.js';
+import { pollingIsolator } from './polling-isolator.js';
 
 const BYTES_PER_MB = 1024 * 1024;
 

@@ -3,12 +3,12 @@
  * are to be killed for exceeding it (--xfs-kill-containers). See docs/protocol.md#isolators.
  */
 import type { ContainerSpec } from '../containerizer.js';
-import { type DiskUsageMonitor, quotaOf } from '../disk/disk-watch.js';
 import type { QuotaProjectAllocator } from '../disk/projects.js';
+import { type DiskUsageMonitor, quotaOf } from '../disk/usage-monitor.js';
 import { parentSandboxDir } from '../sandbox/paths.js';
 import { diskLimitation, diskStatistics } from './disk-du.js';
 import { type ContainerResources, type Isolator, isolator } from './isolator.js';
-import { pollingIsolator } from './watching.js';
+import { pollingIsolator } from './polling-isolator.js';
 
 /** Space allowed above the quota, so that the excess is detected and the container killed. */
 const HEADROOM_BYTES = 10 * 1024 * 1024;

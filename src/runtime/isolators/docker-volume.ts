@@ -1,8 +1,8 @@
 /** docker/volume: directories that Docker's volume drivers mount, for the containers that ask for them (volumes/drivers). */
 import type * as mesos from '../../wire/gen/mesos.js';
-import { chownIfEmpty } from '../volumes/drivers/give-empty.js';
+import { chownIfEmpty } from '../volumes/drivers/chown-if-empty.js';
 import type { VolumeDrivers } from '../volumes/drivers/volume-drivers.js';
-import { parseDriverVolume } from '../volumes/drivers/wanted-volumes.js';
+import { parseDriverVolume } from '../volumes/drivers/volume-requests.js';
 import { type Isolator, isolator } from './isolator.js';
 
 export function dockerVolume(drivers: VolumeDrivers): Isolator {

@@ -5,7 +5,7 @@
 import { basename } from 'node:path';
 import type { ContainerSpec } from '../containerizer.js';
 import type { MachineDevice } from '../devices/allowed-devices.js';
-import type { GpuAllocator } from '../devices/gpu-shares.js';
+import type { GpuAllocator } from '../devices/gpu-allocator.js';
 import type { Gpu, NvidiaDriver } from '../devices/nvidia.js';
 import { driverVariables } from '../devices/nvidia-files.js';
 import type { MountStep } from '../launcher/launch-plan.js';
@@ -29,7 +29,10 @@ export function gpuNvidia(settings: GpuSettings | undefined): Isolator {
   });
 }
 
-async function gpusFor({ containerId, requests, within }: ContainerSpec, shares: GpuAllocator): Promise<readonly Gpu[]> {
+async function gpusFor(
+  { containerId, requests, within }: ContainerSpec,
+  shares: GpuAllocator,
+): Promise<readonly Gpu[]> {
   if (within !== undefined && within.size === undefined) return shares.find(within.containerId);
   const { gpus = 0 } = requests;
   return gpus === 0 ? [] : shares.take(containerId, gpus);

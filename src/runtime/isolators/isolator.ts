@@ -1,7 +1,7 @@
 /**
  * The isolator interface. Hooks are called in declaration order. `cleanup` runs in reverse isolator order and must
  * tolerate unknown containers. Isolators are independent. Each must persist external resources before acquiring them
- * (`container-memory.ts`), because `cleanup` may run after a restart. See docs/protocol.md#isolators.
+ * (`state/container-state-store.ts`), because `cleanup` may run after a restart. See docs/protocol.md#isolators.
  */
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -9,8 +9,8 @@ import type { Cgroup, CgroupWrite } from '../cgroups/cgroup.js';
 import type { ContainerSpec, ContainerTermination } from '../containerizer.js';
 import type { DeviceRule } from '../devices/device-rules.js';
 import type { MountStep, Privileges, Rlimit, RootPlan } from '../launcher/launch-plan.js';
-import type { MemoryRecord } from '../records.js';
 import type { Owner } from '../sandbox/make-below.js';
+import type { MemoryRecord } from '../state/records.js';
 import type { BuiltInIsolator, IsolatorName } from './names.js';
 
 /** What one isolator adds to a launch; the supervisor carries it out. */

@@ -3,15 +3,15 @@
  * Mesos, a container with an image never gets more than it requests or has by default.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { Privileges } from '../launcher/launch-plan.js';
 import {
-  DEFAULT_IMAGE_CAPABILITIES,
   type CapabilityName,
   capabilitiesNamed,
   capabilitySet,
+  DEFAULT_IMAGE_CAPABILITIES,
   describeCapabilities,
   isCapabilitySubset,
-} from '../capability-sets.js';
-import type { Privileges } from '../launcher/launch-plan.js';
+} from '../users/capability-sets.js';
 import { type Isolator, isolator, launchFailedError } from './isolator.js';
 
 export interface CapabilitySettings {
@@ -56,7 +56,11 @@ function choose(asked: mesos.LinuxInfo, hasImage: boolean, { most, own, usual }:
   return { bounding: bound, effective: chosen };
 }
 
-function defaultBoundingSet(effective: bigint | undefined, most: bigint | undefined, hasImage: boolean): bigint | undefined {
+function defaultBoundingSet(
+  effective: bigint | undefined,
+  most: bigint | undefined,
+  hasImage: boolean,
+): bigint | undefined {
   if (!hasImage) return most ?? effective;
   return effective ?? (most && most & capabilitySet(DEFAULT_IMAGE_CAPABILITIES));
 }

@@ -1,5 +1,5 @@
 /**
- * The values of --isolation: mesoctl's isolators, Mesos aliases, and Mesos isolators that are not implemented. Pure.
+ * The values of --isolation: mesoctl's isolators, Mesos aliases, and Mesos isolators that are unsupported. Pure.
  * See docs/protocol.md#isolators.
  */
 import { type Rejection, reject } from '../../base/rejection.js';

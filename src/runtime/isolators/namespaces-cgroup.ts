@@ -5,8 +5,8 @@
 import { resolve } from 'node:path';
 import type { ContainerSpec } from '../containerizer.js';
 import type { MountStep } from '../launcher/launch-plan.js';
-import { isBelow } from '../path-below.js';
-import { hasOwnLimits } from '../support.js';
+import { isBelow } from '../util/path-below.js';
+import { hasOwnLimits } from '../validation/support.js';
 import { hostPathOf } from '../volumes/host-path.js';
 import { CLONE_NEWCGROUP, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY } from './clone-flags.js';
 import { type Isolator, isolator } from './isolator.js';
@@ -22,7 +22,10 @@ const STANDARD_MOUNT_POINT = '/sys/fs/cgroup';
 export function namespacesCgroup(target: string | undefined, unmounts: readonly string[] = []): Isolator {
   return isolator('namespaces/cgroup', {
     prepare(spec, cgroups) {
-      const namespace = { cloneFlags: CLONE_NEWCGROUP, unmounts: unmounts.filter((path) => !overlapsHostVolume(spec, path)) };
+      const namespace = {
+        cloneFlags: CLONE_NEWCGROUP,
+        unmounts: unmounts.filter((path) => !overlapsHostVolume(spec, path)),
+      };
       if (target === undefined || cgroups === undefined) return Promise.resolve(namespace);
       const source = hasOwnLimits(spec) ? cgroups.own : (cgroups.outer ?? cgroups.own);
       // A bind: the kernel refuses a second cgroup2 over the first one.

@@ -5,7 +5,7 @@
 import { existsSync } from 'node:fs';
 import type { ContainerSpec } from '../containerizer.js';
 import type { MountStep } from '../launcher/launch-plan.js';
-import { isBelow } from '../path-below.js';
+import { isBelow } from '../util/path-below.js';
 import { CLONE_NEWIPC, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID } from './clone-flags.js';
 import { type Isolator, isolator, type LaunchContribution, launchFailedError } from './isolator.js';
 
@@ -39,7 +39,10 @@ export function namespacesIpc(settings: IpcSettings): Isolator {
 }
 
 /** Returns the mount of a private /dev/shm. */
-export function privateShmMount({ containerInfo, docker }: ContainerSpec, { defaultShmSizeBytes }: IpcSettings): MountStep {
+export function privateShmMount(
+  { containerInfo, docker }: ContainerSpec,
+  { defaultShmSizeBytes }: IpcSettings,
+): MountStep {
   const { ipc_mode: mode, shm_size: asked } = containerInfo?.linux_info ?? {};
   if (asked !== undefined && mode !== 'PRIVATE') throw launchFailedError('linux_info.shm_size needs ipc_mode PRIVATE');
   // tmpfs treats size 0 as unlimited.
@@ -56,8 +59,11 @@ function shareWithAgent(
   queues: readonly MountStep[],
 ): LaunchContribution {
   if (disallowsAgentIpc === true)
-    throw launchFailedError('--disallow-sharing-agent-ipc-namespace of this agent forbids linux_info.ipc_mode SHARE_PARENT');
-  if (containerInfo?.linux_info?.shm_size !== undefined) throw launchFailedError('linux_info.shm_size needs ipc_mode PRIVATE');
+    throw launchFailedError(
+      '--disallow-sharing-agent-ipc-namespace of this agent forbids linux_info.ipc_mode SHARE_PARENT',
+    );
+  if (containerInfo?.linux_info?.shm_size !== undefined)
+    throw launchFailedError('linux_info.shm_size needs ipc_mode PRIVATE');
   if (root === undefined) return {};
   return { mounts: [{ source: SHM, target: SHM, type: '', flags: MS_BIND | FLAGS, data: '' }, ...queues] };
 }

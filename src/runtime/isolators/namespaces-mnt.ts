@@ -4,7 +4,7 @@
  */
 import { MesoError } from '../../base/error.js';
 import type { MountStep } from '../launcher/launch-plan.js';
-import { isBelow } from '../path-below.js';
+import { isBelow } from '../util/path-below.js';
 import { CLONE_NEWNS, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY } from './clone-flags.js';
 import { type Isolator, isolator } from './isolator.js';
 

@@ -21,9 +21,12 @@ export function namespacesPid({ disallowsAgentPids }: PidSettings): Isolator {
       if (containerInfo?.linux_info?.share_pid_namespace !== true)
         return { cloneFlags: CLONE_NEWPID, mounts: [own], hiding };
       if (disallowsAgentPids === true)
-        throw launchFailedError('--disallow-sharing-agent-pid-namespace of this agent forbids linux_info.share_pid_namespace');
+        throw launchFailedError(
+          '--disallow-sharing-agent-pid-namespace of this agent forbids linux_info.share_pid_namespace',
+        );
       // Without a pid namespace, only a cgroup can identify the container's processes.
-      if (cgroups === undefined) throw launchFailedError('linux_info.share_pid_namespace needs an agent with cgroups (v2)');
+      if (cgroups === undefined)
+        throw launchFailedError('linux_info.share_pid_namespace needs an agent with cgroups (v2)');
       return { mounts: root === undefined ? [] : [own], hiding };
     },
   });

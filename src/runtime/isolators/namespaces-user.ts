@@ -1,6 +1,6 @@
 /**
  * namespaces/user: makes a container's root unprivileged on the host, and lets a rootless agent create the other
- * namespaces. See `user-map.ts` for the id mapping.
+ * namespaces. See `users/user-map.ts` for the id mapping.
  */
 import { CLONE_NEWUSER } from './clone-flags.js';
 import { type Isolator, isolator } from './isolator.js';

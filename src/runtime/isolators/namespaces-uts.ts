@@ -1,7 +1,7 @@
 /** namespaces/uts: gives a task its own hostname, which defaults to the host's. */
 import { MesoError } from '../../base/error.js';
-import { MAX_HOSTNAME_BYTES } from '../effective-task.js';
-import { hostnameOf } from '../support.js';
+import { MAX_HOSTNAME_BYTES } from '../validation/effective-task.js';
+import { hostnameOf } from '../validation/support.js';
 import { CLONE_NEWUTS } from './clone-flags.js';
 import { type Isolator, isolator } from './isolator.js';
 

@@ -12,14 +12,14 @@ import { namedNetworks } from '../../wire/named-networks.js';
 import { SCOPE_LABEL, scopeOf } from '../../wire/network-scope.js';
 import type { ContainerSpec } from '../containerizer.js';
 import type { MountStep } from '../launcher/launch-plan.js';
-import type { ContainerNetworks, NetworkUser, ContainerInterface } from '../network/container-networks.js';
+import type { ContainerInterface, ContainerNetworks, NetworkUser } from '../network/container-networks.js';
 import { hostNames } from '../network/host-names.js';
 import { NetworkHosts, type NetworkMember } from '../network/hosts.js';
 import { readHostNetworkFiles } from '../network/machine-files.js';
 import { resolverOf } from '../network/resolver.js';
 import type { RootlessNetworks } from '../network/rootless-networks.js';
 import { trafficOf } from '../network/traffic.js';
-import { hostnameOf } from '../support.js';
+import { hostnameOf } from '../validation/support.js';
 import {
   CLONE_NEWNET,
   CLONE_NEWNS,
@@ -189,7 +189,10 @@ class OwnNetworks {
       unmounts: this.#containers.mounts,
     };
     if (root !== undefined) return { ...common, files, mounts: [readOnlyBind(['/etc/hosts', hosts])] };
-    return { ...common, mounts: [readOnlyBind(['/etc/hosts', hosts]), ...mountFiles(this.#directoryOf(containerId), files)] };
+    return {
+      ...common,
+      mounts: [readOnlyBind(['/etc/hosts', hosts]), ...mountFiles(this.#directoryOf(containerId), files)],
+    };
   }
 
   status(containerId: string): Partial<mesos.ContainerStatus> {

@@ -4,9 +4,9 @@
  */
 import type { RangeList } from '../../offers/resources/resource-value.js';
 import { encodeRanges, formatRanges } from '../../offers/resources/value-text.js';
-import type { PortUsageMonitor } from '../ports/port-watch.js';
+import type { PortUsageMonitor } from '../ports/usage-monitor.js';
 import { type Isolator, isolator, type Limitation } from './isolator.js';
-import { pollingIsolator } from './watching.js';
+import { pollingIsolator } from './polling-isolator.js';
 
 export function networkPorts(watch: PortUsageMonitor | undefined): Isolator {
   return watch === undefined

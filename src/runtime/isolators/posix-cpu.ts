@@ -3,7 +3,7 @@
  * running processes.
  */
 import { cpuStatistics } from '../cgroups/cpu.js';
-import { cpuTimesOf, findTaskProcesses } from '../process-tree.js';
+import { cpuTimesOf, findTaskProcesses } from '../process/process-tree.js';
 import { type Isolator, isolator } from './isolator.js';
 
 export function posixCpu(): Isolator {

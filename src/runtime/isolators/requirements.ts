@@ -9,7 +9,12 @@ import { readFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
-import { type Controller, findCgroupHierarchy, findAncestorWithProcesses, findWritableAncestor } from '../cgroups/hierarchy.js';
+import {
+  type Controller,
+  findAncestorWithProcesses,
+  findCgroupHierarchy,
+  findWritableAncestor,
+} from '../cgroups/hierarchy.js';
 import { findNvidia, type NvidiaUnavailable } from '../devices/nvidia.js';
 import { describeErrno } from '../launcher/failure.js';
 import { runCommand } from '../process/run-command.js';
@@ -123,7 +128,11 @@ export async function probeIsolationSupport(options: ProbeOptions = {}): Promise
   };
 }
 
-function checkController(isolator: IsolatorName, controller: Controller, probes: IsolationProbeResults): IsolatorCheckResult {
+function checkController(
+  isolator: IsolatorName,
+  controller: Controller,
+  probes: IsolationProbeResults,
+): IsolatorCheckResult {
   if (probes.cgroupMount === undefined)
     return { isolator, ok: false, missing: 'cgroup v2 is not mounted', remedy: PURE_V2_REMEDY };
   if (!probes.controllers.includes(controller))
@@ -298,7 +307,10 @@ export async function findStrongestIsolation(options: ProbeOptions = {}): Promis
 }
 
 /** Adds the requested isolators to a suggestion, so that following it does not drop them. */
-function withRequested(strongest: readonly IsolatorName[], requested: readonly IsolatorName[]): readonly IsolatorName[] {
+function withRequested(
+  strongest: readonly IsolatorName[],
+  requested: readonly IsolatorName[],
+): readonly IsolatorName[] {
   const both = parseIsolation([...new Set([...strongest, ...requested])]);
   return strongest.length === 0 || isRejection(both) ? strongest : both;
 }
@@ -310,7 +322,8 @@ export function requireIsolation(isolation: readonly IsolatorName[], probes: Iso
   );
   const problems = lacking.map((finding) => `${finding.isolator}: ${finding.missing}. Remedy: ${finding.remedy}`);
   const namespaces = isolation.filter(
-    (name) => (name.startsWith('namespaces/') && name !== 'namespaces/user') || FEATURE_PROBES[name]?.needs === 'namespace',
+    (name) =>
+      (name.startsWith('namespaces/') && name !== 'namespaces/user') || FEATURE_PROBES[name]?.needs === 'namespace',
   );
   if (!probes.isRoot && namespaces.length > 0 && !isolation.includes('namespaces/user'))
     problems.push(`${namespaces.join(', ')}: without root these need namespaces/user as well`);

@@ -3,11 +3,11 @@
  * complete: the supervisor makes no lookups or isolation decisions.
  */
 import { MesoError } from '../../base/error.js';
-import { capabilitySet } from '../capability-sets.js';
 import type { CgroupWrite } from '../cgroups/cgroup.js';
 import type { ContainerRoot, StreamsSpec } from '../containerizer.js';
 import { clampSize } from '../streams/frames.js';
-import type { UserMap } from '../user-map.js';
+import { capabilitySet } from '../users/capability-sets.js';
+import type { UserMap } from '../users/user-map.js';
 import { MAX_FRAME_BYTES } from './protocol.js';
 
 /** One mount(2), carried out inside the container's mount namespace. */

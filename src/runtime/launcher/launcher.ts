@@ -10,8 +10,8 @@ import { present } from '../../base/assert.js';
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
-import { deferred } from '../deferred.js';
 import { supervisorInstallHints } from '../supervisor-path.js';
+import { deferred } from '../util/deferred.js';
 import { describeErrno } from './failure.js';
 import {
   EventDecoder,

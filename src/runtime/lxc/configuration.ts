@@ -2,7 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { MS_RDONLY } from '../isolators/clone-flags.js';
 import type { MountStep } from '../launcher/launch-plan.js';
-import type { UserIds } from '../users.js';
+import type { UserIds } from '../users/users.js';
 
 export interface LxcSettings {
   /** Mount point of the assembled root file system. */

@@ -6,7 +6,7 @@ import type { ContainerRoot } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import type { LaunchPlan } from '../launcher/launch-plan.js';
 import { findMissingProgram } from './programs.js';
-import { type LxcPaths, buildLxcPlan } from './system-plan.js';
+import { buildLxcPlan, type LxcPaths } from './system-plan.js';
 
 /** Converts an image container's `plan`, built from `contributions`, to an LXC plan. Throws LAUNCH_FAILED. */
 export async function prepareLxcContainer(

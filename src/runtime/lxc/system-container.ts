@@ -3,9 +3,9 @@
  * the inner container, and SIGTERM becomes the system's shutdown signal.
  */
 import { readFile } from 'node:fs/promises';
-import { Container, type InitProcessId } from '../container.js';
+import { Container, type InitProcessId } from '../linux/container.js';
+import { findDescendants, findNamespacePids } from '../process/process-tree.js';
 import { sendSignal, sendSignalToAll } from '../process/send-signal.js';
-import { findDescendants, findNamespacePids } from '../process-tree.js';
 
 const SIGKILL = 9;
 const SIGTERM = 15;
@@ -28,7 +28,8 @@ export class SystemContainer extends Container {
   override async signal(signalNumber: number): Promise<void> {
     const inner = signalNumber === SIGKILL ? undefined : await this.#findInner();
     if (inner === undefined) return signalNumber === SIGKILL || signalNumber === SIGTERM ? this.kill() : undefined;
-    if (inner.isSystem) sendSignal(inner.pid, signalNumber === SIGTERM ? await shutdownSignal(inner.pid) : signalNumber);
+    if (inner.isSystem)
+      sendSignal(inner.pid, signalNumber === SIGTERM ? await shutdownSignal(inner.pid) : signalNumber);
     // Bypass LXC's init, which would kill the other processes after one second.
     else sendSignalToAll([...(await findDescendants(inner.pid)).keys()], signalNumber);
   }

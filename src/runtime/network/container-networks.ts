@@ -2,7 +2,7 @@
  * Manages container network namespaces: creates and attaches them, and releases them after their last container, also
  * across agent restarts and reboots.
  *
- * Invariants: every attachment is persisted first (container-memory.ts), and a namespace without a record has no
+ * Invariants: every attachment is persisted first (state/container-state-store.ts), and a namespace without a record has no
  * containers.
  */
 import { setTimeout as delay } from 'node:timers/promises';
@@ -10,10 +10,10 @@ import { MesoError, messageOf } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { sharedController } from '../../base/system/shared-signal.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { ContainerStateStore, ContainerStateSection } from '../container-memory.js';
+import type { ContainerStateSection, ContainerStateStore } from '../state/container-state-store.js';
 import { attachAll, checkAll, detachAll, resolveRequestedNetworks, type StoredInterface } from './interfaces.js';
 import type { NetworkNamespaces } from './namespaces.js';
-import type { AttachedInterface, RecoveredInterface, Network, Networks } from './network.js';
+import type { AttachedInterface, Network, Networks, RecoveredInterface } from './network.js';
 
 /** Initial delay of the exponential backoff for failed detaches. */
 const FIRST_RETRY_MS = 1000;

@@ -22,7 +22,10 @@ interface Wanted extends Pick<AttachRequest, 'info' | 'interfaceName' | 'portMap
 }
 
 /** Resolves the requested networks. Throws LAUNCH_FAILED for unknown or duplicate ones. */
-export async function resolveRequestedNetworks(networks: Networks, infos: readonly mesos.NetworkInfo[]): Promise<readonly Wanted[]> {
+export async function resolveRequestedNetworks(
+  networks: Networks,
+  infos: readonly mesos.NetworkInfo[],
+): Promise<readonly Wanted[]> {
   const wanted = await Promise.all(
     infos.map(async (info, index) => {
       const { name = '' } = info;
@@ -68,7 +71,11 @@ export async function attachAll(
 type NamespaceRef = Omit<InterfaceRequest, 'interfaceName'>;
 
 /** Verifies the attached interfaces and throws the first problem. */
-export async function checkAll(networks: Networks, place: NamespaceRef, interfaces: readonly StoredInterface[]): Promise<void> {
+export async function checkAll(
+  networks: Networks,
+  place: NamespaceRef,
+  interfaces: readonly StoredInterface[],
+): Promise<void> {
   for (const { attached, interfaceName, network: name, plan } of interfaces) {
     const network = await networks.find(name, plan);
     await network?.check?.({ ...place, interfaceName }, plan, attached?.result);
@@ -76,7 +83,11 @@ export async function checkAll(networks: Networks, place: NamespaceRef, interfac
 }
 
 /** Detaches all interfaces. Throws if any detach fails. */
-export async function detachAll(networks: Networks, place: NamespaceRef, interfaces: readonly StoredInterface[]): Promise<void> {
+export async function detachAll(
+  networks: Networks,
+  place: NamespaceRef,
+  interfaces: readonly StoredInterface[],
+): Promise<void> {
   const outcomes = await Promise.allSettled(
     interfaces.map(async ({ attached, interfaceName, network: name, plan }) => {
       if (plan === undefined) return;

@@ -5,10 +5,10 @@
 import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
-import type { ContainerStateStore, ContainerStateSection } from '../container-memory.js';
 import type { ContainerSpec } from '../containerizer.js';
+import { findProcess, isSameProcess } from '../process/process-tree.js';
 import { sendSignal } from '../process/send-signal.js';
-import { findProcess, isSameProcess } from '../process-tree.js';
+import type { ContainerStateSection, ContainerStateStore } from '../state/container-state-store.js';
 import type { ContainerInterface } from './container-networks.js';
 import { portMappingsOf } from './interfaces.js';
 import { canOpenTun, findUserModeProgram, startUserModeNetwork, USER_MODE_ADDRESSES } from './user-mode.js';

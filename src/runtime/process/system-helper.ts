@@ -5,8 +5,8 @@
 import type { Socket } from 'node:net';
 import type { Readable } from 'node:stream';
 import { getSystemErrorMap } from 'node:util';
-import { SerialQueue } from '../in-turn.js';
 import { getSupervisorPath } from '../supervisor-path.js';
+import { SerialQueue } from '../util/serial-queue.js';
 import { type ChildProcess, startProcess } from './start-process.js';
 
 interface Running {

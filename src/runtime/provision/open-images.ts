@@ -4,12 +4,12 @@ import { mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
-import { describeSystemError } from '../reason-of.js';
-import { type DiskSpace, readDiskSpace } from '../sandbox/disk-room.js';
+import { type DiskSpace, readDiskSpace } from '../sandbox/disk-space.js';
 import { rootsDir } from '../sandbox/paths.js';
+import { describeSystemError } from '../util/system-error.js';
 import { ImageFailure } from './image-source.js';
 import type { ImageRequest, Images, ImagesOptions, ProvidedImage, StoredImage } from './images.js';
-import { type PullRequest, ImagePuller } from './pulls.js';
+import { ImagePuller, type PullRequest } from './pulls.js';
 import { canonicalName, parseImageReference } from './reference.js';
 import { Flusher, readBootId } from './store/flusher.js';
 import { ImageList, type ListedImage } from './store/image-list.js';
@@ -227,7 +227,9 @@ function nameOf({ name }: Pick<ImageRequest, 'name'>): string {
 function asMesoError(name: string, error: unknown): unknown {
   const isOfSystem = error instanceof Error && 'syscall' in error;
   if (isOfSystem)
-    return new MesoError('IMAGE_FAILED', `image ${name} cannot be kept here: ${describeSystemError(error)}`, { cause: error });
+    return new MesoError('IMAGE_FAILED', `image ${name} cannot be kept here: ${describeSystemError(error)}`, {
+      cause: error,
+    });
   if (!(error instanceof ImageFailure)) return error;
   const suggestions = error.remedy === undefined ? [] : [error.remedy];
   return new MesoError('IMAGE_FAILED', `image ${name} ${error.message}`, { cause: error, suggestions });

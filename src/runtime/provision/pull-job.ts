@@ -1,15 +1,15 @@
 /** The pull worker's job: resolves an image and downloads its missing layers concurrently. */
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
-import { Semaphore } from '../../base/system/slots.js';
+import { Semaphore } from '../../base/system/semaphore.js';
 import type { Bytes } from '../archive/byte-reader.js';
 import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
 import { readImageConfig } from './image-config.js';
-import type { ResolvedImage, ImageSource, LayerDescriptor } from './image-source.js';
+import type { ImageSource, LayerDescriptor, ResolvedImage } from './image-source.js';
 import { findInheritedDirectories } from './layers/inherited-directories.js';
 import { storeLayer } from './layers/store-layer.js';
 import type { PulledImage, PullJob } from './pull-messages.js';
-import { type LayerMetadata, readLayerMetadata } from './store/layer-facts.js';
+import { type LayerMetadata, readLayerMetadata } from './store/layer-metadata.js';
 
 /** Number of concurrent layers, so that one can be unpacked while another waits for the network. */
 const MAX_CONCURRENT_LAYERS = 3;
@@ -47,7 +47,9 @@ export async function runPullJob(job: PullJob, source: ImageSource, listener: Pu
       leave();
     }
   };
-  const known = await Promise.all(layers.map(async (layer) => ({ diffId: layer.diffId, facts: await pullLayer(layer) })));
+  const known = await Promise.all(
+    layers.map(async (layer) => ({ diffId: layer.diffId, facts: await pullLayer(layer) })),
+  );
   return {
     ...config,
     digest: image.digest,

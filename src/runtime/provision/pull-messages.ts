@@ -3,7 +3,7 @@ import type { ImageRuntime } from './images.js';
 import type { CopyJob } from './layers/copy-layers.js';
 import type { ImageReference } from './reference.js';
 import type { RegistryImageOptions } from './registry/open-registry-image.js';
-import type { InitialDirectory } from './store/layer-facts.js';
+import type { InitialDirectory } from './store/layer-metadata.js';
 
 /** The location of an image, as serializable data. */
 export type ImageLocation =

@@ -4,11 +4,11 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { DiskFullError } from '../archive/disk-reserve.js';
-import { deferred } from '../deferred.js';
-import { type ChildProcess, killGroup, captureStderrTail, startWorkerProcess } from '../process/start-process.js';
+import { type ChildProcess, captureStderrTail, killGroup, startWorkerProcess } from '../process/start-process.js';
+import { deferred } from '../util/deferred.js';
 import { ImageFailure } from './image-source.js';
 import type { CopyJob } from './layers/copy-layers.js';
-import type { PulledImage, PullJob, PullWorkerCommand, PullReport } from './pull-messages.js';
+import type { PulledImage, PullJob, PullReport, PullWorkerCommand } from './pull-messages.js';
 
 /** Timeout for a silent worker. It reports twice a second unless a system call blocks. */
 const IDLE_TIMEOUT_MS = 120_000;
@@ -100,10 +100,14 @@ async function superviseJob(
     else if (report.kind === 'done') outcome.resolve(report.image);
     else if (report.kind === 'failed') outcome.reject(failureOf(report));
     else if (report.kind === 'no-room')
-      void watcher?.makeRoom(report.packedBytes).then((isMore) => sendToWorker({ kind: 'room', isMore }), outcome.reject);
+      void watcher
+        ?.makeRoom(report.packedBytes)
+        .then((isMore) => sendToWorker({ kind: 'room', isMore }), outcome.reject);
     else {
       const { diffId } = report;
-      void watcher?.claim(diffId).then((isStored) => sendToWorker({ kind: 'claimed', diffId, isStored }), outcome.reject);
+      void watcher
+        ?.claim(diffId)
+        .then((isStored) => sendToWorker({ kind: 'claimed', diffId, isStored }), outcome.reject);
     }
   });
   try {

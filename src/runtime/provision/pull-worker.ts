@@ -4,13 +4,13 @@
  */
 import { messageOf } from '../../base/error.js';
 import { isOutOfDiskSpace } from '../archive/disk-reserve.js';
-import { type Deferred, deferred } from '../deferred.js';
 import { killGroup } from '../process/start-process.js';
+import { type Deferred, deferred } from '../util/deferred.js';
 import { openArchiveImage } from './archive/open-archive-image.js';
 import { ImageFailure, type ImageSource } from './image-source.js';
 import { copyLayers } from './layers/copy-layers.js';
 import { runPullJob } from './pull-job.js';
-import type { PulledImage, PullJob, PullWorkerCommand, PullReport } from './pull-messages.js';
+import type { PulledImage, PullJob, PullReport, PullWorkerCommand } from './pull-messages.js';
 import { openRegistryImage } from './registry/open-registry-image.js';
 
 const REPORT_INTERVAL_MS = 500;

@@ -5,14 +5,14 @@
 import { createHash, randomUUID } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { Semaphore } from '../../base/system/slots.js';
+import { Semaphore } from '../../base/system/semaphore.js';
 import type { ImageRequest, ImagesOptions } from './images.js';
 import type { ImageLocation } from './pull-messages.js';
 import { runPullProcess } from './pull-process.js';
 import { parseImageReference } from './reference.js';
 import { configsOf, queryCredentialHelper } from './registry/credential-helper.js';
 import type { Credentials } from './registry/docker-config.js';
-import { registryEndpointsOf } from './registry/places.js';
+import { registryEndpointsOf } from './registry/endpoints.js';
 import { type PullWaiter, SharedPulls } from './shared-pulls.js';
 import type { Flusher } from './store/flusher.js';
 import type { ImageList, ListedImage } from './store/image-list.js';

@@ -11,7 +11,7 @@ import type { Clock } from '../../base/clock.js';
 import { MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
-import { readDiskSpace } from './disk-room.js';
+import { readDiskSpace } from './disk-space.js';
 import { type GcRules, GcSchedule, maxAllowedAgeMs, removalDelayMs } from './gc-schedule.js';
 import { mountPointsBelow } from './mount-points.js';
 import { removeTree } from './remove-tree.js';

@@ -7,7 +7,7 @@
  */
 import { MesoError } from '../../base/error.js';
 import { conditionsCode, type Instruction, jump, LOAD, OP, statement } from './instructions.js';
-import { ACTIONS, type SeccompRuleSelector, type SeccompRule, type SeccompProfile } from './profile.js';
+import { ACTIONS, type SeccompProfile, type SeccompRule, type SeccompRuleSelector } from './profile.js';
 import { isArchSpecificSystemCall, type SystemCalls } from './system-calls.js';
 
 export interface SeccompTarget {

@@ -5,7 +5,7 @@
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { parseHandwrittenJsonText } from '../../wire/json.js';
-import { type CapabilityName, capabilitiesNamed, findCapability } from '../capability-sets.js';
+import { type CapabilityName, capabilitiesNamed, findCapability } from '../users/capability-sets.js';
 
 export type Operator = 'NE' | 'LT' | 'LE' | 'EQ' | 'GE' | 'GT' | 'MASKED_EQ';
 
@@ -20,7 +20,7 @@ export interface Condition {
 
 /** A rule's `includes` or `excludes` selector. Empty fields impose no condition. */
 export interface SeccompRuleSelector {
-  /** A capability bit set (`capability-sets.ts`). */
+  /** A capability bit set (`users/capability-sets.ts`). */
   readonly capabilities: bigint;
   readonly architectures: readonly string[];
   readonly leastKernel?: readonly [major: number, minor: number] | undefined;
@@ -102,7 +102,8 @@ function actionOf(name: unknown, errno: unknown, fieldPath: string): number {
 function conditionOf(written: unknown, fieldPath: string): Condition {
   const { index, op, value, valueTwo = 0 } = membersOf(written, fieldPath);
   const operator = typeof op === 'string' ? op.replace(/^SCMP_CMP_/, '') : '';
-  if (!OPERATORS.has(operator)) throw invalidProfile(`${fieldPath}.op must be one of ${[...OPERATORS].join(', SCMP_CMP_')}`);
+  if (!OPERATORS.has(operator))
+    throw invalidProfile(`${fieldPath}.op must be one of ${[...OPERATORS].join(', SCMP_CMP_')}`);
   if (typeof index !== 'number' || !Number.isInteger(index) || index < 0 || index >= ARGUMENTS)
     throw invalidProfile(`${fieldPath}.index must be from 0 to ${ARGUMENTS - 1}`);
   return {
@@ -147,7 +148,8 @@ function membersOf(written: unknown, fieldPath: string): Readonly<Record<string,
 }
 
 function itemsOf(written: unknown, fieldPath: string): readonly unknown[] {
-  if (written !== undefined && written !== null && !Array.isArray(written)) throw invalidProfile(`${fieldPath} must be a list`);
+  if (written !== undefined && written !== null && !Array.isArray(written))
+    throw invalidProfile(`${fieldPath} must be a list`);
   return (written as readonly unknown[] | undefined | null) ?? [];
 }
 

@@ -4,7 +4,7 @@ import { release } from 'node:os';
 import { join } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { ALL_CAPABILITIES } from '../capability-sets.js';
+import { ALL_CAPABILITIES } from '../users/capability-sets.js';
 import { compileFilter, type SeccompTarget } from './filter.js';
 import { parseProfile, type SeccompProfile } from './profile.js';
 import { readSystemCalls } from './system-calls.js';

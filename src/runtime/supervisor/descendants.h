@@ -4,7 +4,7 @@
 
 #include "plan.h"
 
-/* Such an init gets this signal instead of SIGKILL, which would orphan its descendants. Shared with src/runtime/container.ts. */
+/* Such an init gets this signal instead of SIGKILL, which would orphan its descendants. Shared with src/runtime/linux/container.ts. */
 #define KILL_DESCENDANTS_SIGNAL 64
 
 bool is_tracked_by_init(const struct plan *plan);

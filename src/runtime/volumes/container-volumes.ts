@@ -10,14 +10,14 @@ import type { ContainerSpec, ContainerVolume } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import { isMask } from '../isolators/namespaces-mnt.js';
 import type { Owner } from '../sandbox/make-below.js';
-import type { UserIds } from '../users.js';
-import { type RequestedVolume, findInSandbox } from './asked-volumes.js';
-import { chownIfEmpty } from './drivers/give-empty.js';
+import type { UserIds } from '../users/users.js';
+import { createMountPoints } from './create-mount-points.js';
+import { chownIfEmpty } from './drivers/chown-if-empty.js';
 import { stageHostMounts } from './host-mount-points.js';
 import { findHostPath, hostPathOf } from './host-path.js';
 import { openImageVolume } from './image-volume.js';
-import { createMountPoints } from './place-volumes.js';
-import { type ResolvedVolume, mountVolumes } from './volume-mounts.js';
+import { findInSandbox, type RequestedVolume } from './requested-volumes.js';
+import { mountVolumes, type ResolvedVolume } from './volume-mounts.js';
 
 /** Turns the 0750 of a new persistent volume into the 0755 of a Docker volume. */
 const READABLE_BY_ALL = 0o055;

@@ -7,8 +7,8 @@ import { mkdir, readFile, realpath, stat } from 'node:fs/promises';
 import { isAbsolute, normalize } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { isBelow } from '../path-below.js';
 import { mountPointsBelow } from '../sandbox/mount-points.js';
+import { isBelow } from '../util/path-below.js';
 import { rootDirectory } from './volume.js';
 
 interface DiskRoot {

@@ -13,8 +13,8 @@ import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import { MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID, MS_RDONLY, MS_REC } from '../isolators/clone-flags.js';
 import type { MountStep } from '../launcher/launch-plan.js';
-import { isBelow } from '../path-below.js';
-import { checkHostMountPoint, isKernelPath, STAGING_DIR } from './asked-volumes.js';
+import { isBelow } from '../util/path-below.js';
+import { checkHostMountPoint, isKernelPath, STAGING_DIR } from './requested-volumes.js';
 import { findOverlap } from './volume.js';
 import type { ResolvedVolume } from './volume-mounts.js';
 
@@ -33,7 +33,10 @@ interface MountPointRules {
 }
 
 /** Throws MesoError LAUNCH_FAILED. */
-export async function stageHostMounts(volumes: readonly ResolvedVolume[], rules: MountPointRules): Promise<StagedVolumes> {
+export async function stageHostMounts(
+  volumes: readonly ResolvedVolume[],
+  rules: MountPointRules,
+): Promise<StagedVolumes> {
   const { sandboxDir } = rules;
   const staged = volumes.filter(({ containerPath }) => !containerPath.startsWith('/'));
   const mounts: MountStep[] = [];

@@ -8,11 +8,11 @@ import { mkdir, open, realpath, stat } from 'node:fs/promises';
 import { dirname, relative } from 'node:path';
 import { MesoError, messageOf } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { isBelow } from '../path-below.js';
 import { makeBelow, type Owner } from '../sandbox/make-below.js';
 import { pathOfHandle } from '../sandbox/opened-node.js';
-import type { UserIds } from '../users.js';
-import { isInForeignVolume } from './ids-in-volumes.js';
+import type { UserIds } from '../users/users.js';
+import { isBelow } from '../util/path-below.js';
+import { isInForeignVolume } from './id-mapped-mounts.js';
 
 /** Returns a volume's host path, or undefined for other volume types. */
 export function hostPathOf({ host_path, source }: mesos.Volume): string | undefined {

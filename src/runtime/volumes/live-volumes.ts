@@ -11,8 +11,6 @@ import { lstat, readdir, readFile, readlink, rmdir, stat, unlink } from 'node:fs
 import { MesoError, messageOf } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { Logger } from '../../base/system/logger.js';
-import type { Container, InitProcessId } from '../container.js';
-import type { ContainerStateStore, ContainerStateSection } from '../container-memory.js';
 import {
   type ContainerSpec,
   type ContainerVolume,
@@ -20,11 +18,13 @@ import {
   type VolumeFailures,
   type VolumeUpdate,
 } from '../containerizer.js';
+import type { Container, InitProcessId } from '../linux/container.js';
 import { runCommand } from '../process/run-command.js';
 import { openBelow, pathOfHandle } from '../sandbox/opened-node.js';
+import type { ContainerStateSection, ContainerStateStore } from '../state/container-state-store.js';
 import { getSupervisorPath } from '../supervisor-path.js';
-import { restrictVolumeAccess, allowVolumeAccess } from './ids-in-volumes.js';
-import { createMountPoints } from './place-volumes.js';
+import { createMountPoints } from './create-mount-points.js';
+import { allowVolumeAccess, restrictVolumeAccess } from './id-mapped-mounts.js';
 import { overlaps } from './task-volume-uses.js';
 
 const MOUNT_TIMEOUT_MS = 30_000;

@@ -8,8 +8,8 @@ import { chown, mkdir, rm, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ContainerSpec } from '../containerizer.js';
-import { tmpfsFreeBytes, ensureOwnedDirectory } from '../runtime-dir.js';
 import type { Owner } from '../sandbox/make-below.js';
+import { ensureOwnedDirectory, tmpfsFreeBytes } from '../state/runtime-dir.js';
 
 const PRIVATE_MODE = 0o700;
 const SHARED_MEMORY = '/dev/shm';

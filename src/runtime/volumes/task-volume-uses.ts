@@ -5,8 +5,8 @@ import { upgradeResource } from '../../offers/resources/validation.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { SANDBOX_IN_ROOT } from '../containerizer.js';
 import { containerizerFor } from '../containerizer-names.js';
-import { isBelow } from '../path-below.js';
-import { STAGING_DIR } from './asked-volumes.js';
+import { isBelow } from '../util/path-below.js';
+import { STAGING_DIR } from './requested-volumes.js';
 import { type VolumeUse, volumeKey, volumeUsesOf } from './volume.js';
 
 export function hasPersistentVolume({ resources = [] }: Pick<mesos.TaskInfo, 'resources'>): boolean {

@@ -41,7 +41,13 @@ export function createKey(): NodeKey {
   };
 }
 
-export function createCertificateAuthority({ nowMs, days = CA_VALIDITY_DAYS }: { nowMs: number; days?: number }): CertificateAuthority {
+export function createCertificateAuthority({
+  nowMs,
+  days = CA_VALIDITY_DAYS,
+}: {
+  nowMs: number;
+  days?: number;
+}): CertificateAuthority {
   const { key, publicKey } = createKey();
   const spki = spkiOf(createPublicKey(publicKey));
   const name = nameOfAuthority(spki);
@@ -88,12 +94,22 @@ export interface IssueOptions {
 }
 
 /** Issues a node certificate. It never outlives its CA, so verifiers need not check the CA's validity period. */
-export function issueNodeCertificate({ authority, publicKey, node, names, nowMs, days = NODE_VALIDITY_DAYS }: IssueOptions): string {
+export function issueNodeCertificate({
+  authority,
+  publicKey,
+  node,
+  names,
+  nowMs,
+  days = NODE_VALIDITY_DAYS,
+}: IssueOptions): string {
   assert(isNodeKey(publicKey), 'only public keys of the curve P-256 get certificates');
   const issuer = new X509Certificate(authority.certificate);
   const issuerSpki = spkiOf(issuer.publicKey);
   const spki = spkiOf(createPublicKey(publicKey));
-  const all: CertificateName[] = [{ kind: 'uri', text: nodeUriOf(node) }, ...[...names, hostOfRole(node.role)].map(parseCertificateName)];
+  const all: CertificateName[] = [
+    { kind: 'uri', text: nodeUriOf(node) },
+    ...[...names, hostOfRole(node.role)].map(parseCertificateName),
+  ];
   return signed(authority.key, {
     issuer: nameOfAuthority(issuerSpki),
     subject: distinguishedName(`mesoctl ${node.role} ${node.id}`),

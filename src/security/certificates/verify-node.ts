@@ -5,7 +5,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { type Rejection, reject } from '../../base/rejection.js';
 import type { NodeName } from '../identity.js';
-import { isIssuedBy, verifyCrossSignedChain } from './vouchers.js';
+import { isIssuedBy, verifyCrossSignedChain } from './cross-signing.js';
 
 export interface VerifyOptions {
   /** Trusted CA certificates, one PEM each. */
@@ -23,7 +23,10 @@ const URI = /^URI:mesoctl:\/\/(master|agent)\/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0
 export function verifyNode(certificate: X509Certificate, options: VerifyOptions): NodeName | Rejection {
   const { atAnyTime = false, nowMs, vouchers = [] } = options;
   const authorities = options.authorities.map(authorityOf);
-  if (!hasIssuerIn(certificate, authorities) && !verifyCrossSignedChain(certificate, vouchers, { authorities, nowMs })) {
+  if (
+    !hasIssuerIn(certificate, authorities) &&
+    !verifyCrossSignedChain(certificate, vouchers, { authorities, nowMs })
+  ) {
     return reject('unauthenticated', 'The certificate is of another authority than those of this cluster');
   }
   const name = unverifiedNodeName(certificate);

@@ -5,7 +5,7 @@
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { ENDPOINTS_WITH_RULES, isMesosAction, MESOS_ACTIONS, type MesosActionName } from './actions.js';
-import { type AclEntity, toAclValues, type AclRule } from './matching.js';
+import { type AclEntity, type AclRule, toAclValues } from './matching.js';
 
 export interface Acls {
   /** Whether requests that match no rule are allowed. */

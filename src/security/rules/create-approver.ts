@@ -7,7 +7,7 @@ import type { Acls } from './acls.js';
 import { type Action, isMesosAction, type MesosActionName } from './actions.js';
 import { type ActionObject, ALLOWS_EVERYTHING, type Approver } from './approver.js';
 import { type Account, levelAllows, levelAllowsAll } from './levels.js';
-import { evaluateAcl, evaluateAclForAllObjects, type AclRule } from './matching.js';
+import { type AclRule, evaluateAcl, evaluateAclForAllObjects } from './matching.js';
 import { isRootUser } from './root-user.js';
 
 export interface ApproverOptions {

@@ -2,7 +2,7 @@
  * Authorization by account level, within the roles and users that the account is restricted to. Pure; docs/security.md
  * has the table. A restricted account is denied if the object's role or user is unknown.
  */
-import type { Caller, AccessLevel } from '../caller.js';
+import type { AccessLevel, Caller } from '../caller.js';
 import { type Action, isMesosAction, MESOS_ACTIONS } from './actions.js';
 import type { ActionObject } from './approver.js';
 import { matchesRolePattern } from './matching.js';

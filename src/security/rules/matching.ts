@@ -41,7 +41,11 @@ export function evaluateAcl(
 }
 
 /** Whether `evaluateAcl` is true for every object. */
-export function evaluateAclForAllObjects(rules: readonly AclRule[], principal: string | undefined, otherwise: boolean): boolean {
+export function evaluateAclForAllObjects(
+  rules: readonly AclRule[],
+  principal: string | undefined,
+  otherwise: boolean,
+): boolean {
   for (const { principals, objects } of rules) {
     if (!matches(principals, principal) || isEmpty(objects)) continue;
     if (principals === 'none' || objects === 'none') return false;
@@ -52,7 +56,9 @@ export function evaluateAclForAllObjects(rules: readonly AclRule[], principal: s
 
 function matches(column: AclEntity, value: string | undefined): boolean {
   if (typeof column === 'string') return true;
-  return value !== undefined && (column.names.has(value) || column.patterns.some((one) => matchesRolePattern(one, value)));
+  return (
+    value !== undefined && (column.names.has(value) || column.patterns.some((one) => matchesRolePattern(one, value)))
+  );
 }
 
 function isEmpty(column: AclEntity): boolean {

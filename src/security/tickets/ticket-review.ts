@@ -1,5 +1,5 @@
 /** The request with which an agent asks the leading master whether the accounts behind tickets are still valid. Pure. */
-import { type Caller, ACCESS_LEVELS } from '../caller.js';
+import { ACCESS_LEVELS, type Caller } from '../caller.js';
 
 export const TICKET_REVIEW_PATH = '/api/mesoctl/v1/review';
 export const MAX_REVIEWED_TICKETS = 256;
@@ -24,5 +24,7 @@ export function decodeTicketReview(text: string): readonly Caller[] | undefined 
 }
 
 function isValid({ credential = '', level, principal }: Caller): boolean {
-  return typeof principal === 'string' && typeof credential === 'string' && ACCESS_LEVELS.some((name) => name === level);
+  return (
+    typeof principal === 'string' && typeof credential === 'string' && ACCESS_LEVELS.some((name) => name === level)
+  );
 }

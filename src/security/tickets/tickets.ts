@@ -9,7 +9,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { decodeProtectedHeader, errors, jwtVerify, SignJWT } from 'jose';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
-import { type Caller, ACCESS_LEVELS, type AccessLevel } from '../caller.js';
+import { ACCESS_LEVELS, type AccessLevel, type Caller } from '../caller.js';
 import { verifyNode } from '../certificates/verify-node.js';
 import type { NodeIdentity } from '../identity.js';
 

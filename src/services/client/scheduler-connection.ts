@@ -11,10 +11,10 @@ import {
   sendRequest,
 } from '../../client/http-request.js';
 import { type Address, formatAddress } from '../../net/address.js';
-import { MESSAGE_HEADER, encodeChangeMessage } from '../http/change-message.js';
+import { encodeChangeMessage, MESSAGE_HEADER } from '../http/change-message.js';
 import { IDEMPOTENCY_KEY, IDEMPOTENCY_STATUS } from '../http/idempotency-headers.js';
-import { type RetryableRequest, isTimeout, withRetries } from './retries.js';
-import { readServicesError, isOutcomeUnknown } from './services-error.js';
+import { isTimeout, type RetryableRequest, withRetries } from './retries.js';
+import { isOutcomeUnknown, readServicesError } from './services-error.js';
 
 export interface SchedulerConnectionOptions {
   readonly address: Address;
@@ -160,9 +160,11 @@ export class SchedulerConnection {
     const response = await this.#send(request, signal);
     this.#recordResponse(response);
     if (response.status >= 300) throw await this.#responseErrorOf(response, request);
-    const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: RESPONSE_TIMEOUT_MS }).catch((error: unknown) => {
-      throw this.#errorOf(error, request);
-    });
+    const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: RESPONSE_TIMEOUT_MS }).catch(
+      (error: unknown) => {
+        throw this.#errorOf(error, request);
+      },
+    );
     // A reply that was too large to store is replayed without its body.
     if (body.length === 0 && response.headers[STATUS_HEADER] === 'replayed')
       throw this.#final(outcomeUnknown('the change was applied, but its answer was lost in a takeover', request));

@@ -3,7 +3,7 @@
  * responses become errors with a suggested fix.
  */
 import { MesoError } from '../../base/error.js';
-import type { AppHistory, AppReport, AppListPage, JobReport, ProblemsReport } from '../http/reports.js';
+import type { AppHistory, AppListPage, AppReport, JobReport, ProblemsReport } from '../http/reports.js';
 import type { Run } from '../jobs/protocol.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { GroupSettings } from '../spec/read-group.js';
@@ -49,7 +49,9 @@ export class ServicesClient {
   }
 
   async apps(signal: AbortSignal): Promise<readonly AppReport[]> {
-    const { apps } = (await this.#request({ path: '/mesoctl/v1/apps' }, signal)) as { readonly apps: readonly AppReport[] };
+    const { apps } = (await this.#request({ path: '/mesoctl/v1/apps' }, signal)) as {
+      readonly apps: readonly AppReport[];
+    };
     return apps;
   }
 
@@ -167,7 +169,9 @@ export class ServicesClient {
   }
 
   async jobs(signal: AbortSignal): Promise<readonly JobReport[]> {
-    const { jobs } = (await this.#request({ path: '/mesoctl/v1/jobs' }, signal)) as { readonly jobs: readonly JobReport[] };
+    const { jobs } = (await this.#request({ path: '/mesoctl/v1/jobs' }, signal)) as {
+      readonly jobs: readonly JobReport[];
+    };
     return jobs;
   }
 
@@ -207,7 +211,10 @@ export class ServicesClient {
 
   /** Deletes the job and stops its active runs. */
   async deleteJob(id: string, signal: AbortSignal): Promise<void> {
-    await this.#request({ path: `/v1/jobs/${encodeURIComponent(id)}?stopCurrentJobRuns=true`, method: 'DELETE' }, signal);
+    await this.#request(
+      { path: `/v1/jobs/${encodeURIComponent(id)}?stopCurrentJobRuns=true`, method: 'DELETE' },
+      signal,
+    );
   }
 
   /**

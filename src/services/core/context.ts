@@ -11,17 +11,17 @@ import type { JobRecord } from '../jobs/protocol.js';
 import type { PlacementInput, PlacementResult } from '../placement/placement.js';
 import type { TakenPorts } from '../placement/service-ports.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import type { AppEntry } from './app-book.js';
-import { ServicesState } from './books.js';
-import { type JobsHost, type JobSchedulerHooks, jobsHostOf } from './jobs-part.js';
-import { KillTracker } from './kills.js';
-import { DEFAULT_LAUNCH_TIMEOUT_MS } from './launch-timeout.js';
+import { KillTracker } from './instances/kills.js';
+import { DEFAULT_LAUNCH_TIMEOUT_MS } from './instances/launch-timeout.js';
+import { type JobSchedulerHooks, type JobsHost, jobsHostOf } from './job-hooks.js';
 import type { Rollout } from './model.js';
-import { Outbox } from './outbox.js';
-import { OfferManager } from './placing.js';
-import { PortCooldown } from './resting-ports.js';
-import { ReservationReconciler } from './volume-keeper.js';
-import { IncrementalWork } from './works.js';
+import { OfferManager } from './offers/offer-manager.js';
+import { PortCooldown } from './offers/port-cooldown.js';
+import type { AppEntry } from './state/app-entry.js';
+import { IncrementalWork } from './state/incremental-work.js';
+import { Outbox } from './state/outbox.js';
+import { ServicesState } from './state/services-state.js';
+import { ReservationReconciler } from './volumes/reservation-reconciler.js';
 
 export interface ServicesCoreOptions {
   readonly random: Random;

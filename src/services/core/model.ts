@@ -10,7 +10,7 @@
 import type { FailureCause } from '../../wire/failure-cause.js';
 import type { TaskState, TaskStatus_Reason } from '../../wire/gen/mesos.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { containerTaskIdOf } from './instance-id.js';
+import { containerTaskIdOf } from './instances/instance-id.js';
 
 export interface App {
   readonly spec: AppSpec;
@@ -120,7 +120,7 @@ export interface InstancePlacement {
   /** Host ports in the order of the app's ports; null for a mapping without a host port. */
   readonly ports: readonly (number | null)[];
   readonly launchedAt: number;
-  /** True if the task was launched with an HTTP or TCP health check that its agent runs (`check-targets.ts`). */
+  /** True if the task was launched with an HTTP or TCP health check that its agent runs (`health/check-targets.ts`). */
   readonly hasDelegatedCheck?: true | undefined;
   /** True once the agent has reported that it runs the image's HEALTHCHECK. */
   readonly hasImageCheck?: true | undefined;

@@ -6,11 +6,11 @@ import { formatCounted } from '../../base/text/format.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import { isRunFinished } from '../jobs/run.js';
 import { describeOfferRejections } from '../jobs/why-waiting.js';
-import { isAgentAway, isStateUnknown } from './absent-agents.js';
-import { failedCheckOf } from './failed-check.js';
+import { isAgentAway, isStateUnknown } from './agents/absent-agents.js';
+import { failedCheckOf } from './health/failed-check.js';
 import type { App, Instance, Rollout } from './model.js';
-import { hasRolloutEnded } from './rollouts.js';
-import type { ReservationStatus, ServicesView, LaunchQueueStatus } from './view.js';
+import { hasRolloutEnded } from './rollouts/rollouts.js';
+import type { LaunchQueueStatus, ReservationStatus, ServicesView } from './view.js';
 
 /** The first state that applies. `outdated`: instances run an earlier definition, and no deployment replaces them. */
 export type AppState =

@@ -7,7 +7,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { RunSpec } from '../jobs/job-spec.js';
 import type { JobEffect, JobEvent, JobRecord } from '../jobs/protocol.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
-import type { EndedTask } from './ended-tasks.js';
+import type { EndedTask } from './instances/ended-tasks.js';
 import type {
   App,
   ArchiveEntry,

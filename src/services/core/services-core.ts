@@ -8,18 +8,18 @@ import { assert, unreachable } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import type { Core } from '../../base/core.js';
 import type { JobsView } from '../jobs/protocol.js';
-import { handleAgentReturns } from './agent-returns.js';
+import { handleAgentReturns } from './agents/agent-returns.js';
+import { applyAgentUpdates } from './agents/maintenance-drain.js';
+import { handleChangeRequest } from './apps/requests.js';
 import { ServicesContext, type ServicesCoreOptions } from './context.js';
-import { handleProbe } from './health.js';
-import { applyAgentUpdates } from './leaving.js';
-import { handleNotAccepted } from './not-accepted.js';
-import { handleOperation } from './operation-updates.js';
+import { handleProbe } from './health/health.js';
+import { handleStatus } from './instances/status-updates.js';
+import { handleNotAccepted } from './offers/not-accepted.js';
 import type { ServicesEffect, ServicesEvent } from './protocol.js';
-import { handleChangeRequest } from './requests.js';
-import { reconcileChangedApps } from './settle.js';
-import { handleStatus } from './status-updates.js';
-import { handleConnected, handleDisconnected, load } from './take-over.js';
+import { reconcileChangedApps } from './rollouts/reconcile-loop.js';
+import { handleConnected, handleDisconnected, load } from './takeover/take-over.js';
 import type { ServicesView } from './view.js';
+import { handleOperation } from './volumes/operation-updates.js';
 
 export type { ServicesCoreOptions } from './context.js';
 

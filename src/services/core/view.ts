@@ -3,7 +3,7 @@
  * compared with `===`.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { EndedTask } from './ended-tasks.js';
+import type { EndedTask } from './instances/ended-tasks.js';
 import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
 
 export interface ServicesView {

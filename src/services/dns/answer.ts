@@ -3,8 +3,8 @@
  * others. Pure.
  */
 import { type Answer, AUTHORITATIVE_ANSWER, TRUNCATED_RESPONSE } from 'dns-packet';
-import { type DnsQuestion, DnsResponseBuilder, parseDnsQuery, type DnsTransport } from './message.js';
-import { DOMAIN, type ZoneLookupResult, type Zone } from './zone.js';
+import { type DnsQuestion, DnsResponseBuilder, type DnsTransport, parseDnsQuery } from './message.js';
+import { DOMAIN, type Zone, type ZoneLookupResult } from './zone.js';
 
 /**
  * Record TTL in seconds. It is shorter than the default drain, so caches drop an instance before it is stopped.

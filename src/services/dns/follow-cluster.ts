@@ -10,8 +10,8 @@ import type { OperatorClient } from '../../client/operator-client.js';
 import { parseAddress } from '../../net/address.js';
 import { isIpAddress, unmapIpv4 } from '../../net/ip.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
-import type { HostResolver } from './hosts.js';
-import type { ZoneHost, Zone } from './zone.js';
+import type { HostResolver } from './host-resolver.js';
+import type { Zone, ZoneHost } from './zone.js';
 
 export interface ClusterSource {
   readonly operator: Pick<OperatorClient, 'members' | 'watch'>;

@@ -12,8 +12,8 @@ import { sendRequest } from '../../client/http-request.js';
 import type { Address } from '../../net/address.js';
 import { readServicesError } from '../client/services-error.js';
 import type { ActiveScheduler } from '../shell/services.js';
-import type { HostResolver } from './hosts.js';
-import { feedTasks, type DnsFeedBatch } from './task-feed.js';
+import type { HostResolver } from './host-resolver.js';
+import { type DnsFeedBatch, feedTasks } from './task-feed.js';
 import type { Zone } from './zone.js';
 
 export interface TasksSource {

@@ -7,7 +7,7 @@ import type { Address, Endpoint } from '../../net/address.js';
 import { answerQuery } from './answer.js';
 import { followAgents, followMasters } from './follow-cluster.js';
 import { followTasks, type TasksSource } from './follow-tasks.js';
-import { HostResolver } from './hosts.js';
+import { HostResolver } from './host-resolver.js';
 import { DnsServer } from './server.js';
 import { Zone } from './zone.js';
 

@@ -6,13 +6,13 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { pause } from '../../client/back-off.js';
-import { appIdOf, parseTaskId } from '../core/instance-id.js';
+import { appIdOf, parseTaskId } from '../core/instances/instance-id.js';
 import type { PublishedEvent } from '../core/protocol.js';
 import type { Run } from '../jobs/protocol.js';
 import { jobIdOf } from '../jobs/run-id.js';
 import type { ActiveScheduler } from '../shell/services.js';
 import { dnsLabelOf } from '../spec/dns-label.js';
-import { dnsChangeOfInstance, dnsChangeOfRun, type DnsTaskChange } from './named-task.js';
+import { type DnsTaskChange, dnsChangeOfInstance, dnsChangeOfRun } from './dns-task.js';
 
 export interface DnsFeedBatch {
   readonly changes: readonly DnsTaskChange[];
@@ -37,7 +37,10 @@ const INSTANCE_EVENTS: ReadonlySet<string> = new Set([
 const APP_EVENTS: ReadonlySet<string> = new Set(['group_change_success', 'app_terminated_event']);
 
 /** Yields task updates until `isWanted` returns false, which it must once this process is no longer the scheduler. */
-export async function* feedTasks(services: ActiveScheduler, isWanted: () => boolean): AsyncGenerator<DnsFeedBatch, void> {
+export async function* feedTasks(
+  services: ActiveScheduler,
+  isWanted: () => boolean,
+): AsyncGenerator<DnsFeedBatch, void> {
   const touched = new Map<string, TaskReader>();
   let haveAppsChanged = false;
   const stop = services.onPublished((event) => {

@@ -1,8 +1,8 @@
 /** Indexes tasks by DNS name. Records are built on demand, so an update takes constant time. Pure. */
 import { labelOf, MAX_LABEL } from '../spec/dns-label.js';
-import { RandomSet } from './bag.js';
+import type { DnsTask, DnsTaskChange } from './dns-task.js';
 import { instanceSuffixOf } from './labels.js';
-import type { DnsTask, DnsTaskChange } from './named-task.js';
+import { RandomSet } from './random-set.js';
 
 export interface IndexedTask extends DnsTask {
   /** The task's unique name suffix, such as "4dfjd-s9". */
@@ -40,7 +40,10 @@ export class TaskIndex {
 
   /** Whether `name` is a parent domain of any task name. */
   isParentDomain(name: string): boolean {
-    return this.#parentDomains.has(name) || this.#marked(name).some((task) => `${task.name}-${task.mark}`.endsWith(`.${name}`));
+    return (
+      this.#parentDomains.has(name) ||
+      this.#marked(name).some((task) => `${task.name}-${task.mark}`.endsWith(`.${name}`))
+    );
   }
 
   #marked(name: string): readonly IndexedTask[] {

@@ -7,8 +7,8 @@
 import type { Random } from '../../base/random.js';
 import type { Endpoint } from '../../net/address.js';
 import { labelOf } from '../spec/dns-label.js';
-import { RandomSet } from './bag.js';
-import { instanceLabelOf, type IndexedTask, TaskIndex } from './task-index.js';
+import { RandomSet } from './random-set.js';
+import { type IndexedTask, instanceLabelOf, TaskIndex } from './task-index.js';
 
 export const DOMAIN = 'mesos';
 
@@ -160,7 +160,11 @@ function service(at: { readonly port: number } | undefined, target: string): Zon
  * Yields a task's SRV records. Unlike in Mesos-DNS, a host port targets the agent's address, because it is not open on
  * the task's own.
  */
-function* servicesOf(task: IndexedTask, protocol: string, portName: string | undefined): Generator<ZoneLookupResult, void> {
+function* servicesOf(
+  task: IndexedTask,
+  protocol: string,
+  portName: string | undefined,
+): Generator<ZoneLookupResult, void> {
   for (const { isOfAgent, name = '', number, protocols } of task.ports) {
     if (!protocols.some((each) => each === protocol) || (portName !== undefined && labelOf(name) !== portName))
       continue;

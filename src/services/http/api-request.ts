@@ -3,15 +3,15 @@ import { HTTP_STATUS_OF_REJECTION, isRejection } from '../../base/rejection.js';
 import { decodeText } from '../../base/text/decode-text.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { ChangeNote } from '../core/model.js';
-import type { ServicesChange, PublishedEvent } from '../core/protocol.js';
+import type { PublishedEvent, ServicesChange } from '../core/protocol.js';
 import type { JobChange } from '../jobs/protocol.js';
-import type { OnAccepted, ActiveScheduler } from '../shell/services.js';
+import type { ActiveScheduler, OnAccepted } from '../shell/services.js';
 import type { OnWarnings, SpecWarning } from '../spec/warnings.js';
 import { auditLineOf } from './audit-line.js';
 import { appIdsOf, jobIdOf, whyNotChangeApps, whyNotChangeJob } from './authorize-change.js';
-import { MESSAGE_HEADER, decodeChangeMessage } from './change-message.js';
+import { decodeChangeMessage, MESSAGE_HEADER } from './change-message.js';
 import type { Permissions } from './permissions.js';
-import { isErrorReply, notAnObject, ErrorReply } from './reply.js';
+import { ErrorReply, isErrorReply, notAnObject } from './reply.js';
 
 /** An unvalidated JSON object from a request. */
 export type JsonFields = Readonly<Record<string, unknown>>;
@@ -35,7 +35,8 @@ export class ApiRequest {
   ) {}
 
   /** Publishes an event about this request's change, with details that only the HTTP layer has. */
-  readonly tell = (type: string, body: PublishedEvent['body']): void => this.publish({ type, body, subjects: this.#subjects });
+  readonly tell = (type: string, body: PublishedEvent['body']): void =>
+    this.publish({ type, body, subjects: this.#subjects });
 
   readonly warn: OnWarnings = (warnings) => {
     for (const warning of warnings) this.warnings.push(warning);
@@ -99,7 +100,7 @@ export class ApiRequest {
   }
 
   #decide(ids: readonly string[], whyNot: string | undefined): ErrorReply | undefined {
-    this.exchange.tellAuditor(() => auditLineOf(this.exchange, ids));
+    this.exchange.setAuditLine(() => auditLineOf(this.exchange, ids));
     return whyNot === undefined ? undefined : new ErrorReply(403, whyNot);
   }
 

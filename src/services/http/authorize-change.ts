@@ -2,14 +2,14 @@
  * Authorizes a change of apps or jobs just before the core gets it. Every route's change passes through here, so a route cannot forget a check.
  * A change is judged by the definitions that it replaces and by those that it creates or brings back. Pure.
  */
-import { isDeepEqual } from '../core/configuration.js';
-import { appIdOf } from '../core/instance-id.js';
+import { isDeepEqual } from '../core/apps/configuration.js';
+import { lastHealthyOf } from '../core/apps/releases.js';
+import { revertedGroupsOf } from '../core/apps/revert.js';
+import { appIdOf } from '../core/instances/instance-id.js';
 import type { App, Deployment } from '../core/model.js';
-import type { AppChange, ServicesChange, GroupChange } from '../core/protocol.js';
-import { lastHealthyOf } from '../core/releases.js';
-import { isReservationRetained } from '../core/reservation-book.js';
-import { revertedGroupsOf } from '../core/revert.js';
-import { isRolloutHalted } from '../core/rollouts.js';
+import type { AppChange, GroupChange, ServicesChange } from '../core/protocol.js';
+import { isRolloutHalted } from '../core/rollouts/rollouts.js';
+import { isReservationRetained } from '../core/state/reservation-index.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';
 import { parentOf } from '../spec/app-id.js';
@@ -21,7 +21,11 @@ type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
 type Checks = Iterable<string | undefined>;
 
 /** Returns why the caller may not make the change, or undefined. */
-export function whyNotChangeApps(permissions: Permissions, view: ServicesView, change: ServicesChange): string | undefined {
+export function whyNotChangeApps(
+  permissions: Permissions,
+  view: ServicesView,
+  change: ServicesChange,
+): string | undefined {
   for (const reason of new AppChecks(permissions, view).of(change)) if (reason !== undefined) return reason;
   return undefined;
 }
@@ -126,7 +130,9 @@ class AppChecks {
   }
 
   #destroyVolumes(id: string): string | undefined {
-    const reservations = this.view.reservationsOf(id).filter((one) => isReservationRetained(one) || one.state === 'lost');
+    const reservations = this.view
+      .reservationsOf(id)
+      .filter((one) => isReservationRetained(one) || one.state === 'lost');
     const roles = [...new Set(reservations.map(({ role }) => role))];
     return roles.map((role) => this.permissions.whyNotDestroyVolumes(role)).find((reason) => reason !== undefined);
   }

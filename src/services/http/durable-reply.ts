@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { isRejection } from '../../base/rejection.js';
 import { joinParts } from '../../http/body-parts.js';
 import type { Exchange } from '../../http/exchange.js';
-import type { OnAccepted, ActiveScheduler } from '../shell/services.js';
+import type { ActiveScheduler, OnAccepted } from '../shell/services.js';
 import type { Receipt } from '../store/receipts.js';
 import { IDEMPOTENCY_KEY, IDEMPOTENCY_STATUS } from './idempotency-headers.js';
 import { ErrorReply, type Reply } from './reply.js';

@@ -1,10 +1,10 @@
 /** Finds the apps, pods, groups or jobs that a request names, for the audit line of a request that is refused before a route sees it. Pure. */
 import { absoluteId } from '../spec/app-id.js';
 import { isJsonFields } from './api-request.js';
-import { matchRoute, type RouteTable } from './find-way.js';
+import { EXTENSION_PATHS } from './extension-api.js';
 import { MARATHON_PATHS } from './marathon/marathon-api.js';
+import { matchRoute, type RouteTable } from './match-route.js';
 import { METRONOME_PATHS } from './metronome/metronome-api.js';
-import { EXTENSION_PATHS } from './own-api.js';
 import { isErrorReply } from './reply.js';
 
 export interface NamingRequest {

@@ -9,7 +9,7 @@ import type { Action } from '../../security/rules/actions.js';
 import type { ActionObject, Approver } from '../../security/rules/approver.js';
 import { matchesRolePattern } from '../../security/rules/matching.js';
 import { isRootUser, mayActAsRoot } from '../../security/rules/root-user.js';
-import { mayUseDockerEngine, dockerEngineOnlyFields } from '../placement/engine-needs.js';
+import { dockerEngineOnlyFields, mayUseDockerEngine } from '../placement/docker-requirements.js';
 import type { CallerDefaults } from '../spec/account-defaults.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../spec/image-semantics.js';
@@ -117,7 +117,8 @@ export class Permissions {
   /** A Docker Engine runs an image as root whatever the task's user is. A stored definition that already may use one stays manageable. */
   whyNotDefine(workload: Workload, before: Workload | undefined): string | undefined {
     const gainsEngine =
-      mayUseDockerEngine(workload) && (before === undefined || !mayUseDockerEngine(before) || hasDockerSemantics(before));
+      mayUseDockerEngine(workload) &&
+      (before === undefined || !mayUseDockerEngine(before) || hasDockerSemantics(before));
     const reason = this.whyNotRun(workload);
     if (reason !== undefined || !gainsEngine) return reason;
     return this.#whyNotAsUsers({ role: workload.role, user: ROOT_USER });

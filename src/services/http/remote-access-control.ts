@@ -8,7 +8,7 @@ import { systemClock } from '../../base/system/clock.js';
 import type { Logger } from '../../base/system/logger.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { Auditor } from '../../http/audit/auditor.js';
-import { type AuthenticationOutcome, AuthenticationFailure } from '../../http/authenticator.js';
+import { AuthenticationFailure, type AuthenticationOutcome } from '../../http/authenticator.js';
 import type { Address } from '../../net/address.js';
 import { ACCESS_LEVELS, ANONYMOUS_CALLER } from '../../security/caller.js';
 import { createApprover } from '../../security/rules/create-approver.js';
@@ -24,9 +24,12 @@ const RESTRICTED_BY_ACLS = new AuthenticationFailure(
   ),
   {},
 );
-const UNKNOWN = new AuthenticationFailure(reject('unauthenticated', 'Authentication is required: log in as at the masters'), {
-  'WWW-Authenticate': 'Basic realm="mesoctl-services", Bearer realm="mesoctl-services"',
-});
+const UNKNOWN = new AuthenticationFailure(
+  reject('unauthenticated', 'Authentication is required: log in as at the masters'),
+  {
+    'WWW-Authenticate': 'Basic realm="mesoctl-services", Bearer realm="mesoctl-services"',
+  },
+);
 
 interface RemoteOptions {
   readonly masters: readonly Address[];
@@ -46,7 +49,10 @@ export function createRemoteAccessControl(options: RemoteOptions): AccessControl
   };
 }
 
-async function authenticateAtMasters({ authorities, masters }: RemoteOptions, authorization: string | undefined): Promise<AuthenticationOutcome> {
+async function authenticateAtMasters(
+  { authorities, masters }: RemoteOptions,
+  authorization: string | undefined,
+): Promise<AuthenticationOutcome> {
   const access = { authorities: authorities?.(), authorization: () => authorization };
   const client = new OperatorClient({ masters, access, timeoutMs: TIMEOUT_MS });
   try {
@@ -54,7 +60,10 @@ async function authenticateAtMasters({ authorities, masters }: RemoteOptions, au
     return callerOf(whoami);
   } catch (error) {
     if (error instanceof MesoError && error.code === 'NOT_AUTHENTICATED') return UNKNOWN;
-    return new AuthenticationFailure(reject('unavailable', `The masters cannot be asked who you are: ${messageOf(error)}`), {});
+    return new AuthenticationFailure(
+      reject('unavailable', `The masters cannot be asked who you are: ${messageOf(error)}`),
+      {},
+    );
   } finally {
     client.close();
   }

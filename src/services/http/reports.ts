@@ -1,12 +1,12 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
-import type { EndedTask } from '../core/ended-tasks.js';
+import type { EndedTask } from '../core/instances/ended-tasks.js';
 import type { App, ChangeNote, Instance, Rollout, TaskFailure } from '../core/model.js';
 import type { AppState, ServiceProblem } from '../core/problems.js';
-import type { ReservationStatus, LaunchQueueStatus } from '../core/view.js';
+import type { LaunchQueueStatus, ReservationStatus } from '../core/view.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
 
-export { failedCheckCauseOf } from '../core/failed-check.js';
+export { failedCheckCauseOf } from '../core/health/failed-check.js';
 
 interface InstanceReport extends Instance {
   readonly taskId: string;

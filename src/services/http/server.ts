@@ -4,8 +4,12 @@
  */
 import type { Logger } from '../../base/system/logger.js';
 import type { RouteAccess } from '../../http/access.js';
-import { type RequestCredentials, type AuthenticationOutcome, AuthenticationFailure } from '../../http/authenticator.js';
-import type { ResponseStyle, Exchange } from '../../http/exchange.js';
+import {
+  AuthenticationFailure,
+  type AuthenticationOutcome,
+  type RequestCredentials,
+} from '../../http/authenticator.js';
+import type { Exchange, ResponseStyle } from '../../http/exchange.js';
 import { createHostGuard } from '../../http/host-guard.js';
 import { type Route, Router } from '../../http/router.js';
 import { HttpServer } from '../../http/server.js';
@@ -17,21 +21,21 @@ import type { ActiveScheduler } from '../shell/services.js';
 import type { AccessControl } from './access-control.js';
 import { ApiRequest } from './api-request.js';
 import { auditLineOf } from './audit-line.js';
+import { DnsFeedStreams } from './dns-feed-streams.js';
 import { durableReply } from './durable-reply.js';
 import { EventStreams } from './event-stream.js';
-import { AppJsonCache } from './marathon/app-texts.js';
+import { handleExtensionRequest } from './extension-api.js';
+import { AppJsonCache } from './marathon/app-json-cache.js';
 import { type SchedulerInfo, showLeader } from './marathon/info.js';
 import { handleMarathonRequest } from './marathon/marathon-api.js';
 import { ping } from './marathon/ping.js';
 import { metricsAsJson, metricsAsText } from './metrics.js';
 import { showMetronomeInfo } from './metronome/info.js';
 import { handleMetronomeRequest } from './metronome/metronome-api.js';
-import { DnsFeedStreams } from './name-streams.js';
 import { namedIdsOf } from './named-ids.js';
-import { handleExtensionRequest } from './own-api.js';
 import { Permissions, type Workload } from './permissions.js';
 import { createRemoteAccessControl } from './remote-access-control.js';
-import { isErrorReply, ErrorReply, type Reply } from './reply.js';
+import { ErrorReply, isErrorReply, type Reply } from './reply.js';
 import { forwardToScheduler, readiness, type StandbyOptions } from './standby.js';
 import { StreamRevocation } from './stream-revocation.js';
 
@@ -290,7 +294,7 @@ async function admit(request: ApiRequest, base: string, path: string): Promise<b
   const isChange = method !== 'GET';
   const whyNot = rights.whyNotEnter(isChange);
   const audit = (body?: unknown) =>
-    exchange.tellAuditor(() => auditLineOf(exchange, namedIdsOf({ base, body, method, path })));
+    exchange.setAuditLine(() => auditLineOf(exchange, namedIdsOf({ base, body, method, path })));
   if (isChange || whyNot !== undefined) audit();
   if (whyNot === undefined) return true;
   // A request that creates something names it only in its body.
@@ -302,7 +306,7 @@ async function admit(request: ApiRequest, base: string, path: string): Promise<b
 
 function send(exchange: Exchange, { body, contentType = 'application/json', headers, status }: Reply, more = {}): void {
   // A change has its line already. A read gets one only if it is refused.
-  if (status === 403 && exchange.method === 'GET') exchange.tellAuditor(() => auditLineOf(exchange));
+  if (status === 403 && exchange.method === 'GET') exchange.setAuditLine(() => auditLineOf(exchange));
   exchange.send({
     status,
     body,

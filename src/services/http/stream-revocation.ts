@@ -2,7 +2,7 @@
  * Closes streams whose caller has lost or changed its rights. Credentials are checked again whenever the master reports a change of accounts, and
  * once a second, because tokens also expire.
  */
-import { type AuthenticationOutcome, AuthenticationFailure } from '../../http/authenticator.js';
+import { AuthenticationFailure, type AuthenticationOutcome } from '../../http/authenticator.js';
 import type { Exchange } from '../../http/exchange.js';
 import type { StreamWriter } from '../../http/stream-writer.js';
 import { type Caller, isServicesCaller } from '../../security/caller.js';

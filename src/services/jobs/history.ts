@@ -17,7 +17,10 @@ export function addToHistory(
   run: Run,
   totals: { readonly jobs: number; readonly runs: number },
 ): readonly Run[] {
-  const share = Math.max(MIN_RUNS_BY_OUTCOME, Math.floor(MAX_TOTAL_RUNS / totals.jobs / Object.keys(MAX_RUNS_BY_OUTCOME).length));
+  const share = Math.max(
+    MIN_RUNS_BY_OUTCOME,
+    Math.floor(MAX_TOTAL_RUNS / totals.jobs / Object.keys(MAX_RUNS_BY_OUTCOME).length),
+  );
   const limit = totals.runs < MAX_TOTAL_RUNS ? Number.POSITIVE_INFINITY : share;
   const counts = { succeeded: 0, failed: 0, unmade: 0 };
   return [{ ...run, totals: totalsOf([run, ...runs]) }, ...runs].filter((one) => {

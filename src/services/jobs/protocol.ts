@@ -1,7 +1,7 @@
 /** What the jobs add to events, effects and records of the services core. */
 
 import type { FailureCause } from '../../wire/failure-cause.js';
-import type { EndedTask } from '../core/ended-tasks.js';
+import type { EndedTask } from '../core/instances/ended-tasks.js';
 import type { InstancePlacement } from '../core/model.js';
 import type { SpecErrors } from '../spec/spec-errors.js';
 import type { JobSpec } from './job-spec.js';

@@ -3,15 +3,15 @@
  * before its ACCEPT is sent, and a new task is created only if the previous command certainly never started or the job
  * retries failures.
  */
-import { findProcessEnd } from '../../client/task-end.js';
+import { findProcessEnd } from '../../client/task-exit.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import { failureCauseOf } from '../../wire/failure-cause.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { noticesIn } from '../../wire/task-notices.js';
 import { isDroppedAtLaunch } from '../../wire/task-state.js';
-import { withEndedTasks } from '../core/ended-tasks.js';
+import { withEndedTasks } from '../core/instances/ended-tasks.js';
+import { classifyTaskStatus } from '../core/instances/statuses.js';
 import type { InstancePlacement } from '../core/model.js';
-import { classifyTaskStatus } from '../core/statuses.js';
 import { type JobSpec, UNLIMITED_RETRIES } from './job-spec.js';
 import type { Run, RunState } from './protocol.js';
 

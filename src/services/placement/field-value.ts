@@ -36,7 +36,10 @@ export function fieldValue(agent: AgentProperties, field: string): string | unde
 }
 
 /** Returns the agent's values for `fields`, omitting those that it does not have. */
-export function constraintValuesOf(agent: AgentProperties, fields: readonly string[]): Readonly<Record<string, string>> {
+export function constraintValuesOf(
+  agent: AgentProperties,
+  fields: readonly string[],
+): Readonly<Record<string, string>> {
   const values: Record<string, string> = {};
   for (const field of fields) {
     const value = fieldValue(agent, field);

@@ -5,7 +5,7 @@
 import { formatScalar } from '../../offers/resources/value-text.js';
 import type { Constraint } from '../spec/app-spec.js';
 import { compilePattern } from '../spec/constraint-pattern.js';
-import { fieldValue, type AgentProperties } from './field-value.js';
+import { type AgentProperties, fieldValue } from './field-value.js';
 
 type Predicate = (value: string) => boolean;
 

@@ -2,17 +2,22 @@
 
 import { present } from '../../base/assert.js';
 import type { InstancePlacement } from '../core/model.js';
-import type { PendingApp } from './contender.js';
 import type { ConstraintValues } from './counted-constraints.js';
 import { portNeedsOf } from './host-ports.js';
 import { newVolumes } from './new-volumes.js';
 import type { OpenOffer } from './open-offer.js';
-import type { PlacementInput, PlacedTask } from './placement.js';
-import { resourceProfileOf } from './shape.js';
+import type { PendingApp } from './pending-app.js';
+import type { PlacedTask, PlacementInput } from './placement.js';
+import { resourceProfileOf } from './resource-profile.js';
 import { tasksOf } from './task-group.js';
 
 /** Places the app's next waiting instance on the offer. The caller must have checked that it fits. */
-export function placeOnOffer({ demand, next }: PendingApp, offer: OpenOffer, values: ConstraintValues, input: PlacementInput): PlacedTask {
+export function placeOnOffer(
+  { demand, next }: PendingApp,
+  offer: OpenOffer,
+  values: ConstraintValues,
+  input: PlacementInput,
+): PlacedTask {
   const { at, isRestingPort, random } = input;
   const { accepted, amounts, volumes } = resourceProfileOf(demand.spec);
   const { agentId, hasEngine, lacksDockerSemantics, id: offerId, room, spot } = offer;

@@ -5,18 +5,23 @@
  */
 
 import type { UnusedOffer } from '../core/view.js';
-import { PendingApp } from './contender.js';
-import { CountedConstraints, constraintFieldsOf, hasCountedConstraints, type ConstraintValues } from './counted-constraints.js';
+import {
+  type ConstraintValues,
+  CountedConstraints,
+  constraintFieldsOf,
+  hasCountedConstraints,
+} from './counted-constraints.js';
 import { constraintValuesOf } from './field-value.js';
-import { ResidentPlacement } from './homecoming.js';
-import { SpreadCandidates } from './known-values.js';
 import { placeOnOffer } from './launch.js';
-import { type OpenOffer, openOffer, markOfferUsed } from './open-offer.js';
-import type { PlacementDemand, PlacementInput, PlacementResult, PlacedTask } from './placement.js';
-import { RejectionAnalyzer } from './reject-survey.js';
-import { type Amounts, fitsOffer, minAmountsOf, resourceProfileOf } from './shape.js';
-import { ProfileQueue } from './shape-line.js';
-import { PriorityQueue } from './turn-queue.js';
+import { markOfferUsed, type OpenOffer, openOffer } from './open-offer.js';
+import { PendingApp } from './pending-app.js';
+import type { PlacedTask, PlacementDemand, PlacementInput, PlacementResult } from './placement.js';
+import { PriorityQueue } from './priority-queue.js';
+import { ProfileQueue } from './profile-queue.js';
+import { RejectionAnalyzer } from './rejection-analyzer.js';
+import { ResidentPlacement } from './resident-placement.js';
+import { type Amounts, fitsOffer, minAmountsOf, resourceProfileOf } from './resource-profile.js';
+import { SpreadCandidates } from './spread-candidates.js';
 
 const FEW = 100;
 /** Number of offers examined per slice when collecting rejection reasons. */

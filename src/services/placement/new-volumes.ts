@@ -1,15 +1,19 @@
 /** Reserves resources and creates volumes for the first task of a resident instance. */
 import { present } from '../../base/assert.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { uuidOf } from '../core/instance-id.js';
+import { uuidOf } from '../core/instances/instance-id.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
 import { volumeIdOf } from '../spec/resident-rules.js';
 import type { OpenOffer } from './open-offer.js';
-import { type Reserver, buildReserveOperations } from './reserved-resources.js';
+import { buildReserveOperations, type Reserver } from './reserved-resources.js';
 import type { TaskBuildInput } from './task-info.js';
 
 /** Builds the RESERVE and CREATE operations. `order` excludes the volumes, which must be known to fit. */
-export function newVolumes(order: TaskBuildInput, offer: OpenOffer, reserver: Reserver & { readonly instanceId: string }) {
+export function newVolumes(
+  order: TaskBuildInput,
+  offer: OpenOffer,
+  reserver: Reserver & { readonly instanceId: string },
+) {
   const { spec } = order.demand;
   const wanted = persistentVolumesOf(spec);
   const disks = offer.disks.take(wanted.map(({ persistent }) => persistent));

@@ -1,10 +1,10 @@
 /** An offer during a placement pass: its remaining resources and its agent's properties. */
 
-import { type AcceptedResources, scalarToMilli, RemainingOffer } from '../../client/offer-room.js';
+import { type AcceptedResources, RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { SchedulerAgent } from '../core/protocol.js';
-import { OfferDisks } from './disk-room.js';
 import { type AgentProperties, agentPropertiesOf } from './field-value.js';
+import { OfferDisks } from './offer-disks.js';
 import type { PlacementInput } from './placement.js';
 import { isReservedForInstance } from './reserved-resources.js';
 

@@ -3,7 +3,7 @@
  * from the instance id, so the next scheduler can reconcile them.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
-import { uuidOf } from '../core/instance-id.js';
+import { uuidOf } from '../core/instances/instance-id.js';
 
 const FRAMEWORK_LABEL = 'marathon_framework_id';
 const INSTANCE_LABEL = 'marathon_task_id';
@@ -92,7 +92,10 @@ export function buildReserveOperations(
  * Builds DESTROY for any volumes, which deletes their data, followed by UNRESERVE. Pass `id` to get status updates for
  * the UNRESERVE.
  */
-export function buildUnreserveOperations(resources: readonly mesos.Resource[], id?: string): readonly mesos.Offer_Operation[] {
+export function buildUnreserveOperations(
+  resources: readonly mesos.Resource[],
+  id?: string,
+): readonly mesos.Offer_Operation[] {
   const volumes = resources.filter(isVolume);
   const last: mesos.Offer_Operation = {
     type: 'UNRESERVE',

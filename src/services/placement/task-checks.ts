@@ -3,7 +3,7 @@
  * reports.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
-import { delegatedCheckOf, hasSchedulerProtocol } from '../core/check-targets.js';
+import { delegatedCheckOf, hasSchedulerProtocol } from '../core/health/check-targets.js';
 import type { AppCheck, AppSpec, HealthCheck } from '../spec/app-spec.js';
 import type { TaskPort } from './task-ports.js';
 

@@ -45,7 +45,11 @@ export function environmentOf(task: TaskEnvironmentInput): mesos.Environment {
   return { variables };
 }
 
-function commonOf({ enforcesRole = false, spec, version }: TaskEnvironmentInput): readonly mesos.Environment_Variable[] {
+function commonOf({
+  enforcesRole = false,
+  spec,
+  version,
+}: TaskEnvironmentInput): readonly mesos.Environment_Variable[] {
   const known = commons.get(spec);
   if (known?.version === version && known.enforcesRole === enforcesRole) return known.variables;
   const about = Object.entries(aboutApp(spec, version, enforcesRole)).filter(

@@ -3,9 +3,9 @@
  * network, ports, persistent volumes and sandbox. Each task is built like an app's task and then adjusted for the pod.
  */
 import { present } from '../../base/assert.js';
-import { RemainingOffer } from '../../client/offer-room.js';
+import { RemainingOffer } from '../../client/remaining-offer.js';
 import type * as mesos from '../../wire/gen/mesos.js';
-import { containerTaskIdOf, executorIdOf, parseTaskId, type ParsedTaskId } from '../core/instance-id.js';
+import { containerTaskIdOf, executorIdOf, type ParsedTaskId, parseTaskId } from '../core/instances/instance-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { isOnHostNetwork, withMinimumCpus } from '../spec/app-traits.js';
 import { containerAsApp, hostPortsOf, transportOf } from '../spec/pod-as-app.js';

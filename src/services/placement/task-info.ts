@@ -5,7 +5,7 @@ import type { InstancePlacement } from '../core/model.js';
 import { taskNameOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { graceSecondsOf, isOnHostNetwork } from '../spec/app-traits.js';
-import type { ContainerSupport } from './engine-needs.js';
+import type { ContainerSupport } from './docker-requirements.js';
 import type { PlacementDemand, WaitingTask } from './placement.js';
 import { agentCheckOf, agentHealthCheckOf } from './task-checks.js';
 import { containerOf, labelsOf } from './task-container.js';

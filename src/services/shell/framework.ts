@@ -17,7 +17,7 @@ import { sameList } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ServicesEvent } from '../core/protocol.js';
 import type { ShellEffect } from './event-loop.js';
-import { fetchRoleWhitelist } from './listed-roles.js';
+import { fetchRoleWhitelist } from './role-whitelist.js';
 
 export interface FrameworkConnectionOptions {
   /** Addresses, credentials and lease for the connection to the masters. */

@@ -50,8 +50,13 @@ export async function probe(
     });
     if (how.protocol === 'TCP') return { isGood: true };
     const path = how.path ?? '/';
-    const httpResponse = await sendGet(socket, { path, host: formatAddress({ host, port }), isSecure: how.protocol === 'HTTPS' });
-    const found = check === 'readiness' ? await readinessIn(httpResponse, how as ReadinessCheck) : healthIn(httpResponse);
+    const httpResponse = await sendGet(socket, {
+      path,
+      host: formatAddress({ host, port }),
+      isSecure: how.protocol === 'HTTPS',
+    });
+    const found =
+      check === 'readiness' ? await readinessIn(httpResponse, how as ReadinessCheck) : healthIn(httpResponse);
     httpResponse.resume();
     return found;
   } catch (error) {

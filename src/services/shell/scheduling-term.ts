@@ -15,12 +15,12 @@ import type { Lease } from '../../client/store.js';
 import type { ServicesEffect, ServicesEvent, StoredRecord } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobsView } from '../jobs/protocol.js';
-import { RecordCodec } from '../store/kept-records.js';
-import { AgentWatcher } from './agents.js';
-import { RequestDispatcher } from './desk.js';
+import { RecordCodec } from '../store/record-codec.js';
+import { AgentWatcher } from './agent-watcher.js';
 import { EventLoop, type ShellEffect } from './event-loop.js';
 import { FrameworkConnection } from './framework.js';
 import { Prober } from './prober.js';
+import { RequestDispatcher } from './request-dispatcher.js';
 import type { ActiveScheduler } from './services.js';
 import { TermStore, type TermStoreOptions } from './term-store.js';
 

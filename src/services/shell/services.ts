@@ -1,9 +1,9 @@
 /** The interface of the active scheduler for HTTP routes. A standby has none and forwards requests. */
 
 import type { ChangeNote } from '../core/model.js';
-import type { AppChangeResult, ServicesChange, PublishedEvent } from '../core/protocol.js';
+import type { AppChangeResult, PublishedEvent, ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
-import type { JobChangeResult, JobChange, JobsView } from '../jobs/protocol.js';
+import type { JobChange, JobChangeResult, JobsView } from '../jobs/protocol.js';
 import type { Receipt } from '../store/receipts.js';
 
 /**

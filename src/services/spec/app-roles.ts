@@ -4,7 +4,7 @@
  */
 import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { segmentsOf } from './app-id.js';
-import type { AppJson } from './app-shape.js';
+import type { AppJson } from './app-schema.js';
 import type { AppSpec } from './app-spec.js';
 import { RESIDENT_ROLE } from './resident-rules.js';
 

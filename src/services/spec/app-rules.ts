@@ -6,7 +6,13 @@ import type { AppSpec } from './app-spec.js';
 import { hasPersistentVolumes, isSingleInstance, SINGLE_INSTANCE } from './app-traits.js';
 import { validateConstraint } from './constraint-rules.js';
 import { validateContainer } from './container-rules.js';
-import { validateHealthChecks, validateTaskCheck, validateNetworks, validatePorts, validateReadinessChecks } from './network-rules.js';
+import {
+  validateHealthChecks,
+  validateNetworks,
+  validatePorts,
+  validateReadinessChecks,
+  validateTaskCheck,
+} from './network-rules.js';
 import { validateResidentApp } from './resident-rules.js';
 import type { FieldError } from './spec-errors.js';
 

@@ -1,6 +1,6 @@
 /** Turns parsed app JSON into a complete definition by filling in all defaults. Pure. */
 import { absoluteId } from './app-id.js';
-import type { AppJson } from './app-shape.js';
+import type { AppJson } from './app-schema.js';
 import type {
   AppContainer,
   AppNetwork,

@@ -53,7 +53,10 @@ function* validateLinuxInfo({ linuxInfo = {}, type }: AppContainer): Iterable<Fi
     yield { at, why: 'containers of type DOCKER do not take it: use type MESOS, or docker.parameters' };
 }
 
-function* validatePersistentVolume({ constraints, maxSize, size, type }: PersistentVolume, at: FieldPath): Iterable<FieldError> {
+function* validatePersistentVolume(
+  { constraints, maxSize, size, type }: PersistentVolume,
+  at: FieldPath,
+): Iterable<FieldError> {
   if (size === 0) yield { at: [...at, 'size'], why: 'it must be more than 0' };
   if (maxSize !== undefined && type !== 'mount')
     yield { at: [...at, 'maxSize'], why: 'it is for volumes of type mount' };

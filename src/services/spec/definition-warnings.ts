@@ -3,11 +3,11 @@
  * Marathon's responses and clients contain them although no user asked for them. Pure.
  */
 import { absoluteId, isWithin } from './app-id.js';
-import { type AppJson, DEFAULT_DELAY_SECONDS } from './app-shape.js';
+import { type AppJson, DEFAULT_DELAY_SECONDS } from './app-schema.js';
 import type { AppSpec } from './app-spec.js';
 import { isAgentCheck, isOnHostNetwork } from './app-traits.js';
 import { hasClassOperators } from './constraint-pattern.js';
-import type { PodJson } from './pod-shape.js';
+import type { PodJson } from './pod-schema.js';
 import type { FieldPath } from './spec-errors.js';
 import { isEmpty, type SpecWarning } from './warnings.js';
 

@@ -3,7 +3,7 @@ import type { RunSpec } from '../jobs/job-spec.js';
 import type { CallerDefaults } from './account-defaults.js';
 import { validateImageOptions, withImageOptions } from './image-options.js';
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from './image-semantics.js';
-import type { JobJson } from './job-shape.js';
+import type { JobJson } from './job-schema.js';
 import type { FieldError } from './spec-errors.js';
 
 type RunJson = JobJson['run'];

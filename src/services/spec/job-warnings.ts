@@ -1,7 +1,7 @@
 /** Warnings about the keys of a job that have no effect, or another one than their author may expect. Pure. */
 import type { JobSpec } from '../jobs/job-spec.js';
 import { isAmbiguous } from '../jobs/schedule/cron-dialect.js';
-import { type JobJson, jobRequestSchema } from './job-shape.js';
+import { type JobJson, jobRequestSchema } from './job-schema.js';
 import { lacksValue } from './read-job.js';
 import { type SpecWarning, unknownKeyWarnings } from './warnings.js';
 

@@ -2,7 +2,10 @@
 import type { AppNetwork, AppSpec, HealthCheck, PortMapping } from './app-spec.js';
 import type { FieldError } from './spec-errors.js';
 
-export function* validateNetworks({ networks, container }: Pick<AppSpec, 'networks' | 'container'>): Iterable<FieldError> {
+export function* validateNetworks({
+  networks,
+  container,
+}: Pick<AppSpec, 'networks' | 'container'>): Iterable<FieldError> {
   const at = ['networks'];
   const modes = networks.map(({ mode }) => mode);
   const names = networks.flatMap(({ name }) => name ?? []);
@@ -29,7 +32,10 @@ export function* validatePorts({ portDefinitions, container, networks }: AppSpec
   for (const [i, mapping] of mappings.entries()) yield* validateMapping(mapping, networks, [...at, i]);
 }
 
-function* sameNames(ports: readonly { readonly name?: string | undefined }[], at: FieldError['at']): Iterable<FieldError> {
+function* sameNames(
+  ports: readonly { readonly name?: string | undefined }[],
+  at: FieldError['at'],
+): Iterable<FieldError> {
   const names = ports.flatMap(({ name }) => name ?? []);
   if (new Set(names).size < names.length) yield { at, why: 'two ports have the same name' };
 }
@@ -72,7 +78,11 @@ function* validateHealthCheck(check: HealthCheck, app: AppSpec, at: FieldError['
     yield { at: [...at, 'ipProtocol'], why: 'IPv6 is for MESOS_* checks of containers of type DOCKER' };
 }
 
-export function* validateReadinessChecks({ readinessChecks, portDefinitions, container }: AppSpec): Iterable<FieldError> {
+export function* validateReadinessChecks({
+  readinessChecks,
+  portDefinitions,
+  container,
+}: AppSpec): Iterable<FieldError> {
   if (readinessChecks.length > 1) yield { at: ['readinessChecks'], why: 'there may be one' };
   const names = (container?.portMappings ?? portDefinitions).map(({ name }) => name);
   for (const [i, { intervalSeconds, portName, timeoutSeconds }] of readinessChecks.entries()) {

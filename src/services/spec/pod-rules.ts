@@ -3,7 +3,7 @@ import { MAX_APP_ID_LENGTH } from './app-id.js';
 import { validateApp } from './app-rules.js';
 import type { AppSpec } from './app-spec.js';
 import { containerAsApp } from './pod-as-app.js';
-import type { PodJson } from './pod-shape.js';
+import type { PodJson } from './pod-schema.js';
 import type { Endpoint, PodCheck, PodCommand, PodContainer } from './pod-spec.js';
 import { validateResidentChange } from './resident-rules.js';
 import type { FieldError, FieldPath } from './spec-errors.js';
@@ -92,7 +92,8 @@ function withPodPaths(faults: readonly FieldError[], places: Readonly<Record<str
 
 function* validatePodFields({ containers, instances, linuxInfo, scaling }: PodJson): Iterable<FieldError> {
   const endpoints = containers.flatMap((container) => container.endpoints);
-  if (hasDuplicates(containers.map(({ name }) => name))) yield { at: ['containers'], why: 'container names must be unique' };
+  if (hasDuplicates(containers.map(({ name }) => name)))
+    yield { at: ['containers'], why: 'container names must be unique' };
   if (hasDuplicates(endpoints.map(({ name }) => name)))
     yield { at: [], why: 'endpoint names must be unique across all containers' };
   if (hasDuplicates(endpoints.flatMap(({ containerPort }) => containerPort ?? [])))
@@ -118,7 +119,11 @@ function* validateVolumes({ containers, volumes }: PodJson): Iterable<FieldError
   }
 }
 
-function* validatePodContainer(container: PodJson['containers'][number], pod: PodJson, app: AppSpec): Iterable<FieldError> {
+function* validatePodContainer(
+  container: PodJson['containers'][number],
+  pod: PodJson,
+  app: AppSpec,
+): Iterable<FieldError> {
   const { endpoints, exec, image, linuxInfo, name, resourceLimits, volumeMounts } = container;
   // The pod id and container name are both part of the task id, which is used as a directory name.
   if (app.id.length + name.length > MAX_APP_ID_LENGTH)

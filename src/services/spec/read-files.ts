@@ -6,14 +6,14 @@
 import type { z } from 'zod';
 import { absoluteId } from './app-id.js';
 import { groupDependencyWarnings } from './definition-warnings.js';
-import { type AppInFile, appWithNamedPorts, appWithPortList, groupInFile, podInFile } from './file-shapes.js';
+import { type AppInFile, appWithNamedPorts, appWithPortList, groupInFile, podInFile } from './file-schemas.js';
 import { foreignFormatError } from './foreign-formats.js';
-import { jobInFile } from './job-shape.js';
+import { jobInFile } from './job-schema.js';
 import { completeJob } from './read-job.js';
 import { readAppOrPod } from './read-pod.js';
-import { MISSING, parseWithCoercion } from './shape.js';
+import { MISSING, parseWithCoercion } from './schema.js';
 import { type ExpandedDefinition, expandApp, expandPod } from './short-forms.js';
-import { type FieldError, isSpecErrors, type FieldPath } from './spec-errors.js';
+import { type FieldError, type FieldPath, isSpecErrors } from './spec-errors.js';
 import { withoutStatusKeys } from './status-keys.js';
 import { type SpecWarning, unknownKeyWarnings, warningsAt } from './warnings.js';
 

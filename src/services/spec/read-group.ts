@@ -4,13 +4,13 @@
  */
 import { z } from 'zod';
 import type { CallerDefaults } from './account-defaults.js';
-import { absoluteId, validateGroupId, isWithin, parentOf, segmentsOf } from './app-id.js';
+import { absoluteId, isWithin, parentOf, segmentsOf, validateGroupId } from './app-id.js';
 import { validateApp } from './app-rules.js';
 import type { AppSpec } from './app-spec.js';
 import { groupDependencyWarnings } from './definition-warnings.js';
 import { readApp } from './read-app.js';
-import { amount, flag, lenient, parseWithSchema, nonEmptyText, text } from './shape.js';
-import { type FieldError, isSpecErrors, type FieldPath, SpecErrors } from './spec-errors.js';
+import { amount, flag, lenient, nonEmptyText, parseWithSchema, text } from './schema.js';
+import { type FieldError, type FieldPath, isSpecErrors, SpecErrors } from './spec-errors.js';
 import { isEmpty, type OnWarnings, type SpecWarning, unknownKeyWarnings, warningsAt } from './warnings.js';
 
 /** The stored settings of a group. A group without them is only an id prefix. */

@@ -8,9 +8,9 @@ import { constraintOf, volumeOf } from './complete-app.js';
 import { validateConstraint } from './constraint-rules.js';
 import { requestedImageSettings, validateImageLabels, withoutImageLabels } from './image-labels.js';
 import { validateJobImage, withJobImage } from './job-image.js';
-import { type JobJson, jobRequestSchema } from './job-shape.js';
+import { type JobJson, jobRequestSchema } from './job-schema.js';
 import { validateNetworks } from './network-rules.js';
-import { parseWithSchema } from './shape.js';
+import { parseWithSchema } from './schema.js';
 import { type FieldError, SpecErrors } from './spec-errors.js';
 
 /** `existing` is the run of the job that this definition replaces. */
@@ -34,7 +34,11 @@ export function completeJob(job: JobJson, defaults: CallerDefaults = {}, existin
     run: withJobImage(runOf(job.run, defaults), requested, existing, defaults),
     schedules: all.map(scheduleOf),
   };
-  const faults = [...validateJob(job, spec), ...validateImageLabels(job.labels), ...validateJobImage(job.run, spec.run)];
+  const faults = [
+    ...validateJob(job, spec),
+    ...validateImageLabels(job.labels),
+    ...validateJobImage(job.run, spec.run),
+  ];
   return faults.length === 0 ? spec : new SpecErrors('rule', faults);
 }
 

@@ -2,17 +2,17 @@
 import { effectiveDefaults, recordDefaults } from './account-defaults.js';
 import { absoluteId } from './app-id.js';
 import { rolesFor } from './app-roles.js';
-import type { AppJson } from './app-shape.js';
+import type { AppJson } from './app-schema.js';
 import type { AppNetwork, AppSpec } from './app-spec.js';
 import { isOnHostNetwork } from './app-traits.js';
 import { completeApp, persistentOf } from './complete-app.js';
 import { podWarnings } from './definition-warnings.js';
 import { podAsApp } from './pod-as-app.js';
 import { validatePod, validatePodChange } from './pod-rules.js';
-import { type PodJson, podRequestSchema } from './pod-shape.js';
+import { type PodJson, podRequestSchema } from './pod-schema.js';
 import type { PodContainer } from './pod-spec.js';
 import { type ReadAppOptions, readApp, rolloutOf } from './read-app.js';
-import { parseWithSchema } from './shape.js';
+import { parseWithSchema } from './schema.js';
 import { type FieldError, SpecErrors } from './spec-errors.js';
 import { keepStoredForm } from './stored-form.js';
 import { unknownKeyWarnings } from './warnings.js';
@@ -73,7 +73,9 @@ export function readAppOrPod(json: Json, options: ReadAppOptions): AppSpec | Spe
 function changePod(json: Json, existing: AppSpec, options: ReadAppOptions): AppSpec | SpecErrors {
   const faults = Object.keys(json)
     .filter((key) => !PARTIAL_UPDATE_FIELDS.has(key))
-    .map((key): FieldError => ({ at: [key], why: `${existing.id} is a pod, which changes as a whole: deploy its file` }));
+    .map(
+      (key): FieldError => ({ at: [key], why: `${existing.id} is a pod, which changes as a whole: deploy its file` }),
+    );
   if (faults.length > 0) return new SpecErrors('rule', faults);
   const instances = json.instances ?? existing.instances;
   return readPod(

@@ -27,7 +27,9 @@ function merge(key: string, value: unknown, stored: unknown): unknown {
   if (isDefault(key, value) && isDefault(key, stored)) return stored;
   if (value === stored || FREE_FORM.has(key) || !isObject(value) || !isObject(stored)) return value;
   if (Array.isArray(value)) return value.map((item, i) => merge('', item, stored[i]));
-  const entries = Object.keys({ ...value, ...stored }).map((name) => [name, merge(name, value[name], stored[name])] as const);
+  const entries = Object.keys({ ...value, ...stored }).map(
+    (name) => [name, merge(name, value[name], stored[name])] as const,
+  );
   return Object.fromEntries(entries.filter(([name, item]) => item !== undefined || name in value));
 }
 

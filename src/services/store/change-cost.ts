@@ -1,5 +1,5 @@
 /** Estimates how much a request adds to the store. Requests that delete, stop, restart or scale down cost nothing, so a full store admits them. */
-import { isDeepEqual } from '../core/configuration.js';
+import { isDeepEqual } from '../core/apps/configuration.js';
 import type { ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobChange, JobsView } from '../jobs/protocol.js';

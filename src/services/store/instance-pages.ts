@@ -11,7 +11,10 @@ const PER_PAGE = 200;
 const PORTS_PER_PAGE = 10_000;
 
 /** The stored part of an instance. Status updates and checks restore the rest after a takeover. */
-export type StoredInstance = Omit<Instance, 'health' | 'isHealthy' | 'isReady' | 'readiness' | 'task' | 'containers'> & {
+export type StoredInstance = Omit<
+  Instance,
+  'health' | 'isHealthy' | 'isReady' | 'readiness' | 'task' | 'containers'
+> & {
   /** Omitted if the instance is not ready. */
   readonly isReady?: true | undefined;
 };

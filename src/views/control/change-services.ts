@@ -2,7 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import type { ServicesClient } from '../../services/client/services-client.js';
 import { withLockedAppName } from '../../services/client/services-error.js';
-import type { AppChange, JobChange } from '../facts/service-rows.js';
+import type { AppChange, JobChange } from '../fields/services/service-rows.js';
 
 /** Applies `change` to an app. Resolves once the scheduler has accepted it. */
 export async function changeApp(

@@ -13,7 +13,7 @@ import { BackOff } from '../../client/back-off.js';
 import type { Disconnected } from '../../client/subscription.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type { ClusterModel } from '../model/cluster-model.js';
-import type { ViewClock } from './wish.js';
+import type { ViewClock } from './ui-commands.js';
 
 export interface ClusterFeedOptions {
   /** Opens one subscription. When the connection is lost, the generator returns, throws or yields DISCONNECTED. */
@@ -53,7 +53,10 @@ export class ClusterFeed {
       const loss = await this.#follow(signal, backOff);
       if (signal.aborted) return;
       const waitMs = backOff.nextMs();
-      model.disconnected({ reason: formatDisconnectReason(loss), retryAtUnixMs: clock.unixMs() + waitMs }, clock.unixMs());
+      model.disconnected(
+        { reason: formatDisconnectReason(loss), retryAtUnixMs: clock.unixMs() + waitMs },
+        clock.unixMs(),
+      );
       onChange(1);
       this.#wake = new AbortController();
       await clock.pause(waitMs, AbortSignal.any([signal, this.#wake.signal]));

@@ -1,7 +1,7 @@
 /** Computes a container's resource usage from the statistics that its agent reports. Pure. */
 
 import type * as mesos from '../../wire/gen/mesos.js';
-import type { ContainerUsage } from './wish.js';
+import type { ContainerUsage } from './ui-commands.js';
 
 const MB = 1024 * 1024;
 

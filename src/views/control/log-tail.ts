@@ -8,7 +8,7 @@ import { MesoError } from '../../base/error.js';
 import { type FileSource, LogFollower } from '../../client/log-follower.js';
 import { failureText, isForbidden } from './failure-text.js';
 import { LogRing } from './log-ring.js';
-import type { LogState, ViewClock } from './wish.js';
+import type { LogState, ViewClock } from './ui-commands.js';
 
 export interface LogTailOptions {
   readonly taskKey: string;

@@ -1,11 +1,11 @@
 /** Asks the scheduler which apps and jobs need attention, once or periodically. The cluster's event stream knows nothing about them. */
 import { MesoError } from '../../base/error.js';
 import type { ServicesClient } from '../../services/client/services-client.js';
-import { NO_PROBLEMS, serviceProblemList, unknownServicesProblem } from '../facts/problems.js';
-import type { ProblemList } from '../facts/rows.js';
+import { NO_PROBLEMS, serviceProblemList, unknownServicesProblem } from '../fields/health/problems.js';
+import type { ProblemList } from '../fields/rows.js';
 import { sameValue } from '../model/same-value.js';
 import { failureText } from './failure-text.js';
-import type { ViewClock } from './wish.js';
+import type { ViewClock } from './ui-commands.js';
 
 export interface ServiceProblemsSource {
   /** Resolves to undefined if the cluster has no services. */

@@ -9,15 +9,15 @@
 import type { ServicesClient } from '../../services/client/services-client.js';
 import { failureText, isForbidden } from './failure-text.js';
 import {
+  type AppOrJobRef,
   appDetailUpdate,
   appListUpdate,
   jobDetailUpdate,
   jobListUpdate,
-  type AppOrJobRef,
-  type ServicesUpdate,
   type ServicesTopic,
-} from './services-news.js';
-import type { ViewClock } from './wish.js';
+  type ServicesUpdate,
+} from './services-updates.js';
+import type { ViewClock } from './ui-commands.js';
 
 type Services = Pick<ServicesClient, 'app' | 'apps' | 'events' | 'frameworkId' | 'job' | 'jobs'>;
 
@@ -90,7 +90,8 @@ export class ServicesFeed {
     while (!signal.aborted) {
       const nowMs = clock.unixMs();
       const allInMs = remainingDelayMs(this.#delayPolicy, this.#lastFullRefresh, nowMs);
-      const changedInMs = this.#changed.size === 0 ? allInMs : remainingDelayMs(EVENT_DELAY, this.#lastPartialRefresh, nowMs);
+      const changedInMs =
+        this.#changed.size === 0 ? allInMs : remainingDelayMs(EVENT_DELAY, this.#lastPartialRefresh, nowMs);
       if (allInMs <= 0) await this.#refresh(() => this.#fetchAll());
       else if (changedInMs <= 0) await this.#refresh(() => this.#fetchChanged());
       else {
@@ -121,7 +122,9 @@ export class ServicesFeed {
     void clock.pause(SLOW_MS + 2 * this.#lastFullRefresh.tookMs, answered.signal).then(() => {
       if (!answered.signal.aborted && !signal.aborted) onNews({ kind: 'slow' });
     });
-    const update = await request().catch((error: unknown) => this.#reset({ kind: 'failed', reason: failureText(error) }));
+    const update = await request().catch((error: unknown) =>
+      this.#reset({ kind: 'failed', reason: failureText(error) }),
+    );
     answered.abort();
     if (!signal.aborted) onNews(update);
   }
@@ -204,7 +207,11 @@ export class ServicesFeed {
 }
 
 /** Returns the remaining delay in ms. Setting the clock back does not lengthen the delay. */
-function remainingDelayMs({ leastMs, mostMs, times }: DelayPolicy, { endMs, tookMs }: RequestTiming, nowMs: number): number {
+function remainingDelayMs(
+  { leastMs, mostMs, times }: DelayPolicy,
+  { endMs, tookMs }: RequestTiming,
+  nowMs: number,
+): number {
   return Math.min(mostMs, Math.max(leastMs, times * tookMs)) - Math.abs(nowMs - endMs);
 }
 

@@ -1,14 +1,14 @@
 /** Tails a file in a task's sandbox, even if the agent's address changes. */
 
 import { MesoError } from '../../base/error.js';
-import { RelocatingAgentClient } from '../../client/roaming-agent.js';
+import { RelocatingAgentClient } from '../../client/relocating-agent-client.js';
 import { isTerminal } from '../../wire/task-state.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 import { failureText } from './failure-text.js';
 import { LogTail } from './log-tail.js';
-import { addressOfAgent, findSandbox } from './sandbox-place.js';
+import { addressOfAgent, findSandbox } from './sandbox-location.js';
 import type { AgentAccessDeps } from './task-usage.js';
-import type { LogState } from './wish.js';
+import type { LogState } from './ui-commands.js';
 
 export interface TaskLogRef {
   readonly taskKey: string;

@@ -1,15 +1,15 @@
 /** Polls an agent for the resource usage of a task's container. */
 import type { AgentClient } from '../../client/agent-client.js';
-import type { AgentEndpoint } from '../../client/agent-place.js';
+import type { AgentEndpoint } from '../../client/agent-endpoint.js';
 import type { UsagePoint } from '../../wire/gen/mesoctl-agent.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { isTerminal } from '../../wire/task-state.js';
-import { taskContainerId } from '../facts/task-detail.js';
+import { taskContainerId } from '../fields/entities/task-detail.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 import { computeContainerUsage } from './container-usage.js';
-import { findSandbox } from './sandbox-place.js';
-import type { ContainerUsage, ViewClock } from './wish.js';
+import { findSandbox } from './sandbox-location.js';
+import type { ContainerUsage, ViewClock } from './ui-commands.js';
 
 /** The dependencies needed to locate and poll a task's agent. */
 export interface AgentAccessDeps {

@@ -3,7 +3,7 @@
  * precision of Mesos scalars. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import type { Amounts } from '../facts/amounts.js';
+import type { Amounts } from '../fields/amounts.js';
 
 const SCALE = 1000;
 const NAMES = ['cpus', 'gpus', 'mem_mb', 'disk_mb'] as const satisfies readonly (keyof Amounts)[];

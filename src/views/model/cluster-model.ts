@@ -6,11 +6,11 @@
  * are O(1). Only changing the order or the filter scans a whole table.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import type { Amounts } from '../facts/amounts.js';
-import type { EventRow, ProblemList, RowOf, TableName } from '../facts/rows.js';
+import type { Amounts } from '../fields/amounts.js';
+import type { EventRow, ProblemList, RowOf, TableName } from '../fields/rows.js';
 import { StreamModel } from './stream-model.js';
 
-export { type EventLine, formatEventLines } from './event-words.js';
+export { type EventLine, formatEventLines } from './format-events.js';
 
 export interface ClusterModel {
   /** Incremented on every change that could affect a view. */

@@ -58,7 +58,12 @@ export class TaskCompactor {
   #amounts(amounts: api.Amounts | undefined, old: api.Amounts | undefined): api.Amounts | undefined {
     if (amounts === undefined || sameValue(amounts, old)) return amounts && old;
     const { cpus, gpus, mem_mb, disk_mb } = amounts;
-    return intern(this.#internedAmounts, `${cpus} ${gpus} ${mem_mb} ${disk_mb}`, () => ({ cpus, gpus, mem_mb, disk_mb }));
+    return intern(this.#internedAmounts, `${cpus} ${gpus} ${mem_mb} ${disk_mb}`, () => ({
+      cpus,
+      gpus,
+      mem_mb,
+      disk_mb,
+    }));
   }
 }
 

@@ -3,8 +3,8 @@
  * rate is low enough to read. A busy cluster produces hundreds per second; those appear as rates instead, so they
  * neither flood the screen nor evict important events such as a lost agent. Pure.
  */
-import type { EventRow } from '../facts/rows.js';
-import type { EventLine, RoutineEventFilter } from './event-words.js';
+import type { EventRow } from '../fields/rows.js';
+import type { EventLine, RoutineEventFilter } from './format-events.js';
 
 const MAX_MAIN_LINES = 700;
 const MAX_ROUTINE_LINES = 300;

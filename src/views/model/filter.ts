@@ -9,7 +9,7 @@ import { isRejection, type Rejection } from '../../base/rejection.js';
 import { parseDuration } from '../../base/text/duration.js';
 import { parseSize } from '../../base/text/size.js';
 import { splitList } from '../../base/text/split-list.js';
-import { type Field, type FieldKind, findField } from '../facts/field.js';
+import { type Field, type FieldKind, findField } from '../fields/field.js';
 
 export interface Filter<R> {
   /** Whether the filter has no terms and therefore matches every row. */

@@ -3,7 +3,7 @@
  * new leader restarts its counters at zero, so its first sample becomes the new baseline. Uses master time. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import type { Amounts } from '../facts/amounts.js';
+import type { Amounts } from '../fields/amounts.js';
 import type { ClusterHistory, ClusterTotals } from './cluster-model.js';
 
 const SAMPLE_SECONDS = 5;

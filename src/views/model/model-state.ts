@@ -2,10 +2,10 @@
  * State shared by the table trackers: tables, name indexes, totals, problems, the stream generation and the master's
  * clock. Each tracker updates only its own table and its own contribution to the derived data. Pure.
  */
-import { fieldsOf } from '../facts/index.js';
-import type { AgentRow, FrameworkRow, OfferRow, RoleRow, TaskRow } from '../facts/rows.js';
+import { fieldsOf } from '../fields/index.js';
+import type { AgentRow, FrameworkRow, OfferRow, RoleRow, TaskRow } from '../fields/rows.js';
 import { NameIndex } from './name-index.js';
-import { ProblemTracker } from './problem-book.js';
+import { ProblemTracker } from './problem-tracker.js';
 import { RowTable } from './table.js';
 import { TotalsTracker } from './totals.js';
 

@@ -234,7 +234,8 @@ export class OrderedList<T> {
 }
 
 function unsorted<T>(entries: OrderedEntry<T>[], low: SortPosition | undefined): Chunk<T> {
-  for (let position = 0; position < entries.length; position++) (entries[position] as OrderedEntry<T>).position = position;
+  for (let position = 0; position < entries.length; position++)
+    (entries[position] as OrderedEntry<T>).position = position;
   return { entries, low, isSorted: false };
 }
 

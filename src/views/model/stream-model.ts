@@ -5,21 +5,27 @@
  */
 
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import { clusterNameFor } from '../facts/cluster-name.js';
-import { mergeProblems, NO_PROBLEMS } from '../facts/problems.js';
-import { type EventRow, type ProblemList, taskKeyOf } from '../facts/rows.js';
-import { visibilityLabel } from '../facts/sight.js';
-import { AgentRowTracker } from './agent-keeper.js';
-import type { ClusterSummary, ClusterModel, ModelConnectionState, ClusterHistory, ClusterTotals } from './cluster-model.js';
+import { clusterNameFor } from '../fields/cluster/cluster-name.js';
+import { visibilityLabel } from '../fields/cluster/visibility.js';
+import { mergeProblems, NO_PROBLEMS } from '../fields/health/problems.js';
+import { type EventRow, type ProblemList, taskKeyOf } from '../fields/rows.js';
+import { AgentRowTracker } from './agent-tracker.js';
+import type {
+  ClusterHistory,
+  ClusterModel,
+  ClusterSummary,
+  ClusterTotals,
+  ModelConnectionState,
+} from './cluster-model.js';
 import { EventLog } from './event-log.js';
-import { formatLeaderAddress, formatEventLines } from './event-words.js';
-import { FrameworkRowTracker } from './framework-keeper.js';
+import { formatEventLines, formatLeaderAddress } from './format-events.js';
+import { FrameworkRowTracker } from './framework-tracker.js';
 import { HistoryRecorder } from './history.js';
 import { ModelState } from './model-state.js';
 import type { NameIndex } from './name-index.js';
-import { OfferRowTracker } from './offer-keeper.js';
-import { RoleRowTracker } from './role-keeper.js';
-import { MAX_COMPLETED_TASKS, TaskRowTracker } from './task-keeper.js';
+import { OfferRowTracker } from './offer-tracker.js';
+import { RoleRowTracker } from './role-tracker.js';
+import { MAX_COMPLETED_TASKS, TaskRowTracker } from './task-tracker.js';
 
 /** Largest drop in clock offset that is ignored as delivery delay. A larger drop is applied as a clock adjustment. */
 const MAX_DELAY_SECONDS = 5;

@@ -3,9 +3,9 @@
  * opening the view or changing its order or filter scans the table. Changes to filtered-out rows do not increment
  * `version`. The view is empty after `close`. Pure: time comes from the model's clock.
  */
-import { type Field, findField } from '../facts/field.js';
-import { naturalKey } from '../facts/natural-key.js';
-import type { SortOrder, SortedView, ViewOptions } from './cluster-model.js';
+import { type Field, findField } from '../fields/field.js';
+import { naturalKey } from '../fields/natural-key.js';
+import type { SortedView, SortOrder, ViewOptions } from './cluster-model.js';
 import { DueQueue } from './due-queue.js';
 import { type Filter, parseFilter } from './filter.js';
 import {
@@ -50,7 +50,9 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
   /** Rows ordered by the next time at which they enter or leave a time-based filter. */
   readonly #rechecks = new DueQueue();
   readonly #naturalKeys = new Map<string, string>();
-  #cachedWindow: { readonly version: number; readonly from: number; readonly count: number; readonly rows: R[] } | undefined;
+  #cachedWindow:
+    | { readonly version: number; readonly from: number; readonly count: number; readonly rows: R[] }
+    | undefined;
   #isOpen = true;
 
   constructor(options: TableViewOptions<R>) {

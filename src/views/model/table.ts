@@ -2,8 +2,8 @@
  * One table of the model: immutable rows by key, and the views that are open on it. Changes reach the views one row at
  * a time. Only opening a view and `staleKeys`, at the end of a snapshot, scan all rows. Pure.
  */
-import { type Field, searchTextOf } from '../facts/field.js';
-import type { Severity } from '../facts/rows.js';
+import { type Field, searchTextOf } from '../fields/field.js';
+import type { Severity } from '../fields/rows.js';
 import type { SortedView, Table, ViewOptions } from './cluster-model.js';
 import type { OrderedEntry } from './ordered-list.js';
 import { TableView } from './table-view.js';

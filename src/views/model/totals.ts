@@ -4,7 +4,7 @@
  * and free always add up to it and free is never negative. Pure.
  */
 import type * as api from '../../wire/gen/mesoctl-api.js';
-import type { AgentRow, FrameworkRow, OfferRow, TaskRow } from '../facts/rows.js';
+import type { AgentRow, FrameworkRow, OfferRow, TaskRow } from '../fields/rows.js';
 import { AmountSum } from './amounts.js';
 import type { ClusterTotals } from './cluster-model.js';
 import { DueQueue } from './due-queue.js';

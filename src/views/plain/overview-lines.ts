@@ -12,10 +12,10 @@ import {
   formatSize,
   formatTime,
 } from '../../base/text/format.js';
-import { RESOURCE_KINDS } from '../facts/amounts.js';
-import type { FrameworkRow, RoleRow } from '../facts/rows.js';
+import { RESOURCE_KINDS } from '../fields/amounts.js';
+import type { FrameworkRow, RoleRow } from '../fields/rows.js';
 import type { ClusterModel, SortedView } from '../model/cluster-model.js';
-import { truncateEnd, truncateMiddle, padEndTo, padStartTo, sanitize } from '../text/width.js';
+import { padEndTo, padStartTo, sanitize, truncateEnd, truncateMiddle } from '../text/width.js';
 import { stateCounts } from './state-counts.js';
 
 const WIDTH = 80;

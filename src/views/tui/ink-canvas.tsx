@@ -8,7 +8,7 @@
  */
 import { Box, render, Text, Transform } from 'ink';
 import { memo } from 'react';
-import { InkFrameSink } from './frame-port.js';
+import { InkFrameSink } from './ink-frame-sink.js';
 
 export interface InkCanvas {
   /** Renders synchronously and passes the frame to `onFrame`. */

@@ -3,7 +3,7 @@
  * that recurs faster than a person can type is marked as auto-repeat, so that redraws can be throttled.
  */
 import { flushKeys, NO_PENDING_KEYS, type PendingKeys, parseKeys } from './parse-keys.js';
-import type { TuiTimers } from './schedule.js';
+import type { TuiTimers } from './timers.js';
 import type { Key } from './ui.js';
 
 export interface KeyPress {

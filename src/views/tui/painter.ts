@@ -3,7 +3,7 @@
  * newest pending frame is kept, so a slow connection drops frames instead of lagging.
  */
 import { diffFrame } from './diff-frame.js';
-import type { TuiTimers } from './schedule.js';
+import type { TuiTimers } from './timers.js';
 
 /** The output stream to which frames are written. */
 export interface PaintTarget {

@@ -7,7 +7,7 @@
  */
 import { closeSync, constants, openSync, writeSync } from 'node:fs';
 import type { PaintTarget } from './painter.js';
-import type { TuiTimers } from './schedule.js';
+import type { TuiTimers } from './timers.js';
 
 const FIRST_RETRY_MS = 4;
 const MAX_RETRY_MS = 64;

@@ -9,8 +9,8 @@
 import { closeSync } from 'node:fs';
 import { isatty, type ReadStream, type WriteStream } from 'node:tty';
 import { MesoError } from '../../base/error.js';
-import type { TuiTimers } from './schedule.js';
 import { TerminalOutput } from './terminal-output.js';
+import type { TuiTimers } from './timers.js';
 
 /** The reason why a full-screen program exited, other than an error. */
 export type TerminalExitReason =

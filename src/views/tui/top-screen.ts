@@ -5,14 +5,14 @@
  * Invariants: Ctrl-C and terminal disconnects are handled regardless of the screens; all changes since the last frame
  * are coalesced into one redraw; nothing is drawn while a shell has the terminal.
  */
-import type { IoCommand } from '../control/wish.js';
+import type { IoCommand } from '../control/ui-commands.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 import type { InkCanvas } from './ink-canvas.js';
 import { KeyInput, type KeyPress } from './key-input.js';
 import { Painter } from './painter.js';
 import { type RepaintReason, repaintAt } from './repaint-pace.js';
-import type { TuiTimers } from './schedule.js';
 import type { Terminal, TerminalHandlers } from './terminal.js';
+import type { TuiTimers } from './timers.js';
 import type { Key, Ui, UiCommand } from './ui.js';
 
 /** Dependencies of `TopScreen`. Commands that do not concern the terminal itself are passed to `onWish`. */

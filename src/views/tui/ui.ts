@@ -2,8 +2,8 @@
  * The interface between the UI of `top` and its terminal. The UI takes keys and time, and returns frames and commands.
  * It has no access to the terminal, network or clock; the caller draws the frames and executes the commands.
  */
-import type { IoCommand, CommandResultListener } from '../control/wish.js';
-import type { TableName } from '../facts/rows.js';
+import type { CommandResultListener, IoCommand } from '../control/ui-commands.js';
+import type { TableName } from '../fields/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 
 export type ScreenName = 'overview' | TableName | 'events' | 'apps' | 'jobs';

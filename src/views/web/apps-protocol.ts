@@ -2,7 +2,7 @@
  * The app and job subscriptions of the web UI protocol (`protocol.ts`). Their data comes from the services scheduler,
  * requested with the browser user's credentials. Types only, shared by browser and master.
  */
-import type { AppDetail, AppRow, JobDetail, JobRow } from '../facts/service-rows.js';
+import type { AppDetail, AppRow, JobDetail, JobRow } from '../fields/services/service-rows.js';
 
 interface ServicesPayloadBase {
   /** Whether the cluster has a services scheduler. If `none`, the other fields are meaningless. */

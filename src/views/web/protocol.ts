@@ -12,11 +12,19 @@
 
 import type * as mesos from '../../wire/gen/master.js';
 import type * as mesoctl from '../../wire/gen/mesoctl-api.js';
-import type { Amounts } from '../facts/amounts.js';
-import type { FieldKind } from '../facts/field.js';
-import type { EventRow, Problem, Severity, TableName } from '../facts/rows.js';
-import type { AppChange, JobChange } from '../facts/service-rows.js';
-import type { AppPayload, AppRequest, AppsPayload, AppsRequest, JobPayload, JobRequest, JobsPayload } from './apps-protocol.js';
+import type { Amounts } from '../fields/amounts.js';
+import type { FieldKind } from '../fields/field.js';
+import type { EventRow, Problem, Severity, TableName } from '../fields/rows.js';
+import type { AppChange, JobChange } from '../fields/services/service-rows.js';
+import type {
+  AppPayload,
+  AppRequest,
+  AppsPayload,
+  AppsRequest,
+  JobPayload,
+  JobRequest,
+  JobsPayload,
+} from './apps-protocol.js';
 
 export type { Amounts, EventRow, FieldKind, Severity, TableName };
 

@@ -1,5 +1,5 @@
 /** The UI's routes and their navigation sidebar entries. `pages.ts` maps routes to components. */
-import type { Problem } from '../facts/rows.js';
+import type { Problem } from '../fields/rows.js';
 
 export interface PageProps {
   /** Decoded path parameters, such as `{ task: 'web.1' }`. */

@@ -5,7 +5,7 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as agent from '../gen/agent.js';
 import type * as mesos from '../gen/mesos.js';
-import { missingFieldError, withCallErrorPrefix, type PayloadTable, validateCallShape } from './call-shape.js';
+import { missingFieldError, type PayloadTable, validateCallShape, withCallErrorPrefix } from './call-shape.js';
 import { validateCommandInfo } from './command.js';
 import { validateContainerInfo } from './container.js';
 import { validateContainerId } from './ids.js';

@@ -1,7 +1,7 @@
 /** Stateless validation of the agent's extension API calls (mesoctl/agent.proto). */
 import type { Rejection } from '../../base/rejection.js';
 import type * as api from '../gen/mesoctl-agent.js';
-import { missingFieldError, withCallErrorPrefix, type PayloadTable, validateCallShape } from './call-shape.js';
+import { missingFieldError, type PayloadTable, validateCallShape, withCallErrorPrefix } from './call-shape.js';
 
 const PAYLOADS: PayloadTable<api.Call_Type, api.Call> = {
   UNKNOWN: null,
@@ -16,5 +16,8 @@ const PAYLOADS: PayloadTable<api.Call_Type, api.Call> = {
 /** Returns a rejection if the call is invalid. UNKNOWN passes and later gets 501. */
 export function validateAgentExtensionCall(call: api.Call): Rejection | undefined {
   const isNameless = call.type === 'PULL_IMAGE' && call.pull_image?.name === '';
-  return withCallErrorPrefix('mesoctl', isNameless ? missingFieldError('pull_image.name') : validateCallShape(call, PAYLOADS));
+  return withCallErrorPrefix(
+    'mesoctl',
+    isNameless ? missingFieldError('pull_image.name') : validateCallShape(call, PAYLOADS),
+  );
 }

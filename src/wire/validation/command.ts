@@ -1,6 +1,6 @@
 /** Validates commands, their environment and secrets. See docs/protocol.md#commands-and-containers. */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 import type * as mesos from '../gen/mesos.js';
 
 /** Validates the command of a task, executor, check or container. The agent determines whether it can run. */

@@ -1,6 +1,6 @@
 /** Validates containers and their volumes. See docs/protocol.md#commands-and-containers. */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 import type * as mesos from '../gen/mesos.js';
 import { validateSecret } from './command.js';
 

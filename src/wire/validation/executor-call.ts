@@ -2,7 +2,13 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as executor from '../gen/executor.js';
 import type * as mesos from '../gen/mesos.js';
-import { missingFieldError, withCallErrorPrefix, type PayloadTable, validateCallShape, validateUuid } from './call-shape.js';
+import {
+  missingFieldError,
+  type PayloadTable,
+  validateCallShape,
+  validateUuid,
+  withCallErrorPrefix,
+} from './call-shape.js';
 
 const PAYLOADS: PayloadTable<executor.Call_Type, executor.Call> = {
   UNKNOWN: null,

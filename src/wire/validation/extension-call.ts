@@ -3,9 +3,9 @@
  * master resolves the ids.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 import type * as api from '../gen/mesoctl-api.js';
-import { missingFieldError, withCallErrorPrefix, type PayloadTable, validateCallShape } from './call-shape.js';
+import { missingFieldError, type PayloadTable, validateCallShape, withCallErrorPrefix } from './call-shape.js';
 import { validateMasterCall } from './master-call.js';
 import { validateOfferConstraints } from './offer-constraints.js';
 import { DEFAULT_ROLE, validateRole } from './roles.js';

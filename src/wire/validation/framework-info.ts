@@ -3,7 +3,7 @@
  * and offer constraints. See docs/protocol.md#subscribing.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt, singleQuoted } from '../fault.js';
+import { excerpt, singleQuoted } from '../decode-error.js';
 import type * as mesos from '../gen/mesos.js';
 import type * as scheduler from '../gen/scheduler.js';
 import { validateId } from './ids.js';

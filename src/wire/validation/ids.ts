@@ -3,7 +3,7 @@
  * traversal and control characters are rejected. See docs/protocol.md#task-validation and docs/protocol.md#agent-calls.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 import type * as mesos from '../gen/mesos.js';
 
 /** NAME_MAX of Linux file systems, in bytes. */

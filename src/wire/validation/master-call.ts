@@ -3,9 +3,9 @@
  * docs/protocol.md#operator-calls.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 import type * as master from '../gen/master.js';
-import { missingFieldError, withCallErrorPrefix, type PayloadTable, validateCallShape } from './call-shape.js';
+import { missingFieldError, type PayloadTable, validateCallShape, withCallErrorPrefix } from './call-shape.js';
 import { validateQuotaConfigs, validateQuotaRequest } from './quota.js';
 import { validateRole } from './roles.js';
 import { validateWeights } from './weights.js';
@@ -58,7 +58,9 @@ const MAX_DURATION_SECONDS = 9_223_372_035;
 
 /** Returns why `call` is invalid, in a text that begins as that of Mesos does. UNKNOWN passes (501). */
 export function validateMasterCall(call: master.Call): Rejection | undefined {
-  return withCallErrorPrefix('master', validateCallShape(call, PAYLOADS) ?? validateResize(call)) ?? validateContent(call);
+  return (
+    withCallErrorPrefix('master', validateCallShape(call, PAYLOADS) ?? validateResize(call)) ?? validateContent(call)
+  );
 }
 
 /** Validates only the payload that belongs to the call's type. Mesos ignores the others. */
@@ -90,7 +92,8 @@ function withPrefix(prefix: string, error: Rejection | undefined): Rejection | u
 
 /** The schema makes `agent_id` optional for external resource providers, which mesoctl does not support. */
 function validateResize(call: master.Call): Rejection | undefined {
-  if (call.type === 'GROW_VOLUME' && call.grow_volume?.agent_id === undefined) return missingFieldError('grow_volume.agent_id');
+  if (call.type === 'GROW_VOLUME' && call.grow_volume?.agent_id === undefined)
+    return missingFieldError('grow_volume.agent_id');
   if (call.type === 'SHRINK_VOLUME' && call.shrink_volume?.agent_id === undefined)
     return missingFieldError('shrink_volume.agent_id');
   return undefined;

@@ -4,7 +4,7 @@
  */
 import { RE2JS } from 're2js';
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 import type * as scheduler from '../gen/scheduler.js';
 
 /** Size limits of one regular expression. */

@@ -15,7 +15,9 @@ export function validateProcessIo(io: agent.ProcessIO, path: string): Rejection 
     case 'DATA':
       return io.data === undefined ? missingFieldError(`${path}.data`) : validateData(io.data, `${path}.data`);
     case 'CONTROL':
-      return io.control === undefined ? missingFieldError(`${path}.control`) : validateControl(io.control, `${path}.control`);
+      return io.control === undefined
+        ? missingFieldError(`${path}.control`)
+        : validateControl(io.control, `${path}.control`);
   }
 }
 

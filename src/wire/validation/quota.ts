@@ -3,7 +3,7 @@
  * Mesos, nested roles.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 import type * as mesos from '../gen/mesos.js';
 import type * as quota from '../gen/quota.js';
 import { missingFieldError } from './call-shape.js';

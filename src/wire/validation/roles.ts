@@ -3,7 +3,7 @@
  * and the allocator. See docs/protocol.md#roles.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 
 export const DEFAULT_ROLE = '*';
 

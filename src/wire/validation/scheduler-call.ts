@@ -5,7 +5,13 @@
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as mesos from '../gen/mesos.js';
 import type * as scheduler from '../gen/scheduler.js';
-import { missingFieldError, withCallErrorPrefix, type PayloadTable, validatePayload, validateUuid } from './call-shape.js';
+import {
+  missingFieldError,
+  type PayloadTable,
+  validatePayload,
+  validateUuid,
+  withCallErrorPrefix,
+} from './call-shape.js';
 
 const PAYLOADS: PayloadTable<scheduler.Call_Type, scheduler.Call> = {
   UNKNOWN: null,

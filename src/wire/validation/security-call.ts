@@ -1,6 +1,6 @@
 /** Validates account and token calls against the constraints documented in mesoctl/security.proto. */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 import type * as api from '../gen/mesoctl-api.js';
 import type * as security from '../gen/mesoctl-security.js';
 import { missingFieldError } from './call-shape.js';

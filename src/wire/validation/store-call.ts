@@ -1,6 +1,6 @@
 /** Validates the names, keys and sizes in store and lease calls (mesoctl/store.proto). */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 import type * as api from '../gen/mesoctl-api.js';
 import type * as store from '../gen/mesoctl-store.js';
 

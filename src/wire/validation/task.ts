@@ -3,7 +3,7 @@
  * about offers, agents, resources and other tasks.
  */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { excerpt } from '../fault.js';
+import { excerpt } from '../decode-error.js';
 import type * as mesos from '../gen/mesos.js';
 import { validateCheck, validateHealthCheck } from './checks.js';
 import { validateCommandInfo } from './command.js';

@@ -1,6 +1,6 @@
 /** Validates role weights. See docs/protocol.md#weights. */
 import { type Rejection, reject } from '../../base/rejection.js';
-import { singleQuoted } from '../fault.js';
+import { singleQuoted } from '../decode-error.js';
 import type * as mesos from '../gen/mesos.js';
 import { validateRole } from './roles.js';
 

@@ -3,7 +3,7 @@
  * agent while all frameworks hold something (the whole allocator, not its sorter alone), and UpdateAllocation: one holding
  * of many objects, turned into volumes and back.
  */
-import { ClusterTotals, AmountsBuffer, ScalarNames } from '../../../src/offers/allocator/quantities.js';
+import { AmountsBuffer, ClusterTotals, ScalarNames } from '../../../src/offers/allocator/quantities.js';
 import { ShareTable } from '../../../src/offers/allocator/share-table.js';
 import { SiblingOrder } from '../../../src/offers/allocator/sibling-order.js';
 import { Resources } from '../../../src/offers/resources/resources.js';

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import type { ContainerSpec, KnownContainer } from '../../../src/runtime/containerizer.js';
-import { createLinuxContainerizer } from '../../../src/runtime/linux-containerizer.js';
+import { createLinuxContainerizer } from '../../../src/runtime/linux/linux-containerizer.js';
 import { bridgeNetwork } from '../../../src/runtime/network/bridge/bridge-network.js';
 import { cniNetworks } from '../../../src/runtime/network/cni/cni-networks.js';
 import type { Networks } from '../../../src/runtime/network/network.js';

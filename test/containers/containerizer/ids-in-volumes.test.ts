@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec, ContainerVolume } from '../../../src/runtime/containerizer.js';
 import { getSupervisorPath } from '../../../src/runtime/supervisor-path.js';
-import { probeIdMappedMounts } from '../../../src/runtime/volumes/ids-in-volumes.js';
+import { probeIdMappedMounts } from '../../../src/runtime/volumes/id-mapped-mounts.js';
 import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 

@@ -4,7 +4,7 @@ import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { parseMountinfo } from '../../../src/runtime/cgroups/hierarchy.js';
-import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
+import type { LinuxContainerizerOptions } from '../../../src/runtime/linux/linux-containerizer-options.js';
 import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 
 describe('isolation', () => {

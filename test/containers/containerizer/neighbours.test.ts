@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { findCgroupHierarchy } from '../../../src/runtime/cgroups/hierarchy.js';
-import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
+import type { LinuxContainerizerOptions } from '../../../src/runtime/linux/linux-containerizer-options.js';
 import { Agent, isAlive, until } from './fixture.js';
 
 const mount = (await findCgroupHierarchy())?.mount;

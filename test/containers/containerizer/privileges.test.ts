@@ -12,8 +12,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
-import { createLinuxContainerizer } from '../../../src/runtime/linux-containerizer.js';
-import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
+import { createLinuxContainerizer } from '../../../src/runtime/linux/linux-containerizer.js';
+import type { LinuxContainerizerOptions } from '../../../src/runtime/linux/linux-containerizer-options.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ACCOUNTING, Agent, isAlive, NAMESPACES } from './fixture.js';
 

@@ -20,7 +20,7 @@ import { basename, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { MesoError } from '../../../src/base/error.js';
 import type { ContainerSpec, ContainerVolume } from '../../../src/runtime/containerizer.js';
-import type { LinuxContainerizerOptions } from '../../../src/runtime/linux-containerizer-options.js';
+import type { LinuxContainerizerOptions } from '../../../src/runtime/linux/linux-containerizer-options.js';
 import { removeTree } from '../../../src/runtime/sandbox/remove-tree.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ACCOUNTING, Agent, NAMESPACES, until } from './fixture.js';

@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import type { BridgeNetworkOptions } from '../../../src/runtime/network/bridge/bridge-network.js';
-import type { AttachedInterface, RecoveredInterface, PortMapping } from '../../../src/runtime/network/network.js';
+import type { AttachedInterface, PortMapping, RecoveredInterface } from '../../../src/runtime/network/network.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { compileProgram } from '../../harness/compiled.js';
 import { FakeHost } from '../../harness/fake-host.js';

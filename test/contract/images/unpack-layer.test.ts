@@ -17,7 +17,7 @@ import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { copyLayers } from '../../../src/runtime/provision/layers/copy-layers.js';
 import { LayerTree } from '../../../src/runtime/provision/layers/layer-tree.js';
 import type { NodeMaker } from '../../../src/runtime/provision/layers/node-maker.js';
-import { writeLayerMetadata } from '../../../src/runtime/provision/store/layer-facts.js';
+import { writeLayerMetadata } from '../../../src/runtime/provision/store/layer-metadata.js';
 import { pax, type TarEntry, tar } from '../../unit/fetcher/archives.js';
 import { unpackInto } from './unpack-into.js';
 

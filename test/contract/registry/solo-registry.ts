@@ -4,7 +4,7 @@ import { systemClock } from '../../../src/base/system/clock.js';
 import type { RegistryResult } from '../../../src/daemon/master/core/protocol.js';
 import { openRaft } from '../../../src/daemon/master/registry/open-raft.js';
 import { RaftRegistry } from '../../../src/daemon/master/registry/raft-registry.js';
-import type { RecordStore } from '../../../src/daemon/master/registry/record-book.js';
+import type { RecordStore } from '../../../src/daemon/master/registry/record-store.js';
 import type { RegistryLeadership } from '../../../src/daemon/master/registry/registry.js';
 import type { OpenedMember } from '../../../src/raft/node/raft-member.js';
 import type * as registry from '../../../src/wire/gen/mesoctl-registry.js';

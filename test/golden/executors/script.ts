@@ -26,8 +26,8 @@ import { HTTP_STATUS_OF_REJECTION } from '../../../src/base/rejection.js';
 import type {
   AgentEffect,
   AgentMessage,
-  RecoveredContainerState,
   OutgoingDriverEvent,
+  RecoveredContainerState,
 } from '../../../src/daemon/agent/core/protocol.js';
 import type * as executor from '../../../src/wire/gen/executor.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

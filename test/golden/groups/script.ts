@@ -18,7 +18,12 @@
  */
 import { constants } from 'node:os';
 import { present } from '../../../src/base/assert.js';
-import type { AgentEffect, AgentMessage, CheckKind, RecoveredContainerState } from '../../../src/daemon/agent/core/protocol.js';
+import type {
+  AgentEffect,
+  AgentMessage,
+  CheckKind,
+  RecoveredContainerState,
+} from '../../../src/daemon/agent/core/protocol.js';
 import type { ContainerTermination } from '../../../src/runtime/containerizer.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import {

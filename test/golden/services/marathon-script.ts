@@ -13,7 +13,7 @@ import { expect } from 'vitest';
 import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol.js';
 import { matchInSlices } from '../../../src/services/placement/match-offers.js';
 import { assignServicePorts } from '../../../src/services/placement/service-ports.js';
-import { RequestDispatcher } from '../../../src/services/shell/desk.js';
+import { RequestDispatcher } from '../../../src/services/shell/request-dispatcher.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { World } from '../../sim/services/world.js';
 import { startPort, type TestPort } from '../../unit/services/http/fixture.js';

@@ -29,19 +29,19 @@
 import { present } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseDuration } from '../../../src/base/text/duration.js';
-import { marathonConditionOf } from '../../../src/services/core/condition.js';
-import { parseTaskId } from '../../../src/services/core/instance-id.js';
+import { previousReleaseOf, withInstances } from '../../../src/services/core/apps/releases.js';
+import { marathonConditionOf } from '../../../src/services/core/events/condition.js';
+import { parseTaskId } from '../../../src/services/core/instances/instance-id.js';
 import { type Instance, taskIdsOf } from '../../../src/services/core/model.js';
 import { appStatusOf } from '../../../src/services/core/problems.js';
 import type {
-  AppChangeResult,
   AppChange,
-  ServicesChange,
+  AppChangeResult,
   ProbeResult,
-  ServicesEffect,
   PublishedEvent,
+  ServicesChange,
+  ServicesEffect,
 } from '../../../src/services/core/protocol.js';
-import { previousReleaseOf, withInstances } from '../../../src/services/core/releases.js';
 import type { AppSpec, Constraint, RolloutSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec, httpCheck, podKeys } from '../../sim/services/specs.js';
 import { World } from '../../sim/services/world.js';

@@ -22,7 +22,7 @@ import { present } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseDuration } from '../../../src/base/text/duration.js';
 import { applyOperation } from '../../../src/offers/resources/operations.js';
-import { parseTaskId } from '../../../src/services/core/instance-id.js';
+import { parseTaskId } from '../../../src/services/core/instances/instance-id.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
 import { buildReserveOperations } from '../../../src/services/placement/reserved-resources.js';
@@ -132,7 +132,8 @@ export class VolumesScript implements GoldenScript {
     const volumes = resourcesOf('disk:10')
       .toWire()
       .map((resource) => ({ ...resource, disk }));
-    for (const operation of buildReserveOperations(volumes, { frameworkId: 'other', instanceId: FOREIGN, role: ROLE }).operations) {
+    for (const operation of buildReserveOperations(volumes, { frameworkId: 'other', instanceId: FOREIGN, role: ROLE })
+      .operations) {
       const total = applyOperation(present(totals.get(name), name), operation);
       if (isRejection(total)) throw new Error(total.message);
       totals.set(name, total);

@@ -6,8 +6,8 @@ import { chooseInstance, explainMissingTask } from '../../../src/cli/app/exec-ap
 import { absentHostsOf } from '../../../src/cli/app/log-tasks.js';
 import { explainState } from '../../../src/cli/app/why-app.js';
 import { type Instance, taskIdOf } from '../../../src/services/core/model.js';
-import { dnsChangeOfInstance } from '../../../src/services/dns/named-task.js';
-import { instanceReportsOf, appReportOf } from '../../../src/services/http/own-apps.js';
+import { dnsChangeOfInstance } from '../../../src/services/dns/dns-task.js';
+import { appReportOf, instanceReportsOf } from '../../../src/services/http/extension-apps.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec, httpCheck } from './specs.js';
 import { World } from './world.js';

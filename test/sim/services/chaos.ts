@@ -3,11 +3,11 @@
  * effects, and people change their minds. What has to hold is checked at each effect, and when the faults are over.
  */
 import { type Random, seededRandom } from '../../../src/base/random.js';
-import { isPodTerminating } from '../../../src/services/core/containers.js';
-import { parseTaskId } from '../../../src/services/core/instance-id.js';
+import { parseTaskId } from '../../../src/services/core/instances/instance-id.js';
+import { isPodTerminating } from '../../../src/services/core/instances/pod-status.js';
 import { type Instance, taskIdsOf } from '../../../src/services/core/model.js';
 import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
-import { minReadyInstances } from '../../../src/services/core/reconcile-app.js';
+import { minReadyInstances } from '../../../src/services/core/rollouts/reconcile-app.js';
 import type { PlacementInput, PlacementResult } from '../../../src/services/placement/placement.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { isTerminal } from '../../../src/wire/task-state.js';

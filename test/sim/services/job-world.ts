@@ -1,8 +1,8 @@
 /** Jobs in virtual time: their commands begin when their tasks arrive, and do what the test says. */
 import { seededRandom } from '../../../src/base/random.js';
+import { JobScheduler } from '../../../src/services/jobs/job-scheduler.js';
 import type { JobSpec, RunSpec, Schedule } from '../../../src/services/jobs/job-spec.js';
-import { JobScheduler } from '../../../src/services/jobs/jobs.js';
-import type { JobChangeResult, JobChange, Run } from '../../../src/services/jobs/protocol.js';
+import type { JobChange, JobChangeResult, Run } from '../../../src/services/jobs/protocol.js';
 import { runIdOf } from '../../../src/services/jobs/run.js';
 import { nextDue } from '../../../src/services/jobs/schedule/next-due.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

@@ -1,8 +1,13 @@
 /** A pass that looks at cpus only, and puts each task where most is left: the core's own rules show best without those of placement. */
-import type { PlacementInput, PlacementResult, PlacedTask } from '../../../src/services/placement/placement.js';
+import type { PlacedTask, PlacementInput, PlacementResult } from '../../../src/services/placement/placement.js';
 import type { PodSpec } from '../../../src/services/spec/pod-spec.js';
 
-export function* simpleMatch({ offers, demands, agents, at }: PlacementInput): Generator<undefined, PlacementResult, undefined> {
+export function* simpleMatch({
+  offers,
+  demands,
+  agents,
+  at,
+}: PlacementInput): Generator<undefined, PlacementResult, undefined> {
   const left = new Map(offers.map((offer) => [offer.id.value, cpusOf(offer)]));
   const placed: PlacedTask[] = [];
   const rejects = new Map<string, PlacementResult['rejects'] extends ReadonlyMap<string, infer R> ? R : never>();

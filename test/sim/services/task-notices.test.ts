@@ -4,7 +4,7 @@ import { present } from '../../../src/base/assert.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import { explainState } from '../../../src/cli/app/why-app.js';
 import { explainJob } from '../../../src/cli/job/why-job.js';
-import { instanceReportsOf, appReportOf } from '../../../src/services/http/own-apps.js';
+import { appReportOf, instanceReportsOf } from '../../../src/services/http/extension-apps.js';
 import { applyRunStatus, newRun, placeRun } from '../../../src/services/jobs/run.js';
 import { failureCauseLabel } from '../../../src/wire/failure-cause.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -116,7 +116,11 @@ it.each([...CAUSES, ['--kill-after', {}]])('why job says "%s"', (remedy, status)
   const place = { agentId: 'S1', host: 'a1', values: {}, ports: [], launchedAt: 0 };
   const placed = placeRun(newRun({ id: 'report.1', spec, dueAt: 0, startBy: 10 }), place);
   const ending = remedy === '--kill-after' ? 'timed-out' : undefined;
-  const run = applyRunStatus({ ...placed, ending }, { task_id: { value: placed.taskId }, state: 'TASK_FAILED', ...status }, 5);
+  const run = applyRunStatus(
+    { ...placed, ending },
+    { task_id: { value: placed.taskId }, state: 'TASK_FAILED', ...status },
+    5,
+  );
   expect(explainJob({ spec, version: VERSION, runs: [run] }, 9).first_step).toContain(remedy);
 });
 

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import { appStatusOf } from '../../../src/services/core/problems.js';
-import { dnsChangeOfInstance } from '../../../src/services/dns/named-task.js';
+import { dnsChangeOfInstance } from '../../../src/services/dns/dns-task.js';
 import { TaskIndex } from '../../../src/services/dns/task-index.js';
 import { appSpec, httpCheck } from './specs.js';
 import { World } from './world.js';

@@ -3,7 +3,7 @@
  * rid of, and holds every DESTROY and every new volume against that.
  */
 import { type Random, seededRandom } from '../../../src/base/random.js';
-import { appIdOf, parseTaskId } from '../../../src/services/core/instance-id.js';
+import { appIdOf, parseTaskId } from '../../../src/services/core/instances/instance-id.js';
 import { taskIdsOf } from '../../../src/services/core/model.js';
 import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
 import { isTerminal } from '../../../src/wire/task-state.js';

@@ -1,6 +1,6 @@
 /** Persistent volumes: a crash of the scheduler before each single effect, and bugs that the chaos test must find. @duration 50s */
 import { describe, expect, it } from 'vitest';
-import { isReservationRetained } from '../../../src/services/core/reservation-book.js';
+import { isReservationRetained } from '../../../src/services/core/state/reservation-index.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { bug, plant } from './planted-bugs.js';
 import { residentPodSpec, residentSpec } from './resident-world.js';
@@ -61,25 +61,25 @@ function live(specOf: typeof residentSpec, crashAt: number): boolean {
 const BUGS = [
   bug(
     'who is scaled away loses its data',
-    'residents.ts',
+    'volumes/residents.ts',
     '{ ...reservation, isSpare: true, usedUntil }',
     "{ ...reservation, state: 'released' }",
   ),
   bug(
     'volumes are made before they are stored',
-    'reservations.ts',
+    'volumes/reservations.ts',
     "  outbox.put({ kind: 'reservation', reservation });\n",
     "  if (reservation.state !== 'creating') outbox.put({ kind: 'reservation', reservation });\n",
   ),
   bug(
     'nobody waits for a task that is ending',
-    'residents.ts',
+    'volumes/residents.ts',
     'homes.length + Math.max(0, room - spares.length)',
     '9',
   ),
   bug(
     'a pod is forgotten before its executor has ended',
-    'volume-keeper.ts',
+    'volumes/reservation-reconciler.ts',
     'isEnding(reservation, resources) || ',
     '',
   ),

@@ -3,7 +3,7 @@
  * then what waited for it, in order. The process may crash between any two effects; the next one begins with what is stored.
  */
 import { seededRandom } from '../../../src/base/random.js';
-import type { JobSchedulerHooks } from '../../../src/services/core/jobs-part.js';
+import type { JobSchedulerHooks } from '../../../src/services/core/job-hooks.js';
 import type { Instance } from '../../../src/services/core/model.js';
 import type {
   AppChangeResult,
@@ -13,7 +13,7 @@ import type {
   StoredRecord,
 } from '../../../src/services/core/protocol.js';
 import { ServicesCore, type ServicesCoreOptions } from '../../../src/services/core/services-core.js';
-import type { JobChangeResult, JobChange } from '../../../src/services/jobs/protocol.js';
+import type { JobChange, JobChangeResult } from '../../../src/services/jobs/protocol.js';
 import { FakeCluster } from './cluster.js';
 import { simpleMatch } from './simple-match.js';
 

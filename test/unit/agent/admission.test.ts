@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Logger } from '../../../src/base/system/logger.js';
-import { type Admission, admit, type AgentAdmissionOptions } from '../../../src/daemon/agent/shell/admission.js';
+import { type Admission, type AgentAdmissionOptions, admit } from '../../../src/daemon/agent/shell/admission.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import type { MachineCapacity } from '../../../src/runtime/fingerprint/capacity.js';
 import { detectResources } from '../../../src/runtime/fingerprint/detect-resources.js';
@@ -19,7 +19,10 @@ interface Start {
   readonly defaultRole?: string;
 }
 
-async function describeMachine(start: Start, told?: Parameters<AgentAdmissionOptions['describe']>[0]): Promise<mesos.AgentInfo> {
+async function describeMachine(
+  start: Start,
+  told?: Parameters<AgentAdmissionOptions['describe']>[0],
+): Promise<mesos.AgentInfo> {
   const found = await detectResources({ defaultRole: '*', ...start, told });
   if (!(found instanceof Resources)) throw new Error(found.message);
   return { hostname: 'h', port: 5051, resources: found.toWire() };
@@ -28,7 +31,11 @@ async function describeMachine(start: Start, told?: Parameters<AgentAdmissionOpt
 describe('an agent that comes back', () => {
   const warnings: string[] = [];
   /** What a start after another one comes to. */
-  async function comeBack(first: Start, second: Start, more: Partial<AgentAdmissionOptions> & { reserved?: string } = {}) {
+  async function comeBack(
+    first: Start,
+    second: Start,
+    more: Partial<AgentAdmissionOptions> & { reserved?: string } = {},
+  ) {
     warnings.length = 0;
     const reserved = Resources.parse(more.reserved ?? '');
     const agentInfo = { ...(await describeMachine(first)), id: { value: 'a-1' } };

@@ -13,7 +13,7 @@ import {
 } from '../../../src/daemon/agent/access/agent-authenticator.js';
 import { openAgentAccess } from '../../../src/daemon/agent/access/open-access.js';
 import type { AuthenticatedRealm } from '../../../src/daemon/http/callers/request-authenticator.js';
-import { type AuthenticationOutcome, AuthenticationFailure } from '../../../src/http/authenticator.js';
+import { AuthenticationFailure, type AuthenticationOutcome } from '../../../src/http/authenticator.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { silentLogger } from '../http/fixture.js';
 

@@ -12,7 +12,7 @@ import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
-import { removeRuntimeDir } from '../../../src/runtime/runtime-dir.js';
+import { removeRuntimeDir } from '../../../src/runtime/state/runtime-dir.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { silentLogger, until } from '../http/fixture.js';

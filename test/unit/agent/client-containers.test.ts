@@ -6,10 +6,10 @@ import {
   ClientContainers,
   type ClientContainersOptions,
 } from '../../../src/daemon/agent/containers/client-containers.js';
-import { ContainerExitTracker } from '../../../src/daemon/agent/containers/ends.js';
+import { ContainerExitTracker } from '../../../src/daemon/agent/containers/exit-tracker.js';
 import { ContainerWaiters } from '../../../src/daemon/agent/http/containers/waits.js';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
-import { deferred } from '../../../src/runtime/deferred.js';
+import { deferred } from '../../../src/runtime/util/deferred.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { MemoryCheckpointStore } from '../../harness/memory-checkpoint.js';
 import { silentLogger } from '../http/fixture.js';

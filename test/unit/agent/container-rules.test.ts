@@ -28,7 +28,9 @@ function launch(user: string, callerOf: (containerId: string) => Caller, contain
   const container_id = { value: 'inner', parent: { value: id } };
   const request = { container_id, command: { value: 'true', user }, container };
   const kinds = ['container', 'container_session'] as const;
-  return kinds.map((kind) => authorizeContainerLaunch(asked as never, agent.core.view, kind, request)?.message ?? 'taken');
+  return kinds.map(
+    (kind) => authorizeContainerLaunch(asked as never, agent.core.view, kind, request)?.message ?? 'taken',
+  );
 }
 
 const operator =
@@ -72,7 +74,8 @@ it('refuses standalone and nested containers as root if the master has --no-root
   const asked = { caller: operator()(), approves: () => true };
   for (const container_id of [{ value: 'alone' }, { value: 'inner', parent }]) {
     const launchAs = (user: string) =>
-      authorizeContainerLaunch(asked, agent.core.view, 'container', { container_id, command: { value: 'id', user } })?.message;
+      authorizeContainerLaunch(asked, agent.core.view, 'container', { container_id, command: { value: 'id', user } })
+        ?.message;
     expect(launchAs('root')).toContain('--no-root-submissions');
     expect(launchAs('www')).toBeUndefined();
   }
@@ -122,6 +125,8 @@ it.each([
     const caller = operator(...runAs)();
     const asked = { caller, approves: approver.approves.bind(approver, caller) };
     const request = { container_id: { value: 'shell', parent }, command: { value: 'id', user }, userScope };
-    expect(authorizeContainerLaunch(asked, agent.core.view, 'container_session', request) === undefined).toBe(isAllowed);
+    expect(authorizeContainerLaunch(asked, agent.core.view, 'container_session', request) === undefined).toBe(
+      isAllowed,
+    );
   },
 );

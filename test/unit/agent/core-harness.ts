@@ -10,8 +10,8 @@ import type {
   AgentEvent,
   AgentMessage,
   CheckpointChange,
-  RecoveredContainerState,
   LaunchRequest,
+  RecoveredContainerState,
 } from '../../../src/daemon/agent/core/protocol.js';
 import type { ContainerCheckpoint, ContainerTermination } from '../../../src/runtime/containerizer.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { imageReportOf } from '../../../src/daemon/agent/images/image-report.js';
 import { containerSpec } from '../../../src/daemon/agent/shell/container-spec.js';
 import { readDeclarations, readImageConfig } from '../../../src/runtime/provision/image-config.js';
-import { findTaskRejection } from '../../../src/runtime/task-refusal.js';
+import { findTaskRejection } from '../../../src/runtime/validation/task-rejection.js';
 import { dockerSemanticsLabels } from '../../../src/wire/docker-semantics.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { noticesIn } from '../../../src/wire/task-notices.js';

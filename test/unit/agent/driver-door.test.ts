@@ -2,7 +2,7 @@
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
-import { DriverListener } from '../../../src/daemon/agent/drivers/door.js';
+import { DriverListener } from '../../../src/daemon/agent/drivers/driver-listener.js';
 import { machineIpOf } from '../../../src/daemon/agent/drivers/machine-ip.js';
 import { externalIp } from '../../../src/net/ip.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

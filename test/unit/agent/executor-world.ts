@@ -3,7 +3,11 @@
  * `settle` lets everything come to an end, `checkAtRest` says what must hold then.
  */
 import { expect } from 'vitest';
-import type { AgentEffect, RecoveredContainerState, OutgoingDriverEvent } from '../../../src/daemon/agent/core/protocol.js';
+import type {
+  AgentEffect,
+  OutgoingDriverEvent,
+  RecoveredContainerState,
+} from '../../../src/daemon/agent/core/protocol.js';
 import type * as executor from '../../../src/wire/gen/executor.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
@@ -458,7 +462,10 @@ function hear(program: Program, { acknowledged, launch, launch_group, type }: ex
 
 /** undefined: it left no trace. */
 function fateOf(containerId: string, { state }: Program, pick: number): RecoveredContainerState | undefined {
-  const ended = (termination: { readonly waitStatus?: number; readonly finishedAtMs?: number }): RecoveredContainerState => ({
+  const ended = (termination: {
+    readonly waitStatus?: number;
+    readonly finishedAtMs?: number;
+  }): RecoveredContainerState => ({
     state: 'ended',
     termination: { containerId, ...termination },
   });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { recoverContainerStates } from '../../../src/daemon/agent/shell/fates.js';
+import { recoverContainerStates } from '../../../src/daemon/agent/shell/recover-containers.js';
 import type { KnownContainer } from '../../../src/runtime/containerizer.js';
 import type * as checkpoint from '../../../src/wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -43,7 +43,11 @@ it('the containerizer is told again what each task asked for', async () => {
   const resources: mesos.Resource[] = [{ name: 'cpus', type: 'SCALAR', scalar: { value: 0.25 } }];
   const executors = [{ ...executor, executor_info: { executor_id: { value: 'e' }, resources } }];
   const containers = [container('a'), container('b'), container('c'), container('d')];
-  await recoverContainerStates(containerizer, { ...nothing, executors, tasks: [task, grouped, limited], containers }, true);
+  await recoverContainerStates(
+    containerizer,
+    { ...nothing, executors, tasks: [task, grouped, limited], containers },
+    true,
+  );
   const requests = { cpus: 0.5, memMb: 0, diskMb: 0 };
   const size = { requests: { cpus: 1.25 }, limits: { cpus: 1.75 } };
   expect(told).toMatchObject([

@@ -1,6 +1,6 @@
 /** An agent whose machine has run out of something: it says so, takes nothing new, and keeps what it has. */
 import { describe, expect, test } from 'vitest';
-import { describeDiskExhaustion } from '../../../src/daemon/agent/shell/machine-watch.js';
+import { describeDiskExhaustion } from '../../../src/daemon/agent/shell/host-resource-monitor.js';
 import { CoreHarness, FRAMEWORK_ID, frameworkInfo, runTasks, taskInfo } from './core-harness.js';
 
 const FULL = 'the disk of /w is full';

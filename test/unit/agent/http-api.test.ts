@@ -1,7 +1,7 @@
 // What an agent answers to calls that it cannot take, and which containers it is asked for; without containers.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
 import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
-import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';

@@ -1,6 +1,6 @@
 /** The containers that Marathon, Chronos, Aurora, Spark and Singularity ask for (test/e2e/frameworks), before the code that refuses tasks. */
 import { describe, expect, it } from 'vitest';
-import { findTaskRefusal, checkTaskSupport } from '../../../src/cli/migrate/judge-task.js';
+import { checkTaskSupport, findTaskRefusal } from '../../../src/cli/migrate/task-support.js';
 import { validateContainerInfo } from '../../../src/wire/validation/container.js';
 import * as aurora from '../../e2e/frameworks/aurora.js';
 import * as chronos from '../../e2e/frameworks/chronos.js';

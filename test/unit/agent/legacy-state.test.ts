@@ -1,7 +1,7 @@
 // What `GET /state` says of executors that begin anew under the same id.
 import { expect, it } from 'vitest';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
 import { describeState } from '../../../src/daemon/agent/http/legacy-state.js';
-import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { CoreHarness, FRAMEWORK_ID } from './core-harness.js';
 

@@ -1,8 +1,8 @@
 // The agent's documents and metrics, with the values that Mesos 1.11 gives for the same tasks.
 import { describe, expect, it } from 'vitest';
 import { collectMetrics, type MetricSources } from '../../../src/daemon/agent/http/agent-metrics.js';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
 import { describeState } from '../../../src/daemon/agent/http/legacy-state.js';
-import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
 import { getExecutors, getState, getTasks } from '../../../src/daemon/agent/http/snapshot.js';
 import * as agentApi from '../../../src/wire/gen/agent.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -50,7 +50,11 @@ describe('/state', () => {
     const executor: mesos.ExecutorInfo = { type: 'DEFAULT', ...ids, resources: cpus(0.1) };
     agent.start('t1', { executor, resources: cpus(0.2) }, { executor, group: true, launch_executor: true });
     const { view } = agent.core;
-    const site = { config: { flags: {} }, productVersion: '1.0.0', sandboxPath: () => '/' } as unknown as AgentHandlerContext;
+    const site = {
+      config: { flags: {} },
+      productVersion: '1.0.0',
+      sandboxPath: () => '/',
+    } as unknown as AgentHandlerContext;
     expect(describeState(site, view, { view, flags: true })).toMatchObject({
       frameworks: [{ executors: [{ id: 'pod', resources: { cpus: 0.3 } }] }],
     });

@@ -8,7 +8,11 @@ import { join } from 'node:path';
 import Sqlite from 'better-sqlite3';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { SqliteCheckpointStore } from '../../../src/daemon/agent/checkpoint/sqlite-store.js';
-import type { CheckpointChange, CheckpointState, RecoveredContainerState } from '../../../src/daemon/agent/core/protocol.js';
+import type {
+  CheckpointChange,
+  CheckpointState,
+  RecoveredContainerState,
+} from '../../../src/daemon/agent/core/protocol.js';
 import { MemoryCheckpointStore } from '../../harness/memory-checkpoint.js';
 import { CoreHarness, statesOf } from './core-harness.js';
 
@@ -56,7 +60,10 @@ test('goes on where it stopped', async () => {
   const containers = Object.fromEntries(
     state.tasks.map(({ task_info, container_id }) => [task_info.task_id.value, container_id.value]),
   );
-  const fate = (taskId: string, found: RecoveredContainerState): [string, RecoveredContainerState] => [containers[taskId] ?? '', found];
+  const fate = (taskId: string, found: RecoveredContainerState): [string, RecoveredContainerState] => [
+    containers[taskId] ?? '',
+    found,
+  ];
   const neverBegan = { containerId: containers.held ?? '', finishedAtMs: 1 };
   const agent = new CoreHarness({
     store: inMemory(state),

@@ -6,20 +6,20 @@ import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { ClientContainers } from '../../../src/daemon/agent/containers/client-containers.js';
 import { formatContainerId } from '../../../src/daemon/agent/containers/container-id.js';
-import { ContainerExitTracker } from '../../../src/daemon/agent/containers/ends.js';
+import { ContainerExitTracker } from '../../../src/daemon/agent/containers/exit-tracker.js';
 import { ContainerWaiters } from '../../../src/daemon/agent/http/containers/waits.js';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
 import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
-import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
 import { Sessions } from '../../../src/daemon/agent/sessions/sessions.js';
-import { ExecProcesses } from '../../../src/daemon/agent/shell/guests.js';
+import { ExecProcesses } from '../../../src/daemon/agent/shell/exec-processes.js';
 import { Auditor } from '../../../src/http/audit/auditor.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
-import { deferred } from '../../../src/runtime/deferred.js';
 import type { ContainerStreams } from '../../../src/runtime/streams/container-streams.js';
 import type { ContainerOutput } from '../../../src/runtime/streams/frames.js';
+import { deferred } from '../../../src/runtime/util/deferred.js';
 import * as agent from '../../../src/wire/gen/agent.js';
 import { decodeMessage, encodeMessage } from '../../../src/wire/message-body.js';
 import { encodeRecord, RecordDecoder } from '../../../src/wire/recordio.js';
@@ -126,7 +126,11 @@ const sessions = new Sessions({
 });
 const router = new Router([AGENT_PROCESS_NAME]);
 const view = { frameworks: new Map(), completedFrameworks: new Map() };
-const others = { containers: new ClientContainers({} as never), ends: new ContainerExitTracker(), waits: new ContainerWaiters() };
+const others = {
+  containers: new ClientContainers({} as never),
+  ends: new ContainerExitTracker(),
+  waits: new ContainerWaiters(),
+};
 addAgentRoutes(router, { findView: () => view, sessions, ...others } as unknown as AgentHandlerContext);
 const audited: string[] = [];
 const auditor = new Auditor({ member: () => 'a-S1', clock: systemClock, write: (line) => audited.push(line) });

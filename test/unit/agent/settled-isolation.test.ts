@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createLogger } from '../../../src/base/system/logger.js';
-import { storeIsolation, resolveAgentIsolation } from '../../../src/daemon/agent/shell/settled-isolation.js';
+import { resolveAgentIsolation, storeIsolation } from '../../../src/daemon/agent/shell/resolve-isolation.js';
 import { DEFAULT_ISOLATION } from '../../../src/runtime/isolators/names.js';
 import type { IsolationProbeResults } from '../../../src/runtime/isolators/requirements.js';
 
@@ -25,7 +25,10 @@ describe('isolation of an agent', () => {
   });
   afterEach(() => rmSync(directory, { recursive: true }));
 
-  async function start(facts: IsolationProbeResults, { hasRunBefore = true, asked = undefined as string[] | undefined } = {}) {
+  async function start(
+    facts: IsolationProbeResults,
+    { hasRunBefore = true, asked = undefined as string[] | undefined } = {},
+  ) {
     const logger = createLogger({ name: 'test', level: 'silent' });
     const wish = { asked, cgroupsRoot: 'mesos', directory, hasRunBefore, logger };
     const isolation = await resolveAgentIsolation(wish, () => Promise.resolve(facts));

@@ -1,8 +1,8 @@
 /** Where others find a task that has a network of its own: what the machine says of its container, in each of its statuses. */
 import { describe, expect, test } from 'vitest';
 import type { AgentEvent } from '../../../src/daemon/agent/core/protocol.js';
-import { recoverContainerStates } from '../../../src/daemon/agent/shell/fates.js';
 import { Launches } from '../../../src/daemon/agent/shell/launches.js';
+import { recoverContainerStates } from '../../../src/daemon/agent/shell/recover-containers.js';
 import type * as checkpoint from '../../../src/wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { AGENT_ID, CoreHarness, containerCheckpoint, frameworkInfo, runTasks, taskInfo } from './core-harness.js';

@@ -1,14 +1,14 @@
 /** Unusual tasks on their way through a master core and an agent core, with the outcomes of Mesos 1.11. `migrate check` must predict each one. */
 import { describe, expect, test } from 'vitest';
 import { present } from '../../../src/base/assert.js';
+import { FrameworkFeatureCollector } from '../../../src/cli/migrate/framework-features.js';
 import { formatFeatureUses } from '../../../src/cli/migrate/framework-text.js';
-import { FrameworkFeatureCollector } from '../../../src/cli/migrate/framework-uses.js';
-import { findTaskRefusal } from '../../../src/cli/migrate/judge-task.js';
+import { findTaskRefusal } from '../../../src/cli/migrate/task-support.js';
 import { containerSpec } from '../../../src/daemon/agent/shell/container-spec.js';
 import { ownVariables } from '../../../src/daemon/agent/shell/task-environment.js';
-import { effectiveTask } from '../../../src/runtime/effective-task.js';
 import { DEFAULT_ISOLATION } from '../../../src/runtime/isolators/names.js';
-import { findUnsupported } from '../../../src/runtime/support.js';
+import { effectiveTask } from '../../../src/runtime/validation/effective-task.js';
+import { findUnsupported } from '../../../src/runtime/validation/support.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ignoredFieldsIn } from '../../../src/wire/ignored-fields.js';
 import { taskInfo as offeredTask } from '../master/support/fake-scheduler.js';

@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { UseReading } from '../../../src/daemon/agent/oversubscription/gauges.js';
 import { UsageCurve } from '../../../src/daemon/agent/usage/usage-curve.js';
-import { UsageMonitor } from '../../../src/daemon/agent/usage/usage-watch.js';
+import { UsageMonitor } from '../../../src/daemon/agent/usage/usage-monitor.js';
 import { CoreHarness } from './core-harness.js';
 
 describe('the curve of a container', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { outcomeOfTermination } from '../../../src/daemon/agent/core/tasks/ending.js';
+import { outcomeOfTermination } from '../../../src/daemon/agent/core/tasks/task-outcome.js';
 import { describeWaitStatus, isSuccess } from '../../../src/daemon/agent/core/tasks/wait-status.js';
 
 test.each([

@@ -3,12 +3,12 @@ import { findApp } from '../../../src/cli/app/app-name.js';
 import { buildAppDefinition } from '../../../src/cli/app/app-request.js';
 import { APP_COLUMNS, appRecord, appRows } from '../../../src/cli/app/app-rows.js';
 import { describeChange } from '../../../src/cli/app/describe-change.js';
-import { describeApp, appDetailRecord } from '../../../src/cli/app/show-app.js';
+import { appDetailRecord, describeApp } from '../../../src/cli/app/show-app.js';
 import { explainState } from '../../../src/cli/app/why-app.js';
 import { logNamesOf } from '../../../src/cli/task/task-logs.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
-import { plainRowContext } from '../../../src/views/facts/field.js';
+import { plainRowContext } from '../../../src/views/fields/field.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { reportOf, specOf, VERSION } from './fixtures.js';
 

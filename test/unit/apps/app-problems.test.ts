@@ -2,12 +2,12 @@
 import { describe, expect, test } from 'vitest';
 import { appRecord } from '../../../src/cli/app/app-rows.js';
 import { describeChange } from '../../../src/cli/app/describe-change.js';
-import { RolloutEvaluator, timeoutError } from '../../../src/cli/app/rollout-verdict.js';
+import { RolloutEvaluator, timeoutError } from '../../../src/cli/app/rollout-evaluator.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import { explainState } from '../../../src/cli/app/why-app.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
-import { appRow, instanceRows } from '../../../src/views/facts/app-rows.js';
-import { dueTimeText } from '../../../src/views/facts/job.js';
+import { appRow, instanceRows } from '../../../src/views/fields/services/app-rows.js';
+import { dueTimeText } from '../../../src/views/fields/services/job.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { reportOf, VERSION } from './fixtures.js';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { AppWatch, type AppObservation, type WatchedServices } from '../../../src/cli/app/app-watch.js';
+import { type AppObservation, AppWatch, type WatchedServices } from '../../../src/cli/app/app-watch.js';
 import type { ServicesStreamEvent } from '../../../src/services/client/services-client.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
 import { reportOf } from './fixtures.js';

@@ -3,7 +3,7 @@ import { expect, test } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { readDefinitions } from '../../../src/cli/app/definition-files.js';
 import { planAppDeploy } from '../../../src/cli/app/deploy-plan.js';
-import { normalizeJobDefinition } from '../../../src/cli/job/kept-job.js';
+import { normalizeJobDefinition } from '../../../src/cli/job/normalize-job.js';
 import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
 import { reportOf } from './fixtures.js';
 

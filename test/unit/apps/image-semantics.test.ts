@@ -5,15 +5,15 @@ import { seededRandom } from '../../../src/base/random.js';
 import { parseAppEdit } from '../../../src/cli/app/app-edit.js';
 import { type AppInput, buildAppDefinition } from '../../../src/cli/app/app-request.js';
 import { readDefinitions } from '../../../src/cli/app/definition-files.js';
-import { extractDefinitions } from '../../../src/cli/import/found-definitions.js';
+import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
 import { buildJobRunSpec, updateJobRunSpec } from '../../../src/cli/job/job-request.js';
 import { parseTaskRequest } from '../../../src/cli/launch/task-request.js';
-import { needsNewTasks } from '../../../src/services/core/configuration.js';
+import { needsNewTasks } from '../../../src/services/core/apps/configuration.js';
 import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
 import { newRun } from '../../../src/services/jobs/run.js';
 import { demandOf } from '../../../src/services/jobs/run-demand.js';
-import type { ContainerSupport } from '../../../src/services/placement/engine-needs.js';
-import { mayRunOn, resourceProfileOf } from '../../../src/services/placement/shape.js';
+import type { ContainerSupport } from '../../../src/services/placement/docker-requirements.js';
+import { mayRunOn, resourceProfileOf } from '../../../src/services/placement/resource-profile.js';
 import { taskInfo } from '../../../src/services/placement/task-info.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
@@ -60,10 +60,17 @@ const app = (json: object, existing?: AppSpec, isPartial = false) =>
 const job = (json: object, existing?: JobSpec) => valid(readJob(sent(json), defaults, existing?.run));
 const file = (keys: string) => present(readDefinitions(`{id: db, ${keys}}`, 'db.yaml')[0], 'it has one').json;
 const run = (input: Partial<AppInput> = {}) => app(buildAppDefinition('/db', { ...INPUT, ...input }, {}));
-const set = (spec: AppSpec, input: Partial<AppInput>) => app(parseAppEdit({ words: [], ...input }, {})(spec), spec, true);
+const set = (spec: AppSpec, input: Partial<AppInput>) =>
+  app(parseAppEdit({ words: [], ...input }, {})(spec), spec, true);
 const schedule = (spec: JobSpec, input: Partial<AppInput>) =>
   job(
-    { run: updateJobRunSpec(writeJob(spec).run as Record<string, unknown>, { ...INPUT, image: undefined, ...input }, {}) },
+    {
+      run: updateJobRunSpec(
+        writeJob(spec).run as Record<string, unknown>,
+        { ...INPUT, image: undefined, ...input },
+        {},
+      ),
+    },
     spec,
   );
 const fits = (spec: AppSpec, agent: ContainerSupport) =>
@@ -169,7 +176,10 @@ describe('a new definition', () => {
     ['A number without a unit is MB', () => run({ shmSize: '67108864' })],
     ['--volume: a persistent volume cannot be added', () => set(run(), { volumes: ['data:/data'] })],
     ['a job stores it only', () => buildJobRunSpec({ ...INPUT, dockerParams: ['init=true'] }, {})],
-    ['mount an absolute path of the agent', () => buildJobRunSpec({ ...INPUT, ...NO_IMAGE, volumes: ['data:/data'] }, {})],
+    [
+      'mount an absolute path of the agent',
+      () => buildJobRunSpec({ ...INPUT, ...NO_IMAGE, volumes: ['data:/data'] }, {}),
+    ],
     ['cannot be added to an existing app', () => set(run(NO_IMAGE), { volumes: ['data:/data'] })],
     ['--volume-size', () => run({ volumeSize: '1G' })],
     ['applies only to an image', () => file('cmd: serve, workdir: /srv')],
@@ -259,7 +269,10 @@ describe('--runtime docker', () => {
   const input = { ...INPUT, runtime: 'docker' } as const;
 
   test('asks for host user root, so that an account without root is refused', () => {
-    expect([buildAppDefinition('/db', input, {}).hostUser, buildJobRunSpec(input, {}).hostUser]).toEqual(['root', 'root']);
+    expect([buildAppDefinition('/db', input, {}).hostUser, buildJobRunSpec(input, {}).hostUser]).toEqual([
+      'root',
+      'root',
+    ]);
   });
 
   test('sets no host user with Mesos semantics', () => {

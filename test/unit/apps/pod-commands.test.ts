@@ -1,9 +1,9 @@
 /** What the commands of apps make of a pod. */
 import { expect, test } from 'vitest';
 import { describeChange } from '../../../src/cli/app/describe-change.js';
-import { refuseUnknownContainer, instanceTaskId } from '../../../src/cli/app/pod-containers.js';
+import { instanceTaskId, refuseUnknownContainer } from '../../../src/cli/app/pod-containers.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
-import { extractDefinitions } from '../../../src/cli/import/found-definitions.js';
+import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
 import { planImport } from '../../../src/cli/import/import-plan.js';
 import type { Instance } from '../../../src/services/core/model.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';

@@ -1,7 +1,7 @@
 /** The words for a change that is under way. */
 import { expect, it } from 'vitest';
 import type { Rollout } from '../../../src/services/core/model.js';
-import { rolloutText } from '../../../src/views/facts/app.js';
+import { rolloutText } from '../../../src/views/fields/services/app.js';
 
 it.each([
   [undefined, 'It starts for the first time'],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Semaphore } from '../../../src/base/system/slots.js';
+import { Semaphore } from '../../../src/base/system/semaphore.js';
 
 const aWhile = () => new Promise((resolve) => setImmediate(resolve));
 

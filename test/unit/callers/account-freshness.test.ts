@@ -1,6 +1,6 @@
 // How long a master without a leader trusts its copy of the accounts.
 import { expect, it } from 'vitest';
-import { AccountFreshness } from '../../../src/daemon/master/callers/account-freshness.js';
+import { AccountFreshness } from '../../../src/daemon/master/auth/account-freshness.js';
 import type { RequestCredentials } from '../../../src/http/authenticator.js';
 import { type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
 
@@ -11,7 +11,9 @@ it('refuses accounts after 15 s without a leader, except for root, the services 
   let nowMs = 0;
   const freshness = new AccountFreshness({ now: () => ({ unixMs: nowMs, monotonicMs: nowMs }) });
   const ask = (caller: Caller, url = '/flags') =>
-    freshness.guard({ authenticate: () => caller }).authenticate({ request: { url } } as RequestCredentials, 'readonly');
+    freshness
+      .guard({ authenticate: () => caller })
+      .authenticate({ request: { url } } as RequestCredentials, 'readonly');
   freshness.onLeadership(true);
   nowMs = 60_000;
   freshness.onLeadership(false);

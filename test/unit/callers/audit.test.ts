@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { afterAll, describe, expect, test } from 'vitest';
 import { AuditFile } from '../../../src/daemon/http/audit/audit-file.js';
 import {
-  MASTER_EXTENSION_CALL_PERMISSIONS,
   MASTER_CALL_PERMISSIONS,
+  MASTER_EXTENSION_CALL_PERMISSIONS,
   SCHEDULER_CALL_PERMISSIONS,
-} from '../../../src/daemon/master/http/call-needs.js';
+} from '../../../src/daemon/master/http/call-permissions.js';
 import { Auditor, auditLineOfCall, auditLineOfRequest } from '../../../src/http/audit/auditor.js';
 import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { silentLogger } from '../http/fixture.js';
@@ -34,7 +34,12 @@ describe('a line', () => {
     ],
     ['READ_FILE', MASTER_CALL_PERMISSIONS.READ_FILE, { read_file: { path: '/master/log', offset: 0 } }, '/master/log'],
     ['KILL', SCHEDULER_CALL_PERMISSIONS.KILL, { framework_id: id('f'), kill: { task_id: id('web.1') } }, 'web.1'],
-    ['SET_USER', MASTER_EXTENSION_CALL_PERMISSIONS.SET_USER, { set_user: { name: 'ann', password: 'secretword' } }, 'ann'],
+    [
+      'SET_USER',
+      MASTER_EXTENSION_CALL_PERMISSIONS.SET_USER,
+      { set_user: { name: 'ann', password: 'secretword' } },
+      'ann',
+    ],
     ['CREATE_TOKEN', MASTER_EXTENSION_CALL_PERMISSIONS.CREATE_TOKEN, { create_token: { user: 'ann' } }, 'ann'],
     ['SET_LOGGING_LEVEL', MASTER_CALL_PERMISSIONS.SET_LOGGING_LEVEL, { set_logging_level: { level: 3 } }, '3'],
   ] as const)('of %s says what it is about', (type, need, call, object) => {
@@ -48,7 +53,9 @@ describe('a line', () => {
     const quota = { at: 'object', actions: ['get_quotas', 'update_quotas'] } as const;
     const request = { method: 'GET', path: '/quota', query: new URLSearchParams() };
     expect(auditLineOfRequest(request, quota, true)).toBeUndefined();
-    expect(auditLineOfRequest({ ...request, method: 'DELETE' }, quota, false)).toMatchObject({ action: 'DELETE /quota' });
+    expect(auditLineOfRequest({ ...request, method: 'DELETE' }, quota, false)).toMatchObject({
+      action: 'DELETE /quota',
+    });
   });
 
   test('of a file says which', () => {

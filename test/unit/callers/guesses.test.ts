@@ -1,6 +1,6 @@
 // How many wrong secrets somebody may try.
 import { expect, it } from 'vitest';
-import { LoginRateLimiter } from '../../../src/http/guesses.js';
+import { LoginRateLimiter } from '../../../src/http/login-rate-limiter.js';
 
 const HERE = '10.0.0.9';
 const tries = (guesses: LoginRateLimiter, name: string, nowMs: number, most = 100) => {

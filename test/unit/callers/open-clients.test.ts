@@ -3,17 +3,24 @@ import { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { describe, expect, it } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
-import { InsecureClientTracker } from '../../../src/daemon/master/callers/open-clients.js';
-import { type AuthenticationOutcome, AuthenticationFailure } from '../../../src/http/authenticator.js';
-import { type Caller, ANONYMOUS_CALLER } from '../../../src/security/caller.js';
+import { InsecureClientTracker } from '../../../src/daemon/master/auth/insecure-clients.js';
+import { AuthenticationFailure, type AuthenticationOutcome } from '../../../src/http/authenticator.js';
+import { ANONYMOUS_CALLER, type Caller } from '../../../src/security/caller.js';
 
 const ANN: Caller = { proof: 'token', principal: 'ann' };
 
 function start() {
   let unixMs = 1_000_000;
   let proven: AuthenticationOutcome = ANONYMOUS_CALLER;
-  const clients = new InsecureClientTracker({ authenticate: () => proven }, { now: () => ({ unixMs, monotonicMs: unixMs }) });
-  const come = (socket: Socket, as: AuthenticationOutcome, options: { readonly ip?: string; readonly path?: string } = {}) => {
+  const clients = new InsecureClientTracker(
+    { authenticate: () => proven },
+    { now: () => ({ unixMs, monotonicMs: unixMs }) },
+  );
+  const come = (
+    socket: Socket,
+    as: AuthenticationOutcome,
+    options: { readonly ip?: string; readonly path?: string } = {},
+  ) => {
     const { ip = '10.0.0.9', path = '/state?x=1' } = options;
     proven = as;
     const request = { method: 'GET', url: path, socket } as IncomingMessage;

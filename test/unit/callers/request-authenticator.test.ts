@@ -10,7 +10,7 @@ import {
 } from '../../../src/daemon/http/callers/request-authenticator.js';
 import type { RequestCredentials } from '../../../src/http/authenticator.js';
 import { AuthenticationFailure } from '../../../src/http/authenticator.js';
-import { LoginRateLimiter } from '../../../src/http/guesses.js';
+import { LoginRateLimiter } from '../../../src/http/login-rate-limiter.js';
 
 const CREDENTIALS = new Credentials([
   { principal: 'old', secret: 'pw' },

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { type ParsedResponse, HttpResponseReader } from '../../../src/client/answer-reader.js';
+import { HttpResponseReader, type ParsedResponse } from '../../../src/client/response-reader.js';
 
 const ACCEPTED = 'HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n';
 const CHUNKED = 'HTTP/1.1 400 Bad Request\r\nTransfer-Encoding: chunked\r\n\r\n';

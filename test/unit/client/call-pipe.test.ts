@@ -1,7 +1,7 @@
 /** Calls that follow each other over one connection, against a server that answers byte by byte as told. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { CallPipeline, type PipelinedResponse } from '../../../src/client/call-pipe.js';
+import { CallPipeline, type PipelinedResponse } from '../../../src/client/call-pipeline.js';
 import { until } from '../../harness/process.mjs';
 
 const ACCEPTED = 'HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n';
@@ -66,7 +66,7 @@ const statusOf = (answer: PipelinedResponse) => answer.status;
 const outcomeOf = (call: Promise<PipelinedResponse>) =>
   call.then(statusOf, (error: { maybeSeen?: boolean }) => (error.maybeSeen === true ? 'maybe seen' : 'unseen'));
 
-describe('CallPipe', () => {
+describe('CallPipeline', () => {
   it('sends calls without waiting for answers, and gives each its own', async () => {
     const server = new WordServer();
     const { send } = await pipeTo(server);

@@ -23,7 +23,11 @@ interface Node {
   readonly shown: (string | undefined)[];
 }
 
-async function startNode(authority: CertificateAuthority, role: NodeRole, options: IdentityOptions = {}): Promise<Node> {
+async function startNode(
+  authority: CertificateAuthority,
+  role: NodeRole,
+  options: IdentityOptions = {},
+): Promise<Node> {
   const shown: (string | undefined)[] = [];
   const server: Server = createHttpServer(
     {},

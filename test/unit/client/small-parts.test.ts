@@ -3,7 +3,7 @@ import { seededRandom } from '../../../src/base/random.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { BackOff, pause } from '../../../src/client/back-off.js';
 import { availableScalar, takePorts, takeScalars } from '../../../src/client/offer-resources.js';
-import { findProcessEnd } from '../../../src/client/task-end.js';
+import { findProcessEnd } from '../../../src/client/task-exit.js';
 import { describeWaitStatus } from '../../../src/daemon/agent/core/tasks/wait-status.js';
 import { formatAddress, parseAddress, parseAddresses, parseLocation } from '../../../src/net/address.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';

@@ -6,8 +6,8 @@ import {
   type CreateTokenOptions,
   createToken,
   deleteTokens,
-  parseTokenId,
   listTokens,
+  parseTokenId,
 } from '../../../src/cli/account/tokens.js';
 import {
   changeUser,

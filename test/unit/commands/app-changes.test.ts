@@ -3,7 +3,7 @@ import { describe, expect, test } from 'vitest';
 import { type AppEditInput, parseAppEdit } from '../../../src/cli/app/app-edit.js';
 import { differenceText } from '../../../src/cli/app/describe-change.js';
 import { chooseInstance } from '../../../src/cli/app/exec-app.js';
-import { extractDefinitions } from '../../../src/cli/import/found-definitions.js';
+import { extractDefinitions } from '../../../src/cli/import/extract-definitions.js';
 import { planImport } from '../../../src/cli/import/import-plan.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/read-app.js';

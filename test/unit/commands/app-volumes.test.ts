@@ -3,8 +3,8 @@ import { explainVolumes } from '../../../src/cli/app/app-volumes.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import type { ReservationStatus } from '../../../src/services/core/view.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
-import { appRow } from '../../../src/views/facts/app-rows.js';
-import { appChangePrompt } from '../../../src/views/facts/change-words.js';
+import { appRow } from '../../../src/views/fields/services/app-rows.js';
+import { appChangePrompt } from '../../../src/views/fields/services/change-prompts.js';
 import { residentSpec } from '../../sim/services/resident-world.js';
 
 const ID = 'db.instance-7f3a0000-1';

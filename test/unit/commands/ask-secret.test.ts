@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { promptSecret } from '../../../src/cli/account/ask-secret.js';
+import { promptSecret } from '../../../src/cli/account/prompt-secret.js';
 import { FakeConsole } from './support/fake-console.js';
 
 it('keys are hidden before the question invites to type a secret', async () => {

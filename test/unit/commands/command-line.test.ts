@@ -4,17 +4,17 @@ import { AssertionError } from '../../../src/base/assert.js';
 import { MesoError } from '../../../src/base/error.js';
 import {
   moveLeadingFlags,
-  normalizeFlagSpelling,
   normalizeDashes,
+  normalizeFlagSpelling,
   wantsDebug,
   wantsJson,
-} from '../../../src/cli/arguments.js';
-import { parseTimeoutFlag } from '../../../src/cli/client-flags.js';
-import { CommandFailure } from '../../../src/cli/command-failure.js';
+} from '../../../src/cli/args/arguments.js';
+import { parseTimeoutFlag } from '../../../src/cli/args/client-flags.js';
 import { resolveMasterAddresses } from '../../../src/cli/context/choose-cluster.js';
-import { toFailureReport, formatFailure, formatFailureJson } from '../../../src/cli/failure.js';
-import { formatTable } from '../../../src/cli/table.js';
-import { createTerminalLogger } from '../../../src/cli/terminal-logger.js';
+import { createTerminalLogger } from '../../../src/cli/daemon/terminal-logger.js';
+import { CommandFailure } from '../../../src/cli/errors/command-failure.js';
+import { formatFailure, formatFailureJson, toFailureReport } from '../../../src/cli/errors/failure.js';
+import { formatTable } from '../../../src/cli/output/table.js';
 
 describe('arguments', () => {
   it('moves global flags behind the command, and nothing else', () => {
@@ -118,7 +118,10 @@ describe('failures', () => {
       exitStatus: 2,
       message: 'nonexistent flag: --x',
     });
-    expect(toFailureReport(new Errors.CLIError('Run help', { exit: 127 }))).toMatchObject({ code: 'USAGE', exitStatus: 2 });
+    expect(toFailureReport(new Errors.CLIError('Run help', { exit: 127 }))).toMatchObject({
+      code: 'USAGE',
+      exitStatus: 2,
+    });
   });
 
   it('that are ours say so, with the stack only on demand', () => {

@@ -1,8 +1,8 @@
 /** What a service manager hears of a daemon that cannot start. */
 import { describe, expect, it } from 'vitest';
 import { MesoError, type MesoErrorCode } from '../../../src/base/error.js';
-import { withDaemonExitStatus } from '../../../src/cli/daemon-failure.js';
-import { toFailureReport } from '../../../src/cli/failure.js';
+import { withDaemonExitStatus } from '../../../src/cli/daemon/daemon-failure.js';
+import { toFailureReport } from '../../../src/cli/errors/failure.js';
 
 describe('exit status of a daemon', () => {
   it.each<[MesoErrorCode, number]>([

@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import {
   AGENT_REFERENCE,
-  FRAMEWORK_REFERENCE,
-  resolveReference,
   closestName,
+  FRAMEWORK_REFERENCE,
   type ReferenceKind,
+  resolveReference,
   TASK_REFERENCE,
-} from '../../../src/cli/cluster/find-one.js';
+} from '../../../src/cli/cluster/resolve-reference.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { agentOf, FakeCluster, frameworkOf, PREFIX, taskOf } from './support/fake-cluster.js';
 
@@ -28,7 +28,7 @@ const ended = (id: string, launched_at: number) =>
 const find = (of: ReferenceKind, reference: string, frameworkId?: string) =>
   resolveReference(cluster, of, reference, { signal, frameworkId });
 
-describe('findOne', () => {
+describe('resolveReference', () => {
   it.each(['web.7f3a', 'web.7', '7f3a'])('knows a task by %s', async (reference) => {
     expect((await find(TASK_REFERENCE, reference)).task?.task_id.value).toBe('web.7f3a');
   });
@@ -85,9 +85,11 @@ describe('findOne', () => {
     expect(agent.agent?.agent_id.value).toBe(`${PREFIX}-S1`);
     const framework = await resolveReference(changed, FRAMEWORK_REFERENCE, 'shop', { signal });
     expect(framework.framework?.framework_id.value).toBe(`${PREFIX}-0002`);
-    await expect(resolveReference(changed, AGENT_REFERENCE, 'node', { signal, isCareful: true })).rejects.toMatchObject({
-      code: 'AMBIGUOUS',
-    });
+    await expect(resolveReference(changed, AGENT_REFERENCE, 'node', { signal, isCareful: true })).rejects.toMatchObject(
+      {
+        code: 'AMBIGUOUS',
+      },
+    );
   });
 
   it('tells tasks of one id apart by their framework', async () => {

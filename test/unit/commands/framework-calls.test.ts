@@ -1,6 +1,6 @@
 /** What `framework show --calls` says: text that fits, JSON by its schema, and a word for masters that are older. */
 import { describe, expect, it } from 'vitest';
-import { fetchFrameworkCalls, describeFrameworkCalls } from '../../../src/cli/show/framework-calls.js';
+import { describeFrameworkCalls, fetchFrameworkCalls } from '../../../src/cli/show/framework-calls.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { FakeCluster, frameworkOf, PREFIX } from './support/fake-cluster.js';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { redactSecretArgs } from '../../../src/cli/hide-token.js';
+import { redactSecretArgs } from '../../../src/cli/daemon/hide-token.js';
 
 it('leaves out a join token in both spellings, and nothing else', () => {
   const args = ['node', 'run.js', 'agent', 'join', 'm1:5050', '--port', '0'];

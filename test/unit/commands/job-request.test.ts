@@ -20,7 +20,11 @@ const before = readJob({
 }) as JobSpec;
 
 function after(input: Partial<JobInput>) {
-  const run = updateJobRunSpec(writeJob(before).run as Record<string, unknown>, { words: [], env: [], role: '*', ...input }, {});
+  const run = updateJobRunSpec(
+    writeJob(before).run as Record<string, unknown>,
+    { words: [], env: [], role: '*', ...input },
+    {},
+  );
   return (readJob(JSON.parse(JSON.stringify({ id: 'report', run }))) as JobSpec).run;
 }
 

@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { withinTimeout } from '../../../src/cli/cluster/session.js';
-import { confirm } from '../../../src/cli/confirm.js';
 import { teardownFramework } from '../../../src/cli/framework/teardown-framework.js';
+import { confirm } from '../../../src/cli/input/confirm.js';
 import { killTasks } from '../../../src/cli/task/kill-tasks.js';
-import { TaskTerminationTracker } from '../../../src/cli/task/task-ends.js';
+import { TaskTerminationTracker } from '../../../src/cli/task/termination-tracker.js';
 import { pause } from '../../../src/client/back-off.js';
 import { agentOf, FakeCluster, frameworkOf, INFO, PREFIX, taskOf } from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';
@@ -237,7 +237,7 @@ describe('confirm', () => {
   });
 });
 
-describe('TaskEnds', () => {
+describe('TaskTerminationTracker', () => {
   const subscribed = {
     type: 'SUBSCRIBED',
     time: 1,

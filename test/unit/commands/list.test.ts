@@ -1,16 +1,16 @@
 /** Lists: which columns at which width, what is cut, options, change lines. */
 import { describe, expect, it } from 'vitest';
+import { AGENTS, OFFERS, TASKS } from '../../../src/cli/cluster/entity-types.js';
 import { loadModel } from '../../../src/cli/cluster/load-model.js';
-import { AGENTS, OFFERS, TASKS } from '../../../src/cli/cluster/nouns.js';
 import { listOptionsOf } from '../../../src/cli/list/list-options.js';
-import { LiveListRenderer } from '../../../src/cli/list/list-picture.js';
+import { LiveListRenderer } from '../../../src/cli/list/list-renderer.js';
 import { ListTable } from '../../../src/cli/list/list-table.js';
 import { printList } from '../../../src/cli/list/print-list.js';
-import { listRowContext, emptyListMessage, footerOf } from '../../../src/cli/list/rows.js';
+import { emptyListMessage, footerOf, listRowContext } from '../../../src/cli/list/rows.js';
 import { ListChangeFormatter } from '../../../src/cli/list/watch-lines.js';
-import { outputFormatOf } from '../../../src/cli/output-form.js';
-import { columnsOf } from '../../../src/views/facts/index.js';
-import type { TaskRow } from '../../../src/views/facts/rows.js';
+import { outputFormatOf } from '../../../src/cli/output/output-format.js';
+import { columnsOf } from '../../../src/views/fields/index.js';
+import type { TaskRow } from '../../../src/views/fields/rows.js';
 import { createClusterModel } from '../../../src/views/model/cluster-model.js';
 import { displayWidth } from '../../../src/views/text/width.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';

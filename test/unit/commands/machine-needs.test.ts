@@ -8,7 +8,9 @@ const OTHER_NODE = `The module '${FILE}'\nwas compiled against a different Node.
 const lacking = (version: string) => `/lib64/libc.so.6: version \`${version}' not found (required by ${FILE})`;
 
 function explain(message: string, isOneFile = false): string {
-  return explainSqliteLoadError(Object.assign(new Error(message), { code: 'ERR_DLOPEN_FAILED' }), { isOneFile }).join(' | ');
+  return explainSqliteLoadError(Object.assign(new Error(message), { code: 'ERR_DLOPEN_FAILED' }), { isOneFile }).join(
+    ' | ',
+  );
 }
 
 it.each([

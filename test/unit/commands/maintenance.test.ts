@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { type ChangeMaintenanceOptions, changeMaintenance } from '../../../src/cli/maintenance/change-maintenance.js';
-import { parseTimeExpression } from '../../../src/cli/maintenance/moment.js';
+import { parseTimeExpression } from '../../../src/cli/maintenance/parse-time.js';
 import { scheduleChange } from '../../../src/cli/maintenance/run-maintenance.js';
 import { printMaintenance } from '../../../src/cli/maintenance/show-maintenance.js';
 import type * as allocator from '../../../src/wire/gen/allocator.js';

@@ -4,10 +4,10 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
-import { StreamingJsonParser } from '../../../src/cli/migrate/json-parts.js';
-import { translateMesosFlags } from '../../../src/cli/migrate/match-flags.js';
 import { runMigrateCheck } from '../../../src/cli/migrate/run-migrate-check.js';
-import { masterStartCommands, translateMasterFlags } from '../../../src/cli/migrate/start-lines.js';
+import { masterStartCommands, translateMasterFlags } from '../../../src/cli/migrate/start-commands.js';
+import { StreamingJsonParser } from '../../../src/cli/migrate/streaming-json.js';
+import { translateMesosFlags } from '../../../src/cli/migrate/translate-flags.js';
 import { AGENT_FLAGS } from '../../../src/daemon/config/agent-flags.js';
 import { type FlagTable, mesosNameOf } from '../../../src/daemon/config/flag.js';
 import { loadAgentConfig, loadMasterConfig } from '../../../src/daemon/config/load-config.js';
@@ -111,7 +111,10 @@ describe('a document in parts', () => {
 
   it.each([1, 2, 3, 7, 1000])('is the same in pieces of %i bytes', (size) => {
     const tasks: unknown[] = [];
-    const parts = new StreamingJsonParser({ 'frameworks.tasks': (one) => tasks.push(one), 'frameworks.dropped': undefined });
+    const parts = new StreamingJsonParser({
+      'frameworks.tasks': (one) => tasks.push(one),
+      'frameworks.dropped': undefined,
+    });
     for (let at = 0; at < text.length; at += size) parts.write(text.subarray(at, at + size));
     expect(parts.end()).toEqual({
       ...document,
@@ -178,7 +181,10 @@ describe('flags of Mesos', () => {
   });
 
   it('that name directories get one beside the old one', () => {
-    const words = translateMesosFlags(AGENT_FLAGS, { work_dir: '/data/mesos/', docker_store_dir: '/tmp/mesos/store/docker' });
+    const words = translateMesosFlags(AGENT_FLAGS, {
+      work_dir: '/data/mesos/',
+      docker_store_dir: '/tmp/mesos/store/docker',
+    });
     expect(words.map((flag) => flag.words)).toEqual([['--work-dir', '/data/mesos-mesoctl']]);
   });
 
@@ -349,7 +355,11 @@ describe('the answer', () => {
     const lines = console.stdout.replaceAll(/\u001b\[[\d;]*m/g, '').split('\n');
     expect(lines.filter((line) => line.length > 80 && !line.startsWith('  mesoctl '))).toEqual([]);
     const addresses = ['m1', '10.0.0.2', 'm3'].map((host) => ({ host, port: 5050 }));
-    const lines3 = masterStartCommands({ addresses, flags: translateMasterFlags({ port: '5050', cluster: 'lab' }), weights: '' });
+    const lines3 = masterStartCommands({
+      addresses,
+      flags: translateMasterFlags({ port: '5050', cluster: 'lab' }),
+      weights: '',
+    });
     const peers = '--peers m1=m1:5060,m2=10.0.0.2:5060,m3=m3:5060';
     expect(lines3.map(({ command }) => command)).toEqual([
       `mesoctl master start --name m1 ${peers} --ip 0.0.0.0 --insecure --cluster lab`,

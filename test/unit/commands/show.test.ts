@@ -3,8 +3,8 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { wordFilter, createEventFormatter } from '../../../src/cli/events/print-events.js';
-import { Progress } from '../../../src/cli/progress.js';
+import { createEventFormatter, wordFilter } from '../../../src/cli/events/print-events.js';
+import { Progress } from '../../../src/cli/output/progress.js';
 import { describeAgent } from '../../../src/cli/show/show-agent.js';
 import { describeFramework } from '../../../src/cli/show/show-framework.js';
 import { describeMaster } from '../../../src/cli/show/show-master.js';
@@ -331,7 +331,9 @@ describe('events', () => {
     const many = Array.from({ length: 2000 }, (_, i) => taskOf(`t.${i}`));
     expect(createEventFormatter(options, false)(tasks(...many), model)).toHaveLength(2000);
     const failed = taskOf('x', { state: 'TASK_FAILED', message: 'Command exited with status 3' });
-    expect(words(createEventFormatter(options, false)(tasks(failed), model))).toEqual(['! task x FAILED, exit 3  node-1']);
+    expect(words(createEventFormatter(options, false)(tasks(failed), model))).toEqual([
+      '! task x FAILED, exit 3  node-1',
+    ]);
   });
 
   it('of offers are for who names their kind', () => {

@@ -1,6 +1,6 @@
 /** The end of a task that somebody waits for, while masters come and go. */
 import { describe, expect, it } from 'vitest';
-import { waitForTermination } from '../../../src/cli/task/task-end.js';
+import { waitForTermination } from '../../../src/cli/task/wait-for-termination.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { taskOf } from './support/fake-cluster.js';
 import { FakeConsole } from './support/fake-console.js';

@@ -18,7 +18,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { copyFile } from '../../../src/cli/sandbox/copy-file.js';
-import { safeLocalName, planCopies } from '../../../src/cli/sandbox/plan-copies.js';
+import { planCopies, safeLocalName } from '../../../src/cli/sandbox/plan-copies.js';
 import { listOrStat, parseSandboxPath } from '../../../src/cli/sandbox/sandbox-entry.js';
 import { saveFile } from '../../../src/cli/sandbox/save-file.js';
 import { AgentClient } from '../../../src/client/agent-client.js';
@@ -118,7 +118,9 @@ describe('what is copied', () => {
     });
     const names = ['', '.', '..', 'a/b', '\u202Egnp.exe', 'a\\b:c.'];
     expect(names.map((name) => safeLocalName(name))).toEqual(['_', '_', '_', 'a_b', '_gnp.exe', 'a\\b:c.']);
-    const onWindows = ['..\\..\\x', 'C:x', '.. ', 'nul', 'COM1.txt', 'console'].map((name) => safeLocalName(name, 'win32'));
+    const onWindows = ['..\\..\\x', 'C:x', '.. ', 'nul', 'COM1.txt', 'console'].map((name) =>
+      safeLocalName(name, 'win32'),
+    );
     expect(onWindows).toEqual(['.._.._x', 'C_x', '.._', '_nul', '_COM1.txt', 'console']);
   });
 });

@@ -4,7 +4,7 @@ import { Readable } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { ClusterSession } from '../../../src/cli/cluster/session.js';
-import { expandReferences, type Reference } from '../../../src/cli/references.js';
+import { expandReferences, type Reference } from '../../../src/cli/input/references.js';
 import { type KillOptions, killTasks } from '../../../src/cli/task/kill-tasks.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';

@@ -2,12 +2,12 @@
 import { describe, expect, it } from 'vitest';
 import { fillOffers } from '../../../src/cli/launch/fill-offers.js';
 import { LabelledLines } from '../../../src/cli/launch/labelled-lines.js';
+import { parseLaunchFile } from '../../../src/cli/launch/launch-file.js';
 import type { Launch } from '../../../src/cli/launch/launch-part.js';
 import { exitStatusOfAll } from '../../../src/cli/launch/report-result.js';
 import { launchOf } from '../../../src/cli/launch/requested-launch.js';
 import { parseTaskRequest, type TaskRequestInput } from '../../../src/cli/launch/task-request.js';
 import { TaskRun, type TaskRunOptions, type TaskRunResult } from '../../../src/cli/launch/task-run.js';
-import { parseLaunchFile } from '../../../src/cli/launch/written-launch.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../../src/wire/gen/scheduler.js';
 import type { FakeMaster } from '../client/fake-master.js';

@@ -1,7 +1,7 @@
 /** `task launch --runtime`: what is sent for containers that a Docker engine or LXC makes. */
 import { describe, expect, it } from 'vitest';
+import { chooseOffer, requiredCapabilitiesOf } from '../../../src/cli/launch/agent-capabilities.js';
 import { containerOf, publishedPortsOf } from '../../../src/cli/launch/container-request.js';
-import { chooseOffer, requiredCapabilitiesOf } from '../../../src/cli/launch/runtime-agents.js';
 import { parseTaskRequest, type TaskRequestInput } from '../../../src/cli/launch/task-request.js';
 
 const DEFAULTS = { words: [], cpus: '0.1', mem: '256', disk: '0', env: [], role: '*', image: 'shop/web:1.9' };

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { containerOf } from '../../../src/cli/launch/container-request.js';
 import { describeAgents, describePorts, describeWhy } from '../../../src/cli/launch/no-fit.js';
 import { describePlacements, exitStatusOfAll } from '../../../src/cli/launch/report-result.js';
-import { taskIdPrefixOf, parseTaskRequest, type TaskRequestInput } from '../../../src/cli/launch/task-request.js';
+import { parseTaskRequest, type TaskRequestInput, taskIdPrefixOf } from '../../../src/cli/launch/task-request.js';
 import type { TaskRunResult } from '../../../src/cli/launch/task-run.js';
 import { outcomeOf } from '../../../src/cli/task/task-outcome.js';
 import { shareOfMachine } from '../../../src/daemon/dev/divide-machine.js';

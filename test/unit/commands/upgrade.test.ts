@@ -1,12 +1,12 @@
 /** `upgrade check`: what is next, what to wait for and the way back, as tables. */
 import { describe, expect, it } from 'vitest';
 import type { AgentGroup, ClusterReleases, UpgradeMachine } from '../../../src/cli/upgrade/cluster-releases.js';
+import { evaluateUpgrade, type UpgradeQuery } from '../../../src/cli/upgrade/evaluate-upgrade.js';
 import { CURRENT_STORAGE_FORMATS } from '../../../src/cli/upgrade/formats.js';
-import { evaluateUpgrade, type UpgradeQuery } from '../../../src/cli/upgrade/judge-upgrade.js';
 import { upgradeRecord, upgradeText } from '../../../src/cli/upgrade/upgrade-report.js';
 import { CHECKPOINT_FORMAT } from '../../../src/daemon/agent/checkpoint/checkpoint-file.js';
 import { MIGRATIONS } from '../../../src/daemon/master/registry/registry-schema.js';
-import { memberRows } from '../../../src/views/facts/member-rows.js';
+import { memberRows } from '../../../src/views/fields/cluster/member-rows.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { schemaErrors } from '../../harness/schemas.js';
 import { memberOf } from './support/fake-masters.js';
@@ -47,7 +47,11 @@ function cluster(masters: readonly Master[], groups: readonly AgentGroup[] = [],
 }
 
 function check(seen: ClusterReleases, question: Partial<UpgradeQuery> = {}) {
-  const report = { cluster: seen, machine: question.machine, judgement: evaluateUpgrade(seen, { own: NEW, ...question }) };
+  const report = {
+    cluster: seen,
+    machine: question.machine,
+    judgement: evaluateUpgrade(seen, { own: NEW, ...question }),
+  };
   const record = upgradeRecord(report);
   expect(schemaErrors('upgrade-check', record)).toEqual([]);
   const { verdict, reasons, warnings } = report.judgement;

@@ -1,7 +1,7 @@
 /** Errors of the parser as users see them. */
 import { Args, Errors, Flags, Parser } from '@oclif/core';
 import { describe, expect, it } from 'vitest';
-import { explainUsage } from '../../../src/cli/usage-error.js';
+import { explainUsage } from '../../../src/cli/errors/usage-error.js';
 
 const FLAGS = {
   output: Flags.string({ options: ['table', 'json'] }),

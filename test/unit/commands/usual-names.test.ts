@@ -1,6 +1,6 @@
 /** What people type who come from docker, kubectl or nomad. */
 import { describe, expect, it } from 'vitest';
-import { suggestEquivalentCommands, expandCommandAlias, expandAliases } from '../../../src/cli/usual-names.js';
+import { expandAliases, expandCommandAlias, suggestEquivalentCommands } from '../../../src/cli/args/aliases.js';
 
 describe('usual names', () => {
   it.each([

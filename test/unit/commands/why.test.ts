@@ -1,9 +1,9 @@
 /** `mesoctl why`: what is asked, what is said, the JSON against its schema, the words of errors. */
 
 import { describe, expect, it } from 'vitest';
-import { type WhyRequest, requestExplanation } from '../../../src/cli/why/run-why.js';
-import { whyRecord, whyText } from '../../../src/cli/why/why-answer.js';
-import { missingSubjectError, refuseTaskFlags, subjectOf, buildWhyCall } from '../../../src/cli/why/why-request.js';
+import { requestExplanation, type WhyRequest } from '../../../src/cli/why/run-why.js';
+import { whyRecord, whyText } from '../../../src/cli/why/why-output.js';
+import { buildWhyCall, missingSubjectError, refuseTaskFlags, subjectOf } from '../../../src/cli/why/why-request.js';
 import { explainTask } from '../../../src/cli/why/why-task.js';
 import { compileGroups } from '../../../src/offers/allocator/offer-constraints.js';
 import { describeFailedConstraint } from '../../../src/offers/explain/constraint-text.js';

@@ -1,7 +1,7 @@
 /** `task launch --file`: what Mesos people have, what is wrong in it and where. */
 import { describe, expect, it } from 'vitest';
+import { parseLaunchFile } from '../../../src/cli/launch/launch-file.js';
 import { placePart } from '../../../src/cli/launch/launch-part.js';
-import { parseLaunchFile } from '../../../src/cli/launch/written-launch.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 

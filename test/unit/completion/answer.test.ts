@@ -1,6 +1,6 @@
 /** Answers as the scripts of the shells read them. */
 import { describe, expect, it } from 'vitest';
-import { formatCompletions, formatBashCompletions } from '../../../src/cli/completion/answer.js';
+import { formatBashCompletions, formatCompletions } from '../../../src/cli/completion/format-candidates.js';
 
 const named = (...values: readonly string[]) => ({
   candidates: values.map((value) => ({ value, description: `about ${value.slice(0, 3)}` })),
@@ -9,7 +9,7 @@ const named = (...values: readonly string[]) => ({
 const LINE = { kept: '', quote: '' } as const;
 const INSERT = { isListing: false, columns: 80 };
 
-describe('formatAnswer', () => {
+describe('formatCompletions', () => {
   it('says what to do with the lines that follow', () => {
     expect(formatCompletions(named('kill', 'list'))).toBe('words\nkill\tabout kil\nlist\tabout lis\n');
     expect(formatCompletions(named('--color=', '--master='))).toMatch(/^open\n/);
@@ -30,18 +30,21 @@ describe('formatAnswer', () => {
   });
 });
 
-describe('formatBashAnswer', () => {
+describe('formatBashCompletions', () => {
   it('quotes what bash inserts, without what it keeps', () => {
     expect(formatBashCompletions(named('a b', '$(x)'), LINE, INSERT)).toBe('words\na\\ b\n\\$\\(x\\)\n');
-    expect(formatBashCompletions(named('--output=wide'), { kept: '--output=', quote: '' }, INSERT)).toBe('words\nwide\n');
+    expect(formatBashCompletions(named('--output=wide'), { kept: '--output=', quote: '' }, INSERT)).toBe(
+      'words\nwide\n',
+    );
     expect(formatBashCompletions(named("it's", '$5'), { kept: '', quote: "'" }, INSERT)).toBe('words\n$5\n');
     expect(formatBashCompletions(named('a!b', 'a"', 'a$b'), { kept: '', quote: '"' }, INSERT)).toBe('words\na\\$b\n');
   });
 
   it('lists with descriptions, one on a line of the terminal', () => {
-    const [directive, ...lines] = formatBashCompletions(named('kill', 'a b'), LINE, { isListing: true, columns: 40 }).split(
-      '\n',
-    );
+    const [directive, ...lines] = formatBashCompletions(named('kill', 'a b'), LINE, {
+      isListing: true,
+      columns: 40,
+    }).split('\n');
     expect(directive).toBe('words');
     expect(lines.slice(0, -1).map((line) => line.trimEnd())).toEqual(['kill  about kil', 'a b   about a b']);
     for (const line of lines.slice(0, -1)) expect(line.length).toBeGreaterThan(20);

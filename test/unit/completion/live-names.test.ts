@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { type ClusterNameQuery, completeClusterNames } from '../../../src/cli/completion/live-names.js';
+import { type ClusterNameQuery, completeClusterNames } from '../../../src/cli/completion/cluster-names.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import { FakeMaster } from '../client/fake-master.js';
@@ -44,7 +44,7 @@ function names(reference: string, kind: ClusterNameQuery['kind'] = 'TASKS') {
   );
 }
 
-describe('liveNames', () => {
+describe('completeClusterNames', () => {
   it('asks for what begins like the word, and says what it is', async () => {
     expect(await names('web')).toEqual([
       { value: 'web.7f3a', description: 'RUNNING  we  node-17' },

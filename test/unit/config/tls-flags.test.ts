@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, it, vi } from 'vitest';
 import { loadMasterConfig } from '../../../src/daemon/config/load-config.js';
-import { readOperatorTls, securePortOf, warnAboutOwnClients } from '../../../src/daemon/security/own-tls.js';
+import { readOperatorTls, securePortOf, warnAboutOwnClients } from '../../../src/daemon/security/operator-tls.js';
 import { identityOf, newAuthority, ringOf } from '../../harness/identities.js';
 import { silentLogger } from '../http/fixture.js';
 

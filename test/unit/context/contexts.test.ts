@@ -4,7 +4,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { changeConfig } from '../../../src/cli/context/change-config.js';
-import { type AddContextOptions, addContext, removeContext, switchContext } from '../../../src/cli/context/change-contexts.js';
+import {
+  type AddContextOptions,
+  addContext,
+  removeContext,
+  switchContext,
+} from '../../../src/cli/context/change-contexts.js';
 import { chooseCluster } from '../../../src/cli/context/choose-cluster.js';
 import { refuseReadonly } from '../../../src/cli/context/guard-context.js';
 import { listContexts } from '../../../src/cli/context/list-contexts.js';

@@ -10,8 +10,8 @@ import { randomUuid } from '../../../src/base/system/random.js';
 import type { ContainerSpec, ContainerTermination, KnownContainer } from '../../../src/runtime/containerizer.js';
 import { DockerContainerizer } from '../../../src/runtime/docker/docker-containerizer.js';
 import { DockerEngineClient } from '../../../src/runtime/docker/engine/engine-client.js';
-import { saveInitProcess } from '../../../src/runtime/docker/first-process.js';
-import { findProcess } from '../../../src/runtime/process-tree.js';
+import { saveInitProcess } from '../../../src/runtime/docker/init-process.js';
+import { findProcess } from '../../../src/runtime/process/process-tree.js';
 import { FakeEngine } from '../../harness/fake-engine.js';
 import { silentLogger, until } from '../http/fixture.js';
 

@@ -1,12 +1,12 @@
 /** Which requests for a container of a Docker engine an agent refuses before anything is begun. */
 import { describe, expect, test } from 'vitest';
-import { validateContainerConfig } from '../../../src/runtime/container-fault.js';
 import {
-  hasProgram,
-  unsupportedByAll,
-  unsupportedByExecutor,
   findUnsupportedExecField,
-} from '../../../src/runtime/support.js';
+  findUnsupportedExecutorField,
+  findUnsupportedTaskField,
+  hasProgram,
+} from '../../../src/runtime/validation/support.js';
+import { validateContainerConfig } from '../../../src/runtime/validation/validate-container.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { taskInfo } from '../agent/core-harness.js';
 
@@ -22,7 +22,7 @@ describe('a task in a container of an engine', () => {
       { network: 'USER', parameters: [{ key: 'shm-size', value: '1g' }], force_pull_image: true },
       { network_infos: [{ name: 'web', ip_addresses: [{}], labels: {} }], rlimit_info: {}, tty_info: {} },
     );
-    expect(unsupportedByAll(taskInfo('t', { container: info }))).toBeUndefined();
+    expect(findUnsupportedTaskField(taskInfo('t', { container: info }))).toBeUndefined();
     expect(validateContainerConfig(info, [])).toBeUndefined();
   });
 
@@ -34,14 +34,14 @@ describe('a task in a container of an engine', () => {
   test('is told which field nobody brings', () => {
     const image: mesos.Image = { type: 'DOCKER', docker: { name: 'x' } };
     const fieldOf = (more: Partial<mesos.ContainerInfo>) =>
-      unsupportedByAll(taskInfo('t', { container: container({}, more) }));
+      findUnsupportedTaskField(taskInfo('t', { container: container({}, more) }));
     expect(fieldOf({ volumes: [{ container_path: 'x', mode: 'RO', image }] })).toContain('container.volumes.image');
   });
 
   test('is in no group, and nobody brings one for a shell', () => {
     const task = taskInfo('t', { container: container() });
     const executor = { executor_id: { value: 'e' }, type: 'DEFAULT' as const };
-    expect(unsupportedByExecutor(executor, task, true)).toBe('container.type DOCKER in a task group');
+    expect(findUnsupportedExecutorField(executor, task, true)).toBe('container.type DOCKER in a task group');
     expect(findUnsupportedExecField({ value: 'sh' }, container())).toBe('container.docker');
   });
 

@@ -1,7 +1,7 @@
 /** What is said of an engine that an agent cannot use. */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { checkDockerEngine } from '../../../src/runtime/docker/engine-finding.js';
+import { checkDockerEngine } from '../../../src/runtime/docker/engine-check.js';
 
 function engineThat(fails: string) {
   const fail = () => Promise.reject(new MesoError('ENGINE_AWAY', `no Docker engine answers at /engine.sock: ${fails}`));

@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { diagnose } from '../../../src/runtime/doctor/diagnose.js';
-import type { DoctorHostInfo } from '../../../src/runtime/doctor/doctor-facts.js';
 import type { DoctorReport, DoctorRow } from '../../../src/runtime/doctor/doctor-report.js';
-import { evaluateHost } from '../../../src/runtime/doctor/judge-machine.js';
-import { parseCapabilities, parseSwapTotalKb } from '../../../src/runtime/doctor/read-doctor-facts.js';
+import { evaluateHost } from '../../../src/runtime/doctor/evaluate-host.js';
+import type { DoctorHostInfo } from '../../../src/runtime/doctor/host-info.js';
+import { parseCapabilities, parseSwapTotalKb } from '../../../src/runtime/doctor/read-host-info.js';
 import { DEFAULT_ISOLATION } from '../../../src/runtime/isolators/names.js';
-import { parseOpenFilesLimit } from '../../../src/runtime/open-files.js';
+import { parseOpenFilesLimit } from '../../../src/runtime/linux/open-files.js';
 import { FakeEngine } from '../../harness/fake-engine.js';
 
 const NAMESPACES = ['user', 'mnt', 'pid', 'ipc', 'uts', 'cgroup'];
@@ -54,7 +54,7 @@ function row(report: DoctorReport, name: string): DoctorRow {
   return found;
 }
 
-describe('judgeMachine', () => {
+describe('evaluateHost', () => {
   it('finds nothing wrong with a machine that has it all', () => {
     const report = evaluateHost(GOOD);
     expect(report.rows.filter((one) => one.state !== 'ok')).toEqual([]);

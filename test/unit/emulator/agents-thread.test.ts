@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { type AgentsWorkerQuery, AgentsThread } from '../../../src/daemon/emulator/agents-thread.js';
+import { AgentsThread, type AgentsWorkerQuery } from '../../../src/daemon/emulator/agents-thread.js';
 
 function openThread(): AgentsThread {
   return new AgentsThread({

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { Timers } from '../../../src/base/timers.js';
-import { type EmulatedAgentContext, EmulatedAgent } from '../../../src/daemon/emulator/emulated-agent.js';
+import { EmulatedAgent, type EmulatedAgentContext } from '../../../src/daemon/emulator/emulated-agent.js';
 import type { AgentFrameBody } from '../../../src/daemon/link/link-protocol.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
 import { emulationRecord, emulationText } from '../../../src/cli/emulate/emulation-report.js';
-import { formatScaleSweep, sweepStepRecord } from '../../../src/cli/emulate/ladder-report.js';
+import { formatScaleSweep, sweepStepRecord } from '../../../src/cli/emulate/sweep-report.js';
 import type { EmulationResult } from '../../../src/daemon/emulator/emulation.js';
 import { maxPauses, readPauses } from '../../../src/daemon/emulator/pauses.js';
 import type { WorkloadTally } from '../../../src/daemon/emulator/workload.js';

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
-import { ScaleStep } from '../../../src/daemon/emulator/rung.js';
+import { ScaleStep } from '../../../src/daemon/emulator/scale-step.js';
 
 it('masters that were weighed get as long again before they are measured', async () => {
   const random = seededRandom(1);

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
-import { EmulatedTaskTracker } from '../../../src/daemon/emulator/task-book.js';
+import { EmulatedTaskTracker } from '../../../src/daemon/emulator/task-tracker.js';
 import { Workload } from '../../../src/daemon/emulator/workload.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 

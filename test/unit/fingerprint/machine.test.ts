@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { cpus, hostname, release, totalmem } from 'node:os';
 import { describe, expect, it } from 'vitest';
-import { describeCgroups, readCgroupLayout } from '../../../src/runtime/fingerprint/cgroup-facts.js';
+import { describeCgroups, readCgroupLayout } from '../../../src/runtime/fingerprint/cgroup-layout.js';
 import { readBootId, readCapacity, readHostDescription } from '../../../src/runtime/fingerprint/machine.js';
 
 describe('this machine', () => {

@@ -1,16 +1,16 @@
 // Who may come to which path, and what each call takes: a new route or call gets a line here, and somebody reads it.
 import { afterEach, describe, expect, test } from 'vitest';
 import { isRejection, reject } from '../../../src/base/rejection.js';
-import * as agentNeeds from '../../../src/daemon/agent/http/call-needs.js';
+import * as agentNeeds from '../../../src/daemon/agent/http/call-permissions.js';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
 import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
-import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
-import { seesEverything } from '../../../src/daemon/master/core/validation/rights.js';
-import * as masterNeeds from '../../../src/daemon/master/http/call-needs.js';
+import { seesEverything } from '../../../src/daemon/master/core/validation/authorization.js';
+import * as masterNeeds from '../../../src/daemon/master/http/call-permissions.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
 import { addMasterRoutes } from '../../../src/daemon/master/http/routes.js';
-import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
-import { type RouteAccess, type RequiredPermission, UNFILTERED_UI_ACCESS } from '../../../src/http/access.js';
-import { type Authenticator, AuthenticationFailure } from '../../../src/http/authenticator.js';
-import { authorizeRoute } from '../../../src/http/door.js';
+import { type RequiredPermission, type RouteAccess, UNFILTERED_UI_ACCESS } from '../../../src/http/access.js';
+import { AuthenticationFailure, type Authenticator } from '../../../src/http/authenticator.js';
+import { authorizeRoute } from '../../../src/http/route-authorization.js';
 import { Router } from '../../../src/http/router.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
@@ -107,17 +107,17 @@ test('calls that need no right are few, and tell or change nothing of the cluste
   const described = 'GET_HEALTH GET_VERSION GET_METRICS GET_LOGGING_LEVEL';
   expect(free).toEqual([
     {
-      OPERATOR_CALL_NEEDS: `UNKNOWN ${described} GET_MASTER`,
-      SCHEDULER_CALL_NEEDS:
+      MASTER_CALL_PERMISSIONS: `UNKNOWN ${described} GET_MASTER`,
+      SCHEDULER_CALL_PERMISSIONS:
         'UNKNOWN TEARDOWN DECLINE ACCEPT_INVERSE_OFFERS DECLINE_INVERSE_OFFERS REVIVE KILL SHUTDOWN ACKNOWLEDGE ' +
         'ACKNOWLEDGE_OPERATION_STATUS RECONCILE RECONCILE_OPERATIONS MESSAGE REQUEST SUPPRESS',
-      EXTENSION_CALL_NEEDS:
+      MASTER_EXTENSION_CALL_PERMISSIONS:
         'UNKNOWN GET_INFO WHOAMI GET_TICKET STORE_READ STORE_WRITE STORE_WATCH LEASE_TAKE LEASE_RELEASE LEASE_GET',
     },
     {
-      OPERATOR_CALL_NEEDS: `UNKNOWN ${described} GET_AGENT`,
-      EXECUTOR_CALL_NEEDS: 'UNKNOWN SUBSCRIBE UPDATE MESSAGE HEARTBEAT',
-      EXTENSION_CALL_NEEDS: 'UNKNOWN LIST_IMAGES LIST_NETWORKS',
+      OPERATOR_CALL_PERMISSIONS: `UNKNOWN ${described} GET_AGENT`,
+      EXECUTOR_CALL_PERMISSIONS: 'UNKNOWN SUBSCRIBE UPDATE MESSAGE HEARTBEAT',
+      EXTENSION_CALL_PERMISSIONS: 'UNKNOWN LIST_IMAGES LIST_NETWORKS',
     },
   ]);
 });

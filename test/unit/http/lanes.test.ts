@@ -6,12 +6,12 @@ import { gunzipSync } from 'node:zlib';
 import { afterEach, describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { BodyBudget } from '../../../src/http/body.js';
-import type { HttpTransport } from '../../../src/http/carrier.js';
 import type { Exchange } from '../../../src/http/exchange.js';
+import { FastPathConnection } from '../../../src/http/fast-path/connection.js';
+import { FastPathReader } from '../../../src/http/fast-path/reader.js';
+import { ResponseSerializer } from '../../../src/http/fast-path/response-serializer.js';
 import { DEFAULT_HTTP_LIMITS, type HttpLimits } from '../../../src/http/http-limits.js';
-import { ResponseSerializer } from '../../../src/http/lanes/answer-texts.js';
-import { FastPathConnection } from '../../../src/http/lanes/lane.js';
-import { FastPathReader } from '../../../src/http/lanes/lane-reader.js';
+import type { HttpTransport } from '../../../src/http/transport.js';
 import { newAuthority, ringOf } from '../../harness/identities.js';
 import { rawClient, startServer, type TestRoute, type TestServer, until } from './fixture.js';
 

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { createLogger } from '../../../src/base/system/logger.js';
 import { CallDecoder } from '../../../src/http/large/call-decoder.js';
-import { TreeAssembler, splitTree } from '../../../src/http/large/pieces.js';
+import { splitTree, TreeAssembler } from '../../../src/http/large/tree-chunks.js';
 import * as master from '../../../src/wire/gen/master.js';
 import { encodeMessage } from '../../../src/wire/message-body.js';
 

@@ -1,15 +1,15 @@
 // What a browser may ask of a master or an agent on behalf of a page that is not theirs: nothing that acts, no scripts.
 import { request as httpRequest } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
 import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
-import type { AgentHandlerContext } from '../../../src/daemon/agent/http/site.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
 import { addMasterRoutes } from '../../../src/daemon/master/http/routes.js';
-import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
 import { PUBLIC_ACCESS } from '../../../src/http/access.js';
+import { isForbiddenCrossSite } from '../../../src/http/csrf-guard.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer, type UpgradeHandler } from '../../../src/http/server.js';
-import { isForbiddenCrossSite } from '../../../src/http/site-guard.js';
 import { silentLogger } from './fixture.js';
 
 const HOST = '127.0.0.1:5050';
@@ -51,7 +51,9 @@ describe('whose page', () => {
     expect(isForbiddenCrossSite(link, { acts: false, asScript: false })).toBe(false);
     expect(isForbiddenCrossSite(link, { acts: false, asScript: true })).toBe(true);
     expect(isForbiddenCrossSite({ ...link, 'sec-fetch-dest': 'script' }, { acts: false, asScript: false })).toBe(true);
-    expect(isForbiddenCrossSite({ ...link, 'sec-fetch-site': 'same-site' }, { acts: false, asScript: true })).toBe(false);
+    expect(isForbiddenCrossSite({ ...link, 'sec-fetch-site': 'same-site' }, { acts: false, asScript: true })).toBe(
+      false,
+    );
   });
 });
 

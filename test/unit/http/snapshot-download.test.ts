@@ -4,7 +4,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { createSnapshotDownload, type SnapshotDownloadContext } from '../../../src/daemon/master/http/snapshot-download.js';
+import {
+  createSnapshotDownload,
+  type SnapshotDownloadContext,
+} from '../../../src/daemon/master/http/extension/snapshot-download.js';
 import { rawClient, startServer, type TestServer, until } from './fixture.js';
 
 const MIB = 1024 * 1024;

@@ -3,8 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { parseImageReference } from '../../../src/runtime/provision/reference.js';
 import { parseChallenges } from '../../../src/runtime/provision/registry/challenge.js';
 import { findCredentials } from '../../../src/runtime/provision/registry/docker-config.js';
+import { registryEndpointsOf } from '../../../src/runtime/provision/registry/endpoints.js';
 import { findNearTags } from '../../../src/runtime/provision/registry/near-tags.js';
-import { registryEndpointsOf } from '../../../src/runtime/provision/registry/places.js';
 
 describe('an image is looked for', () => {
   const choice = {

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
 import type { LibprocessLimits } from '../../../src/daemon/libprocess/limits.js';
-import { type IncomingDriverMessage, LibprocessTransport } from '../../../src/daemon/libprocess/post-office.js';
+import { type IncomingDriverMessage, LibprocessTransport } from '../../../src/daemon/libprocess/transport.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import type { HttpLimits } from '../../../src/http/http-limits.js';
 import { LibprocessPeer, type PeerOptions } from '../../harness/libprocess-peer.js';

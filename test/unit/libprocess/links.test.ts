@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { LibprocessTransport } from '../../../src/daemon/libprocess/post-office.js';
+import type { LibprocessTransport } from '../../../src/daemon/libprocess/transport.js';
 import { until } from '../http/fixture.js';
 import { startOffice, startPeer, startPort } from './fixture.js';
 

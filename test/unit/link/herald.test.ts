@@ -1,5 +1,9 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { LeaderChangeNotifier, plaintextReconnectJitterMs, NOTIFY_BATCH } from '../../../src/daemon/link/herald.js';
+import {
+  LeaderChangeNotifier,
+  NOTIFY_BATCH,
+  plaintextReconnectJitterMs,
+} from '../../../src/daemon/link/leader-change-notifier.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());

@@ -9,7 +9,7 @@ import { systemClock } from '../../../src/base/system/clock.js';
 import { LinkAcceptor, type LinkLeadership } from '../../../src/daemon/link/link-acceptor.js';
 import { LinkClient } from '../../../src/daemon/link/link-client.js';
 import { LINK_PATH, LINK_UPGRADE_PROTOCOL, type LinkLimits } from '../../../src/daemon/link/link-protocol.js';
-import { BATCH_LIMIT } from '../../../src/daemon/link/registration-line.js';
+import { BATCH_LIMIT } from '../../../src/daemon/link/registration-queue.js';
 import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';

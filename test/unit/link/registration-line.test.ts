@@ -2,13 +2,13 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
-  BUSY_INTERVAL_MS,
   BATCH_LIMIT,
+  BUSY_INTERVAL_MS,
+  MAX_BATCHES_PER_TICK,
   MAX_WAITING_BYTES,
   MAX_WAITING_COUNT,
-  MAX_BATCHES_PER_TICK,
   RegistrationQueue,
-} from '../../../src/daemon/link/registration-line.js';
+} from '../../../src/daemon/link/registration-queue.js';
 
 class Line {
   isBusy = false;

@@ -103,7 +103,9 @@ export class FakeMaster {
         return take(...upgrade);
       },
     });
-    const takeLink: UpgradeRoute['take'] = relays ? this.relay.takeLink : (...upgrade) => this.acceptor.upgrade(...upgrade);
+    const takeLink: UpgradeRoute['take'] = relays
+      ? this.relay.takeLink
+      : (...upgrade) => this.acceptor.upgrade(...upgrade);
     const upgrades = new Map([[LINK_UPGRADE_PROTOCOL, noted(this.sockets.links, takeLink)]]);
     if (relays) upgrades.set(TRUNK_UPGRADE_PROTOCOL, noted(this.sockets.trunks, this.relay.takeTrunk));
     this.#server = new HttpServer({

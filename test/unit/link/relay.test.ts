@@ -8,7 +8,7 @@ import { type DialOutcome, dialLink } from '../../../src/daemon/link/link-dial.j
 import { LINK_UPGRADE_PROTOCOL, switchingProtocolsResponse } from '../../../src/daemon/link/link-protocol.js';
 import { heartbeatIntervalFor, relayTimes } from '../../../src/daemon/link/relay/relay-times.js';
 import { TRUNK_UPGRADE_PROTOCOL } from '../../../src/daemon/link/relay/trunk.js';
-import { relaysAgents } from '../../../src/daemon/master/agent-relay.js';
+import { relaysAgents } from '../../../src/daemon/master/term/agent-relay.js';
 import type { Trust } from '../../../src/net/trust.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as link from '../../../src/wire/gen/mesoctl-link.js';
@@ -251,7 +251,9 @@ describe('agents go elsewhere', () => {
       const said = [{ held: { silence_ms: 50 } }, ...records].map((one) =>
         encodeRecord(encodeProtobuf(link.LinkRecord, one)),
       );
-      socket.write(Buffer.concat([Buffer.from(switchingProtocolsResponse(LINK_UPGRADE_PROTOCOL, { holds: true })), ...said]));
+      socket.write(
+        Buffer.concat([Buffer.from(switchingProtocolsResponse(LINK_UPGRADE_PROTOCOL, { holds: true })), ...said]),
+      );
     });
     await once(hanging.listen(0, '127.0.0.1'), 'listening');
     atEnd(() => [hanging.close(), ...sockets.map((socket) => socket.destroy())]);

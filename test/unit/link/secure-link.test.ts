@@ -8,8 +8,8 @@ import { RequestAuthenticator } from '../../../src/daemon/http/callers/request-a
 import { LinkAcceptor } from '../../../src/daemon/link/link-acceptor.js';
 import { LinkClient } from '../../../src/daemon/link/link-client.js';
 import { LINK_PATH, LINK_UPGRADE_PROTOCOL } from '../../../src/daemon/link/link-protocol.js';
-import { LoginRateLimiter } from '../../../src/http/guesses.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
+import { LoginRateLimiter } from '../../../src/http/login-rate-limiter.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
 import type { SecurePort } from '../../../src/net/secure-port.js';

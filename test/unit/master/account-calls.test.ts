@@ -9,10 +9,15 @@ import {
   handleAccountCall,
   isAccountCall,
   whoAmI,
-} from '../../../src/daemon/master/http/account-calls.js';
-import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
-import { type Caller, ANONYMOUS_CALLER, SERVICES_CALLER } from '../../../src/security/caller.js';
-import { createCertificateAuthority, createKey, issueNodeCertificate, pinOf } from '../../../src/security/certificates/certificate.js';
+} from '../../../src/daemon/master/http/extension/account-calls.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
+import { ANONYMOUS_CALLER, type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
+import {
+  createCertificateAuthority,
+  createKey,
+  issueNodeCertificate,
+  pinOf,
+} from '../../../src/security/certificates/certificate.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import { MAX_TICKET_BYTES, verifyTicket } from '../../../src/security/tickets/tickets.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
@@ -47,7 +52,12 @@ beforeEach(async () => {
 });
 
 function siteWith(of: AccountServices | undefined): MasterHandlerContext {
-  return { config: {}, desk: of, clock, view: () => ({ agents: new Map([['a-S1', {}]]) }) } as unknown as MasterHandlerContext;
+  return {
+    config: {},
+    desk: of,
+    clock,
+    view: () => ({ agents: new Map([['a-S1', {}]]) }),
+  } as unknown as MasterHandlerContext;
 }
 
 function answer(call: api.Call, caller: Caller, at = site) {

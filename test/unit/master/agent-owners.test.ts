@@ -1,7 +1,7 @@
 // Whoever learns the id of an agent cannot be that agent.
 import { expect, it } from 'vitest';
-import { AgentOwners } from '../../../src/daemon/master/agent-owners.js';
-import { type RecordStore, RecordCache } from '../../../src/daemon/master/registry/record-book.js';
+import { AgentOwners } from '../../../src/daemon/master/ca/agent-owners.js';
+import { RecordCache, type RecordStore } from '../../../src/daemon/master/registry/record-store.js';
 import { silentLogger } from '../http/fixture.js';
 import { Harness } from './support/harness.js';
 

@@ -202,7 +202,14 @@ describe('Reregister of a registered agent', () => {
     agent.connect().connectionId = connectionId;
     const reregister = { agent_info: agent.info, version: '1.0.0', tasks: [...agent.tasks.values()] };
     const frame = { channel: 1, sequence: 1, term: 1, reregister };
-    harness.send({ kind: 'agent-frame', connectionId, channel: 1, remoteIp: '10.9.9.9', caller: ANONYMOUS_CALLER, frame });
+    harness.send({
+      kind: 'agent-frame',
+      connectionId,
+      channel: 1,
+      remoteIp: '10.9.9.9',
+      caller: ANONYMOUS_CALLER,
+      frame,
+    });
     expect(agent.received('shutdown')).toEqual([]);
     expect(harness.core.view.agents.get(agent.id)).toMatchObject({ connected: true, ip: '10.9.9.9' });
   });

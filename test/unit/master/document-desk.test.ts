@@ -2,11 +2,11 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { integer } from '../../../src/daemon/http/legacy-json.js';
 import { PagedItem, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
-import { ResponseCache, type IncrementalRender } from '../../../src/daemon/master/documents/document-desk.js';
-import { ResponseBuilder } from '../../../src/daemon/master/documents/draft.js';
-import { JsonEntrySerializer, JsonPages, jsonTemplateOf } from '../../../src/daemon/master/documents/json-parts.js';
-import { ChunkCache } from '../../../src/daemon/master/documents/piece-store.js';
-import { TimeSlice } from '../../../src/daemon/master/documents/turn.js';
+import { ChunkCache } from '../../../src/daemon/master/state-cache/chunk-cache.js';
+import { JsonEntrySerializer, JsonPages, jsonTemplateOf } from '../../../src/daemon/master/state-cache/json-parts.js';
+import { ResponseBuilder } from '../../../src/daemon/master/state-cache/response-builder.js';
+import { type IncrementalRender, ResponseCache } from '../../../src/daemon/master/state-cache/response-cache.js';
+import { TimeSlice } from '../../../src/daemon/master/state-cache/time-slice.js';
 import { BodyPart, byteLengthOfParts, joinParts } from '../../../src/http/body-parts.js';
 
 class Counter extends PagedItem {

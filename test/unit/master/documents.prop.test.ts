@@ -3,21 +3,21 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { stringifyLegacy } from '../../../src/daemon/http/legacy-json.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
-import { filterCluster } from '../../../src/daemon/master/core/read/seen-cluster.js';
-import { ViewAuthorizer } from '../../../src/daemon/master/core/validation/eyes.js';
-import type { RenderFunction } from '../../../src/daemon/master/documents/document-desk.js';
-import { ResponseBuilder } from '../../../src/daemon/master/documents/draft.js';
-import { jsonTemplateOf } from '../../../src/daemon/master/documents/json-parts.js';
-import { wholeMessage } from '../../../src/daemon/master/documents/message-parts.js';
-import { ChunkCache } from '../../../src/daemon/master/documents/piece-store.js';
-import { TimeSlice } from '../../../src/daemon/master/documents/turn.js';
-import { isLargeRead, largeResponseTemplate } from '../../../src/daemon/master/http/large-reads.js';
-import { writeRoles } from '../../../src/daemon/master/http/legacy-roles.js';
-import { describeState } from '../../../src/daemon/master/http/legacy-state.js';
-import { writeSummary } from '../../../src/daemon/master/http/legacy-summary.js';
-import { writeTasks } from '../../../src/daemon/master/http/legacy-tasks.js';
-import { writeListed } from '../../../src/daemon/master/http/listed-reads.js';
-import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
+import { filterCluster } from '../../../src/daemon/master/core/read/filtered-cluster.js';
+import { ViewAuthorizer } from '../../../src/daemon/master/core/validation/view-authorizer.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
+import { writeRoles } from '../../../src/daemon/master/http/legacy/roles.js';
+import { describeState } from '../../../src/daemon/master/http/legacy/state.js';
+import { writeSummary } from '../../../src/daemon/master/http/legacy/state-summary.js';
+import { writeTasks } from '../../../src/daemon/master/http/legacy/tasks.js';
+import { isLargeRead, largeResponseTemplate } from '../../../src/daemon/master/http/v1/large-reads.js';
+import { writeListed } from '../../../src/daemon/master/http/v1/listed-reads.js';
+import { ChunkCache } from '../../../src/daemon/master/state-cache/chunk-cache.js';
+import { jsonTemplateOf } from '../../../src/daemon/master/state-cache/json-parts.js';
+import { wholeMessage } from '../../../src/daemon/master/state-cache/message-parts.js';
+import { ResponseBuilder } from '../../../src/daemon/master/state-cache/response-builder.js';
+import type { RenderFunction } from '../../../src/daemon/master/state-cache/response-cache.js';
+import { TimeSlice } from '../../../src/daemon/master/state-cache/time-slice.js';
 import { joinParts } from '../../../src/http/body-parts.js';
 import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import type { Approver } from '../../../src/security/rules/approver.js';
@@ -38,7 +38,12 @@ const moves = fc.array(fc.record<Move>({ kind: fc.constantFrom(...MOVE_KINDS), w
 
 function siteOf(view: MasterView): MasterHandlerContext {
   const config = { flags: { port: '5050' } };
-  return { view: () => view, masterInfo: view.masterInfo, productVersion: '1.0.0', config } as unknown as MasterHandlerContext;
+  return {
+    view: () => view,
+    masterInfo: view.masterInfo,
+    productVersion: '1.0.0',
+    config,
+  } as unknown as MasterHandlerContext;
 }
 
 /** Shows where they part: the whole would say nothing. */
@@ -69,7 +74,8 @@ function checkAnswers(view: MasterView, format: MessageFormat, draft: ResponseBu
 
 /** Those that take more than putting pieces together: each time one question of each kind. */
 function checkWorkedOut(view: MasterView, store: ChunkCache, time: number): void {
-  const same = (write: RenderFunction, whole: unknown) => expectSame(writeNow(write, store).toString(), stringifyLegacy(whole));
+  const same = (write: RenderFunction, whole: unknown) =>
+    expectSame(writeNow(write, store).toString(), stringifyLegacy(whole));
   same((draft) => writeSummary(siteOf(view), draft), describeSummary(siteOf(view)));
   const queries = queriesOf(view);
   const query = new URLSearchParams(queries[time % queries.length]);

@@ -1,7 +1,7 @@
 // Whose event streams go on when an account or a token is no more.
 import { afterEach, expect, it } from 'vitest';
-import { EventStreams } from '../../../src/daemon/master/event-streams.js';
-import type { PendingExchange } from '../../../src/daemon/master/pending-exchanges.js';
+import { EventStreams } from '../../../src/daemon/master/term/event-streams.js';
+import type { PendingExchange } from '../../../src/daemon/master/term/pending-exchanges.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { startServer, type TestServer, until } from '../http/fixture.js';
 

@@ -1,9 +1,9 @@
 // What tools of Mesos read from a master's documents and from GET_ROLES: which things are in them, as Mesos writes them.
 import { describe, expect, it } from 'vitest';
-import { handleTasks } from '../../../src/daemon/master/http/legacy-endpoints.js';
-import { writeRoles } from '../../../src/daemon/master/http/legacy-roles.js';
-import { writeSummary } from '../../../src/daemon/master/http/legacy-summary.js';
-import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
+import { handleTasks } from '../../../src/daemon/master/http/legacy/read-endpoints.js';
+import { writeRoles } from '../../../src/daemon/master/http/legacy/roles.js';
+import { writeSummary } from '../../../src/daemon/master/http/legacy/state-summary.js';
 import type { Exchange } from '../../../src/http/exchange.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { cpusMem, Harness, resource } from './support/harness.js';

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { MasterShell } from '../../../src/daemon/master/master-shell.js';
-import type { MasterTerm } from '../../../src/daemon/master/master-term.js';
 import type { RegistryLeadership } from '../../../src/daemon/master/registry/registry.js';
+import { MasterShell } from '../../../src/daemon/master/term/master-shell.js';
+import type { MasterTerm } from '../../../src/daemon/master/term/master-term.js';
 import { MemoryRegistryStore } from '../../harness/memory-registry.js';
 
 const leading = (term: number): RegistryLeadership => ({

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { Timers } from '../../../src/base/timers.js';
-import { BATCH_LIMIT } from '../../../src/daemon/link/registration-line.js';
+import { BATCH_LIMIT } from '../../../src/daemon/link/registration-queue.js';
 import type { MasterEvent } from '../../../src/daemon/master/core/protocol.js';
-import { MAX_STEP_EVENTS } from '../../../src/daemon/master/event-loop.js';
+import { MAX_STEP_EVENTS } from '../../../src/daemon/master/term/event-loop.js';
 import { AllocationSchedule } from '../../../src/offers/allocator/allocation-schedule.js';
 import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { BookkeepingAllocator } from './support/bookkeeping-allocator.js';

@@ -2,8 +2,8 @@
 
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { authorizeLaunch } from '../../../src/daemon/master/core/validation/rights.js';
-import type { Caller, AccessLevel } from '../../../src/security/caller.js';
+import { authorizeLaunch } from '../../../src/daemon/master/core/validation/authorization.js';
+import type { AccessLevel, Caller } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import type { Approver } from '../../../src/security/rules/approver.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';

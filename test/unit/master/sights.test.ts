@@ -2,9 +2,9 @@
 import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
+import { filterCluster } from '../../../src/daemon/master/core/read/filtered-cluster.js';
 import { describeCalls } from '../../../src/daemon/master/core/read/framework-calls.js';
-import { filterCluster } from '../../../src/daemon/master/core/read/seen-cluster.js';
-import { ViewAuthorizer } from '../../../src/daemon/master/core/validation/eyes.js';
+import { ViewAuthorizer } from '../../../src/daemon/master/core/validation/view-authorizer.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import type { Approver } from '../../../src/security/rules/approver.js';

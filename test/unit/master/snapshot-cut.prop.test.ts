@@ -1,7 +1,7 @@
 // A watcher's picture, put together of pages and changes that come in any order in which they can: it ends as the store is, and no key ever goes back.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { SnapshotMerger } from '../../../src/daemon/master/store/snapshot-cut.js';
+import { SnapshotMerger } from '../../../src/daemon/master/store/snapshot-merger.js';
 import type * as store from '../../../src/wire/gen/mesoctl-store.js';
 
 const KEYS = ['a', 'b', 'c', 'd', '\uffee', '\u{1f600}'];

@@ -4,12 +4,12 @@ import { Timers } from '../../../src/base/timers.js';
 import { MAX_CHANNELS_PER_CONNECTION } from '../../../src/daemon/master/core/limits.js';
 import { BoundedHistory, trimOldest } from '../../../src/daemon/master/core/model/bounded-history.js';
 import { sameMessage } from '../../../src/daemon/master/core/model/equality.js';
-import { IncrementalWork } from '../../../src/daemon/master/core/step/jobs.js';
+import { IncrementalWork } from '../../../src/daemon/master/core/step/incremental-work.js';
+import { KeyedQueue } from '../../../src/daemon/master/core/step/keyed-queue.js';
 import { Outbox } from '../../../src/daemon/master/core/step/outbox.js';
 import { nextPeriodMs } from '../../../src/daemon/master/core/step/periodic.js';
 import { RegistryChanges } from '../../../src/daemon/master/core/step/registry-changes.js';
 import { RemovalLimiter } from '../../../src/daemon/master/core/step/removal-limiter.js';
-import { KeyedQueue } from '../../../src/daemon/master/core/step/turns.js';
 import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { Harness } from './support/harness.js';
 

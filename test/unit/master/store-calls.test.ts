@@ -1,10 +1,14 @@
 // Who may use which namespace of the store, and what schedulers may do by a lease.
 import { expect, test } from 'vitest';
 import { type Rejection, reject } from '../../../src/base/rejection.js';
-import type { MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
-import { handleStoreCall, isStoreCall, checkSchedulerLease } from '../../../src/daemon/master/http/store-calls.js';
+import {
+  checkSchedulerLease,
+  handleStoreCall,
+  isStoreCall,
+} from '../../../src/daemon/master/http/extension/store-calls.js';
+import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
 import type { Exchange } from '../../../src/http/exchange.js';
-import { type Caller, ANONYMOUS_CALLER, SERVICES_CALLER } from '../../../src/security/caller.js';
+import { ANONYMOUS_CALLER, type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as registry from '../../../src/wire/gen/mesoctl-registry.js';
 

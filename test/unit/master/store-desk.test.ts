@@ -2,8 +2,8 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { isRejection, type Rejection } from '../../../src/base/rejection.js';
-import type { StoreService } from '../../../src/daemon/master/store/store-desk.js';
-import { WriteRateLimiter } from '../../../src/daemon/master/store/write-rates.js';
+import type { StoreService } from '../../../src/daemon/master/store/store-service.js';
+import { WriteRateLimiter } from '../../../src/daemon/master/store/write-rate-limiter.js';
 import { SimulatedCluster } from './support/simulated-masters.js';
 
 let cluster: SimulatedCluster;

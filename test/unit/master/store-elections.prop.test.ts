@@ -5,7 +5,7 @@ import { MesoError } from '../../../src/base/error.js';
 import { seededRandom } from '../../../src/base/random.js';
 import { isRejection, type Rejection } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { type Lease, acquireLease } from '../../../src/client/lease.js';
+import { acquireLease, type Lease } from '../../../src/client/lease.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { commitSeed } from '../../harness/commit-seed.js';
 import { budgetedRuns } from '../../harness/random-budget.js';

@@ -6,8 +6,8 @@ import { CompletedTasks } from '../../../src/daemon/master/core/model/completed-
 import { PagedMap } from '../../../src/daemon/master/core/model/paged.js';
 import { TaskRecord } from '../../../src/daemon/master/core/model/task.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
-import { ResponseCache } from '../../../src/daemon/master/documents/document-desk.js';
-import { writeTasks } from '../../../src/daemon/master/http/legacy-tasks.js';
+import { writeTasks } from '../../../src/daemon/master/http/legacy/tasks.js';
+import { ResponseCache } from '../../../src/daemon/master/state-cache/response-cache.js';
 import { joinParts } from '../../../src/http/body-parts.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import { describeTasks } from './support/whole-documents.js';

@@ -4,9 +4,13 @@ import { expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { RequestAuthenticator } from '../../../src/daemon/http/callers/request-authenticator.js';
 import { MasterAccounts } from '../../../src/daemon/master/accounts/master-accounts.js';
-import { createTokenReaders } from '../../../src/daemon/master/callers/token-readers.js';
-import { LoginRateLimiter } from '../../../src/http/guesses.js';
-import { createCertificateAuthority, createKey, issueNodeCertificate } from '../../../src/security/certificates/certificate.js';
+import { createTokenReaders } from '../../../src/daemon/master/auth/token-readers.js';
+import { LoginRateLimiter } from '../../../src/http/login-rate-limiter.js';
+import {
+  createCertificateAuthority,
+  createKey,
+  issueNodeCertificate,
+} from '../../../src/security/certificates/certificate.js';
 import { issueTicket, MASTERS_AUDIENCE } from '../../../src/security/tickets/tickets.js';
 import { MemoryRecordBook } from '../../harness/memory-record-book.js';
 

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { withLeaderWait } from '../../../src/daemon/master/http/leader-only.js';
 import type { RegistryLeadership } from '../../../src/daemon/master/registry/registry.js';
-import { MAX_LEADERLESS_WAIT_MS, LeaderlessWait } from '../../../src/daemon/master/vacancy.js';
+import { LeaderlessWait, MAX_LEADERLESS_WAIT_MS } from '../../../src/daemon/master/term/leaderless-wait.js';
 import { PUBLIC_ACCESS } from '../../../src/http/access.js';
 import type { Exchange } from '../../../src/http/exchange.js';
 

@@ -2,8 +2,8 @@
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
-import type { WebUiAccess } from '../../../src/daemon/master/views/tab-access.js';
 import { ViewsThread } from '../../../src/daemon/master/views/views-thread.js';
+import type { WebUiAccess } from '../../../src/daemon/master/views/web-ui-access.js';
 import type { Caller } from '../../../src/security/caller.js';
 import { silentLogger } from '../http/fixture.js';
 

@@ -1,7 +1,7 @@
 // How the shell asks the allocator why: in slices with turns between them, one question at a time, in a bounded line.
 import { describe, expect, it } from 'vitest';
-import { createWhyHandler, type WhyContext } from '../../../src/daemon/master/http/why.js';
-import type { ExplainResult, IncrementalExplain } from '../../../src/offers/explain/answer.js';
+import { createWhyHandler, type WhyContext } from '../../../src/daemon/master/http/extension/why.js';
+import type { ExplainResult, IncrementalExplain } from '../../../src/offers/explain/types.js';
 import { Harness } from './support/harness.js';
 
 const ANSWER: ExplainResult = {

@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
-import { explainContextOf } from '../../../src/daemon/master/core/read/cluster-facts.js';
+import { explainContextOf } from '../../../src/daemon/master/core/read/explain-context.js';
 import { createAllocator } from '../../../src/offers/allocator/hierarchical-allocator.js';
-import type { ExplainResult, ExplainCode, ExplainQuery, ExplainReason } from '../../../src/offers/explain/answer.js';
+import type { ExplainCode, ExplainQuery, ExplainReason, ExplainResult } from '../../../src/offers/explain/types.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import type * as master from '../../../src/wire/gen/master.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -33,7 +33,9 @@ function allocator() {
 }
 
 /** A pair on h1 and the allocator that its master has. */
-function pairOf(make: typeof offeredPair | typeof busyPair): Pair & { why(question?: Partial<ExplainQuery>): ExplainResult } {
+function pairOf(
+  make: typeof offeredPair | typeof busyPair,
+): Pair & { why(question?: Partial<ExplainQuery>): ExplainResult } {
   const own = allocator();
   const pair = make({ name: 'shop' }, { allocator: own }, H1);
   const why = (question: Partial<ExplainQuery> = {}) =>

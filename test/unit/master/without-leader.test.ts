@@ -3,11 +3,11 @@ import { expect, onTestFinished, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { HTTP_STATUS_OF_REJECTION, type Rejection } from '../../../src/base/rejection.js';
 import { OperatorClient } from '../../../src/client/operator-client.js';
+import { getLeaseHolder } from '../../../src/daemon/master/http/extension/store-calls.js';
+import type { LeaderState, MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
 import { handleReady } from '../../../src/daemon/master/http/leader-only.js';
-import type { LeaderState, MasterHandlerContext } from '../../../src/daemon/master/http/site.js';
-import { getLeaseHolder } from '../../../src/daemon/master/http/store-calls.js';
-import { PendingExchanges } from '../../../src/daemon/master/pending-exchanges.js';
 import { rejectionOfFailure } from '../../../src/daemon/master/registry/registry-result.js';
+import { PendingExchanges } from '../../../src/daemon/master/term/pending-exchanges.js';
 import type { Exchange } from '../../../src/http/exchange.js';
 import { FakeMaster } from '../client/fake-master.js';
 

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { type Metric, sortByName, serializeMetricsSnapshot } from '../../../src/daemon/metrics/snapshot.js';
+import { type Metric, serializeMetricsSnapshot, sortByName } from '../../../src/daemon/metrics/snapshot.js';
 import { collectSystemMetrics } from '../../../src/daemon/metrics/system-metrics.js';
 import { joinParts } from '../../../src/http/body-parts.js';
 
@@ -21,7 +21,9 @@ describe('a snapshot of metrics', () => {
   });
 
   it('writes whole numbers as doubles', async () => {
-    expect(joinParts(await serializeMetricsSnapshot([['master/elected', 1]])).toString()).toBe('{"master/elected":1.0}');
+    expect(joinParts(await serializeMetricsSnapshot([['master/elected', 1]])).toString()).toBe(
+      '{"master/elected":1.0}',
+    );
   });
 
   it('reports unused memory as free, without the caches that could be dropped', ({ onTestFinished }) => {

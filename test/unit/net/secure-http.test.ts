@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { type ConnectionOptions, connect as connectTls, type TLSSocket } from 'node:tls';
 import { afterEach, expect, it } from 'vitest';
 import type { Endpoint } from '../../../src/net/address.js';
-import { dialHttp, createConnectionPool } from '../../../src/net/dial.js';
+import { createConnectionPool, dialHttp } from '../../../src/net/dial.js';
 import { createHttpServer, listen } from '../../../src/net/listen.js';
 import { verifiedPeerOf } from '../../../src/net/peer.js';
 import type { SecurePort } from '../../../src/net/secure-port.js';
@@ -45,7 +45,11 @@ async function serve(
   return { at: await listen(server, { ip: '127.0.0.1', port: 0, backlog: 16 }, () => undefined), server, paths };
 }
 
-async function ask({ ip, port }: Endpoint, trust?: Trust, agent?: ReturnType<typeof createConnectionPool>): Promise<string> {
+async function ask(
+  { ip, port }: Endpoint,
+  trust?: Trust,
+  agent?: ReturnType<typeof createConnectionPool>,
+): Promise<string> {
   const request = dialHttp({ host: ip, port }, { path: '/asked', trust, agent });
   request.end();
   const [response] = (await once(request, 'response')) as [IncomingMessage];

@@ -12,10 +12,10 @@ import {
   type CertificateAuthority,
   createCertificateAuthority,
   createKey,
-  issueNodeCertificate,
   crossSign,
+  issueNodeCertificate,
 } from '../../../src/security/certificates/certificate.js';
-import { crossSignedChainFor } from '../../../src/security/certificates/vouchers.js';
+import { crossSignedChainFor } from '../../../src/security/certificates/cross-signing.js';
 import type { NodeIdentity } from '../../../src/security/identity.js';
 import { identityOf, newAuthority, ringOf } from '../../harness/identities.js';
 
@@ -33,7 +33,8 @@ afterEach(() => {
 async function serve(keys: KeyRing): Promise<number> {
   const server = createHttpServer(
     {},
-    (request, response) => response.setHeader('Connection', 'close').end(verifiedPeerOf(request.socket)?.role ?? 'nobody'),
+    (request, response) =>
+      response.setHeader('Connection', 'close').end(verifiedPeerOf(request.socket)?.role ?? 'nobody'),
     { keys, plain: 'refused' },
   );
   servers.push(server);
@@ -51,7 +52,10 @@ function ask(port: number, trust: Trust): Promise<string> {
   });
 }
 
-const believing = (authority: CertificateAuthority): Trust => ({ role: 'master', authorities: [authority.certificate] });
+const believing = (authority: CertificateAuthority): Trust => ({
+  role: 'master',
+  authorities: [authority.certificate],
+});
 const REFUSED = 'The certificate is of another authority than those of this cluster';
 
 /** How many certificates a server shows to whoever asks for that name. */

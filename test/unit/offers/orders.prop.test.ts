@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { ClusterTotals, AmountsBuffer, Quantities, ScalarNames } from '../../../src/offers/allocator/quantities.js';
+import { AmountsBuffer, ClusterTotals, Quantities, ScalarNames } from '../../../src/offers/allocator/quantities.js';
 import { RefuseFilters } from '../../../src/offers/allocator/refuse-filters.js';
 import { ShareTable } from '../../../src/offers/allocator/share-table.js';
 import { SiblingOrder } from '../../../src/offers/allocator/sibling-order.js';

@@ -152,7 +152,12 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
         },
     ),
   ],
-  ['constraints are ignored', /constraint is against it/, EVERYTHING, plant(AllocatorClient, 'accepts', () => () => true)],
+  [
+    'constraints are ignored',
+    /constraint is against it/,
+    EVERYTHING,
+    plant(AllocatorClient, 'accepts', () => () => true),
+  ],
   [
     'an agent that changed is not looked at again',
     /constraint is against it|was not offered/,

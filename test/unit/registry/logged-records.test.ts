@@ -1,7 +1,7 @@
 // What a master's main thread makes of what its log shares.
 import { expect, test } from 'vitest';
-import { ReplicatedRecords } from '../../../src/daemon/master/registry/logged-records.js';
-import type { RecordKey } from '../../../src/daemon/master/registry/record-book.js';
+import type { RecordKey } from '../../../src/daemon/master/registry/record-store.js';
+import { ReplicatedRecords } from '../../../src/daemon/master/registry/replicated-records.js';
 import { encodeProtobuf } from '../../../src/wire/codec.js';
 import * as registry from '../../../src/wire/gen/mesoctl-registry.js';
 

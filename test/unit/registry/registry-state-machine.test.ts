@@ -8,7 +8,6 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { afterEach, describe, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import type { RegistryState } from '../../../src/daemon/master/core/protocol.js';
-import { ReplicatedRecords } from '../../../src/daemon/master/registry/logged-records.js';
 import {
   decodeRegistryState,
   decodeResults,
@@ -22,6 +21,7 @@ import { registryFile } from '../../../src/daemon/master/registry/registry-locat
 import { MAX_TOMBSTONES } from '../../../src/daemon/master/registry/registry-machine.js';
 import { MIGRATIONS } from '../../../src/daemon/master/registry/registry-schema.js';
 import { RegistryStateMachine } from '../../../src/daemon/master/registry/registry-state-machine.js';
+import { ReplicatedRecords } from '../../../src/daemon/master/registry/replicated-records.js';
 import { timeCrc } from '../../../src/daemon/master/registry/row-checksums.js';
 import { AGENTS_PER_CHUNK } from '../../../src/daemon/master/registry/stored-agents.js';
 import { storeLimits } from '../../../src/daemon/master/store/limits.js';

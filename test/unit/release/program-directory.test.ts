@@ -14,7 +14,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { chooseUnpackRoot, keepInUse, removeUnusedBuilds, unpack } from '../../../src/cli/one-file/program-directory.js';
+import {
+  chooseUnpackRoot,
+  keepInUse,
+  removeUnusedBuilds,
+  unpack,
+} from '../../../src/cli/one-file/program-directory.js';
 
 const DAY_MS = 86_400_000;
 const CONTENTS = {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
+import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
+import { type CapabilitySettings, linuxCapabilities } from '../../../src/runtime/isolators/linux-capabilities.js';
 import {
   type CapabilityName,
   capabilitiesNamed,
   describeCapabilities,
   findCapability,
-} from '../../../src/runtime/capability-sets.js';
-import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
-import { type CapabilitySettings, linuxCapabilities } from '../../../src/runtime/isolators/linux-capabilities.js';
+} from '../../../src/runtime/users/capability-sets.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
 const OWN = capabilitiesNamed(['CHOWN', 'KILL', 'NET_RAW', 'NET_ADMIN', 'SYS_ADMIN']);

@@ -6,8 +6,8 @@ import { systemClock } from '../../../src/base/system/clock.js';
 import { Cgroup } from '../../../src/runtime/cgroups/cgroup.js';
 import { cpuMax, cpuStatistics, cpuWeight, parseCpuLimit } from '../../../src/runtime/cgroups/cpu.js';
 import {
-  findCgroupHierarchy,
   findAncestorWithProcesses,
+  findCgroupHierarchy,
   findWritableAncestor,
   parseCgroupMounts,
   parseControllers,

@@ -1,8 +1,8 @@
 /** Which of several containerizers gets a container, and who is asked about it afterwards. */
 import { beforeEach, describe, expect, it } from 'vitest';
+import { ComposingContainerizer } from '../../../src/runtime/composing-containerizer.js';
 import type { ContainerSpec, KnownContainer } from '../../../src/runtime/containerizer.js';
 import { checkContainerizers, containerizerFor } from '../../../src/runtime/containerizer-names.js';
-import { ComposingContainerizer } from '../../../src/runtime/containerizers.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { FakeContainerizer } from '../agent/fake-containerizer.js';
 
@@ -31,7 +31,8 @@ function known(containerId: string, containerizer?: KnownContainer['containerize
 describe('several containerizers', () => {
   let mesosOnes: FakeContainerizer;
   let docker: FakeDocker;
-  const create = (...enabled: string[]) => new ComposingContainerizer({ enabled, mesos: mesosOnes, others: { docker } });
+  const create = (...enabled: string[]) =>
+    new ComposingContainerizer({ enabled, mesos: mesosOnes, others: { docker } });
   const begin = () => Promise.resolve();
 
   beforeEach(() => {

@@ -6,13 +6,13 @@ import { devices } from '../../../src/daemon/config/limit-kinds.js';
 import { findAllowedDevices } from '../../../src/runtime/devices/allowed-devices.js';
 import { compileDeviceRules } from '../../../src/runtime/devices/device-program.js';
 import {
+  DEFAULT_DEVICE_RULES,
   type DeviceRule,
-  mergeDeviceRules,
   MAY_ALL,
   MAY_MKNOD,
   MAY_READ,
   MAY_WRITE,
-  DEFAULT_DEVICE_RULES,
+  mergeDeviceRules,
 } from '../../../src/runtime/devices/device-rules.js';
 
 interface Question {
@@ -67,7 +67,9 @@ describe('a program for devices', () => {
         fc.array(rule, { maxLength: 6 }),
         fc.record({ type, major: number, minor: number, access }),
         (rules, question) => {
-          expect(ask(compileDeviceRules(rules), question)).toBe(mergeDeviceRules(rules).some((one) => allows(one, question)));
+          expect(ask(compileDeviceRules(rules), question)).toBe(
+            mergeDeviceRules(rules).some((one) => allows(one, question)),
+          );
         },
       ),
     );

@@ -3,11 +3,11 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ContainerStateStore } from '../../../src/runtime/container-memory.js';
-import { GpuAllocator, parseUuids } from '../../../src/runtime/devices/gpu-shares.js';
+import { GpuAllocator, parseUuids } from '../../../src/runtime/devices/gpu-allocator.js';
 import { findNvidia, type Gpu, requireNvidia } from '../../../src/runtime/devices/nvidia.js';
 import { driverMounts, driverVariables } from '../../../src/runtime/devices/nvidia-files.js';
 import { detectResources } from '../../../src/runtime/fingerprint/detect-resources.js';
+import { ContainerStateStore } from '../../../src/runtime/state/container-state-store.js';
 import { makeNvidiaTree, uuidOf } from '../../harness/nvidia-tree.js';
 
 const FIRST = '00000000-0000-4000-8000-000000000001';

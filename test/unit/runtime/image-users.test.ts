@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { afterAll, describe, expect, it } from 'vitest';
 import { readImageFile } from '../../../src/runtime/docker-semantics/image-file.js';
 import { resolveImageUser } from '../../../src/runtime/docker-semantics/image-user.js';
-import { subordinateUserMap } from '../../../src/runtime/user-map.js';
+import { subordinateUserMap } from '../../../src/runtime/users/user-map.js';
 
 describe('the user of an image', () => {
   const files = {

@@ -4,7 +4,6 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
-import { buildPlan, userOf } from '../../../src/runtime/build-plan.js';
 import { Cgroup, type CgroupWrite } from '../../../src/runtime/cgroups/cgroup.js';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
 import { describeOutsideOom, memoryLimitation } from '../../../src/runtime/isolators/cgroups-mem.js';
@@ -25,8 +24,9 @@ import {
   requireIsolation,
   strongestIsolation,
 } from '../../../src/runtime/isolators/requirements.js';
-import type { MemoryRecord } from '../../../src/runtime/records.js';
-import { findUnsupported } from '../../../src/runtime/support.js';
+import { buildPlan, userOf } from '../../../src/runtime/linux/build-plan.js';
+import type { MemoryRecord } from '../../../src/runtime/state/records.js';
+import { findUnsupported } from '../../../src/runtime/validation/support.js';
 
 const SPEC: ContainerSpec = {
   containerId: '00000000-0000-4000-8000-000000000000',
@@ -87,7 +87,12 @@ describe('what a machine offers', () => {
     trackingErrno: 0,
   };
   const hybrid: IsolationProbeResults = { ...pureV2, cgroupMount: '/sys/fs/cgroup/unified', controllers: ['hugetlb'] };
-  const noCgroup: IsolationProbeResults = { ...pureV2, cgroupMount: undefined, controllers: [], trackingErrno: undefined };
+  const noCgroup: IsolationProbeResults = {
+    ...pureV2,
+    cgroupMount: undefined,
+    controllers: [],
+    trackingErrno: undefined,
+  };
   const ordinaryUser: IsolationProbeResults = { ...pureV2, isRoot: false, trackingErrno: undefined };
   const names = (facts: IsolationProbeResults) => strongestIsolation(facts).isolation;
 

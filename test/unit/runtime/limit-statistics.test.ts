@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { innerLimitStatistics, limitStatistics } from '../../../src/runtime/limit-statistics.js';
+import { innerLimitStatistics, limitStatistics } from '../../../src/runtime/monitoring/limit-statistics.js';
 
 const MB = 1 << 20;
 const machine = { cpus: 16, memBytes: 1000 * MB };

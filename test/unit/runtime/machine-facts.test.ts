@@ -6,8 +6,6 @@ import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
-import { findGroupsOf, findPasswdEntry } from '../../../src/runtime/account-files.js';
-import { runCommand } from '../../../src/runtime/process/run-command.js';
 import {
   descendantsOf,
   findDescendants,
@@ -16,8 +14,10 @@ import {
   isSameProcess,
   type ProcessStat,
   parseProcessStat,
-} from '../../../src/runtime/process-tree.js';
-import { Users } from '../../../src/runtime/users.js';
+} from '../../../src/runtime/process/process-tree.js';
+import { runCommand } from '../../../src/runtime/process/run-command.js';
+import { findGroupsOf, findPasswdEntry } from '../../../src/runtime/users/account-files.js';
+import { Users } from '../../../src/runtime/users/users.js';
 
 const SOURCES = join(import.meta.dirname, '../../../src');
 
@@ -135,7 +135,7 @@ describe('commands', () => {
       import { openSync } from 'node:fs';
       import { systemClock } from ${JSON.stringify(join(SOURCES, 'base/system/clock.ts'))};
       import { runCommand } from ${JSON.stringify(join(SOURCES, 'runtime/process/run-command.ts'))};
-      import { Users } from ${JSON.stringify(join(SOURCES, 'runtime/users.ts'))};
+      import { Users } from ${JSON.stringify(join(SOURCES, 'runtime/users/users.ts'))};
       const openAll = () => { try { for (;;) openSync('/dev/null', 'r'); } catch {} };
       openAll();
       // What was being read when the program began is closed by now.

@@ -1,7 +1,7 @@
 /** Which networks a container may ask for. */
 import { describe, expect, test } from 'vitest';
 import { validateNetworkPorts } from '../../../src/runtime/network/mapped-ports.js';
-import { unsupportedByAll, findUnsupportedExecField } from '../../../src/runtime/support.js';
+import { findUnsupportedExecField, findUnsupportedTaskField } from '../../../src/runtime/validation/support.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { taskInfo } from '../agent/core-harness.js';
 
@@ -13,7 +13,7 @@ const mapping = (host_port: number, container_port = 80): mesos.NetworkInfo => (
 
 describe('a container', () => {
   test('may have networks by name, and the one of its machine', () => {
-    expect(unsupportedByAll(taskInfo('t', { container: container({ name: 'web' }, {}) }))).toBeUndefined();
+    expect(findUnsupportedTaskField(taskInfo('t', { container: container({ name: 'web' }, {}) }))).toBeUndefined();
     expect(findUnsupportedExecField({ value: 'true' }, container({}))).toBeUndefined();
   });
 

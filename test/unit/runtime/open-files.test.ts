@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { openFilesOfTasks } from '../../../src/runtime/open-files.js';
+import { openFilesOfTasks } from '../../../src/runtime/linux/open-files.js';
 
 const limitsOf = (hard: string) =>
   `Limit                     Soft Limit           Hard Limit           Units\nMax open files            ${hard}               ${hard}               files     \n`;

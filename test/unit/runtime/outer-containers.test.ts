@@ -5,9 +5,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { Cgroup } from '../../../src/runtime/cgroups/cgroup.js';
 import type { CgroupRoot } from '../../../src/runtime/cgroups/root.js';
-import { Container } from '../../../src/runtime/container.js';
 import { type ContainerResources, isolator } from '../../../src/runtime/isolators/isolator.js';
-import { OuterContainers } from '../../../src/runtime/outer-containers.js';
+import { Container } from '../../../src/runtime/linux/container.js';
+import { OuterContainers } from '../../../src/runtime/linux/outer-containers.js';
 
 /** Takes long to be written. */
 const SLOW_MB = 500;

@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { ContainerStateStore } from '../../../src/runtime/container-memory.js';
 import type { ProjectQuotas } from '../../../src/runtime/disk/project-quotas.js';
 import { QuotaProjectAllocator } from '../../../src/runtime/disk/projects.js';
+import { ContainerStateStore } from '../../../src/runtime/state/container-state-store.js';
 
 const [A, B, C, D] = ['a', 'b', 'c', 'd'].map((letter) => `${letter.repeat(8)}-0000-4000-8000-000000000000`) as [
   string,
@@ -38,7 +38,12 @@ function open(): QuotaProjectAllocator {
     },
   };
   const memory = new ContainerStateStore(dir);
-  return new QuotaProjectAllocator({ range: [10, 11, 20, 20], workDir: '/work', memory, quotas: quotas as ProjectQuotas });
+  return new QuotaProjectAllocator({
+    range: [10, 11, 20, 20],
+    workDir: '/work',
+    memory,
+    quotas: quotas as ProjectQuotas,
+  });
 }
 
 test('each container has one, those within it the same, and none is had twice', async () => {

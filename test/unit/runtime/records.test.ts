@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { parseContainerRecord, parseStatusRecord } from '../../../src/runtime/records.js';
-import { killedTermination, terminationOf, unknownTermination } from '../../../src/runtime/termination.js';
+import { killedTermination, terminationOf, unknownTermination } from '../../../src/runtime/linux/termination.js';
+import { parseContainerRecord, parseStatusRecord } from '../../../src/runtime/state/records.js';
 
 const STATUS = `mesoctl 1
 launched 1

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Cgroup } from '../../../src/runtime/cgroups/cgroup.js';
 import { lowerMemory } from '../../../src/runtime/cgroups/lower-memory.js';
-import { Container } from '../../../src/runtime/container.js';
 import { type ContainerResources, isolator } from '../../../src/runtime/isolators/isolator.js';
-import { resizeContainers } from '../../../src/runtime/resize.js';
+import { Container } from '../../../src/runtime/linux/container.js';
+import { resizeContainers } from '../../../src/runtime/linux/resize.js';
 
 const MB = 1024 * 1024;
 
@@ -51,7 +51,7 @@ describe('lowerMemory', () => {
   });
 });
 
-describe('resizeAll', () => {
+describe('resizeContainers', () => {
   const sizeOf = (memMb: number): ContainerResources => ({ requests: { cpus: 1, memMb, diskMb: 0 }, limits: {} });
 
   function containerOf(containerId: string, memMb: number): Container {

@@ -15,7 +15,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
-import { explainCopiedWorkDir, openRuntimeDir, removeRuntimeDir } from '../../../src/runtime/runtime-dir.js';
+import { explainCopiedWorkDir, openRuntimeDir, removeRuntimeDir } from '../../../src/runtime/state/runtime-dir.js';
 
 const TMPFS_MAGIC = 0x01021994;
 const MIN_FREE_BYTES = 256 * 1024 * 1024;

@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ALL_CAPABILITIES } from '../../../src/runtime/capability-sets.js';
 import { compileFilter, type SeccompTarget } from '../../../src/runtime/seccomp/filter.js';
 import { ACTIONS, type Condition, parseProfile } from '../../../src/runtime/seccomp/profile.js';
+import { ALL_CAPABILITIES } from '../../../src/runtime/users/capability-sets.js';
 
 const CALLS = ['read', 'write', 'open', 'close', 'clone', 'personality', 'socket', 'execve'];
 const MACHINE: SeccompTarget = {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { toHostIds, userMapOf } from '../../../src/runtime/user-map.js';
+import { toHostIds, userMapOf } from '../../../src/runtime/users/user-map.js';
 
 const ROOT = { uid: 0, gid: 0, groups: [] };
 

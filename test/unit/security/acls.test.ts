@@ -1,7 +1,7 @@
 // What --acls take and refuse, and who may do what by them and by level. Sentences in quotes are those of Mesos.
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { type Caller, type AccessLevel, SERVICES_CALLER } from '../../../src/security/caller.js';
+import { type AccessLevel, type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import { type Action, MESOS_ACTIONS } from '../../../src/security/rules/actions.js';
 import { ALLOWS_EVERYTHING } from '../../../src/security/rules/approver.js';
@@ -175,7 +175,9 @@ it('the services process needs no grants in --acls, but a matching run_tasks rul
   expect(approver.approves(SERVICES_CALLER, 'register_frameworks', { value: 'web' })).toBe(true);
   expect(approver.approves(SERVICES_CALLER, 'run_tasks', { value: 'nobody' })).toBe(true);
   expect(approver.approves(SERVICES_CALLER, 'run_tasks', { value: 'root' })).toBe(false);
-  expect(approver.approves({ ...SERVICES_CALLER, proof: 'token' }, 'register_frameworks', { value: 'web' })).toBe(false);
+  expect(approver.approves({ ...SERVICES_CALLER, proof: 'token' }, 'register_frameworks', { value: 'web' })).toBe(
+    false,
+  );
 });
 
 it('--no-root-submissions forbids tasks as root to every caller, and nothing else', () => {

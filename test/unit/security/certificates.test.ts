@@ -2,7 +2,13 @@
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { createCertificateAuthority, createKey, isNodeKey, issueNodeCertificate, pinOf } from '../../../src/security/certificates/certificate.js';
+import {
+  createCertificateAuthority,
+  createKey,
+  isNodeKey,
+  issueNodeCertificate,
+  pinOf,
+} from '../../../src/security/certificates/certificate.js';
 import { isCertificateName } from '../../../src/security/certificates/names.js';
 import { fingerprintOf, verifyNode } from '../../../src/security/certificates/verify-node.js';
 import type { NodeName } from '../../../src/security/identity.js';

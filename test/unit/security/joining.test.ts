@@ -8,9 +8,9 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import type { Accounts } from '../../../src/daemon/master/accounts/accounts.js';
-import { nodeRecord, nodeRecords, encodeNodeRecord } from '../../../src/daemon/master/authority/node-records.js';
-import { CertificateIssuer } from '../../../src/daemon/master/authority/registrar.js';
-import { addJoiningRoutes } from '../../../src/daemon/master/http/joining.js';
+import { CertificateIssuer } from '../../../src/daemon/master/ca/certificate-issuer.js';
+import { encodeNodeRecord, nodeRecord, nodeRecords } from '../../../src/daemon/master/ca/node-records.js';
+import { addJoiningRoutes } from '../../../src/daemon/master/http/auth/joining.js';
 import { AgentKeys, type AgentKeysOptions } from '../../../src/daemon/security/agent-keys.js';
 import { joinCluster } from '../../../src/daemon/security/join-cluster.js';
 import { loadJoinToken } from '../../../src/daemon/security/join-token.js';
@@ -146,7 +146,9 @@ describe('an agent with a join token', () => {
   });
 
   it('gets no name of a master, however it is written', async () => {
-    await records.change([encodeNodeRecord('m1', { role: 'MASTER', key: 'k', hostname: 'n1.example', address: '10.0.0.1' })]);
+    await records.change([
+      encodeNodeRecord('m1', { role: 'MASTER', key: 'k', hostname: 'n1.example', address: '10.0.0.1' }),
+    ]);
     resolve = async () => ['127.0.0.1'];
     const { ring } = await openAgent(tokens.create(pin(), 'agent'), { hostname: 'N1.Example' });
     const read = new X509Certificate(ring.identity.certificate);
@@ -240,7 +242,14 @@ async function agentOf(days: number, authority = keys.authority, age = 365, name
   const { key } = createKey();
   const node = { role: 'agent', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' } as const;
   const nowMs = Date.now() - age * DAY_MS;
-  const certificate = issueNodeCertificate({ authority, publicKey: publicKeyOf(key), node, names, nowMs, days: age + days });
+  const certificate = issueNodeCertificate({
+    authority,
+    publicKey: publicKeyOf(key),
+    node,
+    names,
+    nowMs,
+    days: age + days,
+  });
   await writeKeys(join(folder, 'agent'), { certificate, key, authorities: [authority.certificate] });
   return node.id;
 }
@@ -361,7 +370,13 @@ describe('the keys of a master', () => {
     const { authority, node } = keys;
     const { authorities, key } = keys.ring.identity;
     const oldNames = [hostname(), 'localhost', '127.0.0.1'];
-    const certificate = issueNodeCertificate({ authority, publicKey: publicKeyOf(key), node, names: oldNames, nowMs: Date.now() });
+    const certificate = issueNodeCertificate({
+      authority,
+      publicKey: publicKeyOf(key),
+      node,
+      names: oldNames,
+      nowMs: Date.now(),
+    });
     await writeKeys(workDir, { certificate, key, authorities, authority });
     const names = ['leader.mesos', 'master.mesos', 'master0.mesos', 'master6.mesos', 'marathon.mesos', 'ns1.mesos'];
     const upgraded = await MasterKeys.open({ config: { workDir, ip: '127.0.0.1' }, clock: systemClock });

@@ -3,9 +3,13 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { readSecurityFile, writeSecurityFile } from '../../../src/daemon/security/cluster-file.js';
 import { hasKeys, type NodeKeys, readKeys, writeKeys } from '../../../src/daemon/security/key-files.js';
-import { createCertificateAuthority, createKey, issueNodeCertificate } from '../../../src/security/certificates/certificate.js';
+import { readSecurityFile, writeSecurityFile } from '../../../src/daemon/security/security-file.js';
+import {
+  createCertificateAuthority,
+  createKey,
+  issueNodeCertificate,
+} from '../../../src/security/certificates/certificate.js';
 
 const nowMs = Date.now();
 const authority = createCertificateAuthority({ nowMs });

@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
-import { type Caller, ACCESS_LEVELS } from '../../../src/security/caller.js';
+import { ACCESS_LEVELS, type Caller } from '../../../src/security/caller.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
 import { MESOS_ACTIONS, type MesosActionName } from '../../../src/security/rules/actions.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';

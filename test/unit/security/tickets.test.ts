@@ -4,9 +4,13 @@ import { SignJWT } from 'jose';
 import { expect, test } from 'vitest';
 import { Rejection } from '../../../src/base/rejection.js';
 import type { Caller } from '../../../src/security/caller.js';
-import { createCertificateAuthority, createKey, issueNodeCertificate } from '../../../src/security/certificates/certificate.js';
+import {
+  createCertificateAuthority,
+  createKey,
+  issueNodeCertificate,
+} from '../../../src/security/certificates/certificate.js';
 import type { NodeRole } from '../../../src/security/identity.js';
-import { issueTicket, MAX_TICKET_BYTES, verifyTicket, TICKET_LIFE_MS } from '../../../src/security/tickets/tickets.js';
+import { issueTicket, MAX_TICKET_BYTES, TICKET_LIFE_MS, verifyTicket } from '../../../src/security/tickets/tickets.js';
 
 const NOW = Date.UTC(2027, 2, 1);
 const authority = createCertificateAuthority({ nowMs: NOW });
@@ -25,7 +29,13 @@ function identityOf(role: NodeRole, of = authority) {
   const { key, publicKey } = createKey();
   return {
     key,
-    certificate: issueNodeCertificate({ authority: of, publicKey, node: { role, id: ID }, names: ['10.0.0.1'], nowMs: NOW }),
+    certificate: issueNodeCertificate({
+      authority: of,
+      publicKey,
+      node: { role, id: ID },
+      names: ['10.0.0.1'],
+      nowMs: NOW,
+    }),
   };
 }
 

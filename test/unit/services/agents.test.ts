@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import type { ServicesEvent } from '../../../src/services/core/protocol.js';
-import { AgentWatcher, type AgentWatcherOptions } from '../../../src/services/shell/agents.js';
+import { AgentWatcher, type AgentWatcherOptions } from '../../../src/services/shell/agent-watcher.js';
 import type * as maintenance from '../../../src/wire/gen/maintenance.js';
 import type * as extension from '../../../src/wire/gen/mesoctl-api.js';
 import { silentLogger, until } from '../http/fixture.js';

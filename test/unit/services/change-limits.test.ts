@@ -1,6 +1,6 @@
 /** Limits on deployments and on the archive of deleted apps, with the real core in virtual time. */
 import { expect, it } from 'vitest';
-import { isGap } from '../../../src/services/core/archive.js';
+import { isGap } from '../../../src/services/core/apps/archive.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec } from '../../sim/services/specs.js';
 import { World } from '../../sim/services/world.js';

@@ -5,7 +5,7 @@ import type { Lease, StoreChange, StoreClient } from '../../../src/client/store.
 import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol.js';
 import { EventLoop, type ShellEffect } from '../../../src/services/shell/event-loop.js';
 import { StoreWriter } from '../../../src/services/shell/store-writer.js';
-import { RecordCodec } from '../../../src/services/store/kept-records.js';
+import { RecordCodec } from '../../../src/services/store/record-codec.js';
 import { until } from '../http/fixture.js';
 
 const put = (id: string): ServicesEffect => ({

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { findIdClash } from '../../../src/services/core/id-clashes.js';
+import { findIdClash } from '../../../src/services/core/apps/id-clashes.js';
 import type { App } from '../../../src/services/core/model.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 

@@ -5,7 +5,7 @@ import type { RecordName, StoredRecord } from '../../../src/services/core/protoc
 import type { Job, Run } from '../../../src/services/jobs/protocol.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
-import { type DecodedRecords, RecordCodec, type RecordChange } from '../../../src/services/store/kept-records.js';
+import { type DecodedRecords, type RecordChange, RecordCodec } from '../../../src/services/store/record-codec.js';
 
 /** Few, so that changes meet; one is longer than a key may be. */
 const ids = fc.constantFrom(

@@ -5,7 +5,7 @@ import { seededRandom } from '../../../src/base/random.js';
 import type { App, Instance } from '../../../src/services/core/model.js';
 import type { StoredRecord } from '../../../src/services/core/protocol.js';
 import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
-import { RecordCodec } from '../../../src/services/store/kept-records.js';
+import { RecordCodec } from '../../../src/services/store/record-codec.js';
 import type { KeyChanges } from '../../../src/services/store/value-parts.js';
 
 type Store = Map<string, Uint8Array>;

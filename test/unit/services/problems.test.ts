@@ -2,7 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { App, Instance, Rollout, TaskFailure } from '../../../src/services/core/model.js';
 import { appStatusOf, jobProblemOf } from '../../../src/services/core/problems.js';
-import type { ReservationStatus, ServicesView, LaunchQueueStatus } from '../../../src/services/core/view.js';
+import type { LaunchQueueStatus, ReservationStatus, ServicesView } from '../../../src/services/core/view.js';
 import { problemMetrics } from '../../../src/services/http/problem-metrics.js';
 import type { Job, Run } from '../../../src/services/jobs/protocol.js';
 import { specOf, VERSION } from '../apps/fixtures.js';

@@ -1,9 +1,9 @@
 /** The reconciler has separate rules for launching and for stopping. If two of them disagree, the scheduler loops forever. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { InstanceIndex } from '../../../src/services/core/census.js';
 import type { App, Instance, Rollout } from '../../../src/services/core/model.js';
-import { reconcileApp } from '../../../src/services/core/reconcile-app.js';
+import { reconcileApp } from '../../../src/services/core/rollouts/reconcile-app.js';
+import { InstanceIndex } from '../../../src/services/core/state/instance-index.js';
 import { specOf } from '../apps/fixtures.js';
 
 const MAX_ROUNDS = 20;

@@ -1,6 +1,6 @@
 // Which status updates end an instance, and which leave it to `unreachableStrategy`.
 import { expect, test } from 'vitest';
-import { classifyTaskStatus } from '../../../src/services/core/statuses.js';
+import { classifyTaskStatus } from '../../../src/services/core/instances/statuses.js';
 
 test.each([
   ['TASK_UNREACHABLE', 'REASON_AGENT_REMOVED', 'unreachable'],

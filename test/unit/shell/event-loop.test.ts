@@ -6,8 +6,8 @@ import { YIELD_AFTER_STEP } from '../../../src/base/system/core-loop.js';
 import type { MasterCore } from '../../../src/daemon/master/core/master-core.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
 import type { MasterEffect, MasterEvent } from '../../../src/daemon/master/core/protocol.js';
-import { BURST_MS, EventLoop, MAX_STEP_EVENTS, type ShellEffect } from '../../../src/daemon/master/event-loop.js';
 import type { Registry } from '../../../src/daemon/master/registry/registry.js';
+import { BURST_MS, EventLoop, MAX_STEP_EVENTS, type ShellEffect } from '../../../src/daemon/master/term/event-loop.js';
 import { MemoryRegistry, MemoryRegistryStore } from '../../harness/memory-registry.js';
 
 type Proposes = Pick<Registry, 'propose'>;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { advertisedAddress } from '../../../src/daemon/lifecycle/own-address.js';
-import { createMasterInfo } from '../../../src/daemon/master/identity.js';
+import { createMasterInfo } from '../../../src/daemon/master/term/identity.js';
 import { parseWhitelist } from '../../../src/daemon/master/whitelist.js';
 
 const bound = { ip: '127.0.0.1', port: 5050 };

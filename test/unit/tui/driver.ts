@@ -1,8 +1,8 @@
 /** Drives `top` by the names of keys, and reads its frames as text. */
-import type { LogState } from '../../../src/views/control/wish.js';
+import type { LogState } from '../../../src/views/control/ui-commands.js';
 import type { ClusterModel } from '../../../src/views/model/cluster-model.js';
 import { createUi } from '../../../src/views/tui/screens/create-ui.js';
-import type { Key, Theme, Ui, UiOptions, UiCommand } from '../../../src/views/tui/ui.js';
+import type { Key, Theme, Ui, UiCommand, UiOptions } from '../../../src/views/tui/ui.js';
 import { NOW_MS } from './mockup-cluster.js';
 
 export const PLAIN: Theme = { colors: 'none', unicode: false };

@@ -6,11 +6,11 @@ import {
   appListUpdate,
   jobDetailUpdate,
   jobListUpdate,
-  type ServicesUpdate,
   type ServicesTopic,
-} from '../../../src/views/control/services-news.js';
+  type ServicesUpdate,
+} from '../../../src/views/control/services-updates.js';
 import { createClusterModel } from '../../../src/views/model/cluster-model.js';
-import type { UiOptions, UiCommand } from '../../../src/views/tui/ui.js';
+import type { UiCommand, UiOptions } from '../../../src/views/tui/ui.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { type FakeServices, fillServices } from '../../harness/fake-services.js';
 import { Driver } from './driver.js';

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest';
 import { compareApps } from '../../../src/services/client/app-order.js';
 import type { AppReport, JobReport } from '../../../src/services/http/reports.js';
-import { appListUpdate } from '../../../src/views/control/services-news.js';
+import { appListUpdate } from '../../../src/views/control/services-updates.js';
 import { keyOf } from './driver.js';
 import { NOW_MS } from './mockup-cluster.js';
 import { FRAMEWORK, ServicesDriver } from './services-driver.js';
@@ -105,7 +105,9 @@ describe('the list of apps', () => {
     const app = driver.apps.get('/auth/login') as AppReport;
     driver.apps.clear();
     for (let index = 0; index < 10_000; index++) driver.apps.set(`/a${index}`, { ...app, id: `/a${index}` });
-    driver.press('8').ui.onServices(appListUpdate([{ ...app, id: '/a9876', state: 'failing', ready: 0 }], [], FRAMEWORK));
+    driver
+      .press('8')
+      .ui.onServices(appListUpdate([{ ...app, id: '/a9876', state: 'failing', ready: 0 }], [], FRAMEWORK));
     expect(names(driver).slice(0, 2)).toEqual(['/a9876', '/a0']);
     expect(driver.text()).toContain('Apps 10,000  running 9,999  ! failing 1');
     expect(driver.text()).toContain('9,999 of 10,000 apps have all instances ready.');

@@ -2,7 +2,7 @@ import { chmodSync, mkdirSync, mkdtempSync, realpathSync, rmSync, statSync, syml
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeEach, describe, expect, it } from 'vitest';
-import type { UserIds } from '../../../src/runtime/users.js';
+import type { UserIds } from '../../../src/runtime/users/users.js';
 import { findHostPath } from '../../../src/runtime/volumes/host-path.js';
 
 const scratch = realpathSync(mkdtempSync(join(tmpdir(), 'mesoctl-host-path-')));

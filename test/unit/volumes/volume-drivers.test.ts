@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { ContainerStateStore } from '../../../src/runtime/container-memory.js';
+import { ContainerStateStore } from '../../../src/runtime/state/container-state-store.js';
 import { driverNames } from '../../../src/runtime/volumes/drivers/find-driver.js';
 import { parseStoredVolumes, VolumeDrivers } from '../../../src/runtime/volumes/drivers/volume-drivers.js';
 import { VolumePlugin } from '../../harness/volume-plugin.js';

@@ -36,7 +36,9 @@ describe('secrets in what others may see', () => {
       told,
       undefined,
     ]);
-    expect(redactHealthCheckSecrets({ type: 'COMMAND', command })?.command?.environment?.variables?.[1]?.secret).toEqual(told);
+    expect(
+      redactHealthCheckSecrets({ type: 'COMMAND', command })?.command?.environment?.variables?.[1]?.secret,
+    ).toEqual(told);
     expect(container.volumes?.[0]?.source?.secret).toBe(secret);
   });
 

@@ -1,5 +1,5 @@
+import { irreversibleFlags } from '../../../cli/args/client-flags.js';
 import { BaseCommand, globalFlags } from '../../../cli/base-command.js';
-import { irreversibleFlags } from '../../../cli/client-flags.js';
 import { Args, Flags } from '../../../cli/oclif.js';
 
 /** Restores a snapshot as a new cluster after the quorum is lost. */
@@ -44,7 +44,7 @@ export default class MasterSnapshotRestore extends BaseCommand {
     const { args, flags } = await this.parse(MasterSnapshotRestore);
     const { requireSqlite } = await import('../../../cli/machine-needs.js');
     await requireSqlite('master snapshot restore');
-    const { openConsole } = await import('../../../cli/console.js');
+    const { openConsole } = await import('../../../cli/output/console.js');
     const { restoreRegistry } = await import('../../../cli/master/restore-snapshot.js');
     const options = {
       file: args.file,

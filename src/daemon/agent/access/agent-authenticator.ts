@@ -5,13 +5,17 @@
  */
 import type { Socket } from 'node:net';
 import { reject } from '../../../base/rejection.js';
-import type { RequestCredentials, Authenticator, AuthenticationOutcome } from '../../../http/authenticator.js';
+import type { AuthenticationOutcome, Authenticator, RequestCredentials } from '../../../http/authenticator.js';
 import { AuthenticationFailure } from '../../../http/authenticator.js';
 import { isEncrypted } from '../../../net/peer.js';
 import type { SecurePort } from '../../../net/secure-port.js';
 import { HTTPS_REQUIRED_MESSAGE } from '../../../net/trust.js';
 import { readExecutorToken } from '../../../security/executor-tokens/executor-tokens.js';
-import type { AuthenticatedRealm, RequestAuthenticator, TokenVerifier } from '../../http/callers/request-authenticator.js';
+import type {
+  AuthenticatedRealm,
+  RequestAuthenticator,
+  TokenVerifier,
+} from '../../http/callers/request-authenticator.js';
 import type { ExecutorCallers } from './executor-callers.js';
 
 export interface AgentAuthenticatorOptions {
@@ -43,11 +47,18 @@ export class AgentAuthenticator implements Authenticator {
     if (this.#options.plain !== undefined) this.#options.callers.accept(socket);
   }
 
-  authenticate(credentials: RequestCredentials, realm: AuthenticatedRealm): AuthenticationOutcome | Promise<AuthenticationOutcome> {
+  authenticate(
+    credentials: RequestCredentials,
+    realm: AuthenticatedRealm,
+  ): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     const { plain, requests } = this.#options;
-    if (plain === undefined || isEncrypted(credentials.request.socket)) return requests.authenticate(credentials, realm);
-    if (plain === 'refused') return EXECUTOR_REALMS.has(realm) ? this.#acceptExecutor(credentials, realm) : TLS_REQUIRED;
-    return EXECUTOR_REALMS.has(realm) ? this.#acceptAnyClient(credentials, realm) : requests.authenticate(credentials, realm);
+    if (plain === undefined || isEncrypted(credentials.request.socket))
+      return requests.authenticate(credentials, realm);
+    if (plain === 'refused')
+      return EXECUTOR_REALMS.has(realm) ? this.#acceptExecutor(credentials, realm) : TLS_REQUIRED;
+    return EXECUTOR_REALMS.has(realm)
+      ? this.#acceptAnyClient(credentials, realm)
+      : requests.authenticate(credentials, realm);
   }
 
   async #acceptExecutor(credentials: RequestCredentials, realm: AuthenticatedRealm): Promise<AuthenticationOutcome> {
@@ -63,12 +74,16 @@ export class AgentAuthenticator implements Authenticator {
   async #acceptAnyClient(credentials: RequestCredentials, realm: AuthenticatedRealm): Promise<AuthenticationOutcome> {
     const proven = await this.#options.requests.authenticate(credentials, realm);
     // The executor API refuses every principal, so a caller with one may still be accepted for its container.
-    const isRefused = proven instanceof AuthenticationFailure || (realm === 'executor' && proven.principal !== undefined);
+    const isRefused =
+      proven instanceof AuthenticationFailure || (realm === 'executor' && proven.principal !== undefined);
     return isRefused ? this.#identifyByContainer(credentials, proven) : proven;
   }
 
   /** Resolves to `fallback` if the connection is not from an executor's container, or if executors need tokens. */
-  async #identifyByContainer({ request }: RequestCredentials, fallback: AuthenticationOutcome): Promise<AuthenticationOutcome> {
+  async #identifyByContainer(
+    { request }: RequestCredentials,
+    fallback: AuthenticationOutcome,
+  ): Promise<AuthenticationOutcome> {
     const { callers, demandsTokens, hasRecovered } = this.#options;
     if (demandsTokens) return fallback;
     if (!hasRecovered()) return STILL_RECOVERING;

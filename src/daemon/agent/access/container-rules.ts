@@ -11,7 +11,7 @@ import { FORBIDDEN } from '../../../security/rules/approver.js';
 import { isRootUser, mayActAsRoot } from '../../../security/rules/root-user.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { isDockerEngineContainer } from '../../../wire/system-container.js';
-import { rootEquivalenceReason } from '../../../wire/validation/root-power.js';
+import { rootEquivalenceReason } from '../../../wire/validation/root-equivalence.js';
 import { outermost } from '../containers/container-id.js';
 import type { AgentView } from '../core/model/view.js';
 import { objectOfContainer } from './objects.js';
@@ -36,7 +36,12 @@ const ENGINE_FORBIDDEN = reject(
   'Cannot launch a container of a Docker Engine, whose image may run as root: the masters have --no-root-submissions. Use type MESOS',
 );
 
-export function authorizeContainerAction(auth: AuthorizationContext, view: AgentView, action: ContainerAction, id: mesos.ContainerID): Rejection | undefined {
+export function authorizeContainerAction(
+  auth: AuthorizationContext,
+  view: AgentView,
+  action: ContainerAction,
+  id: mesos.ContainerID,
+): Rejection | undefined {
   const object = objectOfContainer(view, id);
   const { inTask, standalone } = ACTIONS[action];
   const isAllowed = object === undefined ? auth.approves(standalone) : auth.approves(inTask, object);

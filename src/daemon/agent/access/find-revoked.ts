@@ -23,7 +23,12 @@ export function createFindRevoked(masters: () => readonly string[], trust: Trust
 }
 
 /** Follows one redirect. Returns undefined if the master has no answer. */
-async function queryMaster(address: Address, body: string, trust: Trust, isRedirected = false): Promise<number[] | undefined> {
+async function queryMaster(
+  address: Address,
+  body: string,
+  trust: Trust,
+  isRedirected = false,
+): Promise<number[] | undefined> {
   const response = await sendRequest({
     address,
     path: TICKET_REVIEW_PATH,
@@ -36,5 +41,7 @@ async function queryMaster(address: Address, body: string, trust: Trust, isRedir
   const text = (await readBody(response, { maxBytes: MAX_RESPONSE_BYTES, timeoutMs: TIMEOUT_MS })).toString('utf8');
   if (response.status === 200) return [...(JSON.parse(text) as { readonly revoked: number[] }).revoked];
   const leader = parseLocation(response.headers.location ?? '');
-  return response.status !== 307 || isRedirected || isRejection(leader) ? undefined : queryMaster(leader, body, trust, true);
+  return response.status !== 307 || isRedirected || isRejection(leader)
+    ? undefined
+    : queryMaster(leader, body, trust, true);
 }

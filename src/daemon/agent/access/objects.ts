@@ -20,7 +20,10 @@ export function objectOfFramework({ completedTasks, info, tasks }: FrameworkView
 export function objectOfTask(info: mesos.FrameworkInfo, task: Pick<TaskView, 'info'>): ActionObject {
   const { command, executor, resources } = task.info;
   const role = allocationRoleOf(resources) ?? allocationRoleOf(executor?.resources);
-  return { ...belongingTo(info, role), value: command?.user || executor?.command?.user || info.user || currentUserName() };
+  return {
+    ...belongingTo(info, role),
+    value: command?.user || executor?.command?.user || info.user || currentUserName(),
+  };
 }
 
 /** Returns undefined for a task of a group, whose sandbox is inside that of its executor. */

@@ -5,7 +5,7 @@ import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { Authenticator } from '../../../http/authenticator.js';
-import { LoginRateLimiter } from '../../../http/guesses.js';
+import { LoginRateLimiter } from '../../../http/login-rate-limiter.js';
 import type { SecurePort } from '../../../net/secure-port.js';
 import type { Acls } from '../../../security/rules/acls.js';
 import type { Approver } from '../../../security/rules/approver.js';
@@ -36,7 +36,11 @@ export interface AgentAccessOptions {
   readonly port?: SecurePort | undefined;
   /** The cluster's security settings. Undefined in an unsecured cluster. */
   readonly secured?:
-    | { readonly mode: Exclude<SecurityMode, 'off'>; readonly tickets: TokenVerifier; readonly findRevoked: FindRevoked }
+    | {
+        readonly mode: Exclude<SecurityMode, 'off'>;
+        readonly tickets: TokenVerifier;
+        readonly findRevoked: FindRevoked;
+      }
     | undefined;
 }
 
@@ -94,7 +98,10 @@ export async function openAgentAccess(options: AgentAccessOptions): Promise<Agen
   return { approver, authenticator, executorKey, driverKey, refusesPlain, port: port && { ...port, plain: 'taken' } };
 }
 
-function chooseModes(config: AgentAccessConfig, security: SecurityMode): Readonly<Record<AuthenticatedRealm, RealmMode>> {
+function chooseModes(
+  config: AgentAccessConfig,
+  security: SecurityMode,
+): Readonly<Record<AuthenticatedRealm, RealmMode>> {
   const isSecured = security === 'required';
   const readers = config.authenticatesReaders ?? isSecured;
   const operators = config.authenticatesOperators ?? isSecured;

@@ -6,7 +6,12 @@
  */
 import type { Socket } from 'node:net';
 import { reject } from '../../../base/rejection.js';
-import { type RequestCredentials, type Authenticator, type AuthenticationOutcome, AuthenticationFailure } from '../../../http/authenticator.js';
+import {
+  AuthenticationFailure,
+  type AuthenticationOutcome,
+  type Authenticator,
+  type RequestCredentials,
+} from '../../../http/authenticator.js';
 import { type Caller, isServicesCaller } from '../../../security/caller.js';
 import { MAX_REVIEWED_TICKETS } from '../../../security/tickets/ticket-review.js';
 
@@ -42,7 +47,9 @@ export class TicketRevocation implements Authenticator {
     this.#inner.onConnection?.(socket);
   }
 
-  authenticate(...[asking, realm]: Parameters<Authenticator['authenticate']>): AuthenticationOutcome | Promise<AuthenticationOutcome> {
+  authenticate(
+    ...[asking, realm]: Parameters<Authenticator['authenticate']>
+  ): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     const proven = this.#inner.authenticate(asking, realm);
     return proven instanceof Promise ? proven.then((it) => this.#track(it, asking)) : this.#track(proven, asking);
   }

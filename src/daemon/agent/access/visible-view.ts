@@ -13,7 +13,12 @@ export interface AgentViewAuthorizer {
   approvesAll(action: Action): boolean;
 }
 
-const VIEW_ACTIONS = ['view_frameworks', 'view_executors', 'view_tasks', 'view_roles'] as const satisfies readonly Action[];
+const VIEW_ACTIONS = [
+  'view_frameworks',
+  'view_executors',
+  'view_tasks',
+  'view_roles',
+] as const satisfies readonly Action[];
 
 export function visibleView(view: AgentView, authorizer: AgentViewAuthorizer): AgentView {
   if (VIEW_ACTIONS.every((action) => authorizer.approvesAll(action))) return view;
@@ -38,7 +43,8 @@ function visibleFrameworks(
 
 function visibleFramework(framework: FrameworkView, authorizer: AgentViewAuthorizer): FrameworkView {
   const { completedExecutors, completedTasks, executors, info, tasks } = framework;
-  const seesTask = (task: (typeof completedTasks)[number]) => authorizer.approves('view_tasks', objectOfTask(info, task));
+  const seesTask = (task: (typeof completedTasks)[number]) =>
+    authorizer.approves('view_tasks', objectOfTask(info, task));
   const seesExecutor = (executor: (typeof completedExecutors)[number]) =>
     authorizer.approves('view_executors', objectOfExecutor(info, executor));
   const seenTasks = new Map([...tasks].filter(([, task]) => seesTask(task)));

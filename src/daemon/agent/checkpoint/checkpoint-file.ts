@@ -11,7 +11,7 @@ import Sqlite, { type Database } from 'better-sqlite3';
 import { MesoError } from '../../../base/error.js';
 import { checkpointError, corrupt } from './checkpoint-error.js';
 import { checkpointFile } from './location.js';
-import { restoreJournal } from './own-room.js';
+import { restoreJournal } from './reserved-space.js';
 import { createTables } from './tables.js';
 
 /**

@@ -12,7 +12,7 @@ import { isDiskFull } from '../../../base/system/disk-full.js';
 import { checkpointError } from './checkpoint-error.js';
 import { openCheckpointFile } from './checkpoint-file.js';
 import { checkpointFile } from './location.js';
-import { reserveCheckpointSpace, preserveJournal, rewindJournal } from './own-room.js';
+import { preserveJournal, reserveCheckpointSpace, rewindJournal } from './reserved-space.js';
 import { CheckpointTables } from './tables.js';
 import type { CheckpointReply, CheckpointRequest, CheckpointWorkerData } from './worker-messages.js';
 

@@ -3,7 +3,7 @@
  * transaction share the next one, which is synced if any of them requires it.
  *
  * On a full disk a commit is retried until it succeeds, because an agent that exited could not restart either. Reserved
- * space (own-room.ts) makes this rare.
+ * space (reserved-space.ts) makes this rare.
  *
  * Invariants: at most one request is in flight; commits resolve in call order; after the first failure every call
  * fails, because the stored state is unknown.

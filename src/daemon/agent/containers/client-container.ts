@@ -3,12 +3,12 @@
  * client-containers.ts.
  */
 import type { ContainerCheckpoint, ContainerVolume } from '../../../runtime/containerizer.js';
-import { type Deferred, deferred } from '../../../runtime/deferred.js';
+import { type Deferred, deferred } from '../../../runtime/util/deferred.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { toContainerRow } from '../core/model/container-row.js';
 import type { ClientSandboxLocation } from './client-sandboxes.js';
-import type { ContainerExit } from './container-end.js';
+import type { ContainerExit } from './container-exit.js';
 import type { LaunchCall } from './launch-spec.js';
 
 /** The properties that a nested container inherits from its parent. */

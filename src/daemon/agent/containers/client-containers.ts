@@ -10,14 +10,14 @@ import { MesoError, messageOf } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { randomUuid } from '../../../base/system/random.js';
-import { Semaphore } from '../../../base/system/slots.js';
+import { Semaphore } from '../../../base/system/semaphore.js';
 import type { Containerizer, ContainerSpec, ContainerTermination } from '../../../runtime/containerizer.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { CheckpointStore } from '../checkpoint/checkpoint-store.js';
 import type { RecoveredContainerState } from '../core/protocol.js';
 import type { ContainerImages } from '../images/container-images.js';
-import type { ExecTarget } from '../sessions/host.js';
+import type { ExecTarget } from '../sessions/exec-target.js';
 import {
   type ClientContainer,
   type ClientRun,
@@ -27,9 +27,9 @@ import {
   toClientRow,
 } from './client-container.js';
 import type { ClientSandboxes } from './client-sandboxes.js';
-import { type ContainerExit, toContainerExit } from './container-end.js';
+import { type ContainerExit, toContainerExit } from './container-exit.js';
 import { formatContainerId } from './container-id.js';
-import { validateLaunchCall, type LaunchCall, launchSpec } from './launch-spec.js';
+import { type LaunchCall, launchSpec, validateLaunchCall } from './launch-spec.js';
 
 /** Limit on live client containers. Each needs a supervisor, and none is deducted from the agent's offers. */
 const MAX_LIVE = 1_000;

@@ -58,7 +58,11 @@ export class ClientSandboxes {
    * previous sandbox of its id. A nested sandbox starts empty and is complete before the parent can access it. Throws
    * DISK.
    */
-  async create(place: ClientSandboxLocation, owner: Owner | undefined, fill: (path: string) => Promise<void>): Promise<void> {
+  async create(
+    place: ClientSandboxLocation,
+    owner: Owner | undefined,
+    fill: (path: string) => Promise<void>,
+  ): Promise<void> {
     const made = `${this.#dir}/.${randomUuid()}`;
     await this.#onDisk(place, async () => {
       mkdirSync(this.#dir, { recursive: true, mode: PARENT_MODE });

@@ -5,7 +5,7 @@ import type { Containerizer, ContainerSpec } from '../../../runtime/containerize
 import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
 import type { SandboxCollector } from '../../../runtime/sandbox/collector.js';
 import type { SandboxFiles } from '../../../runtime/sandbox/files.js';
-import { Users } from '../../../runtime/users.js';
+import { Users } from '../../../runtime/users/users.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { CheckpointStore } from '../checkpoint/checkpoint-store.js';
 import type { ContainerImages } from '../images/container-images.js';

@@ -2,13 +2,13 @@
 import { present } from '../../../base/assert.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { validateResources } from '../../../offers/resources/validation.js';
-import { validateContainerConfig } from '../../../runtime/container-fault.js';
 import { type ContainerSpec, SANDBOX_IN_ROOT } from '../../../runtime/containerizer.js';
 import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
-import { effectiveClientContainer } from '../../../runtime/effective-task.js';
 import { ISOLATORS } from '../../../runtime/isolators/names.js';
 import type { ProvidedImage } from '../../../runtime/provision/images.js';
-import { hasGpus, hasProgram, unsupportedByAll } from '../../../runtime/support.js';
+import { effectiveClientContainer } from '../../../runtime/validation/effective-task.js';
+import { findUnsupportedTaskField, hasGpus, hasProgram } from '../../../runtime/validation/support.js';
+import { validateContainerConfig } from '../../../runtime/validation/validate-container.js';
 import type * as agent from '../../../wire/gen/agent.js';
 import { containerSize } from '../core/model/container-size.js';
 import type { ContainerSize } from '../core/protocol.js';
@@ -37,7 +37,7 @@ export function validateLaunchCall(requested: LaunchCall): Rejection | undefined
   if (invalid !== undefined) return invalid;
   const task = { name: '', task_id: { value: '' }, agent_id: { value: '' }, command, container, limits, resources };
   // Client containers have no resource accounting, so they could take the GPUs of tasks.
-  const unsupported = hasGpus(resources) ? 'resources.gpus' : unsupportedByAll(task);
+  const unsupported = hasGpus(resources) ? 'resources.gpus' : findUnsupportedTaskField(task);
   return unsupported === undefined
     ? validateContainerConfig(container, resources ?? [])
     : reject('invalid', `${unsupported} is not supported for a container of its own`);

@@ -9,26 +9,6 @@ import { Timers } from '../../../base/timers.js';
 import { Resources } from '../../../offers/resources/resources.js';
 import type * as link from '../../../wire/gen/mesoctl-link.js';
 import { onCheckDue } from './checks/run-checks.js';
-import { handleExecutorCall } from './executors/calls.js';
-import { onImageInspected, onLaunched, onLaunchFailed, onStarting, onTerminated } from './executors/containers.js';
-import { onResized } from './executors/deliver.js';
-import { handleDriverCall, onDriverUnreachable, onDriverLost, requestDriverReconnect } from './executors/drivers.js';
-import { terminateBuiltInExecutor } from './executors/end.js';
-import { reconcileTaskGroups } from './executors/groups.js';
-import { onCheckEnded } from './executors/health.js';
-import { onKillDeadline, onSignalled } from './executors/kill.js';
-import { onDownloadProgress } from './executors/launch.js';
-import { onTaskResized, resizeTask } from './executors/resize-task.js';
-import { stopTask } from './executors/stop.js';
-import { onHeartbeat, onSubscribeTimeout, onStreamClosed } from './executors/subscription.js';
-import { drainAgent, maybeEndDrain } from './lifecycle/drain.js';
-import { AgentShutdown } from './lifecycle/ending.js';
-import { preempt, updateRevocableResources } from './lifecycle/lending.js';
-import { recover } from './lifecycle/recovery.js';
-import { updateResourcePressure } from './lifecycle/room.js';
-import type { AgentView } from './model/view.js';
-import { Operations } from './operations/operations.js';
-import type { AgentCoreOptions } from './options.js';
 import {
   acknowledgeUpdate,
   killTask,
@@ -37,8 +17,28 @@ import {
   shutdownExecutor,
   shutdownFramework,
   updateFramework,
-} from './orders/orders.js';
-import { runTasks } from './orders/run-tasks.js';
+} from './commands/master-commands.js';
+import { runTasks } from './commands/run-tasks.js';
+import { handleExecutorCall } from './executors/calls.js';
+import { onImageInspected, onLaunched, onLaunchFailed, onStarting, onTerminated } from './executors/containers.js';
+import { onResized } from './executors/deliver.js';
+import { handleDriverCall, onDriverLost, onDriverUnreachable, requestDriverReconnect } from './executors/drivers.js';
+import { reconcileTaskGroups } from './executors/groups.js';
+import { onCheckEnded } from './executors/health.js';
+import { onKillDeadline, onSignalled } from './executors/kill.js';
+import { onDownloadProgress } from './executors/launch.js';
+import { onTaskResized, resizeTask } from './executors/resize-task.js';
+import { stopTask } from './executors/stop.js';
+import { onHeartbeat, onStreamClosed, onSubscribeTimeout } from './executors/subscription.js';
+import { terminateBuiltInExecutor } from './executors/termination.js';
+import { drainAgent, maybeEndDrain } from './lifecycle/drain.js';
+import { recover } from './lifecycle/recovery.js';
+import { updateResourcePressure } from './lifecycle/resource-pressure.js';
+import { preempt, updateRevocableResources } from './lifecycle/revocable.js';
+import { AgentShutdown } from './lifecycle/shutdown.js';
+import type { AgentView } from './model/view.js';
+import { Operations } from './operations/operations.js';
+import type { AgentCoreOptions } from './options.js';
 import type { AgentEffect, AgentEvent } from './protocol.js';
 import { Registration } from './registration/registration.js';
 import { type AgentTimer, type Context, updateAgentAddress } from './step/context.js';

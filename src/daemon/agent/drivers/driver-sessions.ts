@@ -5,10 +5,10 @@
 import { isRejection } from '../../../base/rejection.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
-import { DriverRejectionLog } from '../../libprocess/complaints.js';
 import type { LibprocessLink } from '../../libprocess/link.js';
-import type { IncomingDriverMessage } from '../../libprocess/post-office.js';
-import type { AgentEvent, DriverAddress, OutgoingDriverEvent, DriverSender } from '../core/protocol.js';
+import { DriverRejectionLog } from '../../libprocess/rejection-log.js';
+import type { IncomingDriverMessage } from '../../libprocess/transport.js';
+import type { AgentEvent, DriverAddress, DriverSender, OutgoingDriverEvent } from '../core/protocol.js';
 import { readCall } from './calls.js';
 import { messageOf, SHUTDOWN } from './events.js';
 import type { AgentDrivers } from './open-drivers.js';
@@ -59,7 +59,8 @@ export class DriverSessions {
     if (isRejection(decoded)) {
       const fields = { from: pid, message: name, reason: decoded.message };
       this.#warnings.tell(fields, 'message of a driver ignored');
-    } else post({ kind: 'driver-call', from: { pid, isEncrypted, containerId: names.read(to)?.containerId }, ...decoded });
+    } else
+      post({ kind: 'driver-call', from: { pid, isEncrypted, containerId: names.read(to)?.containerId }, ...decoded });
   }
 
   #link({ containerId, executorId, frameworkId, isEncrypted, pid }: DriverAddress): LibprocessLink {

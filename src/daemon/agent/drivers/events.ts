@@ -1,7 +1,7 @@
 /** Translates executor events into v0 driver messages. */
 import { present } from '../../../base/assert.js';
 import * as internal from '../../../wire/gen/internal.js';
-import { type OutgoingDriverMessage, encodeDriverMessage } from '../../libprocess/outgoing.js';
+import { encodeDriverMessage, type OutgoingDriverMessage } from '../../libprocess/outgoing.js';
 import type { OutgoingDriverEvent } from '../core/protocol.js';
 
 export const SHUTDOWN = encodeDriverMessage(internal.ShutdownExecutorMessage, {});
@@ -20,10 +20,15 @@ export function messageOf({ agent, event, framework, to }: OutgoingDriverEvent):
     return encodeDriverMessage(internal.ExecutorRegisteredMessage, { ...infos, framework_id, slave_id });
   }
   // No driver uses the UPID of the scheduler.
-  if (launch !== undefined) return encodeDriverMessage(internal.RunTaskMessage, { ...launch, framework, framework_id, pid: '' });
+  if (launch !== undefined)
+    return encodeDriverMessage(internal.RunTaskMessage, { ...launch, framework, framework_id, pid: '' });
   if (kill !== undefined) return encodeDriverMessage(internal.KillTaskMessage, { ...kill, framework_id });
   if (acknowledged !== undefined)
-    return encodeDriverMessage(internal.StatusUpdateAcknowledgementMessage, { ...acknowledged, framework_id, slave_id });
+    return encodeDriverMessage(internal.StatusUpdateAcknowledgementMessage, {
+      ...acknowledged,
+      framework_id,
+      slave_id,
+    });
   const { data } = present(message, 'a driver is told what it has a message for');
   const executor_id = { value: to.executorId };
   return encodeDriverMessage(internal.FrameworkToExecutorMessage, { slave_id, framework_id, executor_id, data });

@@ -2,11 +2,11 @@
 import type { Logger } from '../../../base/system/logger.js';
 import { createHostGuard } from '../../../http/host-guard.js';
 import type { AgentConfig } from '../../config/agent-config.js';
-import { LibprocessTransport } from '../../libprocess/post-office.js';
+import { LibprocessTransport } from '../../libprocess/transport.js';
 import { ownNames } from '../../lifecycle/own-address.js';
 import type { AgentAccess } from '../access/open-access.js';
 import type { AgentView } from '../core/model/view.js';
-import { DriverListener } from './door.js';
+import { DriverListener } from './driver-listener.js';
 import { ProcessNames } from './process-names.js';
 
 export interface AgentDrivers {

@@ -8,7 +8,7 @@ import { outermost } from '../containers/container-id.js';
 import { containerIdOf } from '../core/model/container-run.js';
 import { isBuiltIn } from '../core/model/executor-run.js';
 import type { AgentView, ExecutorView, TaskView } from '../core/model/view.js';
-import type { AgentHandlerContext } from './site.js';
+import type { AgentHandlerContext } from './handler-context.js';
 import { describeExecutor, runningExecutors } from './snapshot.js';
 
 const MAX_CONCURRENT_QUERIES = 16;
@@ -47,16 +47,22 @@ export async function describeContainers(
   return described;
 }
 
-function findSubjects({ containers, sessions }: AgentHandlerContext, view: AgentView, more: ContainerSelection): readonly ListedContainer[] {
+function findSubjects(
+  { containers, sessions }: AgentHandlerContext,
+  view: AgentView,
+  more: ContainerSelection,
+): readonly ListedContainer[] {
   const running = runningExecutors(view);
   const executors = running.map(describeOwn);
   if (!more.nested && !more.standalone) return executors;
   const owners = new Map(executors.map(({ containerId, description }) => [containerId, description]));
-  const others = [...sessions.running(), ...containers.running()].flatMap(({ containerId, id }): readonly ListedContainer[] => {
-    const owner = owners.get(outermost(id).value);
-    const isShown = (id.parent === undefined || more.nested) && (owner !== undefined || more.standalone);
-    return isShown ? [{ containerId, description: { ...owner, container_id: id, container_status: undefined } }] : [];
-  });
+  const others = [...sessions.running(), ...containers.running()].flatMap(
+    ({ containerId, id }): readonly ListedContainer[] => {
+      const owner = owners.get(outermost(id).value);
+      const isShown = (id.parent === undefined || more.nested) && (owner !== undefined || more.standalone);
+      return isShown ? [{ containerId, description: { ...owner, container_id: id, container_status: undefined } }] : [];
+    },
+  );
   return [...executors, ...(more.nested ? running.flatMap(describeMembers) : []), ...others];
 }
 
@@ -94,7 +100,10 @@ function latestStatus(task: TaskView | undefined): mesos.ContainerStatus | undef
   return task?.statuses.at(-1)?.container_status;
 }
 
-async function describeContainer(context: AgentHandlerContext, { containerId, description }: ListedContainer): Promise<DescribedContainer> {
+async function describeContainer(
+  context: AgentHandlerContext,
+  { containerId, description }: ListedContainer,
+): Promise<DescribedContainer> {
   const [status, statistics] = await Promise.all([context.status(containerId), context.usage(containerId)]);
   const { container_id, container_status: latest } = description;
   // Replace the containerizer's internal id with the one that clients know.

@@ -8,9 +8,9 @@ import { negotiateFormat } from '../../../wire/media-type.js';
 import { validateExecutorCall } from '../../../wire/validation/executor-call.js';
 import type { CallApi } from '../../http/handle-call.js';
 import { verifyExecutorClaims } from '../access/executor-claims.js';
-import { EXECUTOR_CALL_PERMISSIONS } from './call-needs.js';
+import { EXECUTOR_CALL_PERMISSIONS } from './call-permissions.js';
+import type { AgentHandlerContext } from './handler-context.js';
 import { NOT_RECOVERED } from './operator-api.js';
-import type { AgentHandlerContext } from './site.js';
 
 const UNKNOWN_CALL = reject('unimplemented', 'This agent does not know the type of the call');
 
@@ -26,7 +26,8 @@ export function createExecutorApi(context: AgentHandlerContext): CallApi<executo
     },
     check: (call) => validateExecutorCall(call) ?? (call.type === 'UNKNOWN' ? UNKNOWN_CALL : call),
     // The other calls are answered without a body, whatever the client accepts.
-    responseFormat: (exchange, { type }) => (type === 'SUBSCRIBE' ? negotiateFormat(exchange.header('accept')) : 'json'),
+    responseFormat: (exchange, { type }) =>
+      type === 'SUBSCRIBE' ? negotiateFormat(exchange.header('accept')) : 'json',
     answer(received) {
       const impostor = verifyExecutorClaims(received.exchange.caller, received.call, context.findView());
       if (impostor !== undefined) return impostor;

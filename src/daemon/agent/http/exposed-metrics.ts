@@ -1,6 +1,6 @@
 /** The agent's Prometheus metrics: those of Mesos, plus host resource exhaustion. See src/daemon/metrics/DESIGN.md. */
 import type { Exposition } from '../../metrics/exposition.js';
-import { addMesosFamilies, addResourceFamilies, type MesosMetricFamily } from '../../metrics/named-families.js';
+import { addMesosFamilies, addResourceFamilies, type MesosMetricFamily } from '../../metrics/mesos-families.js';
 import type { MetricSources } from './agent-metrics.js';
 
 const FAMILIES: readonly MesosMetricFamily[] = [

@@ -10,9 +10,9 @@ import { authorizeContainerAction } from '../access/container-rules.js';
 import type { ImageProgress } from '../images/container-images.js';
 import { pruneImages } from '../images/prune-images.js';
 import type { UsagePoint } from '../usage/usage-curve.js';
-import { EXTENSION_CALL_PERMISSIONS } from './call-needs.js';
+import { EXTENSION_CALL_PERMISSIONS } from './call-permissions.js';
+import type { AgentHandlerContext } from './handler-context.js';
 import { NOT_RECOVERED } from './operator-api.js';
-import type { AgentHandlerContext } from './site.js';
 
 export function createAgentExtensionApi(context: AgentHandlerContext): CallApi<api.Call, api.Response> {
   return {

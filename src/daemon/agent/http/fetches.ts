@@ -4,7 +4,7 @@
  */
 import type { DownloadProgress } from '../../../wire/download-progress.js';
 import { downloadsOf } from '../shell/downloads.js';
-import type { AgentHandlerContext } from './site.js';
+import type { AgentHandlerContext } from './handler-context.js';
 
 export interface DescribedFetch extends DownloadProgress {
   readonly framework_id: string;

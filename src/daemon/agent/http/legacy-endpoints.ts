@@ -7,9 +7,9 @@ import { containerVisibilityFilter } from '../access/container-rules.js';
 import { visibleView } from '../access/visible-view.js';
 import type { AgentView } from '../core/model/view.js';
 import { type DescribedContainer, describeContainers } from './containers.js';
+import type { AgentHandler, AgentHandlerContext } from './handler-context.js';
 import { describeState } from './legacy-state.js';
 import { NOT_RECOVERED } from './operator-api.js';
-import type { AgentHandler, AgentHandlerContext } from './site.js';
 
 /** Returns a handler that responds with the result of `describe`, or with 503 during recovery. */
 function recoveredOnly(
@@ -46,7 +46,11 @@ const sendContainers = recoveredOnly(async (context, view, exchange) => {
   const { query } = exchange;
   const matches = (name: string, id: string | undefined) => !query.has(name) || query.get(name) === id;
   const shows = (name: string) => query.get(name) === 'true';
-  const more = { nested: shows('show_nested'), standalone: shows('show_standalone'), sees: containerVisibilityFilter(exchange, view) };
+  const more = {
+    nested: shows('show_nested'),
+    standalone: shows('show_standalone'),
+    sees: containerVisibilityFilter(exchange, view),
+  };
   const containers = await describeContainers(context, view, more);
   return containers
     .filter(

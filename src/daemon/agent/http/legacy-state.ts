@@ -17,7 +17,7 @@ import { versionInfo } from '../../http/version.js';
 import type { AgentView, ExecutorView, FrameworkView, TaskView } from '../core/model/view.js';
 import { agentCapabilities, describeTask } from '../core/registration/describe-agent.js';
 import { commandExecutor } from './command-executor.js';
-import type { AgentHandlerContext } from './site.js';
+import type { AgentHandlerContext } from './handler-context.js';
 import { isCommandTask, isQueued } from './snapshot.js';
 
 /** The state that the caller may view, and whether it may view the flags. */
@@ -47,7 +47,9 @@ export function describeState(context: AgentHandlerContext, view: AgentView, vis
     ...(externalLogFile === undefined ? {} : { external_log_file: externalLogFile }),
     flags,
     frameworks: Array.from(frameworks.values(), (framework) => describeFramework(context, framework)),
-    completed_frameworks: Array.from(completedFrameworks.values(), (framework) => describeFramework(context, framework)),
+    completed_frameworks: Array.from(completedFrameworks.values(), (framework) =>
+      describeFramework(context, framework),
+    ),
   };
 }
 
@@ -111,7 +113,11 @@ function describeFramework(context: AgentHandlerContext, framework: FrameworkVie
 }
 
 /** Returns nothing for the executor of a command task. `resources` includes those of the tasks that have not ended. */
-function describeProgram(context: AgentHandlerContext, framework: FrameworkView, executor: ExecutorView): readonly JsonObject[] {
+function describeProgram(
+  context: AgentHandlerContext,
+  framework: FrameworkView,
+  executor: ExecutorView,
+): readonly JsonObject[] {
   const { container, executorId, frameworkId, info } = executor;
   if (info === undefined) return [];
   const describe = (task: TaskView) => describeLegacyTask(describeTask(framework, task), roleOf(framework.info));

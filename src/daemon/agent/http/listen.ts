@@ -12,8 +12,8 @@ import { ownNames } from '../../lifecycle/own-address.js';
 import type { AgentAccess } from '../access/open-access.js';
 import type { AgentDrivers } from '../drivers/open-drivers.js';
 import { AGENT_PROCESS_NAME, SECRET_PROCESS_NAME } from '../drivers/process-names.js';
+import type { AgentHandlerContext } from './handler-context.js';
 import { addAgentRoutes } from './routes.js';
-import type { AgentHandlerContext } from './site.js';
 
 export interface ListenOptions {
   readonly site: AgentHandlerContext;

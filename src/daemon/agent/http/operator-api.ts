@@ -14,19 +14,19 @@ import {
   parseAgentContentType,
 } from '../../../wire/media-type.js';
 import { validateAgentCall } from '../../../wire/validation/agent-call.js';
-import { describeDaemon } from '../../http/about-daemon.js';
+import { describeDaemon } from '../../http/daemon-routes.js';
 import { handleFileCall, wantsPhysicalFiles } from '../../http/files.js';
-import { type CallApiResult, type CallApi, callRoute, type ReceivedCall } from '../../http/handle-call.js';
+import { type CallApi, type CallApiResult, callRoute, type ReceivedCall } from '../../http/handle-call.js';
 import { handleLoggingLevelCall } from '../../http/verbosity.js';
 import { containerVisibilityFilter } from '../access/container-rules.js';
 import { visibleView } from '../access/visible-view.js';
 import type { AgentView } from '../core/model/view.js';
 import { pruneImages } from '../images/prune-images.js';
-import { OPERATOR_CALL_PERMISSIONS } from './call-needs.js';
+import { OPERATOR_CALL_PERMISSIONS } from './call-permissions.js';
 import { attachInput } from './containers/attach-input.js';
 import { CONTAINER_CALLS } from './containers/container-calls.js';
 import { describeContainers } from './containers.js';
-import type { AgentHandlerContext } from './site.js';
+import type { AgentHandlerContext } from './handler-context.js';
 import { getAgent, getExecutors, getFrameworks, getOperations, getState, getTasks } from './snapshot.js';
 
 /** Calls with a streaming response. */
@@ -93,7 +93,10 @@ function unsupported(type: agent.Call['type']): Rejection {
   return reject('unimplemented', `This agent does not support the call ${type ?? 'UNKNOWN'} yet`);
 }
 
-async function answer(site: AgentHandlerContext, received: ReceivedCall<agent.Call>): Promise<CallApiResult<agent.Response>> {
+async function answer(
+  site: AgentHandlerContext,
+  received: ReceivedCall<agent.Call>,
+): Promise<CallApiResult<agent.Response>> {
   const { call, exchange } = received;
   const view = site.findView();
   if (view === undefined) return NOT_RECOVERED;
@@ -107,7 +110,11 @@ async function answer(site: AgentHandlerContext, received: ReceivedCall<agent.Ca
       return handleLoggingLevelCall(site.verbosity, received);
     case 'GET_CONTAINERS': {
       const { show_nested: nested = false, show_standalone: standalone = false } = call.get_containers ?? {};
-      const described = await describeContainers(site, view, { nested, standalone, sees: containerVisibilityFilter(exchange, view) });
+      const described = await describeContainers(site, view, {
+        nested,
+        standalone,
+        sees: containerVisibilityFilter(exchange, view),
+      });
       const containers = described.map(({ source: _source, ...container }) => container);
       return { type: 'GET_CONTAINERS', get_containers: { containers } };
     }

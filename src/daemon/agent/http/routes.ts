@@ -1,17 +1,23 @@
 /** Every path of the agent's HTTP server, with and without `/slave(1)`. See docs/protocol.md#older-endpoints. */
 import { reject } from '../../../base/rejection.js';
-import { type RouteAccess, authorizedPerObject, endpointAccess, FILTERED_ACCESS, requiresOnAllObjects } from '../../../http/access.js';
+import {
+  authorizedPerObject,
+  endpointAccess,
+  FILTERED_ACCESS,
+  type RouteAccess,
+  requiresOnAllObjects,
+} from '../../../http/access.js';
 import type { Router } from '../../../http/router.js';
-import { addDaemonRoutes } from '../../http/about-daemon.js';
+import { addDaemonRoutes } from '../../http/daemon-routes.js';
 import { addFileRoutes } from '../../http/files.js';
 import { callRoute } from '../../http/handle-call.js';
 import { addVerbosityRoute } from '../../http/verbosity.js';
 import { createExecutorApi } from './executor-api.js';
 import { createAgentExtensionApi } from './extension-api.js';
 import { describeFetches } from './fetches.js';
+import type { AgentHandler, AgentHandlerContext } from './handler-context.js';
 import { handleContainers, handlePending, handleState, handleStatistics } from './legacy-endpoints.js';
 import { createAgentRoute } from './operator-api.js';
-import type { AgentHandler, AgentHandlerContext } from './site.js';
 
 const READ_ROUTES: Readonly<Record<string, readonly [access: RouteAccess, handler: AgentHandler]>> = {
   '/state': [FILTERED_ACCESS, handleState],

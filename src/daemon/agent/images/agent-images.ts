@@ -6,7 +6,7 @@ import { readTextFile } from '../../../base/system/read-text.js';
 import { DockerEngineClient } from '../../../runtime/docker/engine/engine-client.js';
 import type { Images } from '../../../runtime/provision/images.js';
 import { openImages } from '../../../runtime/provision/open-images.js';
-import { describeSystemError } from '../../../runtime/reason-of.js';
+import { describeSystemError } from '../../../runtime/util/system-error.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { isInlineJson } from '../../config/image-kinds.js';
 import { ContainerImages } from './container-images.js';
@@ -48,8 +48,12 @@ export async function readDockerConfig(given: string): Promise<string> {
   try {
     return await readTextFile(absolute(given));
   } catch (error) {
-    throw new MesoError('IMAGE_FAILED', `the agent's --docker-config ${given} cannot be read: ${describeSystemError(error)}`, {
-      cause: error,
-    });
+    throw new MesoError(
+      'IMAGE_FAILED',
+      `the agent's --docker-config ${given} cannot be read: ${describeSystemError(error)}`,
+      {
+        cause: error,
+      },
+    );
   }
 }

@@ -2,8 +2,8 @@
 import { posix } from 'node:path';
 import { SANDBOX_IN_ROOT } from '../../../runtime/containerizer.js';
 import { runOptionsOf } from '../../../runtime/docker-semantics/run-options.js';
-import { isBelow } from '../../../runtime/path-below.js';
 import type { ImageDeclarations, ImageHealthCheck } from '../../../runtime/provision/images.js';
+import { isBelow } from '../../../runtime/util/path-below.js';
 import { dockerSemanticsOf } from '../../../wire/docker-semantics.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../wire/gen/mesos.js';

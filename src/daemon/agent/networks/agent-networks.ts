@@ -5,8 +5,8 @@ import type { Logger } from '../../../base/system/logger.js';
 import { bridgeNetwork } from '../../../runtime/network/bridge/bridge-network.js';
 import { diagnoseBridge } from '../../../runtime/network/bridge/diagnose-bridge.js';
 import { type CniNetworks, cniNetworks } from '../../../runtime/network/cni/cni-networks.js';
+import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../../../runtime/network/cni-defaults.js';
 import type { Network, Networks } from '../../../runtime/network/network.js';
-import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../../../runtime/network/usual-places.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
 

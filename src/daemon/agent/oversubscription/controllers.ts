@@ -1,8 +1,8 @@
 /** The QoS controllers of --qos-controller, which choose revocable executors to preempt. */
 import type { AgentView } from '../core/model/view.js';
-import { UsageSampler, type UsageSamplerOptions } from './comparison.js';
-import { findCpuStarvation, findMemoryPressure, choosePreemptionVictim } from './shortage.js';
-import { revocableAllocationsOf, type ExecutorAllocation, executorAllocationsOf } from './tenants.js';
+import { type ExecutorAllocation, executorAllocationsOf, revocableAllocationsOf } from './allocations.js';
+import { choosePreemptionVictim, findCpuStarvation, findMemoryPressure } from './contention.js';
+import { UsageSampler, type UsageSamplerOptions } from './usage-sampler.js';
 
 /** Consecutive samples of CPU starvation before a preemption. A single one may be a task that has just started. */
 const STARVED_SAMPLES = 3;

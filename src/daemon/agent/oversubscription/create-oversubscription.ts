@@ -7,11 +7,11 @@ import { findCgroupHierarchy } from '../../../runtime/cgroups/hierarchy.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import type { AgentView } from '../core/model/view.js';
 import type { AgentEvent } from '../core/protocol.js';
-import type { UsageSamplerOptions } from './comparison.js';
-import { type QosController, loadController, pressureController } from './controllers.js';
-import { type ResourceEstimator, fixedEstimator, pressureEstimator } from './estimators.js';
+import { loadController, pressureController, type QosController } from './controllers.js';
+import { fixedEstimator, pressureEstimator, type ResourceEstimator } from './estimators.js';
 import { Gauges } from './gauges.js';
 import { Oversubscription } from './oversubscription.js';
+import type { UsageSamplerOptions } from './usage-sampler.js';
 
 type Config = Pick<
   AgentConfig,

@@ -6,10 +6,10 @@ import { isRejection } from '../../../base/rejection.js';
 import { Resources } from '../../../offers/resources/resources.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AgentView } from '../core/model/view.js';
-import { UsageSampler, type UsageSamplerOptions } from './comparison.js';
-import { findMemoryPressure } from './shortage.js';
-import { amountsOf, sumOf, executorAllocationsOf } from './tenants.js';
-import { ZERO_AMOUNTS, IdleResourceWindow, unusedOf } from './unused.js';
+import { amountsOf, executorAllocationsOf, sumOf } from './allocations.js';
+import { findMemoryPressure } from './contention.js';
+import { IdleResourceWindow, unusedOf, ZERO_AMOUNTS } from './unused.js';
+import { UsageSampler, type UsageSamplerOptions } from './usage-sampler.js';
 
 /** Resolves to the current total of revocable resources, including those already in use. */
 export type ResourceEstimator = (view: AgentView) => Promise<Resources>;

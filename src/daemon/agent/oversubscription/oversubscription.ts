@@ -1,6 +1,6 @@
 /**
  * Runs the built-in resource estimator and QoS controller periodically. They offer allocated but idle resources as
- * revocable, and reclaim them before other tasks suffer. The core applies the results (core/lifecycle/lending.ts). See
+ * revocable, and reclaim them before other tasks suffer. The core applies the results (core/lifecycle/revocable.ts). See
  * docs/protocol.md#oversubscription.
  */
 import { messageOf } from '../../../base/error.js';
@@ -38,7 +38,8 @@ export class Oversubscription {
   /** Starts sampling. Call it after recovery. */
   start(): void {
     const { controlIntervalMs, controller, estimateIntervalMs, estimator, view } = this.options;
-    if (estimator !== undefined) this.#repeat(estimateIntervalMs, async () => this.#publishEstimate(await estimator(view)));
+    if (estimator !== undefined)
+      this.#repeat(estimateIntervalMs, async () => this.#publishEstimate(await estimator(view)));
     if (controller !== undefined)
       this.#repeat(Math.max(MIN_CONTROL_INTERVAL_MS, controlIntervalMs), () => this.#correct(controller));
   }

@@ -2,7 +2,7 @@
  * Computes the allocated resources that were idle in every recent sample. Newly allocated or recently used resources
  * are therefore not oversubscribed for some minutes.
  */
-import type { CpuAndMemory } from './tenants.js';
+import type { CpuAndMemory } from './allocations.js';
 
 /** Number of consecutive samples in which a resource must be idle to become revocable. */
 export const IDLE_WINDOW_SAMPLES = 20;

@@ -6,16 +6,16 @@ import { messageOf } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { Containerizer, UserScope } from '../../../runtime/containerizer.js';
 import type { ContainerStreams } from '../../../runtime/streams/container-streams.js';
-import { findUnsupportedExecField } from '../../../runtime/support.js';
+import { findUnsupportedExecField } from '../../../runtime/validation/support.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { type ContainerExit, toContainerExit } from '../containers/container-end.js';
+import { type ContainerExit, toContainerExit } from '../containers/container-exit.js';
 import { formatContainerId } from '../containers/container-id.js';
 import { programOf, terminalOf } from '../shell/container-spec.js';
-import type { ExecSpec, ExecProcesses } from '../shell/guests.js';
+import type { ExecProcesses, ExecSpec } from '../shell/exec-processes.js';
 import { ownVariables } from '../shell/task-environment.js';
 import { Attachments } from './attachments.js';
+import type { ExecTarget } from './exec-target.js';
 import { failedStartOf } from './failed-start.js';
-import type { ExecTarget } from './host.js';
 import { Switchboard } from './switchboard.js';
 
 /** Maximum number of concurrent sessions per task. */

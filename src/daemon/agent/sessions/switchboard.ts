@@ -2,9 +2,10 @@
  * Connects one process's streams to its clients. All clients receive the output, at the pace of the slowest, and one at
  * a time can send input. Unread output stays in the process's pipes.
  */
-import { deferred } from '../../../runtime/deferred.js';
+
 import type { ContainerStreams } from '../../../runtime/streams/container-streams.js';
 import type { ContainerOutput, WindowSize } from '../../../runtime/streams/frames.js';
+import { deferred } from '../../../runtime/util/deferred.js';
 
 export type ProgramStreams = Pick<ContainerStreams, 'read' | 'write' | 'endInput' | 'resize' | 'leave' | 'close'>;
 

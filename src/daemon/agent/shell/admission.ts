@@ -27,7 +27,14 @@ export interface Admission {
 }
 
 /** Returns the AgentInfo to use. Throws REFUSED if it is incompatible with the previous registration. */
-export async function admit({ bootId, checkpointDir, config, describe, logger, state }: AgentAdmissionOptions): Promise<Admission> {
+export async function admit({
+  bootId,
+  checkpointDir,
+  config,
+  describe,
+  logger,
+  state,
+}: AgentAdmissionOptions): Promise<Admission> {
   const agentInfo = await describe();
   const before = state.agent?.agent_info;
   if (before?.id === undefined) return { agentInfo, isNewAgent: false };

@@ -20,8 +20,8 @@ import { bringsOwnImage } from '../../../runtime/containerizer-names.js';
 import { hasDockerSemantics } from '../../../runtime/docker-semantics/run-options.js';
 import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
 import { createCursors } from '../../../runtime/sandbox/output-cursor.js';
-import { findUnsupportedImage } from '../../../runtime/support.js';
-import { type UserIds, Users } from '../../../runtime/users.js';
+import { type UserIds, Users } from '../../../runtime/users/users.js';
+import { findUnsupportedImage } from '../../../runtime/validation/support.js';
 import type { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import { issueExecutorToken } from '../../../security/executor-tokens/executor-tokens.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -35,12 +35,12 @@ import type { AgentCore } from '../core/agent-core.js';
 import { containerSize } from '../core/model/container-size.js';
 import type { TaskView } from '../core/model/view.js';
 import type {
-  AgentEvent,
   AgentAddress,
-  CheckpointState,
-  RecoveredContainerState,
   AgentCoreExit,
+  AgentEvent,
+  CheckpointState,
   LaunchRequest,
+  RecoveredContainerState,
   TaskLocation,
 } from '../core/protocol.js';
 import { DriverSessions } from '../drivers/driver-sessions.js';
@@ -52,16 +52,16 @@ import { imageReportOf } from '../images/image-report.js';
 import { createOversubscription } from '../oversubscription/create-oversubscription.js';
 import type { Gauges } from '../oversubscription/gauges.js';
 import type { Oversubscription } from '../oversubscription/oversubscription.js';
-import { UsageMonitor } from '../usage/usage-watch.js';
+import { UsageMonitor } from '../usage/usage-monitor.js';
 import { allOrNone } from './all-or-none.js';
 import { CheckRunner } from './checks/checks.js';
 import { CommandChecks } from './checks/command-checks.js';
 import { networkOf } from './checks/task-network.js';
-import { containerSpec, refuseUnreachable, processUserOf, userOf, workingDirOf } from './container-spec.js';
+import { containerSpec, processUserOf, refuseUnreachable, userOf, workingDirOf } from './container-spec.js';
 import { CoreDriver, type ShellEffect } from './core-driver.js';
 import { ExecutorStreams } from './executor-streams.js';
+import { HostResourceMonitor } from './host-resource-monitor.js';
 import { Launches } from './launches.js';
-import { HostResourceMonitor } from './machine-watch.js';
 import type { NewRun, Sandboxes } from './sandboxes.js';
 import { taskEnvironment } from './task-environment.js';
 import { refuseCoveredFiles, TaskVolumes } from './task-volumes.js';

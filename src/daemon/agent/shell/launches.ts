@@ -7,8 +7,8 @@
  */
 import { MesoError, messageOf } from '../../../base/error.js';
 import type { ContainerCheckpoint, Containerizer, ContainerSpec } from '../../../runtime/containerizer.js';
-import { isCausedByDockerOutage } from '../../../runtime/docker/engine-absence.js';
-import { isUnknownUserError } from '../../../runtime/users.js';
+import { isCausedByDockerOutage } from '../../../runtime/docker/reconnect.js';
+import { isUnknownUserError } from '../../../runtime/users/users.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
 import { DOWNLOAD_UPDATE_INTERVAL_MS } from '../core/limits.js';
 import type { AgentEvent, LaunchRequest } from '../core/protocol.js';

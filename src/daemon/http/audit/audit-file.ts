@@ -1,7 +1,7 @@
 /**
  * Appends JSON lines to the audit log file and rotates it. Only the owner may read it, because it contains user names.
  *
- * Invariants: there are at most `FILES` files of about `MOST_BYTES` each. Lines are complete and in order. If the disk
+ * Invariants: there are at most `FILES` files of about `MAX_FILE_BYTES` each. Lines are complete and in order. If the disk
  * is slow or fails, a limited amount is buffered; dropped lines are counted and reported in the daemon log and in the
  * file.
  */

@@ -12,7 +12,7 @@ import { type CramResponse, cramKeysOf } from '../../../security/tokens/cram-md5
 import { digestOf, secretMatchesDigest } from '../../../security/tokens/tokens.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { decodeJsonValue, parseHandwrittenJsonText } from '../../../wire/json.js';
-import { readFlagFile } from '../../config/given-file.js';
+import { readFlagFile } from '../../config/flag-file.js';
 
 interface Credential {
   readonly principal: string;

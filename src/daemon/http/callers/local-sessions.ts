@@ -34,7 +34,9 @@ export class LocalSessions {
 
   find(secret: string, key: string, nowMs: number): Caller | undefined {
     const session = this.#sessions.get(digestKeyOf(secret));
-    return session !== undefined && session.expiresAtMs > nowMs && secretMatchesDigest(key, session.keyDigest) ? session.caller : undefined;
+    return session !== undefined && session.expiresAtMs > nowMs && secretMatchesDigest(key, session.keyDigest)
+      ? session.caller
+      : undefined;
   }
 
   close(secret: string): void {

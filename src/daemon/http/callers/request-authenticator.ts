@@ -9,11 +9,16 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Clock } from '../../../base/clock.js';
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Realm } from '../../../http/access.js';
-import { type RequestCredentials, type Authenticator, type AuthenticationOutcome, AuthenticationFailure } from '../../../http/authenticator.js';
-import { type LoginRateLimiter, LOGIN_RETRY_AFTER_SECONDS } from '../../../http/guesses.js';
+import {
+  AuthenticationFailure,
+  type AuthenticationOutcome,
+  type Authenticator,
+  type RequestCredentials,
+} from '../../../http/authenticator.js';
+import { LOGIN_RETRY_AFTER_SECONDS, type LoginRateLimiter } from '../../../http/login-rate-limiter.js';
 import { verifiedPeerOf } from '../../../net/peer.js';
-import { type Caller, ANONYMOUS_CALLER, type AuthenticationMethod } from '../../../security/caller.js';
-import { parseAuthorization, type ParsedAuthorization } from './authorization.js';
+import { ANONYMOUS_CALLER, type AuthenticationMethod, type Caller } from '../../../security/caller.js';
+import { type ParsedAuthorization, parseAuthorization } from './authorization-header.js';
 import type { Credentials } from './credentials.js';
 import { tunnelCredentialsOf } from './tunnel-callers.js';
 
@@ -63,7 +68,10 @@ const NAMES: Readonly<Record<AuthenticatedRealm, string>> = {
 };
 
 /** Authentication methods accepted for agents. Accounts are only for users and frameworks. */
-const AGENT_AUTH_METHODS: ReadonlySet<AuthenticationMethod> = new Set<AuthenticationMethod>(['certificate', 'credentials']);
+const AGENT_AUTH_METHODS: ReadonlySet<AuthenticationMethod> = new Set<AuthenticationMethod>([
+  'certificate',
+  'credentials',
+]);
 
 /** The message matches that of Mesos. */
 export const UNAUTHORIZED = reject('unauthenticated', '401 Unauthorized.');
@@ -76,12 +84,19 @@ export class RequestAuthenticator implements Authenticator {
     this.#options = options;
   }
 
-  authenticate(incoming: RequestCredentials, realm: AuthenticatedRealm): AuthenticationOutcome | Promise<AuthenticationOutcome> {
+  authenticate(
+    incoming: RequestCredentials,
+    realm: AuthenticatedRealm,
+  ): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     return this.#decide(incoming.request.headers, realm, () => this.#find(incoming, realm));
   }
 
   /** Authenticates a request that another process received, by its Authorization header alone. */
-  authenticateHeader(authorization: string | undefined, remoteIp: string, realm: AuthenticatedRealm): AuthenticationOutcome | Promise<AuthenticationOutcome> {
+  authenticateHeader(
+    authorization: string | undefined,
+    remoteIp: string,
+    realm: AuthenticatedRealm,
+  ): AuthenticationOutcome | Promise<AuthenticationOutcome> {
     const nowMs = this.#options.clock.now().unixMs;
     return this.#decide({}, realm, () =>
       authorization ? this.#readHeader(authorization, remoteIp, nowMs) : undefined,
@@ -107,8 +122,12 @@ export class RequestAuthenticator implements Authenticator {
     return found instanceof Promise ? found.then(finish) : finish(found);
   }
 
-  #find(incoming: RequestCredentials, realm: AuthenticatedRealm): Caller | Rejection | undefined | Promise<Caller | Rejection | undefined> {
-    if (realm === 'agents' && verifiedPeerOf(incoming.request.socket)?.role === 'agent') return { proof: 'certificate' };
+  #find(
+    incoming: RequestCredentials,
+    realm: AuthenticatedRealm,
+  ): Caller | Rejection | undefined | Promise<Caller | Rejection | undefined> {
+    if (realm === 'agents' && verifiedPeerOf(incoming.request.socket)?.role === 'agent')
+      return { proof: 'certificate' };
     const { browsers, clock } = this.#options;
     const nowMs = clock.now().unixMs;
     const tunnel = tunnelCredentialsOf(incoming.request.socket);
@@ -124,7 +143,9 @@ export class RequestAuthenticator implements Authenticator {
   #readHeader(authorization: string, remoteIp: string, nowMs: number): ReturnType<TokenVerifier> {
     const presented = parseAuthorization(authorization);
     if (presented === undefined) return undefined;
-    return presented.scheme === 'bearer' ? this.#readToken(presented.token, nowMs) : this.#checkPair(presented, remoteIp, nowMs);
+    return presented.scheme === 'bearer'
+      ? this.#readToken(presented.token, nowMs)
+      : this.#checkPair(presented, remoteIp, nowMs);
   }
 
   #readToken(token: string, nowMs: number): ReturnType<TokenVerifier> {
@@ -162,8 +183,13 @@ export class RequestAuthenticator implements Authenticator {
     return { proof: 'credentials', principal };
   }
 
-  #refuse(headers: IncomingHttpHeaders, realm: AuthenticatedRealm, wrong: Rejection | undefined): AuthenticationFailure {
-    if (wrong === TOO_MANY) return new AuthenticationFailure(TOO_MANY, { 'Retry-After': String(LOGIN_RETRY_AFTER_SECONDS) });
+  #refuse(
+    headers: IncomingHttpHeaders,
+    realm: AuthenticatedRealm,
+    wrong: Rejection | undefined,
+  ): AuthenticationFailure {
+    if (wrong === TOO_MANY)
+      return new AuthenticationFailure(TOO_MANY, { 'Retry-After': String(LOGIN_RETRY_AFTER_SECONDS) });
     if (wrong?.code === 'unavailable') return new AuthenticationFailure(wrong, {});
     const name = `mesos-${this.#options.daemon}-${NAMES[realm]}`;
     const bearer =

@@ -9,12 +9,12 @@ import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import type { UpgradeRejection } from '../../../http/server.js';
 import { isRevoked, verifiedPeerOf } from '../../../net/peer.js';
-import { type Caller, ANONYMOUS_CALLER } from '../../../security/caller.js';
+import { ANONYMOUS_CALLER, type Caller } from '../../../security/caller.js';
 import { fingerprintOfAuthority } from '../../../security/certificates/verify-node.js';
 import type { TrunkRecord_Open } from '../../../wire/gen/mesoctl-link.js';
 import type { LinkPeer } from '../link-acceptor.js';
 import { isForLinkPath, LINK_PATH, switchingProtocolsResponse } from '../link-protocol.js';
-import type { RelayDeps } from './relay-parts.js';
+import type { RelayDeps } from './relay-deps.js';
 import { TRUNK_HEADERS, TRUNK_UPGRADE_PROTOCOL, Trunk } from './trunk.js';
 
 /** Enough for all masters of any cluster, plus stale trunks that have not timed out yet. */

@@ -7,9 +7,9 @@
  */
 import { hostAndPort } from '../../../net/address.js';
 import type { LeaderNotice } from '../../../wire/gen/mesoctl-link.js';
-import { type UpgradedSocket, dialLink } from '../link-dial.js';
+import { dialLink, type UpgradedSocket } from '../link-dial.js';
 import type { LinkCloseReason } from '../link-protocol.js';
-import type { RelayDeps } from './relay-parts.js';
+import type { RelayDeps } from './relay-deps.js';
 import { TRUNK_HEADERS, TRUNK_UPGRADE_PROTOCOL, Trunk } from './trunk.js';
 
 /** Initial backoff, doubled after each failure. Also the polling interval while the leader loads its registry. */

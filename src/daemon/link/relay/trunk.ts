@@ -11,8 +11,8 @@ import { isRejection } from '../../../base/rejection.js';
 import { decodeProtobuf, encodeProtobufRecord } from '../../../wire/codec.js';
 import { TrunkRecord, type TrunkRecord_Open } from '../../../wire/gen/mesoctl-link.js';
 import type { LinkCloseReason, LinkLimits } from '../link-protocol.js';
-import type { LinkDirection } from '../passed-line.js';
 import { RecordConnection } from '../record-connection.js';
+import type { LinkDirection } from '../relayed-link.js';
 
 export const TRUNK_UPGRADE_PROTOCOL = 'mesoctl-trunk/1';
 

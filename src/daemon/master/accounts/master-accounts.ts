@@ -17,17 +17,25 @@ import {
   accessToken,
   createSecret,
   createTokenId,
-  secretMatchesDigest,
   joinToken,
   readAccessToken,
+  secretMatchesDigest,
 } from '../../../security/tokens/tokens.js';
 import type * as security from '../../../wire/gen/mesoctl-security.js';
-import type { RecordStore, RecordValue } from '../registry/record-book.js';
+import type { RecordStore, RecordValue } from '../registry/record-store.js';
+import {
+  callerOfAccount,
+  formatTimeSinceExpiry,
+  isOrphanedToken,
+  isRestrictedUser,
+  isTokenExpired,
+  TOKENS,
+  USERS,
+} from './account-records.js';
 import type { Accounts, JoinGrant, Session } from './accounts.js';
-import { deleteOutdatedTokens } from './clean-up.js';
-import { changeRecords, type RecordTransaction } from './decide.js';
-import { JoinTokenRedeemer } from './join-desk.js';
-import { formatTimeSinceExpiry, callerOfAccount, isRestrictedUser, isOrphanedToken, isTokenExpired, TOKENS, USERS } from './kept-accounts.js';
+import { changeRecords, type RecordTransaction } from './change-records.js';
+import { JoinTokenRedeemer } from './join-token-redeemer.js';
+import { deleteOutdatedTokens } from './token-cleanup.js';
 
 export const MAX_USERS = 10_000;
 export const MAX_TOKENS = 100_000;
@@ -107,7 +115,8 @@ export class MasterAccounts implements Accounts {
   checkSession(text: string, key: string, nowMs: number): Caller | Rejection {
     const presented = readAccessToken(text);
     const stored = presented && TOKENS.find(this.#records, presented.id);
-    const isKnown = secretMatchesDigest(presented?.secret ?? '', stored?.digest) && secretMatchesDigest(key, stored?.key_digest);
+    const isKnown =
+      secretMatchesDigest(presented?.secret ?? '', stored?.digest) && secretMatchesDigest(key, stored?.key_digest);
     if (!isKnown || stored === undefined) return reject('unauthenticated', 'The session is unknown: log in again');
     return this.#bearerOf(stored, nowMs, 'session');
   }
@@ -118,7 +127,8 @@ export class MasterAccounts implements Accounts {
     const what = proof === 'session' ? 'session' : 'access token';
     if (user === undefined || user.account !== account)
       return reject('unauthenticated', `The ${what} is of a user who was deleted`);
-    if (isTokenExpired(token, nowMs)) return reject('unauthenticated', `The ${what} expired ${formatTimeSinceExpiry(token, nowMs)}`);
+    if (isTokenExpired(token, nowMs))
+      return reject('unauthenticated', `The ${what} expired ${formatTimeSinceExpiry(token, nowMs)}`);
     if (user.user.name === SERVICES_PRINCIPAL) return reject('unauthenticated', reservedName(SERVICES_PRINCIPAL));
     const caller = callerOfAccount(user, proof, token);
     return (
@@ -135,7 +145,8 @@ export class MasterAccounts implements Accounts {
       const user = USERS.find(this.#records, name);
       if (user === undefined) return reject('unauthenticated', `There is no user ${name}`);
       const presented = openedWith === undefined ? undefined : TOKENS.find(this.#records, openedWith);
-      if (openedWith !== undefined && presented === undefined) return reject('unauthenticated', 'That token was deleted');
+      if (openedWith !== undefined && presented === undefined)
+        return reject('unauthenticated', 'That token was deleted');
       const endOfToken = presented?.token.expires_at ?? Number.POSITIVE_INFINITY;
       const expiresAtMs = Math.min(this.#nowMs + SESSION_MS, endOfToken * 1000);
       const token = { id, user: name, session: true, created_at: this.#now, expires_at: expiresAtMs / 1000 };
@@ -163,7 +174,12 @@ export class MasterAccounts implements Accounts {
   async closeSession(text: string): Promise<void> {
     const presented = readAccessToken(text);
     const stored = presented && TOKENS.find(this.#records, presented.id);
-    if (presented === undefined || stored?.key_digest === undefined || !secretMatchesDigest(presented.secret, stored.digest)) return;
+    if (
+      presented === undefined ||
+      stored?.key_digest === undefined ||
+      !secretMatchesDigest(presented.secret, stored.digest)
+    )
+      return;
     await this.#records.change([TOKENS.record(presented.id, undefined)]);
   }
 
@@ -278,7 +294,12 @@ export class MasterAccounts implements Accounts {
         return reject('conflict', `${name} has ${MAX_TOKENS_PER_USER} tokens, and can have no more: delete some`);
       const owned = { ...token, user: name, driver: isForDriver || undefined };
       const presented = accessToken({ id, secret });
-      const stored = { token: owned, digest, account: user.account, cram_keys: isForDriver ? cramKeysOf(presented) : [] };
+      const stored = {
+        token: owned,
+        digest,
+        account: user.account,
+        cram_keys: isForDriver ? cramKeysOf(presented) : [],
+      };
       return this.#newToken(stored, [USERS.now(this.#records, name)], { secret: presented, token: owned });
     });
   }
@@ -294,7 +315,11 @@ export class MasterAccounts implements Accounts {
     return isRejection(deleted) ? deleted : undefined;
   }
 
-  #newToken<T>(stored: security.StoredToken, expected: readonly RecordValue[], answer: T): RecordTransaction<T> | Rejection {
+  #newToken<T>(
+    stored: security.StoredToken,
+    expected: readonly RecordValue[],
+    answer: T,
+  ): RecordTransaction<T> | Rejection {
     if (this.#records.all('token').size >= MAX_TOKENS)
       return reject('conflict', `There are ${MAX_TOKENS} tokens, and there can be no more: delete some`);
     const { id } = stored.token;

@@ -9,6 +9,7 @@ import type { Core } from '../../../base/core.js';
 import { handleLinkClosed } from './agents/connection.js';
 import { completeDrains } from './agents/drain.js';
 import { handleAgentFrame } from './agents/frames.js';
+import { flushBatch } from './events/broadcast.js';
 import { DEFAULT_STEP_BUDGET } from './limits.js';
 import type { MasterView } from './model/view.js';
 import { allocateSlice } from './offers/allocate.js';
@@ -17,14 +18,13 @@ import { handleExtensionCall } from './operators/extension-calls.js';
 import { handleOperatorClosed, handleOperatorSubscribe, sendOperatorSnapshots } from './operators/subscribers.js';
 import type { MasterCoreOptions } from './options.js';
 import type { MasterEffect, MasterEvent } from './protocol.js';
-import { createMasterView } from './read/view-of.js';
+import { createMasterView } from './read/create-view.js';
 import { handleElected } from './registry/election.js';
 import { handleSchedulerCall } from './schedulers/calls.js';
 import { handleDriverDeactivated, handleDriverMessageLoss } from './schedulers/drivers.js';
 import { handleMalformedCall } from './schedulers/refuse-call.js';
 import { handleSchedulerBacklog, handleSchedulerClosed, handleSubscribe } from './schedulers/subscribe.js';
 import { Context } from './step/context.js';
-import { flushBatch } from './tell/broadcast.js';
 import { handleWatch, handleWatchBacklog, handleWatchClosed } from './watchers/subscribe.js';
 
 const BEFORE_ELECTION: ReadonlySet<MasterEvent['kind']> = new Set<MasterEvent['kind']>([

@@ -10,13 +10,13 @@
  */
 import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
-import { type Caller, ANONYMOUS_CALLER } from '../../../security/caller.js';
+import { ANONYMOUS_CALLER, type Caller } from '../../../security/caller.js';
 import type { CramResponse } from '../../../security/tokens/cram-md5.js';
 import type { StoredDriver } from '../../../wire/gen/mesoctl-registry.js';
-import { DriverRejectionLog } from '../../libprocess/complaints.js';
-import type { IncomingDriverMessage, LibprocessTransport } from '../../libprocess/post-office.js';
+import { DriverRejectionLog } from '../../libprocess/rejection-log.js';
+import type { IncomingDriverMessage, LibprocessTransport } from '../../libprocess/transport.js';
 import { parseUpid } from '../../libprocess/upid.js';
-import type { MasterAuthenticator } from '../callers/doorman.js';
+import type { MasterAuthenticator } from '../auth/master-authenticator.js';
 import { SaslExchanges } from './sasl.js';
 
 /** How long an unused authentication stays valid. Drivers register immediately, and retry within a minute. */
@@ -83,10 +83,17 @@ export class DriverAuthentication {
     }
     const sender = this.#senders.get(pid);
     // A driver restored from an earlier term must authenticate again to register, as all drivers do.
-    const identity = sender?.connection === undefined ? this.#anonymousCaller(pid) : this.#authenticator.recognize(sender.caller);
+    const identity =
+      sender?.connection === undefined ? this.#anonymousCaller(pid) : this.#authenticator.recognize(sender.caller);
     if (!isRejection(identity)) {
       const authenticated = identity.proof !== 'none';
-      this.#authenticator.openClients?.note({ remoteIp, what: 'scheduler driver', connection, encrypted, authenticated });
+      this.#authenticator.openClients?.note({
+        remoteIp,
+        what: 'scheduler driver',
+        connection,
+        encrypted,
+        authenticated,
+      });
       if (!authenticated) this.#senders.delete(pid);
     }
     then(identity);
@@ -111,7 +118,8 @@ export class DriverAuthentication {
   senderOf(message: IncomingDriverMessage): Caller | Rejection | undefined {
     const sender = this.#senders.get(message.from);
     if (!this.#checkSender(message)) return undefined;
-    const identity = sender === undefined ? this.#anonymousCaller(message.from) : this.#authenticator.recognize(sender.caller);
+    const identity =
+      sender === undefined ? this.#anonymousCaller(message.from) : this.#authenticator.recognize(sender.caller);
     if (isRejection(identity))
       this.#warnings.tell(
         { driver: message.from, reason: identity.message },
@@ -154,7 +162,8 @@ export class DriverAuthentication {
       const connection = parseUpid(last.from)?.port === parseUpid(pid)?.port ? last.connection : undefined;
       this.#unusedAuthentications.delete(pid);
       this.#unusedAuthentications.set(pid, { caller: outcome, remoteIp, isEncrypted, connection, untilMs });
-      if (this.#unusedAuthentications.size > MAX_UNUSED_AUTHENTICATIONS) this.#unusedAuthentications.delete(this.#unusedAuthentications.keys().next().value as string);
+      if (this.#unusedAuthentications.size > MAX_UNUSED_AUTHENTICATIONS)
+        this.#unusedAuthentications.delete(this.#unusedAuthentications.keys().next().value as string);
     }
     const resume = this.#waiting.get(pid);
     this.#waiting.delete(pid);

@@ -7,9 +7,9 @@ import { type Auditor, auditLineOfCall } from '../../../http/audit/auditor.js';
 import type { Caller } from '../../../security/caller.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
 import { validateSchedulerCall } from '../../../wire/validation/scheduler-call.js';
-import type { DriverRejectionLog } from '../../libprocess/complaints.js';
+import type { DriverRejectionLog } from '../../libprocess/rejection-log.js';
 import type { MasterEvent, RequestId } from '../core/protocol.js';
-import { SCHEDULER_CALL_PERMISSIONS } from '../http/call-needs.js';
+import { SCHEDULER_CALL_PERMISSIONS } from '../http/call-permissions.js';
 
 /** Maximum number of queued calls across all drivers. The core processes this many in a few seconds. */
 const MAX_WAITING = 100_000;
@@ -70,7 +70,13 @@ export class DriverCallQueue {
   ): void {
     const requestId = this.#add(driverCall);
     this.#onRefused.set(requestId, onRefused);
-    this.#options.post({ kind: 'scheduler-subscribe', requestId, caller: driverCall.caller, call: driverCall.call, ...stream });
+    this.#options.post({
+      kind: 'scheduler-subscribe',
+      requestId,
+      caller: driverCall.caller,
+      call: driverCall.call,
+      ...stream,
+    });
   }
 
   /** Completes a pending call with the core's response. Returns false if the request is not a driver's. */

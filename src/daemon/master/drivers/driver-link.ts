@@ -5,7 +5,7 @@
 import { SCHEDULER_STREAM_LIMITS } from '../../../http/stream-writer.js';
 import type { LibprocessLink, LibprocessLinkOptions } from '../../libprocess/link.js';
 import type { OutgoingDriverMessage } from '../../libprocess/outgoing.js';
-import type { LibprocessTransport } from '../../libprocess/post-office.js';
+import type { LibprocessTransport } from '../../libprocess/transport.js';
 
 export interface DriverLinkOptions extends Omit<LibprocessLinkOptions, 'onDrained'> {
   onBacklog(high: boolean): void;

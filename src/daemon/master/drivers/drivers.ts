@@ -10,23 +10,29 @@ import { hostAndPort } from '../../../net/address.js';
 import { ANONYMOUS_CALLER } from '../../../security/caller.js';
 import { AuthenticateMessage } from '../../../wire/gen/internal.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { DriverRejectionLog } from '../../libprocess/complaints.js';
-import type { IncomingDriverMessage, LibprocessTransport } from '../../libprocess/post-office.js';
-import { LogRateLimiter } from '../../link/reminder.js';
+import { DriverRejectionLog } from '../../libprocess/rejection-log.js';
+import type { IncomingDriverMessage, LibprocessTransport } from '../../libprocess/transport.js';
+import { LogRateLimiter } from '../../link/log-rate-limiter.js';
 import type { MasterView } from '../core/model/view.js';
 import type { ConnectionId } from '../core/protocol.js';
-import type { ShellEffect } from '../event-loop.js';
-import type { LeaderState } from '../http/site.js';
-import type { RecordStore } from '../registry/record-book.js';
+import type { LeaderState } from '../http/handler-context.js';
+import type { RecordStore } from '../registry/record-store.js';
+import type { ShellEffect } from '../term/event-loop.js';
+import { type AllowedTransports, validateDriverTransport } from './allowed-transports.js';
 import type { DriverAuthentication } from './authentication.js';
 import { DriverCallQueue, type DriverCallQueueOptions } from './core-calls.js';
-import { DriverRecords } from './driver-book.js';
-import { frameworkIdOf, type DriverCommand, MESSAGE_TRANSLATORS, type DriverRegistration, type ParsedDriverMessage } from './from-driver.js';
-import { PendingMessages } from './held.js';
+import { DriverRecords } from './driver-records.js';
+import {
+  type DriverCommand,
+  type DriverRegistration,
+  frameworkIdOf,
+  MESSAGE_TRANSLATORS,
+  type ParsedDriverMessage,
+} from './from-driver.js';
+import { PendingMessages } from './pending-messages.js';
 import { readMessage } from './read-message.js';
-import { DriverSession, type MessageOrigin, type DriverSessionDeps } from './session.js';
+import { DriverSession, type DriverSessionDeps, type MessageOrigin } from './session.js';
 import { frameworkError, takesEmptyPids } from './to-driver.js';
-import { validateDriverTransport, type AllowedTransports } from './ways-in.js';
 
 /**
  * Maximum wait for agents to re-register before resuming drivers. A KILL for a task on a missing agent is dropped, and
@@ -180,7 +186,13 @@ export class DriverManager {
     const { from: pid, isEncrypted, remoteIp } = message;
     this.#options.authentication.identify(message, (identity) => {
       if (this.#state === 'closed') return;
-      const made = { pid, remoteIp, bytes: message.body.length, caller: isRejection(identity) ? ANONYMOUS_CALLER : identity, call };
+      const made = {
+        pid,
+        remoteIp,
+        bytes: message.body.length,
+        caller: isRejection(identity) ? ANONYMOUS_CALLER : identity,
+        call,
+      };
       if (isRejection(identity)) calls.audit(made, 401);
       const error = isRejection(identity) ? identity : calls.check(made);
       if (error !== undefined) {
@@ -256,7 +268,8 @@ export class DriverManager {
       // The driver ignores other masters, so it would never answer our offers. If it can discover the leader, it will
       // register.
       if (stored.master_pid !== masterPid) continue;
-      const identity = validateDriverTransport(this.#options.waysIn, stored) ?? this.#options.authentication.recall(stored);
+      const identity =
+        validateDriverTransport(this.#options.waysIn, stored) ?? this.#options.authentication.recall(stored);
       if (isRejection(identity)) {
         complaints.tell({ driver: pid, frameworkId, reason: identity.message }, 'a driver is not taken back');
         book.forget(frameworkId, pid);

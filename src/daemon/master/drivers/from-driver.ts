@@ -34,7 +34,10 @@ export const CALL_MESSAGE_NAME = 'mesos.scheduler.Call';
 const NOTHING: ParsedDriverMessage = { kind: 'nothing' };
 const UUID_BYTES = 16;
 
-function row<T extends object>(type: MessageType<T>, meaning: (message: T) => ParsedDriverMessage): [string, MessageTranslator] {
+function row<T extends object>(
+  type: MessageType<T>,
+  meaning: (message: T) => ParsedDriverMessage,
+): [string, MessageTranslator] {
   return [type.fullName, { type, meaning }];
 }
 
@@ -95,7 +98,13 @@ function ofCall(call: scheduler.Call): ParsedDriverMessage {
   );
 }
 
-function launch({ framework_id, offer_id, offer_ids = [], tasks = [], filters }: internal.LaunchTasksMessage): ParsedDriverMessage {
+function launch({
+  framework_id,
+  offer_id,
+  offer_ids = [],
+  tasks = [],
+  filters,
+}: internal.LaunchTasksMessage): ParsedDriverMessage {
   // Mesos 0.17 to 0.19 name a single offer in both fields.
   const ids = offer_ids.length === 0 && offer_id !== undefined ? [offer_id] : offer_ids;
   if (tasks.length === 0) return order({ framework_id, type: 'DECLINE', decline: { offer_ids: ids, filters } });

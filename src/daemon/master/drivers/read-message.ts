@@ -3,11 +3,15 @@ import { isRejection, type Rejection, reject } from '../../../base/rejection.js'
 import type { CallDecoder } from '../../../http/large/call-decoder.js';
 import * as internal from '../../../wire/gen/internal.js';
 import type { MessageType } from '../../../wire/schema.js';
-import type { IncomingDriverMessage } from '../../libprocess/post-office.js';
+import type { IncomingDriverMessage } from '../../libprocess/transport.js';
 import { CALL_MESSAGE_NAME, MESSAGE_TRANSLATORS, type ParsedDriverMessage, subscription } from './from-driver.js';
 
 /** Decodes and translates a message. `then` runs synchronously unless a large body has to be decoded first. */
-export function readMessage(decoder: CallDecoder, message: IncomingDriverMessage, then: (parsed: ParsedDriverMessage | Rejection) => void): void {
+export function readMessage(
+  decoder: CallDecoder,
+  message: IncomingDriverMessage,
+  then: (parsed: ParsedDriverMessage | Rejection) => void,
+): void {
   const decode = <T extends object>(type: MessageType<T>, take: (decoded: T | Rejection) => void) => {
     const decoded = decoder.decode(message.connection, 'protobuf', type, message.body);
     if (decoded instanceof Promise) void decoded.then(take);

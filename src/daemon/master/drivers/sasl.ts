@@ -13,7 +13,7 @@ import * as internal from '../../../wire/gen/internal.js';
 import type { MessageType } from '../../../wire/schema.js';
 import type { LibprocessLink } from '../../libprocess/link.js';
 import { encodeDriverMessage } from '../../libprocess/outgoing.js';
-import type { IncomingDriverMessage, LibprocessTransport } from '../../libprocess/post-office.js';
+import type { IncomingDriverMessage, LibprocessTransport } from '../../libprocess/transport.js';
 
 export interface SaslOptions {
   readonly postOffice: Pick<LibprocessTransport, 'link'>;

@@ -13,16 +13,22 @@ import { type Rejection, reject } from '../../../base/rejection.js';
 import { randomUuid } from '../../../base/system/random.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
-import type { DriverRejectionLog } from '../../libprocess/complaints.js';
-import type { LibprocessTransport } from '../../libprocess/post-office.js';
+import type { DriverRejectionLog } from '../../libprocess/rejection-log.js';
+import type { LibprocessTransport } from '../../libprocess/transport.js';
 import type { FrameworkView } from '../core/model/view.js';
 import type { ConnectionId, MasterEvent } from '../core/protocol.js';
-import type { DriverCallQueue, DriverCall } from './core-calls.js';
-import type { DriverRecords } from './driver-book.js';
+import type { DriverCall, DriverCallQueue } from './core-calls.js';
 import { DriverLink } from './driver-link.js';
-import { frameworkIdOf, type DriverCommand, registration } from './from-driver.js';
-import { PendingMessages } from './held.js';
-import { type DriverRecipient, frameworkError, registeredMessage, toDriverMessage, resourceOffers } from './to-driver.js';
+import type { DriverRecords } from './driver-records.js';
+import { type DriverCommand, frameworkIdOf, registration } from './from-driver.js';
+import { PendingMessages } from './pending-messages.js';
+import {
+  type DriverRecipient,
+  frameworkError,
+  registeredMessage,
+  resourceOffers,
+  toDriverMessage,
+} from './to-driver.js';
 
 const REMOVED = 'Framework has been removed';
 const REMEDY = 'let the master reach that port, or set LIBPROCESS_IP and LIBPROCESS_PORT of the scheduler';
@@ -84,7 +90,9 @@ export class DriverSession {
   #subscription: Subscription | undefined;
   #stream: Stream | undefined;
   /** Set for a driver from an earlier term until it is resumed or registers. */
-  #expected: { readonly frameworkId: string; readonly orders: PendingMessages<[DriverCommand, MessageOrigin]> } | undefined;
+  #expected:
+    | { readonly frameworkId: string; readonly orders: PendingMessages<[DriverCommand, MessageOrigin]> }
+    | undefined;
 
   constructor(
     deps: DriverSessionDeps,
@@ -116,7 +124,8 @@ export class DriverSession {
 
   /** Resubscribes a driver from an earlier term. Does nothing if it has registered in the meantime. */
   takeBack(origin: MessageOrigin): void {
-    if (this.#expected === undefined || this.#pendingRegistration !== undefined || this.#subscription !== undefined) return;
+    if (this.#expected === undefined || this.#pendingRegistration !== undefined || this.#subscription !== undefined)
+      return;
     const framework = this.#deps.findFramework(this.#expected.frameworkId);
     if (framework === undefined) {
       this.#link.send(frameworkError(REMOVED));
@@ -124,7 +133,14 @@ export class DriverSession {
       return;
     }
     const { call } = registration(framework.info, false);
-    this.#pendingRegistration = { ...origin, pid: this.pid, call, force: false, offerPid: this.#deps.masterPid, isTakeBack: true };
+    this.#pendingRegistration = {
+      ...origin,
+      pid: this.pid,
+      call,
+      force: false,
+      offerPid: this.#deps.masterPid,
+      isTakeBack: true,
+    };
     this.#subscribe();
   }
 
@@ -149,10 +165,7 @@ export class DriverSession {
     const stream = this.#stream;
     if (stream === undefined) {
       if (this.#expected?.orders.add([order, origin], origin.bytes) === false)
-        this.#deps.complaints.tell(
-          { driver: this.pid },
-          'too much waits for a driver to be taken back: it is dropped',
-        );
+        this.#deps.complaints.tell({ driver: this.pid }, 'too much waits for a driver to be taken back: it is dropped');
       return;
     }
     if (frameworkIdOf(order) !== stream.frameworkId.value) {

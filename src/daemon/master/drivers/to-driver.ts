@@ -2,8 +2,8 @@
 import * as internal from '../../../wire/gen/internal.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
-import { type OutgoingDriverMessage, encodeDriverMessage } from '../../libprocess/outgoing.js';
-import type { IncomingDriverMessage } from '../../libprocess/post-office.js';
+import { encodeDriverMessage, type OutgoingDriverMessage } from '../../libprocess/outgoing.js';
+import type { IncomingDriverMessage } from '../../libprocess/transport.js';
 
 export interface DriverRecipient {
   readonly frameworkId: mesos.FrameworkID;
@@ -45,7 +45,12 @@ export function toDriverMessage(event: scheduler.Event, to: DriverRecipient): Ou
   if (rescind !== undefined) return encodeDriverMessage(internal.RescindResourceOfferMessage, rescind);
   if (message !== undefined) {
     const { agent_id: slave_id, executor_id, data } = message;
-    return encodeDriverMessage(internal.ExecutorToFrameworkMessage, { slave_id, framework_id: to.frameworkId, executor_id, data });
+    return encodeDriverMessage(internal.ExecutorToFrameworkMessage, {
+      slave_id,
+      framework_id: to.frameworkId,
+      executor_id,
+      data,
+    });
   }
   if (failure !== undefined) return loss(failure, to);
   return error && frameworkError(error.message);
@@ -60,7 +65,11 @@ export function takesEmptyPids({ from, userAgent = '' }: Pick<IncomingDriverMess
   return /^scheduler[-(]/.test(from) && /^(libprocess\/|Go[- ])/.test(userAgent);
 }
 
-export function registeredMessage(isAgain: boolean, framework_id: mesos.FrameworkID, master_info: mesos.MasterInfo): OutgoingDriverMessage {
+export function registeredMessage(
+  isAgain: boolean,
+  framework_id: mesos.FrameworkID,
+  master_info: mesos.MasterInfo,
+): OutgoingDriverMessage {
   const type = isAgain ? internal.FrameworkReregisteredMessage : internal.FrameworkRegisteredMessage;
   return encodeDriverMessage(type, { framework_id, master_info });
 }
@@ -84,7 +93,10 @@ function statusUpdate(given: mesos.TaskStatus, to: DriverRecipient): OutgoingDri
   });
 }
 
-function loss(failure: scheduler.Event_Failure, { frameworkId: framework_id }: DriverRecipient): OutgoingDriverMessage | undefined {
+function loss(
+  failure: scheduler.Event_Failure,
+  { frameworkId: framework_id }: DriverRecipient,
+): OutgoingDriverMessage | undefined {
   const { agent_id: slave_id, executor_id, status = UNKNOWN_STATUS } = failure;
   if (slave_id === undefined) return undefined;
   return executor_id === undefined

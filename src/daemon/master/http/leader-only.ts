@@ -8,7 +8,7 @@ import { reject } from '../../../base/rejection.js';
 import type { Exchange } from '../../../http/exchange.js';
 import type { Route } from '../../../http/router.js';
 import { hostAndPort } from '../../../net/address.js';
-import type { MasterHandler, MasterHandlerContext } from './site.js';
+import type { MasterHandler, MasterHandlerContext } from './handler-context.js';
 
 /** Returns true if this master leads. Otherwise sends a redirect or 503 and returns false. */
 export function requireLeader(context: Pick<MasterHandlerContext, 'leader'>, exchange: Exchange): boolean {

@@ -1,16 +1,43 @@
 /**
  * The routes of the master's HTTP server. Followers redirect leader-only routes. See docs/protocol.md#older-endpoints.
  */
-import { type RouteAccess, requiresAction, authorizedPerObject, FILTERED_ACCESS, PUBLIC_ACCESS, requiresOnAllObjects } from '../../../http/access.js';
+import {
+  authorizedPerObject,
+  FILTERED_ACCESS,
+  PUBLIC_ACCESS,
+  type RouteAccess,
+  requiresAction,
+  requiresOnAllObjects,
+} from '../../../http/access.js';
 import type { Route, Router } from '../../../http/router.js';
 import type { Action } from '../../../security/rules/actions.js';
-import { addDaemonRoutes } from '../../http/about-daemon.js';
+import { addDaemonRoutes } from '../../http/daemon-routes.js';
 import { addFileRoutes } from '../../http/files.js';
 import { callRoute } from '../../http/handle-call.js';
 import { addVerbosityRoute } from '../../http/verbosity.js';
-import { createExtensionApi } from './extension-api.js';
-import { addJoiningRoutes } from './joining.js';
-import { withLeaderWait, handleReady, handleRedirect, leaderOnly } from './leader-only.js';
+import { addJoiningRoutes } from './auth/joining.js';
+import { addTicketReviewRoute } from './auth/ticket-review.js';
+import { contextFor } from './auth/visibility-filters.js';
+import { createExtensionApi } from './extension/extension-api.js';
+import { handleLeader } from './extension/members.js';
+import { createSnapshotDownload } from './extension/snapshot-download.js';
+import type { MasterHandler, MasterHandlerContext } from './handler-context.js';
+import { handleReady, handleRedirect, leaderOnly, withLeaderWait } from './leader-only.js';
+import {
+  handleMachineDown,
+  handleMachineUp,
+  handleMaintenanceSchedule,
+  handleMaintenanceStatus,
+} from './legacy/maintenance.js';
+import { handleOfferConstraints } from './legacy/offer-constraints.js';
+import {
+  handleCreateVolumes,
+  handleDestroyVolumes,
+  handleReserve,
+  handleTeardown,
+  handleUnreserve,
+} from './legacy/operations.js';
+import { handleQuota } from './legacy/quota.js';
 import {
   handleFrameworks,
   handleRoles,
@@ -18,31 +45,11 @@ import {
   handleState,
   handleStateSummary,
   handleTasks,
-} from './legacy-endpoints.js';
-import {
-  handleMachineDown,
-  handleMachineUp,
-  handleMaintenanceSchedule,
-  handleMaintenanceStatus,
-} from './legacy-maintenance.js';
-import {
-  handleCreateVolumes,
-  handleDestroyVolumes,
-  handleReserve,
-  handleTeardown,
-  handleUnreserve,
-} from './legacy-operations.js';
-import { handleQuota } from './legacy-quota.js';
-import { handleRegistry } from './legacy-registry.js';
-import { handleWeights } from './legacy-weights.js';
-import { handleLeader } from './members.js';
-import { handleOfferConstraints } from './offer-constraints.js';
-import { createOperatorApi } from './operator-api.js';
-import { createSchedulerApi } from './scheduler-api.js';
-import { contextFor } from './sights.js';
-import type { MasterHandler, MasterHandlerContext } from './site.js';
-import { createSnapshotDownload } from './snapshot-download.js';
-import { addTicketReviewRoute } from './ticket-review.js';
+} from './legacy/read-endpoints.js';
+import { handleRegistry } from './legacy/registry.js';
+import { handleWeights } from './legacy/weights.js';
+import { createOperatorApi } from './v1/operator-api.js';
+import { createSchedulerApi } from './v1/scheduler-api.js';
 
 /** Read-only endpoints by path. */
 const READ_ROUTES: Readonly<Record<string, readonly [access: RouteAccess, handler: MasterHandler]>> = {
@@ -67,24 +74,25 @@ function whole(...actions: readonly Action[]): RouteAccess {
 }
 
 /** Legacy operator endpoints by path. */
-const OPERATOR_ROUTES: Readonly<Record<string, readonly [methods: Route['methods'], RouteAccess, handler: MasterHandler]>> =
-  {
-    '/weights': [['GET', 'PUT'], changes('view_roles', 'update_weights'), handleWeights],
-    '/quota': [['GET', 'POST', 'DELETE'], changes('get_quotas', 'update_quotas'), handleQuota],
-    '/maintenance/schedule': [
-      ['GET', 'POST'],
-      changes('get_maintenance_schedules', 'update_maintenance_schedules'),
-      handleMaintenanceSchedule,
-    ],
-    '/maintenance/status': [['GET'], FILTERED_ACCESS, handleMaintenanceStatus],
-    '/machine/down': [['POST'], changes('start_maintenances'), handleMachineDown],
-    '/machine/up': [['POST'], changes('stop_maintenances'), handleMachineUp],
-    '/reserve': [['POST'], changes('reserve_resources'), handleReserve],
-    '/unreserve': [['POST'], changes('unreserve_resources'), handleUnreserve],
-    '/create-volumes': [['POST'], changes('create_volumes'), handleCreateVolumes],
-    '/destroy-volumes': [['POST'], changes('destroy_volumes'), handleDestroyVolumes],
-    '/teardown': [['POST'], changes('teardown_frameworks'), handleTeardown],
-  };
+const OPERATOR_ROUTES: Readonly<
+  Record<string, readonly [methods: Route['methods'], RouteAccess, handler: MasterHandler]>
+> = {
+  '/weights': [['GET', 'PUT'], changes('view_roles', 'update_weights'), handleWeights],
+  '/quota': [['GET', 'POST', 'DELETE'], changes('get_quotas', 'update_quotas'), handleQuota],
+  '/maintenance/schedule': [
+    ['GET', 'POST'],
+    changes('get_maintenance_schedules', 'update_maintenance_schedules'),
+    handleMaintenanceSchedule,
+  ],
+  '/maintenance/status': [['GET'], FILTERED_ACCESS, handleMaintenanceStatus],
+  '/machine/down': [['POST'], changes('start_maintenances'), handleMachineDown],
+  '/machine/up': [['POST'], changes('stop_maintenances'), handleMachineUp],
+  '/reserve': [['POST'], changes('reserve_resources'), handleReserve],
+  '/unreserve': [['POST'], changes('unreserve_resources'), handleUnreserve],
+  '/create-volumes': [['POST'], changes('create_volumes'), handleCreateVolumes],
+  '/destroy-volumes': [['POST'], changes('destroy_volumes'), handleDestroyVolumes],
+  '/teardown': [['POST'], changes('teardown_frameworks'), handleTeardown],
+};
 
 function changes(...actions: readonly Action[]): RouteAccess {
   return { realm: 'readwrite', need: authorizedPerObject(...actions) };

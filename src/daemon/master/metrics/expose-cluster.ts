@@ -3,7 +3,7 @@
  * that lists, `top` and the web UI use.
  */
 import type { Exposition, Sample } from '../../metrics/exposition.js';
-import { RESOURCE_UNITS } from '../../metrics/named-families.js';
+import { RESOURCE_UNITS } from '../../metrics/mesos-families.js';
 import type { MasterView } from '../core/model/view.js';
 import { agentState } from '../core/read/extension.js';
 import { exposeRoles } from './expose-roles.js';

@@ -8,7 +8,7 @@ import { LAUNCH_LABEL } from '../../../wire/launch-label.js';
 import type { Exposition } from '../../metrics/exposition.js';
 import type { FrameworkView, MasterView } from '../core/model/view.js';
 import { frameworkUsage } from '../core/read/extension.js';
-import { MAX_SERIES_ENTITIES, type EntityMetric, samplesOf } from './series.js';
+import { type EntityMetric, MAX_SERIES_ENTITIES, samplesOf } from './series.js';
 
 interface Listed {
   readonly framework: FrameworkView;

@@ -1,8 +1,8 @@
 /** Per-role Prometheus metrics. Amounts and shares include descendant roles. */
 import type { RoleUsage } from '../../../offers/allocator/allocator.js';
 import type { Exposition } from '../../metrics/exposition.js';
-import { RESOURCE_UNITS } from '../../metrics/named-families.js';
-import { MAX_SERIES_ENTITIES, type EntityMetric, samplesOf } from './series.js';
+import { RESOURCE_UNITS } from '../../metrics/mesos-families.js';
+import { type EntityMetric, MAX_SERIES_ENTITIES, samplesOf } from './series.js';
 
 /** Maximum role name length. Longer names are skipped, because truncated labels could collide. */
 const MAX_NAME_CHARS = 200;

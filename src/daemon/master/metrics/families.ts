@@ -1,5 +1,5 @@
 /** Maps Mesos metrics to Prometheus metric families. See src/daemon/metrics/DESIGN.md. */
-import type { MesosMetricFamily } from '../../metrics/named-families.js';
+import type { MesosMetricFamily } from '../../metrics/mesos-families.js';
 
 const MESSAGES =
   'register_framework reregister_framework unregister_framework deactivate_framework kill_task status_update_acknowledgement ' +

@@ -3,7 +3,12 @@
  * leader also uses. Like all of registry-machine.ts, they are deterministic, and a rejected operation changes nothing.
  */
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
-import { type MaintenancePlan, withSchedule, withMaintenanceStarted, withMaintenanceStopped } from '../core/model/maintenance-plan.js';
+import {
+  type MaintenancePlan,
+  withMaintenanceStarted,
+  withMaintenanceStopped,
+  withSchedule,
+} from '../core/model/maintenance-plan.js';
 import type { RegistryResult } from '../core/protocol.js';
 import { OK, refuse } from './registry-result.js';
 import type { RegistryTables } from './registry-tables.js';

@@ -1,5 +1,5 @@
 /**
- * The `Registry` implemented on Raft. It proposes operations (proposal-lane.ts), tracks leadership, and reads the whole
+ * The `Registry` implemented on Raft. It proposes operations (proposal-batcher.ts), tracks leadership, and reads the whole
  * registry when this master is elected.
  *
  * Invariants: results are delivered in proposal order. `onLeadership` reports `leading` only after this master's
@@ -18,10 +18,10 @@ import * as registry from '../../../wire/gen/mesoctl-registry.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import type { RegistryResult } from '../core/protocol.js';
 import { ClusterLineage } from './lineage.js';
-import { ReplicatedRecords } from './logged-records.js';
-import { ProposalBatcher, type ProposalBatcherOptions } from './proposal-lane.js';
+import { ProposalBatcher, type ProposalBatcherOptions } from './proposal-batcher.js';
 import { isLeadershipLost, type Registry, type RegistryLeadership } from './registry.js';
 import { decodeRegistryState } from './registry-codec.js';
+import { ReplicatedRecords } from './replicated-records.js';
 
 export interface RaftRegistryOptions {
   readonly clock: Clock;

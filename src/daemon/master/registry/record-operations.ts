@@ -1,7 +1,7 @@
 /** Applies record changes, independently of the storage backend. */
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type { RegistryResult } from '../core/protocol.js';
-import { areBytesEqual } from './record-book.js';
+import { areBytesEqual } from './record-store.js';
 import { OK, refuse } from './registry-result.js';
 
 /** Storage for records. Kinds are plain strings, because a member also stores those of later versions. */

@@ -11,7 +11,7 @@ import { machineKey } from '../../../wire/machine-key.js';
 import type { RegistryResult, RegistryState } from '../core/protocol.js';
 import { withMinimumCapabilities } from './minimum-capabilities.js';
 import { OK } from './registry-result.js';
-import { type EncodedAgents, columnsOf, StoredAgents } from './stored-agents.js';
+import { columnsOf, type EncodedAgents, StoredAgents } from './stored-agents.js';
 
 /** The entry format version, written to `Entry.version`. */
 export const ENTRY_VERSION = 1;
@@ -63,7 +63,11 @@ export function splitOperations(operations: readonly registry.Operation[]): read
   let bytes = 0;
   for (const operation of operations) {
     const encoded = encodeProtobuf(registry.Operation, operation);
-    if (batch === undefined || batch.encoded.length >= MAX_ENTRY_OPERATIONS || bytes + encoded.length > MAX_ENTRY_BYTES) {
+    if (
+      batch === undefined ||
+      batch.encoded.length >= MAX_ENTRY_OPERATIONS ||
+      bytes + encoded.length > MAX_ENTRY_BYTES
+    ) {
       batch = { operations: [], encoded: [] };
       batches.push(batch);
       bytes = 0;

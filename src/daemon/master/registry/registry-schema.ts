@@ -80,7 +80,7 @@ function refuseUnreleased(database: Database, file: string): void {
   );
 }
 
-/** Creates the tables for records (record-book.ts) and the store (store-operations.ts). */
+/** Creates the tables for records (record-store.ts) and the store (store-operations.ts). */
 function createDocuments(database: Database): void {
   database.exec(`
     CREATE TABLE records (

@@ -46,7 +46,8 @@ export class RegistryStateMachine implements StateMachine {
     if (isRejection(entry)) throw corrupt(this.#file, `entry ${index} of its log: ${entry.message}`);
     if (entry.version > ENTRY_VERSION) throw newerFormatError(this.#file, entry.version, ENTRY_VERSION);
     const operations = entry.operations ?? [];
-    if (!operations.every(isKnownOperation)) throw newerFormatError(this.#file, REGISTRY_FEATURES + 1, REGISTRY_FEATURES);
+    if (!operations.every(isKnownOperation))
+      throw newerFormatError(this.#file, REGISTRY_FEATURES + 1, REGISTRY_FEATURES);
     this.#isNoticeWritten ||= operations.some(({ set_master: master }) => master !== undefined);
     return encodeResults(operations.map((operation) => applyOperation(this.#tables, operation)));
   }

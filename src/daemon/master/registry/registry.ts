@@ -7,7 +7,7 @@ import type { RaftMembersView } from '../../../raft/node/protocol.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { RegistryResult, RegistryState } from '../core/protocol.js';
-import type { RecordStore } from './record-book.js';
+import type { RecordStore } from './record-store.js';
 
 export type RegistryLeadership =
   /** There is no leader, or its address is not known yet. */
@@ -29,7 +29,7 @@ export type RegistryLeadership =
     };
 
 export interface Registry {
-  /** The records, which every master loads before it serves; see record-book.ts. */
+  /** The records, which every master loads before it serves; see record-store.ts. */
   readonly records: RecordStore;
   /**
    * Commits operations. Concurrent proposals share a log entry. After a loss of leadership, rejects with NOT_LEADER

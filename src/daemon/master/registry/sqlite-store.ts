@@ -10,7 +10,7 @@ import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import * as store from '../../../wire/gen/mesoctl-store.js';
 import { FORMAT_WITH_DOCUMENTS } from './registry-schema.js';
-import { entryCrc, columnsCrc, keyedCrc } from './row-checksums.js';
+import { columnsCrc, entryCrc, keyedCrc } from './row-checksums.js';
 import type { StoredNamespace, StoreTables } from './store-operations.js';
 
 interface EntryRow {

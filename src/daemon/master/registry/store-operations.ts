@@ -8,7 +8,7 @@
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
 import type { RegistryResult } from '../core/protocol.js';
-import { OK, type FailedRegistryResult, refuse } from './registry-result.js';
+import { type FailedRegistryResult, OK, refuse } from './registry-result.js';
 
 export interface StoredNamespace {
   /** The owning principal. Empty if the writer was anonymous. */
@@ -49,7 +49,8 @@ export function writeStore(tables: StoreTables, operation: registry.WriteStore):
   let { bytes, keys } = before;
   for (const { key, value, if_revision: expected } of changes) {
     const found = tables.find(name, key);
-    if (expected !== undefined && Number(expected) !== (found?.revision ?? 0)) return rejectRevisionMismatch(key, found?.revision);
+    if (expected !== undefined && Number(expected) !== (found?.revision ?? 0))
+      return rejectRevisionMismatch(key, found?.revision);
     bytes += (value === undefined ? 0 : sizeOf(key, value)) - (found?.bytes ?? 0);
     keys += (value === undefined ? 0 : 1) - (found === undefined ? 0 : 1);
   }
@@ -89,7 +90,10 @@ export function endLease(tables: StoreTables, { lease, writer }: registry.EndLea
 }
 
 /** Returns whether the caller may read and write a namespace. `owner` is undefined if the namespace does not exist. */
-export function mayUseNamespace(owner: string | undefined, { may_all: mayAll, principal = '' }: registry.StoreWriter): boolean {
+export function mayUseNamespace(
+  owner: string | undefined,
+  { may_all: mayAll, principal = '' }: registry.StoreWriter,
+): boolean {
   return mayAll === true || owner === undefined || owner === '' || owner === principal;
 }
 

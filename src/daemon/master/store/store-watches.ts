@@ -10,7 +10,7 @@ import * as store from '../../../wire/gen/mesoctl-store.js';
 import { CONTENT_TYPE_OF, type MessageFormat } from '../../../wire/media-type.js';
 import { encodeEvent } from '../../http/send-message.js';
 import { MAX_WATCHES } from './limits.js';
-import { SnapshotMerger } from './snapshot-cut.js';
+import { SnapshotMerger } from './snapshot-merger.js';
 
 export interface WatchRequest {
   readonly exchange: Exchange;

@@ -1,5 +1,5 @@
 /** Messages between the master's main thread and the web UI worker thread. */
-import type { AgentEndpoint } from '../../../client/agent-place.js';
+import type { AgentEndpoint } from '../../../client/agent-endpoint.js';
 import type { ExpiringAuthorization } from '../../../client/renewed-access.js';
 import type { Address } from '../../../net/address.js';
 
@@ -27,7 +27,11 @@ export type ToViewsWorker =
   /** The `text` message with this number has been written to the socket. */
   | { readonly kind: 'sent'; readonly number: number }
   /** The answer to `ticket` with the same number. */
-  | { readonly kind: 'ticket'; readonly number: number; readonly ticket: ExpiringAuthorization | { readonly error: string } }
+  | {
+      readonly kind: 'ticket';
+      readonly number: number;
+      readonly ticket: ExpiringAuthorization | { readonly error: string };
+    }
   /** Answered by `place` with the same number. */
   | {
       readonly kind: 'locate';
@@ -43,7 +47,11 @@ export type FromViewsWorker =
   | { readonly kind: 'ticket'; readonly number: number; readonly tab: number }
   /** The browser client must be disconnected because of an internal error. */
   | { readonly kind: 'fault'; readonly tab: number; readonly message: string; readonly stack: string | undefined }
-  | { readonly kind: 'place'; readonly number: number; readonly place: SandboxFileLocation | { readonly error: string } };
+  | {
+      readonly kind: 'place';
+      readonly number: number;
+      readonly place: SandboxFileLocation | { readonly error: string };
+    };
 
 /** The agent and path of a file in a task's sandbox. */
 export interface SandboxFileLocation {

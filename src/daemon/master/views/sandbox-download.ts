@@ -13,7 +13,7 @@ import {
   type StreamObserver,
   type StreamWriter,
 } from '../../../http/stream-writer.js';
-import { deferred } from '../../../runtime/deferred.js';
+import { deferred } from '../../../runtime/util/deferred.js';
 import type { SandboxFileLocation } from './messages.js';
 import type { ViewsThread } from './views-thread.js';
 

@@ -8,9 +8,15 @@ import { messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { openWorker } from '../../../base/system/worker.js';
 import type { Caller } from '../../../security/caller.js';
-import { startRevalidation } from '../callers/review.js';
-import { type SandboxFileLocation, type FromViewsWorker, NO_TAB, type ToViewsWorker, type ViewsSettings } from './messages.js';
-import type { WebUiAccess } from './tab-access.js';
+import { startRevalidation } from '../auth/revalidation.js';
+import {
+  type FromViewsWorker,
+  NO_TAB,
+  type SandboxFileLocation,
+  type ToViewsWorker,
+  type ViewsSettings,
+} from './messages.js';
+import type { WebUiAccess } from './web-ui-access.js';
 
 export interface BrowserConnection {
   /** Sends a message to the browser, and calls `onSent` once it is written. */

@@ -8,16 +8,16 @@ import { MesoError, messageOf } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
 import { systemRandom } from '../../../base/system/random.js';
 import type { Access } from '../../../client/access.js';
-import { type AgentEndpoint, createAgentClient } from '../../../client/agent-place.js';
+import { type AgentEndpoint, createAgentClient } from '../../../client/agent-endpoint.js';
 import { pause } from '../../../client/back-off.js';
 import { OperatorClient } from '../../../client/operator-client.js';
 import { AutoRenewingAccess, type ExpiringAuthorization } from '../../../client/renewed-access.js';
 import { ClusterFeed } from '../../../views/control/cluster-feed.js';
 import { createClusterModel } from '../../../views/model/cluster-model.js';
-import { type RestrictedContext, RestrictedContextPool } from '../../../views/tabs/part-worlds.js';
-import { locateSandboxFile } from '../../../views/tabs/sandbox-files.js';
-import { SharedViews } from '../../../views/tabs/shared-views.js';
-import { BrowserClientManager, UPDATE_INTERVAL_MS } from '../../../views/tabs/tab-desk.js';
+import { BrowserClientManager, UPDATE_INTERVAL_MS } from '../../../views/web-backend/browser-client-manager.js';
+import { type RestrictedContext, RestrictedContextPool } from '../../../views/web-backend/restricted-context-pool.js';
+import { locateSandboxFile } from '../../../views/web-backend/sandbox-files.js';
+import { SharedViews } from '../../../views/web-backend/shared-views.js';
 import { type FromViewsWorker, NO_TAB, type ToViewsWorker, type ViewsSettings } from './messages.js';
 
 /** How long requests wait for a leader. An election takes less. */
@@ -148,7 +148,12 @@ port.on('message', (message: ToViewsWorker) => {
 });
 setInterval(() => clients.turn(), UPDATE_INTERVAL_MS);
 
-async function locate({ number, path, sight, task }: Extract<ToViewsWorker, { readonly kind: 'locate' }>): Promise<void> {
+async function locate({
+  number,
+  path,
+  sight,
+  task,
+}: Extract<ToViewsWorker, { readonly kind: 'locate' }>): Promise<void> {
   const { world } = sight === '' ? whole : parts.enter(number, sight);
   const place = await locateSandboxFile(world, { task, path }, AbortSignal.timeout(10_000)).catch((error: unknown) => ({
     error: messageOf(error),

@@ -65,7 +65,11 @@ export class WebFiles {
 
   addRoutes(router: Router): void {
     // The static files are public because they contain no cluster data. The page signs in when it requests that.
-    router.add('/', { methods: ['GET'], access: PUBLIC_ACCESS, handle: (exchange) => exchange.redirect(`${UI_PATH}/`) });
+    router.add('/', {
+      methods: ['GET'],
+      access: PUBLIC_ACCESS,
+      handle: (exchange) => exchange.redirect(`${UI_PATH}/`),
+    });
     router.add(UI_PATH, { methods: ['GET'], access: PUBLIC_ACCESS, handle: (exchange) => this.#serve(exchange) });
   }
 

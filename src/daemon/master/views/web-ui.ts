@@ -4,9 +4,9 @@ import { FILTERED_UI_ACCESS, UNFILTERED_UI_ACCESS } from '../../../http/access.j
 import type { Router } from '../../../http/router.js';
 import type { UpgradeRoute } from '../../../http/server.js';
 import { DOWNLOAD_PATH, STREAM_PATH } from '../../../views/web/protocol.js';
+import { BrowserSockets } from './browser-sockets.js';
+import { BrowserStreams } from './browser-streams.js';
 import { sendSandboxFile } from './sandbox-download.js';
-import { BrowserSockets } from './tab-sockets.js';
-import { BrowserStreams } from './tab-streams.js';
 import { ViewsThread, type ViewsThreadOptions } from './views-thread.js';
 import { WebFiles } from './web-files.js';
 

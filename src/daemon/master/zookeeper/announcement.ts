@@ -11,8 +11,8 @@ import { type Address, formatAddress } from '../../../net/address.js';
 import type { ZooKeeperUrl } from '../../config/zookeeper-flags.js';
 import { ZooKeeperConnection } from './connection.js';
 import { LeaderPath } from './leader-path.js';
-import { decideAnnouncement, type Leader, type AnnouncementDecision } from './nodes.js';
-import { authenticate, ZooKeeperError, type Session } from './requests.js';
+import { type AnnouncementDecision, decideAnnouncement, type Leader } from './nodes.js';
+import { authenticate, type Session, ZooKeeperError } from './requests.js';
 
 export interface AnnouncementStatus {
   /** Whether ZooKeeper clients find this leader, as far as it knows. */
@@ -113,7 +113,11 @@ export class Announcement {
   /** Opens or resumes the session and authenticates. Resolves to undefined if the session has expired. */
   async #openSession(connection: ZooKeeperConnection, connectTimeoutMs: number): Promise<Session | undefined> {
     const { sessionTimeoutMs, url } = this.#options;
-    this.#session = await connection.handshake(sessionTimeoutMs, this.#session, Math.min(connectTimeoutMs, sessionTimeoutMs));
+    this.#session = await connection.handshake(
+      sessionTimeoutMs,
+      this.#session,
+      Math.min(connectTimeoutMs, sessionTimeoutMs),
+    );
     if (this.#session !== undefined && url.credentials !== undefined)
       await connection.ask(authenticate(url.credentials));
     return this.#session;
@@ -126,7 +130,8 @@ export class Announcement {
       try {
         await this.#reconcile(path, session);
       } catch (error) {
-        if (!(error instanceof ZooKeeperError) || ZooKeeperError.is(error, 'SESSIONEXPIRED', 'SESSIONMOVED')) throw error;
+        if (!(error instanceof ZooKeeperError) || ZooKeeperError.is(error, 'SESSIONEXPIRED', 'SESSIONMOVED'))
+          throw error;
         if (ZooKeeperError.is(error, 'NONODE', 'BADVERSION')) this.#invalidated.abort();
         else this.#fail(this.#explain(error));
       }
@@ -162,7 +167,10 @@ export class Announcement {
   }
 }
 
-function statusOf(decision: Exclude<AnnouncementDecision, { readonly kind: 'write' }>, { shown }: ZooKeeperUrl): AnnouncementStatus {
+function statusOf(
+  decision: Exclude<AnnouncementDecision, { readonly kind: 'write' }>,
+  { shown }: ZooKeeperUrl,
+): AnnouncementStatus {
   const remedy = 'stop that one, or choose another path';
   switch (decision.kind) {
     case 'announced':

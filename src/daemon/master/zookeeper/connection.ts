@@ -7,18 +7,18 @@ import { MesoError } from '../../../base/error.js';
 import { formatDuration } from '../../../base/text/duration.js';
 import type { Address } from '../../../net/address.js';
 import { dial } from '../../../net/dial.js';
-import { type Deferred, deferred } from '../../../runtime/deferred.js';
+import { type Deferred, deferred } from '../../../runtime/util/deferred.js';
 import { type JuteReader, notZooKeeper, PacketReader } from './jute.js';
 import {
   CLOSE_SESSION,
   connectPacket,
   NOTIFICATION_XID,
   PING,
-  ZooKeeperError,
   type Request,
   readSession,
   requestPacket,
   type Session,
+  ZooKeeperError,
 } from './requests.js';
 
 /**

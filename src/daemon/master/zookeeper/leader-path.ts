@@ -2,8 +2,8 @@
 import { posix } from 'node:path';
 import type { ZooKeeperUrl } from '../../config/zookeeper-flags.js';
 import type { ZooKeeperConnection } from './connection.js';
-import { type Contender, contendersAmong, type PathContents, type Leader, markerOf, nodesOf } from './nodes.js';
-import { type Acl, create, getChildren, getData, ZooKeeperError, remove, setData, transaction } from './requests.js';
+import { type Contender, contendersAmong, type Leader, markerOf, nodesOf, type PathContents } from './nodes.js';
+import { type Acl, create, getChildren, getData, remove, setData, transaction, ZooKeeperError } from './requests.js';
 
 /** Maximum number of children to read. A cluster has two, so this is enough to detect foreign ones. */
 const MAX_CONTENDERS = 16;

@@ -3,7 +3,7 @@ import { isRejection } from '../../../base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import { MasterInfo } from '../../../wire/gen/mesos.js';
 import { decodeJson, encodeJson, parseJsonText } from '../../../wire/json.js';
-import { apiAddressOf } from '../identity.js';
+import { apiAddressOf } from '../term/identity.js';
 
 export interface Leader {
   readonly clusterId: string;
@@ -58,7 +58,11 @@ export function contendersAmong(children: readonly string[]): readonly string[] 
   return children.filter((name) => NUMBER.test(name)).sort((a, b) => numberOf(a) - numberOf(b));
 }
 
-export function decideAnnouncement({ mark, contenders }: PathContents, leader: Leader, sessionId: bigint): AnnouncementDecision {
+export function decideAnnouncement(
+  { mark, contenders }: PathContents,
+  leader: Leader,
+  sessionId: bigint,
+): AnnouncementDecision {
   const marked = readMark(mark, leader.clusterId);
   const isOfMarked = (node: Contender) => marked !== undefined && infoOf(node)?.id === marked.masterId;
   const isOwn = (node: Contender) => node.owner === sessionId || infoOf(node)?.id === leader.masterInfo.id;

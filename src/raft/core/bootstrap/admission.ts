@@ -113,7 +113,8 @@ class AdmissionMachine implements Admission {
   #handle(event: AdmissionEvent): void {
     switch (event.kind) {
       case 'introduction':
-        if (event.introduction.member.id !== this.#options.member.id) this.#peers.record(event.introduction, this.#nowMs);
+        if (event.introduction.member.id !== this.#options.member.id)
+          this.#peers.record(event.introduction, this.#nowMs);
         return;
       case 'disconnected':
         this.#peers.forget(event.id);

@@ -6,7 +6,7 @@
  * persisted its own membership. That write is the commit point. A promise can be replaced, but never by an older
  * proposal, and membership is permanent. An empty directory becomes a member through its own promise or a leader's
  * admission, never through its name. A master that detects an existing cluster neither proposes nor promises
- * (lookout.ts).
+ * (cluster-discovery.ts).
  *
  * Messages that depend on the bootstrap state are sent only after it is durable. DESIGN.md explains why two clusters
  * cannot form.
@@ -15,19 +15,25 @@ import { present, unreachable } from '../../../base/assert.js';
 import type { Instant } from '../../../base/clock.js';
 import type { Core } from '../../../base/core.js';
 import { type Configuration, EMPTY_CONFIGURATION, isVoter, type Member, type MemberId } from '../configuration.js';
-import { ClusterDiscovery } from './lookout.js';
+import { ClusterDiscovery } from './cluster-discovery.js';
 import { coordinatorOf, type KnownPeer, KnownPeers, peersDigest, validatePeers } from './peers.js';
 import { ClusterProposal } from './proposal.js';
 import type {
   BootstrapEffect,
   BootstrapEvent,
-  BootstrapMessage,
   BootstrapFailureCode,
-  PeerAnnouncement,
-  Peer,
+  BootstrapMessage,
   BootstrapState,
+  Peer,
+  PeerAnnouncement,
 } from './protocol.js';
-import { describePeersMismatch, describeTakenName, describeWaiting, type BootstrapLogMessage, suggestionFor } from './reports.js';
+import {
+  type BootstrapLogMessage,
+  describePeersMismatch,
+  describeTakenName,
+  describeWaiting,
+  suggestionFor,
+} from './reports.js';
 
 /** Time without admission after which a warning is logged. A working leader admits a master sooner. */
 const ADMISSION_WARNING_MS = 15_000;
@@ -37,7 +43,7 @@ export interface BootstrapTiming {
   readonly retryMs: number;
   /** How long two peers with the same name are tolerated, because a connection can briefly outlive its process. */
   readonly duplicateMs: number;
-  /** How long to wait for members of an existing cluster to connect before bootstrapping a new one (lookout.ts). */
+  /** How long to wait for members of an existing cluster to connect before bootstrapping a new one (cluster-discovery.ts). */
   readonly quietMs: number;
 }
 
@@ -379,7 +385,8 @@ class BootstrapMachine implements Bootstrap {
   #inviteMissing(): void {
     const clusterId = present(this.#promised, 'a member is in a cluster');
     for (const peer of this.#peers.all())
-      if (this.#isMissing(peer)) this.#sendThrottled(peer, () => ({ kind: 'found', clusterId, configuration: this.#first }));
+      if (this.#isMissing(peer))
+        this.#sendThrottled(peer, () => ({ kind: 'found', clusterId, configuration: this.#first }));
   }
 
   /**

@@ -5,7 +5,7 @@
  * one may arrive last.
  */
 import type { MemberId } from '../configuration.js';
-import type { PeerAnnouncement, Peer, BootstrapState } from './protocol.js';
+import type { BootstrapState, Peer, PeerAnnouncement } from './protocol.js';
 
 export interface KnownPeer {
   introduction: PeerAnnouncement;

@@ -25,7 +25,14 @@ export interface BootstrapWaitState {
 }
 
 /** Describes what the master is waiting for. The result is stable while the situation is unchanged. */
-export function describeWaiting({ selfName, peers, isJoining, known, clusterId, isLate }: BootstrapWaitState): BootstrapLogMessage {
+export function describeWaiting({
+  selfName,
+  peers,
+  isJoining,
+  known,
+  clusterId,
+  isLate,
+}: BootstrapWaitState): BootstrapLogMessage {
   if (clusterId !== undefined && isLate)
     return {
       level: 'warn',
@@ -54,7 +61,10 @@ export function describeWaiting({ selfName, peers, isJoining, known, clusterId, 
 }
 
 /** Returns a warning if `--peers` differs from the cluster's configuration, which takes precedence. */
-export function describePeersMismatch(digest: string | undefined, members: readonly Member[]): BootstrapLogMessage | undefined {
+export function describePeersMismatch(
+  digest: string | undefined,
+  members: readonly Member[],
+): BootstrapLogMessage | undefined {
   if (digest === undefined || members.length === 0) return undefined;
   // While a member is being replaced, two members have its name.
   const unique = new Map(members.map((member) => [`${member.name}=${member.address}`, member]));

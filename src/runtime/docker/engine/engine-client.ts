@@ -4,9 +4,9 @@
  */
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../../base/error.js';
-import type { SocketEndpoint } from '../../../net/place.js';
+import type { SocketEndpoint } from '../../../net/socket-endpoint.js';
 import { chooseApiVersion, type SupportedApiVersions } from './api-version.js';
-import { DockerRequest, type DockerRequestOptions } from './conversation.js';
+import { DockerRequest, type DockerRequestOptions } from './docker-request.js';
 import type {
   DockerEngine,
   EngineContainer,
@@ -185,7 +185,12 @@ export class DockerEngineClient implements DockerEngine {
   }
 
   async #waitUntil(container: string, condition: 'not-running' | 'removed', signal?: AbortSignal): Promise<void> {
-    const options: DockerRequestOptions = { method: 'POST', path: pathOf(container, '/wait'), query: { condition }, signal };
+    const options: DockerRequestOptions = {
+      method: 'POST',
+      path: pathOf(container, '/wait'),
+      query: { condition },
+      signal,
+    };
     const call = await this.#begin(options, this.#timeouts.answerMs, NOT_FOUND);
     call.disableIdleTimeout();
     const text = await call.readWhole(MAX_ANSWER_BYTES);
@@ -207,7 +212,11 @@ export class DockerEngineClient implements DockerEngine {
     return { status, body: expected.includes(status) || text === '' ? undefined : parseAnswer(text) };
   }
 
-  async #begin(options: DockerRequestOptions, silenceMs: number, ...expected: readonly number[]): Promise<DockerRequest> {
+  async #begin(
+    options: DockerRequestOptions,
+    silenceMs: number,
+    ...expected: readonly number[]
+  ): Promise<DockerRequest> {
     this.#apiVersion ??= this.#negotiate();
     const version = await untilAborted(this.#apiVersion, options.signal);
     const path = `/v${version}${options.path}`;

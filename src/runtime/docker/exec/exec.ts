@@ -9,14 +9,14 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Clock } from '../../../base/clock.js';
 import { MesoError } from '../../../base/error.js';
 import type { ContainerSpec, ContainerTermination } from '../../containerizer.js';
-import { deferred } from '../../deferred.js';
 import type { ContainerStreams } from '../../streams/container-streams.js';
+import { deferred } from '../../util/deferred.js';
 import type { ContainerInit } from '../container-init.js';
 import type { DockerEngine } from '../engine/engine.js';
 import { waitStatusOf } from '../exit-status.js';
 import { LogFile, type LogFileOptions, openSandbox } from '../output/log-file.js';
 import { ProgramConnection } from '../streams/program-connection.js';
-import { TerminalResizer } from '../streams/window.js';
+import { TerminalResizer } from '../streams/terminal-resizer.js';
 import { markOf, signalMarked } from './marked-processes.js';
 import { signalInside } from './signal-inside.js';
 

@@ -5,8 +5,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { pidBatches } from '../../process/process-tree.js';
 import { sendSignalToAll } from '../../process/send-signal.js';
-import { pidBatches } from '../../process-tree.js';
 import type { ContainerInit } from '../container-init.js';
 
 const VARIABLE = 'MESOCTL_EXEC';

@@ -2,7 +2,7 @@
  * Signals an exec when the agent is not root and cannot inspect or signal other users' processes. Docker runs `kill` in
  * the container, which needs a shell. Reparented descendants are missed.
  */
-import { findDescendants, findNamespacePids } from '../../process-tree.js';
+import { findDescendants, findNamespacePids } from '../../process/process-tree.js';
 import type { DockerEngine } from '../engine/engine.js';
 
 const ROOT = '0';

@@ -10,7 +10,7 @@ import type { ContainerStreams } from '../../streams/container-streams.js';
 import type { ContainerOutput, WindowSize } from '../../streams/frames.js';
 import type { DockerEngine } from '../engine/engine.js';
 import { ProgramConnection } from './program-connection.js';
-import { TerminalResizer } from './window.js';
+import { TerminalResizer } from './terminal-resizer.js';
 
 type StreamEngine = Pick<DockerEngine, 'attach' | 'findContainer' | 'resize'>;
 

@@ -5,12 +5,12 @@
  * Only the isolator persists allocations; `recover` restores them.
  */
 import { MesoError, messageOf } from '../../../base/error.js';
-import type { AttachedInterface, AttachRequest, RecoveredInterface, InterfaceRequest, Network } from '../network.js';
+import type { AttachedInterface, AttachRequest, InterfaceRequest, Network, RecoveredInterface } from '../network.js';
+import { BridgeMonitor, type BridgeMonitorOptions, portsOf } from './bridge-monitor.js';
 import { type BridgePlan, readBridgePlan } from './bridge-plan.js';
 import { connect, disconnect } from './connect.js';
-import { BridgeMonitor, type BridgeMonitorOptions, portsOf } from './kept-bridge.js';
 import { keyOf } from './nat-rules.js';
-import { checkPortConflicts } from './port-rivals.js';
+import { checkPortConflicts } from './port-conflicts.js';
 import {
   addressOf,
   formatAddress,
@@ -78,14 +78,19 @@ class BridgeNetwork implements Network {
     if (own === undefined) throw new MesoError('LAUNCH_FAILED', 'the plan of the network bridge cannot be read');
     const monitor = await this.#open();
     try {
-      const publishing = monitor.nat.publish(portsOf(own)).then(() => checkPortConflicts(monitor.bridge.name, own.ports));
+      const publishing = monitor.nat
+        .publish(portsOf(own))
+        .then(() => checkPortConflicts(monitor.bridge.name, own.ports));
       await allOf([connect(monitor.bridge, own, request), publishing]);
     } catch (error) {
       // Restore the bridge if it was missing, so that the next launch succeeds.
       await monitor.repair().catch(() => undefined);
       throw error;
     }
-    return { addresses: [{ version: 4, address: own.address }], dnsForwarder: await monitor.dnsForwarderIn(own.subnet) };
+    return {
+      addresses: [{ version: 4, address: own.address }],
+      dnsForwarder: await monitor.dnsForwarderIn(own.subnet),
+    };
   }
 
   async detach({ containerId }: InterfaceRequest, plan: unknown): Promise<void> {

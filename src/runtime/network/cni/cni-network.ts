@@ -4,13 +4,13 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
-import { Semaphore } from '../../../base/system/slots.js';
-import type { AttachedInterface, AttachRequest, RecoveredInterface, InterfaceRequest, Network } from '../network.js';
+import { Semaphore } from '../../../base/system/semaphore.js';
+import type { AttachedInterface, AttachRequest, InterfaceRequest, Network, RecoveredInterface } from '../network.js';
 import type { NetworkConfiguration } from './configuration.js';
-import { killOrphanedPlugins } from './left-plugins.js';
+import { killOrphanedPlugins } from './orphaned-plugins.js';
 import { isFields, type PluginConfiguration, programsOf } from './plugin-configuration.js';
 import { canMapPorts, missingAddress, pluginInputs } from './plugin-input.js';
-import type { PluginCall, CniPlugins } from './plugins.js';
+import type { CniPlugins, PluginCall } from './plugins.js';
 import { readResult } from './result.js';
 import { chooseVersion, isOlder } from './versions.js';
 

@@ -1,7 +1,7 @@
 /** Networks that an operator configured for plugins of the Container Network Interface (CNI), as Mesos and others read them. */
 import { MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
-import { Semaphore } from '../../../base/system/slots.js';
+import { Semaphore } from '../../../base/system/semaphore.js';
 import type { Network, Networks } from '../network.js';
 import { CniNetwork, parsePlan } from './cni-network.js';
 import { CniPlugins } from './plugins.js';

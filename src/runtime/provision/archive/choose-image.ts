@@ -1,5 +1,5 @@
 /** Selects the requested image among those in an archive. Pure. */
-import { type ResolvedImage, ImageFailure, type LayerDescriptor } from '../image-source.js';
+import { ImageFailure, type LayerDescriptor, type ResolvedImage } from '../image-source.js';
 
 const MAX_SHOWN = 5;
 

@@ -2,14 +2,14 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Bytes } from '../../archive/byte-reader.js';
-import { type ResolvedImage, ImageFailure, type ImageSource, type LayerDescriptor } from '../image-source.js';
+import { ImageFailure, type ImageSource, type LayerDescriptor, type ResolvedImage } from '../image-source.js';
 import { canonicalName, type ImageReference } from '../reference.js';
 import type { ArchiveFiles } from './archive-files.js';
 import type { ArchivedImage } from './choose-image.js';
 import { DirectoryFiles } from './directory-files.js';
 import { readDockerArchive } from './docker-archive.js';
+import { readLegacyArchive } from './legacy-archive.js';
 import { readOciLayout } from './oci-layout.js';
-import { readLegacyArchive } from './old-archive.js';
 import { TarFiles } from './tar-files.js';
 
 export interface ArchiveLocation {

@@ -2,8 +2,8 @@
 import { appendFileSync, closeSync, fstatSync, openSync, readSync, writeFileSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import type { Bytes } from '../../archive/byte-reader.js';
+import { decompress, detectCompression, HEAD_BYTES } from '../../archive/compression.js';
 import { DiskReserve } from '../../archive/disk-reserve.js';
-import { HEAD_BYTES, detectCompression, decompress } from '../../archive/packing.js';
 import type { TarHeader } from '../../archive/tar-header.js';
 import { TarReader } from '../../archive/tar-reader.js';
 import { readFileRange } from '../../fetcher/fetch-source.js';

@@ -4,11 +4,11 @@ import { DirectoryStack } from '../../archive/directory-stack.js';
 import { textOfName } from '../../archive/raw-name.js';
 import {
   type FileAttribute,
-  type LayerMetadata,
   type InitialDirectory,
+  type LayerMetadata,
   readLayerMetadata,
   treeOf,
-} from '../store/layer-facts.js';
+} from '../store/layer-metadata.js';
 import { isWhiteout, LayerTree, type NodeMetadata } from './layer-tree.js';
 import { NodeMaker } from './node-maker.js';
 

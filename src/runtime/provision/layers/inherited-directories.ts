@@ -5,7 +5,7 @@
  */
 import { lstatSync } from 'node:fs';
 import { DirectoryStack } from '../../archive/directory-stack.js';
-import { type LayerMetadata, type Ownership, type InitialDirectory, treeOf } from '../store/layer-facts.js';
+import { type InitialDirectory, type LayerMetadata, type Ownership, treeOf } from '../store/layer-metadata.js';
 
 const DEFAULT_OWNERSHIP: Ownership = { mode: 0o755, uid: 0, gid: 0 };
 /** Limit on implicit directories, as protection against malicious images. */
@@ -19,7 +19,10 @@ export interface KnownLayer {
 /**
  * Returns the directories to create in the upper layer, starting with the root. `layers` starts with the base layer.
  */
-export function findInheritedDirectories(layersDir: string, layers: readonly KnownLayer[]): readonly InitialDirectory[] {
+export function findInheritedDirectories(
+  layersDir: string,
+  layers: readonly KnownLayer[],
+): readonly InitialDirectory[] {
   const topFirst = layers.toReversed().map(({ diffId, facts }) => new LayerView(treeOf(layersDir, diffId), facts));
   try {
     const implied = new Set(layers.flatMap(({ facts }) => facts.implied.slice(0, MAX_DIRECTORIES)));

@@ -1,6 +1,6 @@
 /** Decompresses a layer stream while counting its bytes and hashing both the compressed and the uncompressed data. */
 import type { Bytes } from '../../archive/byte-reader.js';
-import { HEAD_BYTES, detectCompression, decompress } from '../../archive/packing.js';
+import { decompress, detectCompression, HEAD_BYTES } from '../../archive/compression.js';
 import { DigestSum } from '../digest.js';
 import { ImageFailure, type LayerDescriptor } from '../image-source.js';
 

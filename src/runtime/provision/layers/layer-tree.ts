@@ -24,12 +24,12 @@ import { posix } from 'node:path';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
 import { DirectoryStack } from '../../archive/directory-stack.js';
 import { DiskReserve } from '../../archive/disk-reserve.js';
-import { splitEntryPath, invalidFileName, shortName } from '../../archive/entry-path.js';
+import { invalidFileName, shortName, splitEntryPath } from '../../archive/entry-path.js';
 import { isSameFile, resolveDirectory } from '../../archive/links.js';
 import { bytesOfPath } from '../../archive/raw-name.js';
 import { writeAt } from '../../fetcher/sandbox-tree.js';
-import { describeSystemError } from '../../reason-of.js';
-import type { FileAttribute, LayerMetadata, Ownership } from '../store/layer-facts.js';
+import { describeSystemError } from '../../util/system-error.js';
+import type { FileAttribute, LayerMetadata, Ownership } from '../store/layer-metadata.js';
 import type { Device, NodeMaker } from './node-maker.js';
 
 const { O_CREAT, O_EXCL, O_NOFOLLOW, O_WRONLY } = constants;

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { messageOf } from '../../../base/error.js';
 import type { Bytes } from '../../archive/byte-reader.js';
 import { ImageFailure, type LayerDescriptor } from '../image-source.js';
-import { layerDir, writeLayerMetadata } from '../store/layer-facts.js';
+import { layerDir, writeLayerMetadata } from '../store/layer-metadata.js';
 import { LayerBytes } from './layer-bytes.js';
 import { LayerTree } from './layer-tree.js';
 import { NodeMaker } from './node-maker.js';

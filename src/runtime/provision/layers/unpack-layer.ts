@@ -3,7 +3,7 @@ import { constants, ftruncateSync } from 'node:fs';
 import { ArchiveFailure } from '../../archive/archive-failure.js';
 import type { Bytes } from '../../archive/byte-reader.js';
 import { type TarEntry, TarReader } from '../../archive/tar-reader.js';
-import type { LayerMetadata } from '../store/layer-facts.js';
+import type { LayerMetadata } from '../store/layer-metadata.js';
 import type { LayerTree, NodeMetadata } from './layer-tree.js';
 
 /** The name prefix of a whiteout, which deletes a file of lower layers. */

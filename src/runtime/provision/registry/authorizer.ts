@@ -3,8 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { ImageFailure } from '../image-source.js';
 import { type Challenge, parseChallenges } from './challenge.js';
 import { type Credentials, isUsable } from './docker-config.js';
-import type { RegistryEndpoint } from './places.js';
-import { credentialsAdvice } from './refusal.js';
+import type { RegistryEndpoint } from './endpoints.js';
+import { credentialsAdvice } from './registry-error.js';
 import { basicHeader, requestToken } from './token-request.js';
 import { discard, type RegistryTransport, type RequestLimits, resolveSecurely } from './transport.js';
 

@@ -3,7 +3,7 @@
  * registries. The caller verifies the digest.
  */
 import type { IncomingMessage } from 'node:http';
-import { describeSystemError } from '../../reason-of.js';
+import { describeSystemError } from '../../util/system-error.js';
 import { ImageFailure } from '../image-source.js';
 import type { Descriptor } from '../manifest.js';
 import type { RegistryClient } from './registry-client.js';
@@ -94,6 +94,8 @@ export class BlobDownload {
 
   #describe(error: unknown): unknown {
     if (this.#received === 0 || error instanceof ImageFailure) return error;
-    return new Error(`${describeSystemError(error)} after ${this.#received} of ${this.#blob.size} bytes`, { cause: error });
+    return new Error(`${describeSystemError(error)} after ${this.#received} of ${this.#blob.size} bytes`, {
+      cause: error,
+    });
   }
 }

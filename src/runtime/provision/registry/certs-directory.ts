@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { rootCertificates, type UrlTls } from '../../../net/dial.js';
 import { listDirectory, trustedCertificates } from '../../fetcher/trusted-certificates.js';
-import { describeSystemError } from '../../reason-of.js';
+import { describeSystemError } from '../../util/system-error.js';
 import { ImageFailure } from '../image-source.js';
 
 /** Returns the machine's CAs plus those of all `hosts`, and the first client certificate. Throws ImageFailure. */

@@ -12,7 +12,7 @@ import {
   parseStringFields,
   serverAddressOf,
 } from './docker-config.js';
-import type { RegistryEndpoint } from './places.js';
+import type { RegistryEndpoint } from './endpoints.js';
 
 const TIMEOUT_MS = 30_000;
 const MAX_MESSAGE_CHARS = 200;

@@ -1,6 +1,6 @@
 /** Names and passwords for registries, as `docker login` leaves them: `config.json`, or the older `.dockercfg`. Pure. */
 import { ImageFailure } from '../image-source.js';
-import { isNameOf, isDockerHub, type RegistryEndpoint } from './places.js';
+import { isDockerHub, isNameOf, type RegistryEndpoint } from './endpoints.js';
 
 export interface Credentials {
   /** Basic credentials as `name:password`. */

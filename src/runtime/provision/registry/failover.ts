@@ -5,10 +5,10 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { formatSpan } from '../../../base/text/format.js';
 import { clampTimerDelay } from '../../../base/timer-delay.js';
-import { describeSystemError } from '../../reason-of.js';
+import { describeSystemError } from '../../util/system-error.js';
 import { ImageFailure } from '../image-source.js';
-import { RetryableStatus } from './refusal.js';
 import type { RegistryClient } from './registry-client.js';
+import { RetryableStatus } from './registry-error.js';
 import { errorCodeOf, type RequestLimits } from './transport.js';
 
 const FIRST_BACKOFF_MS = 200;

@@ -1,13 +1,13 @@
 /** An image in a registry that speaks the protocol v2 of Docker and OCI, or in a mirror of it. */
 import { digestOf } from '../digest.js';
-import { type ResolvedImage, ImageFailure, type ImageSource, type LayerDescriptor } from '../image-source.js';
+import { ImageFailure, type ImageSource, type LayerDescriptor, type ResolvedImage } from '../image-source.js';
 import { choosePlatform, type ImageManifest, layersOf, MANIFEST_TYPES, readManifest } from '../manifest.js';
 import type { ImageReference } from '../reference.js';
 import { BlobDownload } from './blob-download.js';
 import { type Credentials, findCredentials } from './docker-config.js';
+import { type RegistryChoice, type RegistryEndpoint, registryEndpointsOf } from './endpoints.js';
 import { Failover } from './failover.js';
 import { explainMissing } from './missing-image.js';
-import { registryEndpointsOf, type RegistryChoice, type RegistryEndpoint } from './places.js';
 import { RegistryClient } from './registry-client.js';
 import type { RequestLimits } from './transport.js';
 
@@ -77,7 +77,10 @@ class RegistryImage implements ImageSource {
     }
   }
 
-  async *openLayer({ data, digest = '', size = 0, urls }: LayerDescriptor, signal: AbortSignal): AsyncGenerator<Buffer> {
+  async *openLayer(
+    { data, digest = '', size = 0, urls }: LayerDescriptor,
+    signal: AbortSignal,
+  ): AsyncGenerator<Buffer> {
     const download = new BlobDownload({ data, digest, size, urls });
     const failover = new Failover(this.#sources, this.#registry, {
       signal,

@@ -2,8 +2,8 @@
 import type { IncomingMessage } from 'node:http';
 import { Authorizer } from './authorizer.js';
 import type { Credentials } from './docker-config.js';
-import { isLoopback, nameOf, type RegistryEndpoint } from './places.js';
-import { registryErrorOf } from './refusal.js';
+import { isLoopback, nameOf, type RegistryEndpoint } from './endpoints.js';
+import { registryErrorOf } from './registry-error.js';
 import {
   CertificateFailure,
   discard,

@@ -1,9 +1,9 @@
 /** Gets a bearer token, by the GET request of Docker's token protocol or by an OAuth2 grant. A server may support only one of them. */
 import type { IncomingMessage } from 'node:http';
-import { describeSystemError } from '../../reason-of.js';
+import { describeSystemError } from '../../util/system-error.js';
 import { ImageFailure } from '../image-source.js';
 import { type Credentials, parseStringFields, splitBasic } from './docker-config.js';
-import { isRetryable, RetryableStatus } from './refusal.js';
+import { isRetryable, RetryableStatus } from './registry-error.js';
 import { followRedirects, type RegistryTransport, type RequestLimits, readWhole } from './transport.js';
 
 const MAX_RESPONSE_BYTES = 1 << 20;

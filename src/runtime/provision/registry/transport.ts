@@ -5,8 +5,8 @@ import { clampTimerDelay } from '../../../base/timer-delay.js';
 import { dialUrl, UrlConnectionPools, type UrlTls } from '../../../net/dial.js';
 import { findProxy } from '../../../net/proxy.js';
 import type { Bytes } from '../../archive/byte-reader.js';
-import { decompress } from '../../archive/packing.js';
-import { describeSystemError } from '../../reason-of.js';
+import { decompress } from '../../archive/compression.js';
+import { describeSystemError } from '../../util/system-error.js';
 import { ImageFailure } from '../image-source.js';
 import { readRegistryTls } from './certs-directory.js';
 

@@ -11,8 +11,8 @@ import { ImageFailure } from '../image-source.js';
 import type { ImageRuntime, ProvidedImage } from '../images.js';
 import type { PulledImage } from '../pull-messages.js';
 import { runCopyProcess } from '../pull-process.js';
-import { type InitialDirectory, treeOf } from './layer-facts.js';
-import { canOverlay } from './overlay-trial.js';
+import { type InitialDirectory, treeOf } from './layer-metadata.js';
+import { canOverlay } from './overlay-probe.js';
 import { isStoreEntryName, type Trash } from './trash.js';
 
 /** Maximum number of layers that the supervisor can mount (supervisor/root.c). */
@@ -52,7 +52,9 @@ export class ImageUses {
 
   /** Loads the persisted uses and releases those whose container is not in `containerIds`. */
   async recover(containerIds: ReadonlySet<string>): Promise<void> {
-    const recorded = (await readdir(this.dirs.usesDir)).map((file) => file.replace(/\.json$/, '')).filter(isStoreEntryName);
+    const recorded = (await readdir(this.dirs.usesDir))
+      .map((file) => file.replace(/\.json$/, ''))
+      .filter(isStoreEntryName);
     for (const useId of recorded) {
       const use = await this.#read(useId);
       if (use !== undefined && containerIds.has(use.volumeOf ?? useId)) this.#keep(useId, use);

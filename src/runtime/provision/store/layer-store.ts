@@ -1,6 +1,6 @@
 /** The store of shared layers. Each layer's directory is added and removed atomically. */
 import { access, readdir } from 'node:fs/promises';
-import { layerDir, treeOf } from './layer-facts.js';
+import { layerDir, treeOf } from './layer-metadata.js';
 import type { Trash } from './trash.js';
 
 /** Matches layer directories. Other entries are left alone. */

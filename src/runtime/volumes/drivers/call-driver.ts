@@ -3,8 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { formatSpan } from '../../../base/text/format.js';
 import { dialEndpoint, requestOver } from '../../../net/dial.js';
-import { formatSocketEndpoint, type SocketEndpoint } from '../../../net/place.js';
-import { describeSystemError } from '../../reason-of.js';
+import { formatSocketEndpoint, type SocketEndpoint } from '../../../net/socket-endpoint.js';
+import { describeSystemError } from '../../util/system-error.js';
 import { DriverFailure } from './driver-failure.js';
 
 const MEDIA_TYPE = 'application/vnd.docker.plugins.v1.2+json';
@@ -15,7 +15,12 @@ const MAX_MESSAGE_CHARS = 1000;
 export type DriverResponse = Readonly<Record<string, unknown>>;
 
 /** Throws DriverFailure, also for what the driver itself calls an error. */
-export async function callDriver(endpoint: SocketEndpoint, call: string, payload: object, deadlineMs: number): Promise<DriverResponse> {
+export async function callDriver(
+  endpoint: SocketEndpoint,
+  call: string,
+  payload: object,
+  deadlineMs: number,
+): Promise<DriverResponse> {
   const socket = dialEndpoint(endpoint);
   let isReached = false;
   socket.once('connect', () => {
@@ -27,7 +32,9 @@ export async function callDriver(endpoint: SocketEndpoint, call: string, payload
     return readAnswer(call, response.statusCode ?? 0, await readWhole(response));
   } catch (error) {
     if (error instanceof DriverFailure) throw error;
-    const why = signal.aborted ? `it did not answer ${call} within ${formatSpan(deadlineMs)}` : describeSystemError(error);
+    const why = signal.aborted
+      ? `it did not answer ${call} within ${formatSpan(deadlineMs)}`
+      : describeSystemError(error);
     throw new DriverFailure(isReached ? why : `it cannot be reached at ${formatSocketEndpoint(endpoint)}: ${why}`, {
       cause: error,
       isInDoubt: isReached,

@@ -4,7 +4,7 @@
  */
 import { readdir, readFile, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type SocketEndpoint, parseSocketEndpoint } from '../../../net/place.js';
+import { parseSocketEndpoint, type SocketEndpoint } from '../../../net/socket-endpoint.js';
 import { isPathComponent } from '../../sandbox/paths.js';
 import { DriverFailure } from './driver-failure.js';
 

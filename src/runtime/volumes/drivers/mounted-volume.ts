@@ -1,5 +1,5 @@
 /** The agent's state for one driver volume, which is mounted once for all its containers. */
-import { SerialQueue } from '../../in-turn.js';
+import { SerialQueue } from '../../util/serial-queue.js';
 
 export class MountedVolume {
   /** Running or launching containers that use the volume. */

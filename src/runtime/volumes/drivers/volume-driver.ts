@@ -3,8 +3,8 @@
  * data may be deleted.
  */
 import { setTimeout as delay } from 'node:timers/promises';
-import type { SocketEndpoint } from '../../../net/place.js';
-import { type DriverResponse, callDriver } from './call-driver.js';
+import type { SocketEndpoint } from '../../../net/socket-endpoint.js';
+import { callDriver, type DriverResponse } from './call-driver.js';
 import { DriverFailure } from './driver-failure.js';
 import { findDriver } from './find-driver.js';
 
@@ -31,12 +31,20 @@ export class VolumeDriver {
   }
 
   /** Locates a driver without contacting it. Like all methods of this class, it throws DriverFailure. */
-  static async find(name: string, directories: readonly string[], timeouts = DEFAULT_DRIVER_TIMEOUTS): Promise<VolumeDriver> {
+  static async find(
+    name: string,
+    directories: readonly string[],
+    timeouts = DEFAULT_DRIVER_TIMEOUTS,
+  ): Promise<VolumeDriver> {
     return new VolumeDriver(await findDriver(name, directories), timeouts);
   }
 
   /** Locates and activates a driver, retrying while it is unreachable. */
-  static async activate(name: string, directories: readonly string[], timeouts = DEFAULT_DRIVER_TIMEOUTS): Promise<VolumeDriver> {
+  static async activate(
+    name: string,
+    directories: readonly string[],
+    timeouts = DEFAULT_DRIVER_TIMEOUTS,
+  ): Promise<VolumeDriver> {
     for (let left = timeouts.absenceMs; ; left -= ABSENCE_POLL_MS) {
       try {
         const driver = await VolumeDriver.find(name, directories, timeouts);
@@ -60,7 +68,11 @@ export class VolumeDriver {
    * Mounts a volume and returns the mount point, if the response has one. Repeating an `id` refers to the same mount.
    */
   async mount(name: string, id: string): Promise<string | undefined> {
-    const { Mountpoint: mountPoint } = await this.#call('VolumeDriver.Mount', { Name: name, ID: id }, this.#timeouts.longMs);
+    const { Mountpoint: mountPoint } = await this.#call(
+      'VolumeDriver.Mount',
+      { Name: name, ID: id },
+      this.#timeouts.longMs,
+    );
     return isDirectoryName(mountPoint) ? mountPoint : undefined;
   }
 

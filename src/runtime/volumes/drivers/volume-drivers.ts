@@ -7,13 +7,13 @@ import { randomBytes } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { MesoError, messageOf } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
-import type { ContainerStateStore, ContainerStateSection } from '../../container-memory.js';
 import { mountPointsBelow } from '../../sandbox/mount-points.js';
+import type { ContainerStateSection, ContainerStateStore } from '../../state/container-state-store.js';
 import { DriverFailure } from './driver-failure.js';
 import { MountedVolume } from './mounted-volume.js';
-import { type UnmountFailure, UnmountRetries } from './returns.js';
+import { type UnmountFailure, UnmountRetries } from './unmount-retries.js';
 import { type DriverTimeouts, VolumeDriver } from './volume-driver.js';
-import { describeDriverVolume, rejectDuplicateVolumes, type DriverVolumeRequest } from './wanted-volumes.js';
+import { type DriverVolumeRequest, describeDriverVolume, rejectDuplicateVolumes } from './volume-requests.js';
 
 export interface StoredDriverVolume {
   readonly driver: string;

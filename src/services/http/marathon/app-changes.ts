@@ -4,9 +4,9 @@
  */
 
 import { systemClock } from '../../../base/system/clock.js';
+import { withInstances } from '../../core/apps/releases.js';
 import type { App } from '../../core/model.js';
 import type { AppChange, ServicesChange } from '../../core/protocol.js';
-import { withInstances } from '../../core/releases.js';
 import type { ServicesView } from '../../core/view.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -14,10 +14,10 @@ import { readApp } from '../../spec/read-app.js';
 import { readAppOrPod } from '../../spec/read-pod.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import { warningsAt } from '../../spec/warnings.js';
-import { type ApiRequest, type JsonFields, isJsonFields } from '../api-request.js';
+import { type ApiRequest, isJsonFields, type JsonFields } from '../api-request.js';
 import { hiddenIdMessage } from '../permissions.js';
-import { invalidFieldReply, isErrorReply, notAnObject, ErrorReply, type Reply, unknownApp } from '../reply.js';
-import { type AppJsonCache, writeAppVersion } from './app-texts.js';
+import { ErrorReply, invalidFieldReply, isErrorReply, notAnObject, type Reply, unknownApp } from '../reply.js';
+import { type AppJsonCache, writeAppVersion } from './app-json-cache.js';
 import { findApp } from './apps.js';
 import { change, deploymentHeader, replyToChangeResult } from './change.js';
 import { SINGLE_APP_EMBED } from './embed.js';
@@ -128,7 +128,12 @@ export function restartApp(request: ApiRequest, id: string): Promise<Reply> {
 
 /* ---------------------------------------------------------------- what a client sends */
 
-function updateOf(request: ApiRequest, view: ServicesView, fields: JsonFields, options: UpdateOptions): AppChange | ErrorReply {
+function updateOf(
+  request: ApiRequest,
+  view: ServicesView,
+  fields: JsonFields,
+  options: UpdateOptions,
+): AppChange | ErrorReply {
   const { id } = options;
   const app = present(view, id);
   if (app === undefined && options.mustExist === true) return unknownApp(id);
@@ -142,7 +147,11 @@ function updateOf(request: ApiRequest, view: ServicesView, fields: JsonFields, o
     return isErrorReply(spec) ? spec : { id, spec, basedOn };
   }
   if (Object.keys(others).some((key) => key !== 'id'))
-    return invalidFieldReply('Object is not valid', '/version', "The 'version' field may only be combined with the 'id' field.");
+    return invalidFieldReply(
+      'Object is not valid',
+      '/version',
+      "The 'version' field may only be combined with the 'id' field.",
+    );
   const wanted = parseVersion(String(version));
   if (isErrorReply(wanted)) return wanted;
   const older = view.versionsOf(id).find((candidate) => candidate.version === wanted);

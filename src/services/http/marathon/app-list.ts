@@ -4,7 +4,7 @@ import type { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../core/model.js';
 import type { ServicesView } from '../../core/view.js';
 import { inSlices } from '../in-slices.js';
-import { type AppJsonCache, textPart } from './app-texts.js';
+import { type AppJsonCache, textPart } from './app-json-cache.js';
 import type { Embed } from './embed.js';
 
 interface Wanted {

@@ -4,10 +4,10 @@ import { isRejection } from '../../../base/rejection.js';
 import type { App } from '../../core/model.js';
 import { isWithin } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
-import { json, ErrorReply, type Reply, unknownApp } from '../reply.js';
+import { ErrorReply, json, type Reply, unknownApp } from '../reply.js';
+import { type AppJsonCache, writeAppVersion } from './app-json-cache.js';
 import { appsOf, isApp, writeAppList } from './app-list.js';
-import { type AppJsonCache, writeAppVersion } from './app-texts.js';
-import { SINGLE_APP_EMBED, readEmbed } from './embed.js';
+import { readEmbed, SINGLE_APP_EMBED } from './embed.js';
 import { hasEverExisted, unknownGroup } from './groups.js';
 import { parseSelector, type Selector } from './selector.js';
 

@@ -4,11 +4,11 @@
  */
 
 import { MesoError } from '../../../base/error.js';
-import { LOCKED_MESSAGE } from '../../core/changes.js';
+import { LOCKED_MESSAGE } from '../../core/apps/changes.js';
 import type { AppChangeResult, ServicesChange } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
-import { isErrorReply, json, ErrorReply, type Reply } from '../reply.js';
+import { ErrorReply, isErrorReply, json, type Reply } from '../reply.js';
 import { withWarnings } from '../warning-header.js';
 
 const MAX_ATTEMPTS = 10;
@@ -32,7 +32,10 @@ export async function change(
   return new ErrorReply(503, 'Others change the same apps all the time: try again');
 }
 
-async function submitOnce({ note, onAccepted, services }: ApiRequest, planned: ServicesChange): Promise<AppChangeResult | ErrorReply> {
+async function submitOnce(
+  { note, onAccepted, services }: ApiRequest,
+  planned: ServicesChange,
+): Promise<AppChangeResult | ErrorReply> {
   try {
     return await services.ask(planned, note, onAccepted);
   } catch (error) {

@@ -1,10 +1,10 @@
 /** Routes that list and cancel running deployments. */
 
+import { isPodIn, writeAction, writeStep } from '../../core/events/pod-actions.js';
 import type { Deployment } from '../../core/model.js';
-import { isPodIn, writeAction, writeStep } from '../../core/pod-actions.js';
 import type { ServicesView } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
-import { json, ErrorReply, type Reply } from '../reply.js';
+import { ErrorReply, json, type Reply } from '../reply.js';
 import { change, replyToChangeResult } from './change.js';
 import { writeReadinessResults } from './task-json.js';
 

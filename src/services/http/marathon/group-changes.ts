@@ -1,10 +1,10 @@
 /** Routes that change a tree of groups and apps atomically, in one deployment. */
 
-import { isDeepEqual } from '../../core/configuration.js';
+import { isDeepEqual } from '../../core/apps/configuration.js';
+import { isPodIn, writeStep } from '../../core/events/pod-actions.js';
 import type { Group } from '../../core/model.js';
-import { isPodIn, writeStep } from '../../core/pod-actions.js';
 import type { AppChange, ServicesChange } from '../../core/protocol.js';
-import { isReservationRetained } from '../../core/reservation-book.js';
+import { isReservationRetained } from '../../core/state/reservation-index.js';
 import type { ServicesView } from '../../core/view.js';
 import { absoluteId, isWithin, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -12,11 +12,11 @@ import { type GroupSettings, type GroupUpdate, readGroup } from '../../spec/read
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';
 import { findGroupRoles, HIDDEN_MEMBERS, hasHiddenMembers } from '../group-roles.js';
-import { invalidFieldReply, isErrorReply, json, ErrorReply, type Reply } from '../reply.js';
+import { ErrorReply, invalidFieldReply, isErrorReply, json, type Reply } from '../reply.js';
 import { appsAndPodsOf } from './app-list.js';
 import { change, replyToChangeResult } from './change.js';
 import { groupAt, groupVersionsOf, settingsWithin } from './group-history.js';
-import { appsWithin, groupExists, unknownGroup, groupVersionOf } from './groups.js';
+import { appsWithin, groupExists, groupVersionOf, unknownGroup } from './groups.js';
 import { parseVersion } from './times.js';
 
 type Tree = Extract<GroupUpdate, { readonly kind: 'tree' }> & {
@@ -30,7 +30,8 @@ export async function createGroup(request: ApiRequest, base: string): Promise<Re
   if (isErrorReply(fields)) return fields;
   const id = idIn(fields, base);
   const reply = await change(request, (view) => {
-    if (groupExists(request, id)) return new ErrorReply(409, `Group ${id} is already created. Use PUT to change this group.`);
+    if (groupExists(request, id))
+      return new ErrorReply(409, `Group ${id} is already created. Use PUT to change this group.`);
     if (view.apps.has(id)) return new ErrorReply(409, `An app with the path ${id} already exists.`);
     const tree = treeOf(request, view, fields, base);
     if (isErrorReply(tree)) return tree;
@@ -73,8 +74,10 @@ export async function patchGroup(request: ApiRequest, id: string): Promise<Reply
   const fields = await request.readFields();
   if (isErrorReply(fields)) return fields;
   const { enforceRole } = fields;
-  if (typeof enforceRole !== 'boolean') return invalidFieldReply('Invalid JSON', '/enforceRole', 'error.expected.jsboolean');
-  if (segmentsOf(id).length !== 1) return invalidFieldReply('Object is not valid', '/id', 'only groups at the top have a role');
+  if (typeof enforceRole !== 'boolean')
+    return invalidFieldReply('Invalid JSON', '/enforceRole', 'error.expected.jsboolean');
+  if (segmentsOf(id).length !== 1)
+    return invalidFieldReply('Object is not valid', '/id', 'only groups at the top have a role');
   const reply = await change(request, (view) => {
     if (!groupExists(request, id)) return unknownGroup(id);
     const note = { id, dependencies: view.groups.get(id)?.dependencies ?? [], enforceRole };
@@ -154,7 +157,8 @@ function treeAt(request: ApiRequest, id: string, version: string): Tree | ErrorR
   for (const group of settingsWithin(request, id)) if (!past.groups.has(group.id)) groups.set(group.id, null);
   for (const [groupId, group] of past.groups) {
     const current = view.groups.get(groupId);
-    if (current === undefined || !isDeepEqual(withoutVersion(current), withoutVersion(group))) groups.set(groupId, group);
+    if (current === undefined || !isDeepEqual(withoutVersion(current), withoutVersion(group)))
+      groups.set(groupId, group);
   }
   return { kind: 'tree', apps, groups, restored: past.groups };
 }

@@ -1,6 +1,6 @@
 /** A group as it was at an earlier version, from the histories of its apps and from the archive. Only apps that the caller may see count. */
-import { isGap } from '../../core/archive.js';
-import { MAX_PREVIOUS_VERSIONS } from '../../core/history.js';
+import { isGap } from '../../core/apps/archive.js';
+import { MAX_PREVIOUS_VERSIONS } from '../../core/apps/history.js';
 import type { App, ArchiveEntry, Group } from '../../core/model.js';
 import { isWithin } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';

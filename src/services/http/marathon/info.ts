@@ -1,6 +1,6 @@
 /** Marathon's `/v2/info` and `/v2/leader`. They use only Marathon's fields, because strict clients reject others. */
 import type { ApiRequest } from '../api-request.js';
-import { json, ErrorReply, type Reply } from '../reply.js';
+import { ErrorReply, json, type Reply } from '../reply.js';
 
 /** The Marathon version whose API is implemented. */
 export const MARATHON_VERSION = '1.11.24';

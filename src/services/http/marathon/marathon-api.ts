@@ -5,15 +5,15 @@
 
 import { absoluteId } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
-import { matchRoute, type RouteTable } from '../find-way.js';
+import { matchRoute, type RouteTable } from '../match-route.js';
 import { isErrorReply, json, type Reply } from '../reply.js';
 import { createApp, deleteApp, restartApp, updateApp, updateApps } from './app-changes.js';
-import type { AppJsonCache } from './app-texts.js';
+import type { AppJsonCache } from './app-json-cache.js';
 import { listApps, listGroupApps, listVersions, showApp, showVersion } from './apps.js';
 import { cancelDeployment, listDeployments } from './deployments.js';
 import { createGroup, deleteGroup, patchGroup, rollBackGroup, updateGroup } from './group-changes.js';
 import { listGroupVersions, showGroup, showGroupApps, showGroupVersion } from './groups.js';
-import { type SchedulerInfo, refuseAbdication, showInfo, showLeader } from './info.js';
+import { refuseAbdication, type SchedulerInfo, showInfo, showLeader } from './info.js';
 import {
   createPod,
   deletePod,
@@ -124,7 +124,10 @@ function atVersion(show: (request: ApiRequest, id: string, version: string) => R
 }
 
 /** Dispatches a Marathon request. `path` is relative to `/v2`, percent-decoded, without leading or trailing slashes. */
-export function handleMarathonRequest(context: Omit<MarathonRouteContext, 'id' | 'rest'>, path: string): Reply | Promise<Reply> {
+export function handleMarathonRequest(
+  context: Omit<MarathonRouteContext, 'id' | 'rest'>,
+  path: string,
+): Reply | Promise<Reply> {
   const found = matchRoute(MARATHON_PATHS, { base: '/v2', method: context.request.method, path });
   return isErrorReply(found) ? found : found.way({ ...context, id: absoluteId(found.first), rest: found.second });
 }

@@ -1,8 +1,8 @@
 /** Pods, their status and their instances as Marathon shows them. Pure. */
 
-import { marathonConditionOf } from '../../core/condition.js';
-import { containerDetailsOf, isPodTerminating } from '../../core/containers.js';
-import { containerTaskIdOf, parseTaskId } from '../../core/instance-id.js';
+import { marathonConditionOf } from '../../core/events/condition.js';
+import { containerTaskIdOf, parseTaskId } from '../../core/instances/instance-id.js';
+import { containerDetailsOf, isPodTerminating } from '../../core/instances/pod-status.js';
 import type { App, Instance, TaskFailure } from '../../core/model.js';
 import type { ServicesView } from '../../core/view.js';
 import type { AppSpec } from '../../spec/app-spec.js';

@@ -8,7 +8,7 @@ import { readPod } from '../../spec/read-pod.js';
 import { isSpecErrors } from '../../spec/spec-errors.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';
 import { listInSlices } from '../in-slices.js';
-import { invalidFieldReply, isErrorReply, json, notAnObject, ErrorReply, type Reply } from '../reply.js';
+import { ErrorReply, invalidFieldReply, isErrorReply, json, notAnObject, type Reply } from '../reply.js';
 import { findAppOrPod } from './apps.js';
 import { change, deploymentHeader, replyToChangeResult } from './change.js';
 import { listedTasksOf } from './listed-tasks.js';

@@ -1,10 +1,10 @@
 /** `/v2/queue`: apps that are waiting for offers, and why recent offers did not match. */
 import type { App } from '../../core/model.js';
-import type { OfferRejectionCount, UnusedOffer, LaunchQueueStatus } from '../../core/view.js';
+import type { LaunchQueueStatus, OfferRejectionCount, UnusedOffer } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
-import { json, ErrorReply, type Reply } from '../reply.js';
+import { ErrorReply, json, type Reply } from '../reply.js';
+import { writeAppVersion } from './app-json-cache.js';
 import { appsAndPodsOf } from './app-list.js';
-import { writeAppVersion } from './app-texts.js';
 import { findAppOrPod } from './apps.js';
 import { change, replyToChangeResult } from './change.js';
 import { writeUnusedOffer } from './offer-json.js';
@@ -39,7 +39,11 @@ function write(
   { count, delayLeftMs, offers, since }: LaunchQueueStatus,
   unused: readonly UnusedOffer[] | undefined,
 ): object {
-  const rejects = offers.rejects.map(({ declined, processed, reason }: OfferRejectionCount) => ({ reason, declined, processed }));
+  const rejects = offers.rejects.map(({ declined, processed, reason }: OfferRejectionCount) => ({
+    reason,
+    declined,
+    processed,
+  }));
   return {
     count,
     delay: { timeLeftSeconds: Math.ceil(delayLeftMs / 1000), overdue: delayLeftMs <= 0 },

@@ -6,7 +6,7 @@ import { servicePortsOf } from '../../placement/service-ports.js';
 import { isWithin, taskPrefixOf } from '../../spec/app-id.js';
 import type { ApiRequest } from '../api-request.js';
 import { listInSlices } from '../in-slices.js';
-import { invalidFieldReply, isErrorReply, json, ErrorReply, type Reply, unknownApp } from '../reply.js';
+import { ErrorReply, invalidFieldReply, isErrorReply, json, type Reply, unknownApp } from '../reply.js';
 import { appsOf } from './app-list.js';
 import { findApp } from './apps.js';
 import { change, replyToChangeResult } from './change.js';

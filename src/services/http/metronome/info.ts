@@ -4,7 +4,7 @@ import { isRunFinished } from '../../jobs/run.js';
 import type { ApiRequest } from '../api-request.js';
 import { MARATHON_VERSION } from '../marathon/info.js';
 import { dropwizardReply } from '../metrics.js';
-import { json, ErrorReply, type Reply } from '../reply.js';
+import { ErrorReply, json, type Reply } from '../reply.js';
 
 /** The last release in Metronome's changelog. */
 const METRONOME_VERSION = '0.6.48';

@@ -4,9 +4,9 @@
  */
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
-import { isDeepEqual } from '../../core/configuration.js';
+import { isDeepEqual } from '../../core/apps/configuration.js';
 import type { JobSpec, Schedule } from '../../jobs/job-spec.js';
-import type { Job, JobChangeResult, JobChange, Run } from '../../jobs/protocol.js';
+import type { Job, JobChange, JobChangeResult, Run } from '../../jobs/protocol.js';
 import { isRunFinished } from '../../jobs/run.js';
 import { readSchedules } from '../../jobs/schedule/read-schedules.js';
 import { jobWarnings } from '../../spec/job-warnings.js';
@@ -16,9 +16,9 @@ import { isSpecErrors, SpecErrors } from '../../spec/spec-errors.js';
 import type { SpecWarning } from '../../spec/warnings.js';
 import { preserveJobExtensions } from '../../spec/write-job.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';
-import { matchRoute, type RouteTable } from '../find-way.js';
 import { listInSlices } from '../in-slices.js';
-import { isErrorReply, json, ErrorReply, type Reply } from '../reply.js';
+import { matchRoute, type RouteTable } from '../match-route.js';
+import { ErrorReply, isErrorReply, json, type Reply } from '../reply.js';
 import { withWarnings } from '../warning-header.js';
 import { showMetronomeMetrics } from './info.js';
 import { asMetronomeRun, writeJobInfo, writeJobRun, writeSchedule, writeSchedules } from './job-json.js';
@@ -81,7 +81,10 @@ async function createJob(request: ApiRequest): Promise<Reply> {
   const fields = await request.readFields();
   const spec = metronomeSpecOf(request, fields, {});
   if (isErrorReply(spec)) return spec;
-  return withWarnings(await submitJobChange(request, { type: 'put-job', spec, isNew: true }, 201), jobWarnings(fields, spec));
+  return withWarnings(
+    await submitJobChange(request, { type: 'put-job', spec, isNew: true }, 201),
+    jobWarnings(fields, spec),
+  );
 }
 
 async function updateJob({ id, request }: RouteContext, hasSchedules: boolean): Promise<Reply> {
@@ -208,7 +211,9 @@ function showRun({ id, part, request }: RouteContext): Reply {
   const job = findJob(request, id);
   if (isErrorReply(job)) return job;
   const run = metronomeRuns(request, id).find((one) => one.id === part);
-  return run === undefined ? new ErrorReply(404, 'Job Run not found', { jobSpec: id, id: part }) : json(writeJobRun(run));
+  return run === undefined
+    ? new ErrorReply(404, 'Job Run not found', { jobSpec: id, id: part })
+    : json(writeJobRun(run));
 }
 
 function startRun({ id, request }: RouteContext): Reply | Promise<Reply> {
@@ -219,7 +224,9 @@ function startRun({ id, request }: RouteContext): Reply | Promise<Reply> {
 function stopRun({ id, part, request }: RouteContext): Reply | Promise<Reply> {
   const job = findJob(request, id);
   if (isErrorReply(job)) return job;
-  return submitJobChange(request, { type: 'stop-run', jobId: id, runId: part }, 200, () => showRun({ id, part, request }));
+  return submitJobChange(request, { type: 'stop-run', jobId: id, runId: part }, 200, () =>
+    showRun({ id, part, request }),
+  );
 }
 
 function showQueue(request: ApiRequest): Reply {

@@ -2,7 +2,7 @@
  * Converts Chronos-style unbounded ISO 8601 intervals, `R/START/PERIOD`, to cron patterns where an equivalent exists.
  */
 import { type Rejection, reject } from '../../../base/rejection.js';
-import { nextDue, validateSchedule, type CronSchedule } from './next-due.js';
+import { type CronSchedule, nextDue, validateSchedule } from './next-due.js';
 
 const INTERVAL = /^R(\d*)\/([^/]*)\/([^/]*)$/i;
 const START = /^(\d{4}-\d{2}-\d{2}T\d{2}:\d{2})(?::00(?:\.0+)?)?(Z?)$/i;

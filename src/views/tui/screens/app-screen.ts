@@ -1,6 +1,6 @@
 /** Detail screen of an app: its status, its instances, and the versions to which it can be rolled back. */
-import type { ServicesUpdate } from '../../control/services-news.js';
-import { shortInstanceId } from '../../facts/app-words.js';
+import type { ServicesUpdate } from '../../control/services-updates.js';
+import { shortInstanceId } from '../../fields/services/headlines.js';
 import {
   INSTANCE_FIELDS,
   type ListedApp,
@@ -8,19 +8,19 @@ import {
   listedInstance,
   listedVersion,
   VERSION_FIELDS,
-} from '../../facts/service-fields.js';
-import type { AppDetail, InstanceRow } from '../../facts/service-rows.js';
+} from '../../fields/services/service-fields.js';
+import type { AppDetail, InstanceRow } from '../../fields/services/service-rows.js';
 import { taskIdOf } from './commands.js';
+import { confirmKillTasks } from './confirmations.js';
+import type { SummaryRenderContext } from './entity-summary.js';
 import type { Line } from './paint.js';
-import { confirmKillTasks } from './questions.js';
 import { newestFirst, PROBLEMS_THEN_NEWEST } from './row-list.js';
-import type { MenuAction, ScreenArea, ScreenEffect, KeyHint, KeyName, ScreenContext } from './screen.js';
+import type { KeyHint, KeyName, MenuAction, ScreenArea, ScreenContext, ScreenEffect } from './screen.js';
 import { appActions, confirmAppChange } from './service-actions.js';
 import { type DetailPage, NO_TASK_MESSAGE, ServiceDetailScreen } from './service-detail.js';
-import { appSummaryLines } from './service-facts.js';
 import { APP_KIND } from './service-kinds.js';
-import type { SummaryRenderContext } from './thing-facts.js';
-import { ServiceRowList } from './told-list.js';
+import { ServiceRowList } from './service-row-list.js';
+import { appSummaryLines } from './service-summary.js';
 
 type AppDetails = AppDetail<ListedApp>;
 
@@ -89,11 +89,16 @@ export class AppScreen extends ServiceDetailScreen<ListedApp, AppDetails> {
   }
 
   protected override rowHints(): readonly KeyHint[] {
-    if (this.showsVersions) return this.changesDisabledReason() === undefined ? [{ key: 'Enter', label: 'bring back' }] : [];
+    if (this.showsVersions)
+      return this.changesDisabledReason() === undefined ? [{ key: 'Enter', label: 'bring back' }] : [];
     return [...super.rowHints(), ...(this.found?.row.failure == null ? [] : [{ key: 'f', label: 'last failure' }])];
   }
 
-  protected override handleActionKey(key: KeyName, found: AppDetails, area: ScreenArea): readonly ScreenEffect[] | undefined {
+  protected override handleActionKey(
+    key: KeyName,
+    found: AppDetails,
+    area: ScreenArea,
+  ): readonly ScreenEffect[] | undefined {
     if (key === 'f') return [APP_KIND.openLog(found.row, this.world)];
     if (key === 'enter' && this.showsVersions) return this.ifAllowed(() => [this.confirmRollback(found)]);
     return super.handleActionKey(key, found, area);

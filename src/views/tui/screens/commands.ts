@@ -2,7 +2,7 @@
 
 import { shortId } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { TableName } from '../../facts/rows.js';
+import type { TableName } from '../../fields/rows.js';
 
 /** The singular CLI noun for each table. */
 export const CLI_NOUNS: { readonly [Name in TableName]: string } = {

@@ -4,11 +4,11 @@
  */
 
 import { shellQuote } from '../../../base/text/shell-word.js';
-import type { AppOrJobRef, ServicesUpdate, ServicesTopic } from '../../control/services-news.js';
-import type { DetailState, LogState, IoCommand } from '../../control/wish.js';
-import type { TableName } from '../../facts/rows.js';
+import type { AppOrJobRef, ServicesTopic, ServicesUpdate } from '../../control/services-updates.js';
+import type { DetailState, IoCommand, LogState } from '../../control/ui-commands.js';
+import type { TableName } from '../../fields/rows.js';
 import { sanitize } from '../../text/width.js';
-import type { Key, Ui, UiOptions, UiCommand } from '../ui.js';
+import type { Key, Ui, UiCommand, UiOptions } from '../ui.js';
 import { ActionMenu } from './action-menu.js';
 import { AppScreen } from './app-screen.js';
 import { DetailScreen } from './detail-screen.js';
@@ -19,22 +19,22 @@ import { helpLines } from './help-text.js';
 import { JobScreen } from './job-screen.js';
 import { LineEditor } from './line-editor.js';
 import { createListScreen } from './lists.js';
-import { type OverlayContext, handleMenuOverlayKey, handleInputOverlayKey } from './overlay-keys.js';
+import { handleInputOverlayKey, handleMenuOverlayKey, type OverlayContext } from './overlay-keys.js';
 import { GotoPrompt, type Overlay, SortMenu, TextPanel, type TypedConfirmation } from './overlays.js';
 import { OverviewScreen } from './overview.js';
 import { paletteOf } from './paint.js';
 import { ProblemsScreen } from './problems.js';
 import {
-  type ScreenArea,
-  type ScreenEffect,
-  type KeyName,
-  screenIndex,
   type ConfirmationPrompt,
+  type EntityRef,
+  type KeyName,
   SCREENS,
   type Screen,
-  type ScreenName,
+  type ScreenArea,
   type ScreenContext,
-  type EntityRef,
+  type ScreenEffect,
+  type ScreenName,
+  screenIndex,
 } from './screen.js';
 import { ServiceDetailScreen } from './service-detail.js';
 import { APP_KIND, JOB_KIND } from './service-kinds.js';
@@ -394,7 +394,8 @@ class TopUi implements Ui {
   /** Opens an app or job detail screen. If one is already on top, only switches its page. */
   private openService({ id, kind }: AppOrJobRef, page = ''): readonly UiCommand[] {
     const top = this.opened.at(-1);
-    const screen = top instanceof ServiceDetailScreen ? top : new (kind === 'app' ? AppScreen : JobScreen)(this.world, id);
+    const screen =
+      top instanceof ServiceDetailScreen ? top : new (kind === 'app' ? AppScreen : JobScreen)(this.world, id);
     screen.showPage(page);
     if (screen !== top) this.push(screen);
     return [];

@@ -6,31 +6,43 @@
 
 import { shortId } from '../../../base/text/format.js';
 import { isTerminal } from '../../../wire/task-state.js';
-import type { DetailState, LogState } from '../../control/wish.js';
-import type { RowOf, TableName } from '../../facts/rows.js';
+import type { DetailState, LogState } from '../../control/ui-commands.js';
+import type { RowOf, TableName } from '../../fields/rows.js';
 import { sanitize } from '../../text/width.js';
 import type { UiCommand } from '../ui.js';
 import { logCommand, showCommand } from './commands.js';
+import { confirmKillTasks, confirmTeardown } from './confirmations.js';
+import {
+  agentSummaryLines,
+  frameworkSummaryLines,
+  offerSummaryLines,
+  roleSummaryLines,
+  type SummaryRenderContext,
+} from './entity-summary.js';
 import { pageTabsLine } from './header.js';
 import { createListScreen } from './lists.js';
 import { LogView } from './log-view.js';
-import { type Line, padLine, span, alignLeftRight } from './paint.js';
-import { confirmKillTasks, confirmTeardown } from './questions.js';
+import { alignLeftRight, type Line, padLine, span } from './paint.js';
 import type {
-  ScreenArea,
   BodyLine,
-  ScreenEffect,
+  EntityRef,
   Filterable,
   KeyHint,
   KeyName,
   Screen,
+  ScreenArea,
   ScreenContext,
+  ScreenEffect,
   Sortable,
-  EntityRef,
 } from './screen.js';
-import { eventLines, type TaskDisplayData, taskSummaryLines, taskResourceLines, taskStatusLines } from './task-facts.js';
 import { openShell } from './task-shell.js';
-import { agentSummaryLines, type SummaryRenderContext, frameworkSummaryLines, offerSummaryLines, roleSummaryLines } from './thing-facts.js';
+import {
+  eventLines,
+  type TaskDisplayData,
+  taskResourceLines,
+  taskStatusLines,
+  taskSummaryLines,
+} from './task-summary.js';
 
 export type TabName = 'Facts' | 'Log' | 'Resources' | 'Events' | 'Tasks' | 'Offers';
 

@@ -1,14 +1,24 @@
 /** Screen for the model's event log: up to 1,000 events, newest first. */
 
 import { formatCount } from '../../../base/text/format.js';
-import { EVENT_COLUMNS } from '../../facts/event.js';
-import { plainRowContext } from '../../facts/field.js';
-import type { EventRow, TableName } from '../../facts/rows.js';
+import { EVENT_COLUMNS } from '../../fields/entities/event.js';
+import { plainRowContext } from '../../fields/field.js';
+import type { EventRow, TableName } from '../../fields/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
 import { ListCursor, type RowSource } from './list-cursor.js';
 import { handleMovementKey } from './movement.js';
-import { type Line, span, alignLeftRight } from './paint.js';
-import type { ScreenArea, BodyLine, ScreenEffect, Filterable, KeyHint, KeyName, Screen, ScreenContext, EntityRef } from './screen.js';
+import { alignLeftRight, type Line, span } from './paint.js';
+import type {
+  BodyLine,
+  EntityRef,
+  Filterable,
+  KeyHint,
+  KeyName,
+  Screen,
+  ScreenArea,
+  ScreenContext,
+  ScreenEffect,
+} from './screen.js';
 import { TablePainter } from './table-painter.js';
 
 const SPACER_MIN_ROWS = 12;

@@ -1,10 +1,10 @@
 /** Composes a frame from header, body, status and key hints. It has the terminal's exact height and fits its width. */
-import { sanitize, displayWidth } from '../../text/width.js';
+import { displayWidth, sanitize } from '../../text/width.js';
 import type { BarColor } from '../ui.js';
-import { breadcrumbLine, type HeaderState, clusterHeaderLine, tabsLine, oneLineSummary } from './header.js';
-import { confirmLines, type Overlay, overlayHints, promptLine, horizontalRule } from './overlays.js';
-import { type Line, type Palette, paintBar, paintLine, span, alignLeftRight } from './paint.js';
-import type { ScreenArea, BodyLine, KeyHint, Screen, ScreenName } from './screen.js';
+import { breadcrumbLine, clusterHeaderLine, type HeaderState, oneLineSummary, tabsLine } from './header.js';
+import { confirmLines, horizontalRule, type Overlay, overlayHints, promptLine } from './overlays.js';
+import { alignLeftRight, type Line, type Palette, paintBar, paintLine, span } from './paint.js';
+import type { BodyLine, KeyHint, Screen, ScreenArea, ScreenName } from './screen.js';
 
 /** Minimum terminal size for the full layout. Smaller terminals get a one-line summary. */
 const MIN_COLUMNS = 40;
@@ -52,7 +52,8 @@ const FRAME_LINES = 4;
 function headerLines(options: FrameOptions): readonly BodyLine[] {
   const { screen, tab, identity, columns, nowMs } = options;
   const crumbs = screen.crumbs?.();
-  if (crumbs === undefined) return [onBar(clusterHeaderLine(identity, columns, nowMs), options), tabsLine(tab, columns)];
+  if (crumbs === undefined)
+    return [onBar(clusterHeaderLine(identity, columns, nowMs), options), tabsLine(tab, columns)];
   const first = breadcrumbLine(identity, crumbs, columns, nowMs);
   return [onBar(first, options), alignLeftRight(screen.tabs?.() ?? '', '? help', columns)];
 }

@@ -4,11 +4,11 @@
  * are ranked by how well their short ID, name or host matches. A tie is never resolved by guessing.
  */
 import { formatCount, shortId } from '../../../base/text/format.js';
-import type { RowOf, TableName } from '../../facts/rows.js';
+import type { RowOf, TableName } from '../../fields/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
 import { sanitize } from '../../text/width.js';
 import { CLI_NOUNS } from './commands.js';
-import { JOBS_PAGE, SCREENS, type ScreenName, type EntityRef } from './screen.js';
+import { type EntityRef, JOBS_PAGE, SCREENS, type ScreenName } from './screen.js';
 
 export interface GotoChoice {
   /** The text that tab completion puts into the prompt. */
@@ -76,7 +76,12 @@ function screensLike(word: string): readonly GotoChoice[] {
     }));
 }
 
-function entityChoices(model: ClusterModel, table: TableName, reference: string, before: string): readonly GotoChoice[] {
+function entityChoices(
+  model: ClusterModel,
+  table: TableName,
+  reference: string,
+  before: string,
+): readonly GotoChoice[] {
   const word = reference.trim().replaceAll('"', '');
   if (word === '') return [];
   const order = word.length < MIN_SORTED_QUERY_LENGTH ? undefined : { column: ID_COLUMN[table], descending: false };

@@ -1,8 +1,8 @@
 /** Renders the two header lines of every screen: cluster, leader and data freshness, then the tabs. */
 import { formatAge, formatClock, formatCount, formatCounted } from '../../../base/text/format.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
-import { type Line, type Span, span, alignLeftRight, widthOfLine } from './paint.js';
-import { JOBS_PAGE, screenIndex, SCREENS, type ScreenName } from './screen.js';
+import { alignLeftRight, type Line, type Span, span, widthOfLine } from './paint.js';
+import { JOBS_PAGE, SCREENS, type ScreenName, screenIndex } from './screen.js';
 
 const WIDE_MIN_COLUMNS = 100;
 const MS_PER_SECOND = 1000;
@@ -24,7 +24,11 @@ export function clusterHeaderLine(header: HeaderState, columns: number, nowMs: n
   if (connection.kind !== 'live') return alignLeftRight(connectionLine(header, nowMs), clock, columns);
   const name = clusterName(header);
   const chip = [...pauseMark(header), ...freshness(header.model, nowMs), `  ${clock}`];
-  return alignLeftRight(clusterDetails(header, name, columns - widthOfLine(chip) - 2, nowMs, columns >= WIDE_MIN_COLUMNS), chip, columns);
+  return alignLeftRight(
+    clusterDetails(header, name, columns - widthOfLine(chip) - 2, nowMs, columns >= WIDE_MIN_COLUMNS),
+    chip,
+    columns,
+  );
 }
 
 /** Renders the first line of a detail screen: `prod > shop > web.11d0      * live 0.2s  14:02:31`. */

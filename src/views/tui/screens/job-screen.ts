@@ -1,17 +1,17 @@
 /** Detail screen of a job: its schedule and its runs. */
-import type { ServicesUpdate } from '../../control/services-news.js';
-import { type ListedJob, type ListedRun, RUN_FIELDS } from '../../facts/service-fields.js';
-import type { JobDetail } from '../../facts/service-rows.js';
+import type { ServicesUpdate } from '../../control/services-updates.js';
+import { type ListedJob, type ListedRun, RUN_FIELDS } from '../../fields/services/service-fields.js';
+import type { JobDetail } from '../../fields/services/service-rows.js';
 import { taskIdOf } from './commands.js';
+import type { SummaryRenderContext } from './entity-summary.js';
 import type { Line } from './paint.js';
 import { newestFirst } from './row-list.js';
-import type { MenuAction, ScreenEffect, KeyHint, ScreenContext } from './screen.js';
-import { jobActions, confirmJobChange } from './service-actions.js';
+import type { KeyHint, MenuAction, ScreenContext, ScreenEffect } from './screen.js';
+import { confirmJobChange, jobActions } from './service-actions.js';
 import { type DetailPage, ServiceDetailScreen } from './service-detail.js';
-import { jobSummaryLines } from './service-facts.js';
 import { JOB_KIND } from './service-kinds.js';
-import type { SummaryRenderContext } from './thing-facts.js';
-import { ServiceRowList } from './told-list.js';
+import { ServiceRowList } from './service-row-list.js';
+import { jobSummaryLines } from './service-summary.js';
 
 type JobDetails = JobDetail<ListedJob>;
 

@@ -1,25 +1,25 @@
 /** Screen for one model table, standalone or inside a detail screen. Adds the summary line, marks and row actions. */
 
 import { formatCount } from '../../../base/text/format.js';
-import { fieldsOf } from '../../facts/index.js';
-import type { FrameworkRow, RowOf, TableName } from '../../facts/rows.js';
+import { fieldsOf } from '../../fields/index.js';
+import type { FrameworkRow, RowOf, TableName } from '../../fields/rows.js';
 import type { SortedView } from '../../model/cluster-model.js';
 import { listCommand, showCommand } from './commands.js';
+import { type ActionRow, confirmKillTasks, confirmTeardown } from './confirmations.js';
 import type { ListItem } from './list-cursor.js';
 import type { Line } from './paint.js';
-import { type ActionRow, confirmKillTasks, confirmTeardown } from './questions.js';
-import { PROBLEMS_FIRST, PROBLEMS_THEN_NEWEST, REVERSE_HINT, SPACER_MIN_ROWS, RowList } from './row-list.js';
+import { PROBLEMS_FIRST, PROBLEMS_THEN_NEWEST, REVERSE_HINT, RowList, SPACER_MIN_ROWS } from './row-list.js';
 import type {
-  ScreenArea,
   BodyLine,
-  ScreenEffect,
+  EntityRef,
   Filterable,
   KeyHint,
   KeyName,
   Screen,
+  ScreenArea,
   ScreenContext,
+  ScreenEffect,
   Sortable,
-  EntityRef,
 } from './screen.js';
 import { summaryLine, type TableSpec } from './table-specs.js';
 import { openShell } from './task-shell.js';
@@ -157,7 +157,10 @@ export class ListScreen<Name extends TableName> implements Screen {
     return [];
   }
 
-  private confirmTermination(row: RowOf[TableName], selected: ListItem<RowOf[Name]>): readonly ScreenEffect[] | undefined {
+  private confirmTermination(
+    row: RowOf[TableName],
+    selected: ListItem<RowOf[Name]>,
+  ): readonly ScreenEffect[] | undefined {
     if ('task' in row) {
       const rows = this.list.marks.size === 0 ? [row] : this.markedRows();
       const effects = confirmKillTasks(rows, this.world);

@@ -1,5 +1,5 @@
 /** Factory for the list screen of each table. */
-import type { TableName } from '../../facts/rows.js';
+import type { TableName } from '../../fields/rows.js';
 import { ListScreen } from './list-screen.js';
 import type { Screen, ScreenContext } from './screen.js';
 import { AGENT_SPEC, FRAMEWORK_SPEC, OFFER_SPEC, ROLE_SPEC, TASK_SPEC } from './table-specs.js';

@@ -4,8 +4,8 @@
  * buffer evicts old lines.
  */
 import { formatBytes, formatCount } from '../../../base/text/format.js';
-import type { LogState } from '../../control/wish.js';
-import { truncateEnd, sanitize, displayWidth } from '../../text/width.js';
+import type { LogState } from '../../control/ui-commands.js';
+import { displayWidth, sanitize, truncateEnd } from '../../text/width.js';
 import { type Line, type Span, span } from './paint.js';
 import type { KeyName } from './screen.js';
 

@@ -2,7 +2,7 @@
 import type { Key, UiCommand } from '../ui.js';
 import { gotoTarget } from './goto.js';
 import type { GotoPrompt, Overlay, SortMenu, TypedConfirmation } from './overlays.js';
-import type { ScreenArea, ScreenEffect, KeyName, Screen, ScreenContext } from './screen.js';
+import type { KeyName, Screen, ScreenArea, ScreenContext, ScreenEffect } from './screen.js';
 
 export interface OverlayContext {
   readonly world: ScreenContext;
@@ -20,7 +20,11 @@ const DECLINE_KEYS: ReadonlySet<KeyName> = new Set(['n', 'N', 'enter', 'escape',
 const FORWARDED_KEYS: ReadonlySet<KeyName> = new Set(['up', 'down', 'page-up', 'page-down']);
 
 /** Handles a key for an overlay with a text input. Returns undefined if the overlay has none. */
-export function handleInputOverlayKey(overlay: Overlay, key: Key, context: OverlayContext): readonly ScreenEffect[] | undefined {
+export function handleInputOverlayKey(
+  overlay: Overlay,
+  key: Key,
+  context: OverlayContext,
+): readonly ScreenEffect[] | undefined {
   switch (overlay.kind) {
     case 'filter':
       return filterKey(overlay, key, context);
@@ -36,7 +40,11 @@ export function handleInputOverlayKey(overlay: Overlay, key: Key, context: Overl
 }
 
 /** Handles a key for an overlay without a text input: a yes/no prompt, a menu or a text panel. */
-export function handleMenuOverlayKey(overlay: Overlay, name: KeyName, context: OverlayContext): readonly ScreenEffect[] {
+export function handleMenuOverlayKey(
+  overlay: Overlay,
+  name: KeyName,
+  context: OverlayContext,
+): readonly ScreenEffect[] {
   switch (overlay.kind) {
     case 'confirm':
       return confirmKey(overlay.question.wishes, name, context);
@@ -62,20 +70,31 @@ function nameOf(key: Key): KeyName {
 }
 
 /** Handles a key in a type-to-confirm prompt. Enter confirms only if the input matches the required name. */
-function typedNameKey(commands: readonly UiCommand[], { editor, name }: TypedConfirmation, key: Key, context: OverlayContext): readonly ScreenEffect[] {
+function typedNameKey(
+  commands: readonly UiCommand[],
+  { editor, name }: TypedConfirmation,
+  key: Key,
+  context: OverlayContext,
+): readonly ScreenEffect[] {
   if (nameOf(key) === 'enter') return confirmKey(commands, editor.text.trim() === name ? 'y' : 'n', context);
   if (nameOf(key) === 'escape') return confirmKey(commands, 'n', context);
   editor.handleKey(key);
   return [];
 }
 
-function confirmKey(commands: readonly UiCommand[], name: KeyName, { close, world }: OverlayContext): readonly ScreenEffect[] {
+function confirmKey(
+  commands: readonly UiCommand[],
+  name: KeyName,
+  { close, world }: OverlayContext,
+): readonly ScreenEffect[] {
   const isYes = name === 'y' || name === 'Y';
   if (!isYes && !DECLINE_KEYS.has(name)) return [];
   close();
   if (!isYes) return [{ kind: 'say', text: 'Nothing was done.' }];
   const why = world.changesDisabledReason();
-  return why === undefined ? commands.map((wish) => ({ kind: 'wish', wish })) : [{ kind: 'say', text: why, isBad: true }];
+  return why === undefined
+    ? commands.map((wish) => ({ kind: 'wish', wish }))
+    : [{ kind: 'say', text: why, isBad: true }];
 }
 
 function sortKey(menu: SortMenu, name: KeyName, { close }: OverlayContext): void {
@@ -85,7 +104,11 @@ function sortKey(menu: SortMenu, name: KeyName, { close }: OverlayContext): void
   if (CLOSE_KEYS.has(name) || name === 's') close();
 }
 
-function filterKey({ editor, port }: OverlayOf<'filter'>, key: Key, { area, close, screen }: OverlayContext): readonly ScreenEffect[] {
+function filterKey(
+  { editor, port }: OverlayOf<'filter'>,
+  key: Key,
+  { area, close, screen }: OverlayContext,
+): readonly ScreenEffect[] {
   const name = nameOf(key);
   const before = editor.text;
   if (name === 'escape') port.setFilter('');

@@ -2,14 +2,24 @@
  * Overlays that temporarily cover a screen: confirmations, menus, text panels and prompts. An overlay captures all keys
  * except quit and suspend. It is drawn as a horizontal rule and plain lines, with key hints in the last line.
  */
-import type { Field } from '../../facts/field.js';
+import type { Field } from '../../fields/field.js';
 import type { SortOrder } from '../../model/cluster-model.js';
-import { padEndTo, sanitize, displayWidth } from '../../text/width.js';
+import { displayWidth, padEndTo, sanitize } from '../../text/width.js';
 import type { ActionMenu } from './action-menu.js';
 import { type GotoChoice, gotoChoices } from './goto.js';
 import { LineEditor } from './line-editor.js';
 import { type Line, type Span, span } from './paint.js';
-import type { ScreenArea, Filterable, InputPrompt, KeyHint, KeyName, ConfirmationPrompt, ScreenContext, Sortable, EntityRef } from './screen.js';
+import type {
+  ConfirmationPrompt,
+  EntityRef,
+  Filterable,
+  InputPrompt,
+  KeyHint,
+  KeyName,
+  ScreenArea,
+  ScreenContext,
+  Sortable,
+} from './screen.js';
 import { wrapIndented, wrapWords } from './wrap.js';
 
 export type Overlay =
@@ -29,7 +39,10 @@ export interface TypedConfirmation {
 
 export function horizontalRule(title: string, columns: number): Line {
   const shown = title === '' ? '' : `${title} `;
-  return [span(`--- ${shown}`, 'accent'), span('-'.repeat(Math.max(0, columns - displayWidth(shown) - 4)), 'secondary')];
+  return [
+    span(`--- ${shown}`, 'accent'),
+    span('-'.repeat(Math.max(0, columns - displayWidth(shown) - 4)), 'secondary'),
+  ];
 }
 
 export function confirmLines(

@@ -13,16 +13,25 @@ import {
   formatScalar,
   formatShare,
 } from '../../../base/text/format.js';
-import { severityGlyph } from '../../facts/glyphs.js';
-import type { FrameworkRow, RoleRow } from '../../facts/rows.js';
+import { severityGlyph } from '../../fields/health/glyphs.js';
+import type { FrameworkRow, RoleRow } from '../../fields/rows.js';
 import type { SortedView } from '../../model/cluster-model.js';
 import { sparkline } from '../../text/bars.js';
-import { truncateMiddle, padEndTo, padStartTo, sanitize } from '../../text/width.js';
+import { padEndTo, padStartTo, sanitize, truncateMiddle } from '../../text/width.js';
 import { showCommand } from './commands.js';
-import { truncateLine, type Line, padLine, type Span, span, severityStyle } from './paint.js';
-import { explainProblem, openProblem, problemLine, entityOfProblem } from './problems.js';
+import { type Line, padLine, type Span, severityStyle, span, truncateLine } from './paint.js';
+import { entityOfProblem, explainProblem, openProblem, problemLine } from './problems.js';
 import { compactResourceLines, resourceTable } from './resources.js';
-import type { ScreenArea, BodyLine, ScreenEffect, KeyHint, KeyName, Screen, ScreenContext, EntityRef } from './screen.js';
+import type {
+  BodyLine,
+  EntityRef,
+  KeyHint,
+  KeyName,
+  Screen,
+  ScreenArea,
+  ScreenContext,
+  ScreenEffect,
+} from './screen.js';
 import { allAgentStates, fitStateCounts, taskStates } from './table-specs.js';
 
 const FULL_LAYOUT_MIN_COLUMNS = 60;

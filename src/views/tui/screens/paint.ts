@@ -3,8 +3,8 @@
  * output passes through `paintLine`, the one place that guarantees that no line exceeds the screen width and that no
  * untrusted control character reaches the terminal.
  */
-import type { Severity } from '../../facts/rows.js';
-import { truncateEnd, sanitize, displayWidth } from '../../text/width.js';
+import type { Severity } from '../../fields/rows.js';
+import { displayWidth, sanitize, truncateEnd } from '../../text/width.js';
 import type { BarColor, Theme } from '../ui.js';
 
 export type Style = 'plain' | 'accent' | 'waiting' | 'bad' | 'unknown' | 'secondary' | 'reverse';

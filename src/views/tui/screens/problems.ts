@@ -2,15 +2,24 @@
 
 import { formatAgeOf, formatCount, formatCounted } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import { severityGlyph } from '../../facts/glyphs.js';
-import type { Problem } from '../../facts/rows.js';
+import { severityGlyph } from '../../fields/health/glyphs.js';
+import type { Problem } from '../../fields/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
-import { truncateEnd, padStartTo, sanitize, displayWidth } from '../../text/width.js';
+import { displayWidth, padStartTo, sanitize, truncateEnd } from '../../text/width.js';
 import { showCommand } from './commands.js';
 import { ListCursor, type RowSource } from './list-cursor.js';
 import { handleMovementKey } from './movement.js';
-import { type Line, span, severityStyle } from './paint.js';
-import type { ScreenArea, BodyLine, ScreenEffect, KeyHint, KeyName, Screen, ScreenContext, EntityRef } from './screen.js';
+import { type Line, severityStyle, span } from './paint.js';
+import type {
+  BodyLine,
+  EntityRef,
+  KeyHint,
+  KeyName,
+  Screen,
+  ScreenArea,
+  ScreenContext,
+  ScreenEffect,
+} from './screen.js';
 
 const OPEN_HINT = '  [Enter]';
 const SEPARATOR = ' - ';
@@ -31,7 +40,10 @@ export function problemLine(model: ClusterModel, isFocused: boolean, columns: nu
     if (index > 0 && displayWidth(text) + displayWidth(next) > maxWidth) break;
     text += next;
   }
-  return [span(`${severityGlyph(worst.severity)}${mark} ${truncateEnd(text, maxWidth)}`, severityStyle(worst.severity)), OPEN_HINT];
+  return [
+    span(`${severityGlyph(worst.severity)}${mark} ${truncateEnd(text, maxWidth)}`, severityStyle(worst.severity)),
+    OPEN_HINT,
+  ];
 }
 
 function problemText(problem: Problem, now: number): string {

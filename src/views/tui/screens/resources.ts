@@ -1,9 +1,9 @@
 /** Renders cluster resources as allocated, offered, used by hidden frameworks, and free, which add up to the total. */
 import { formatPercent } from '../../../base/text/format.js';
-import { type Amounts, RESOURCE_KINDS } from '../../facts/amounts.js';
+import { type Amounts, RESOURCE_KINDS } from '../../fields/amounts.js';
 import type { ClusterModel, ClusterTotals } from '../../model/cluster-model.js';
 import { allocationBar, sparkline } from '../../text/bars.js';
-import { padEndTo, padStartTo, displayWidth } from '../../text/width.js';
+import { displayWidth, padEndTo, padStartTo } from '../../text/width.js';
 import type { Theme } from '../ui.js';
 import { type Line, span } from './paint.js';
 
@@ -63,7 +63,12 @@ const ALLOCATED: Share = { share: 'allocated', heading: 'ALLOCATED', width: 7 };
 const OFFERED: Share = { share: 'offered', heading: 'OFFERED', width: 6 };
 const FREE: Share = { share: 'free', heading: 'FREE', width: 6 };
 const SHARES = [ALLOCATED, OFFERED, FREE];
-const SHARES_WITH_OTHERS: readonly Share[] = [ALLOCATED, OFFERED, { share: 'others', heading: 'OTHERS', width: 6 }, FREE];
+const SHARES_WITH_OTHERS: readonly Share[] = [
+  ALLOCATED,
+  OFFERED,
+  { share: 'others', heading: 'OTHERS', width: 6 },
+  FREE,
+];
 
 const TOTAL_WIDTH = 8;
 const PERCENT_WIDTH = 5;

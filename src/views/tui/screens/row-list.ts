@@ -3,13 +3,22 @@
  * is displayed. Filter, order and selection are preserved when the view closes.
  */
 import { formatCount, shortId } from '../../../base/text/format.js';
-import { type Field, isColumn, type RowContext } from '../../facts/field.js';
-import type { SortOrder, SortedView, Table } from '../../model/cluster-model.js';
+import { type Field, isColumn, type RowContext } from '../../fields/field.js';
+import type { SortedView, SortOrder, Table } from '../../model/cluster-model.js';
 import type { AnyRow } from '../../model/table.js';
 import { ListCursor, type ListItem } from './list-cursor.js';
 import { handleMovementKey } from './movement.js';
-import { type Line, type Span, span, alignLeftRight } from './paint.js';
-import type { ScreenArea, BodyLine, ScreenEffect, Filterable, KeyHint, KeyName, ScreenContext, Sortable } from './screen.js';
+import { alignLeftRight, type Line, type Span, span } from './paint.js';
+import type {
+  BodyLine,
+  Filterable,
+  KeyHint,
+  KeyName,
+  ScreenArea,
+  ScreenContext,
+  ScreenEffect,
+  Sortable,
+} from './screen.js';
 import { TablePainter } from './table-painter.js';
 import { wrapIndented } from './wrap.js';
 

@@ -2,9 +2,9 @@
  * The interface that each screen of `top` implements: body lines, key hints and key handling. Screens receive the time
  * and size as arguments, and have no access to the terminal or the network.
  */
-import type { AppOrJobRef, ServicesUpdate, ServicesTopic } from '../../control/services-news.js';
-import type { Field } from '../../facts/field.js';
-import type { TableName } from '../../facts/rows.js';
+import type { AppOrJobRef, ServicesTopic, ServicesUpdate } from '../../control/services-updates.js';
+import type { Field } from '../../fields/field.js';
+import type { TableName } from '../../fields/rows.js';
 import type { ClusterModel, SortOrder } from '../../model/cluster-model.js';
 import type { ScreenName, Theme, UiCommand } from '../ui.js';
 import type { Line, Palette } from './paint.js';

@@ -1,13 +1,18 @@
 /** Builds the available actions for an app, job or run, with confirmation prompts that match the web UI's wording. */
 
 import { formatCount } from '../../../base/text/format.js';
-import { appChangePrompt, type ChangePrompt, jobChangePrompt, MAX_APP_INSTANCES } from '../../facts/change-words.js';
-import type { ListedApp } from '../../facts/service-fields.js';
-import type { AppChange, JobChange, JobRow, RolloutStep, RunRow } from '../../facts/service-rows.js';
+import {
+  appChangePrompt,
+  type ChangePrompt,
+  jobChangePrompt,
+  MAX_APP_INSTANCES,
+} from '../../fields/services/change-prompts.js';
+import type { ListedApp } from '../../fields/services/service-fields.js';
+import type { AppChange, JobChange, JobRow, RolloutStep, RunRow } from '../../fields/services/service-rows.js';
 import { sanitize } from '../../text/width.js';
 import type { UiCommand } from '../ui.js';
-import { clusterLabel } from './questions.js';
-import type { MenuAction, ScreenEffect, ScreenContext } from './screen.js';
+import { clusterLabel } from './confirmations.js';
+import type { MenuAction, ScreenContext, ScreenEffect } from './screen.js';
 
 const STEP_KEYS: Readonly<Record<RolloutStep, string>> = { promote: 'g', pause: 'p', resume: 'u', abort: 'a' };
 
@@ -57,10 +62,14 @@ export function jobActions(job: JobRow, run: RunRow | undefined, context: Screen
     const { about, name } = jobChangePrompt(job.key, change);
     return { key, name, about, effect: confirmJobChange(job, change, context) };
   };
-  const ofSchedule = job.isSuspended ? withConfirmation('u', { action: 'resume' }) : withConfirmation('p', { action: 'suspend' });
+  const ofSchedule = job.isSuspended
+    ? withConfirmation('u', { action: 'resume' })
+    : withConfirmation('p', { action: 'suspend' });
   return [
     withConfirmation('n', { action: 'run' }),
-    ...(run?.step == null ? [] : [withConfirmation(run.step === 'stop' ? 's' : 'r', { action: run.step, run: run.key })]),
+    ...(run?.step == null
+      ? []
+      : [withConfirmation(run.step === 'stop' ? 's' : 'r', { action: run.step, run: run.key })]),
     ...(job.schedule === '' ? [] : [ofSchedule]),
     withConfirmation('d', { action: 'delete' }),
   ];

@@ -5,31 +5,31 @@
 
 import { formatCount } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { ServicesUpdate, ServicesTopic } from '../../control/services-news.js';
+import type { ServicesTopic, ServicesUpdate } from '../../control/services-updates.js';
 import type { AnyRow } from '../../model/table.js';
 import { sanitize } from '../../text/width.js';
+import type { SummaryRenderContext } from './entity-summary.js';
 import { pageTabsLine } from './header.js';
 import type { Line } from './paint.js';
 import { FILTER_HINT, REVERSE_HINT, SORT_HINT } from './row-list.js';
 import type {
-  MenuAction,
-  ScreenArea,
   BodyLine,
-  ScreenEffect,
+  EntityRef,
   Filterable,
   KeyHint,
   KeyName,
+  MenuAction,
   Screen,
+  ScreenArea,
   ScreenContext,
+  ScreenEffect,
   Sortable,
-  EntityRef,
 } from './screen.js';
 import { actionMenu } from './service-actions.js';
 import { openTask, type ServiceKind, showCommandOf } from './service-kinds.js';
-import { ServicesConnectionStatus } from './services-standing.js';
+import type { ServiceRowList } from './service-row-list.js';
+import { ServicesConnectionStatus } from './services-status.js';
 import { openShell } from './task-shell.js';
-import type { SummaryRenderContext } from './thing-facts.js';
-import type { ServiceRowList } from './told-list.js';
 
 /** Minimum number of lines reserved for the list below the summary. */
 const MIN_LIST_ROWS = 6;

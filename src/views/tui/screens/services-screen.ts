@@ -2,20 +2,30 @@
 
 import { formatCount } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
-import type { ServicesUpdate, ServicesTopic } from '../../control/services-news.js';
-import { severityRank } from '../../facts/health.js';
-import type { Severity } from '../../facts/rows.js';
+import type { ServicesTopic, ServicesUpdate } from '../../control/services-updates.js';
+import { severityRank } from '../../fields/health/health.js';
+import type { Severity } from '../../fields/rows.js';
 import type { AnyRow } from '../../model/table.js';
 import { sanitize } from '../../text/width.js';
 import { pageTabsLine } from './header.js';
-import { type Line, type Span, span, alignLeftRight, severityStyle } from './paint.js';
-import { FILTER_HINT, PROBLEMS_FIRST, REVERSE_HINT, SPACER_MIN_ROWS, SORT_HINT } from './row-list.js';
-import type { ScreenArea, BodyLine, ScreenEffect, Filterable, KeyHint, KeyName, Screen, ScreenContext, Sortable } from './screen.js';
+import { alignLeftRight, type Line, type Span, severityStyle, span } from './paint.js';
+import { FILTER_HINT, PROBLEMS_FIRST, REVERSE_HINT, SORT_HINT, SPACER_MIN_ROWS } from './row-list.js';
+import type {
+  BodyLine,
+  Filterable,
+  KeyHint,
+  KeyName,
+  Screen,
+  ScreenArea,
+  ScreenContext,
+  ScreenEffect,
+  Sortable,
+} from './screen.js';
 import { actionMenu } from './service-actions.js';
 import { type ServiceKind, showCommandOf } from './service-kinds.js';
-import { ServicesConnectionStatus } from './services-standing.js';
+import { ServiceRowList } from './service-row-list.js';
+import { ServicesConnectionStatus } from './services-status.js';
 import { fitStateCounts, stateCount } from './table-specs.js';
-import { ServiceRowList } from './told-list.js';
 import { wrapIndentedTruncated } from './wrap.js';
 
 const NOTE_LINES = 2;
@@ -56,7 +66,11 @@ export class ServicesScreen<R extends AnyRow> implements Screen {
     const { columns } = area;
     const { kind, list, standing, totals } = this;
     const isTall = area.rows >= SPACER_MIN_ROWS;
-    const pages = alignLeftRight(pageTabsLine(['Apps', 'Jobs'], kind.title), columns < LEAD_MIN_COLUMNS ? '' : totals.lead, columns);
+    const pages = alignLeftRight(
+      pageTabsLine(['Apps', 'Jobs'], kind.title),
+      columns < LEAD_MIN_COLUMNS ? '' : totals.lead,
+      columns,
+    );
     const above = [...(isTall ? [pages] : []), ...standing.lines(columns)];
     if (!standing.isKnown) return [...above, '', `  ${standing.unknownText}`];
     const rows = area.rows - above.length - (isTall ? NOTE_LINES : 0);

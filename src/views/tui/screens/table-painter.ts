@@ -2,11 +2,11 @@
  * Renders table rows as styled lines. To keep the layout stable, columns only grow until the user resizes, sorts or
  * filters. A line is cached until its row, its markers, its ages or the column widths change.
  */
-import type { Column, RowContext } from '../../facts/field.js';
-import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../facts/fit.js';
-import { severityGlyph } from '../../facts/glyphs.js';
-import type { Severity } from '../../facts/rows.js';
-import { truncateEnd, truncateMiddle, padEndTo, padStartTo, displayWidth } from '../../text/width.js';
+import type { Column, RowContext } from '../../fields/field.js';
+import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../fields/fit-columns.js';
+import { severityGlyph } from '../../fields/health/glyphs.js';
+import type { Severity } from '../../fields/rows.js';
+import { displayWidth, padEndTo, padStartTo, truncateEnd, truncateMiddle } from '../../text/width.js';
 import { type Palette, paintReverse, type Style, severityStyle } from './paint.js';
 
 /** Width of the left margin, which holds the severity glyph and the selection marker. */
@@ -132,6 +132,11 @@ function markOf(painted: { readonly isSelected: boolean; readonly isMarked: bool
 }
 
 function padCell<R>(text: string, width: number, column: Column<R>): string {
-  const cut = displayWidth(text) <= width ? text : column.isProse === true ? truncateEnd(text, width) : truncateMiddle(text, width);
+  const cut =
+    displayWidth(text) <= width
+      ? text
+      : column.isProse === true
+        ? truncateEnd(text, width)
+        : truncateMiddle(text, width);
   return column.align === 'right' ? padStartTo(cut, width) : padEndTo(cut, width);
 }

@@ -1,9 +1,9 @@
 /** Per-table settings of the five list screens: summary line, empty message, key hints and row names. */
 
 import { formatCount, formatPercent, shortId } from '../../../base/text/format.js';
-import type { FrameworkRow, RoleRow, RowOf, TableName } from '../../facts/rows.js';
-import { taskStateLabel } from '../../facts/task.js';
-import type { ClusterModel, ClusterHistory, SortedView, ClusterTotals } from '../../model/cluster-model.js';
+import { taskStateLabel } from '../../fields/entities/task.js';
+import type { FrameworkRow, RoleRow, RowOf, TableName } from '../../fields/rows.js';
+import type { ClusterHistory, ClusterModel, ClusterTotals, SortedView } from '../../model/cluster-model.js';
 import { sanitize } from '../../text/width.js';
 import { type Line, type Span, span, widthOfLine } from './paint.js';
 import { FILTER_HINT, SORT_HINT } from './row-list.js';
@@ -87,10 +87,20 @@ export const ROLE_SPEC: TableSpec<'roles'> = {
   nameOf: ({ role }) => sanitize(role.name),
 };
 
-const INACTIVE_AGENT_STATES = ['DRAINING', 'DRAINED', 'DEACTIVATED', 'DISCONNECTED', 'RECOVERED', 'UNREACHABLE'] as const;
+const INACTIVE_AGENT_STATES = [
+  'DRAINING',
+  'DRAINED',
+  'DEACTIVATED',
+  'DISCONNECTED',
+  'RECOVERED',
+  'UNREACHABLE',
+] as const;
 
 /** Renders agent counts per state: `  active 994  draining 3  ! unreachable 1`. Omits zeros, except for active. */
-export function agentStates(totals: ClusterTotals, states: readonly ('ACTIVE' | (typeof INACTIVE_AGENT_STATES)[number])[]) {
+export function agentStates(
+  totals: ClusterTotals,
+  states: readonly ('ACTIVE' | (typeof INACTIVE_AGENT_STATES)[number])[],
+) {
   return states.flatMap((state): Span[] => {
     const count = totals.agents.get(state) ?? 0;
     if (count === 0 && state !== 'ACTIVE') return [];

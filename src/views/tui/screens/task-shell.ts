@@ -1,9 +1,9 @@
 /** Handles the `e` key: opens a shell in a running task, or explains why that is not possible. */
 import { isTerminal } from '../../../wire/task-state.js';
-import type { TaskRow } from '../../facts/rows.js';
+import type { TaskRow } from '../../fields/rows.js';
 import { sanitize } from '../../text/width.js';
-import { alreadyTerminatedText } from './questions.js';
-import type { ScreenEffect, ScreenContext } from './screen.js';
+import { alreadyTerminatedText } from './confirmations.js';
+import type { ScreenContext, ScreenEffect } from './screen.js';
 
 export function openShell(row: TaskRow, context: ScreenContext): readonly ScreenEffect[] {
   const why = context.changesDisabledReason();

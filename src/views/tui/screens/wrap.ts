@@ -1,5 +1,5 @@
 /** Word wrapping. A word is split only if it is longer than a line. Pure. */
-import { truncateEnd, sanitize, displayWidth } from '../../text/width.js';
+import { displayWidth, sanitize, truncateEnd } from '../../text/width.js';
 import { splitByWidth } from './log-view.js';
 
 /** Wraps text into lines of at most `width` cells. Preserves runs of spaces within a line. */

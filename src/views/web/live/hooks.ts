@@ -1,15 +1,24 @@
 /** React hooks and helpers through which pages access the cluster: subscriptions, requests and master time. */
 import { useEffect, useState, useSyncExternalStore } from 'react';
-import type { ResponseFor, PayloadFor, SubscriptionRequest, BrowserRequest } from '../protocol.js';
-import { RequestError } from './link.js';
-import { setUpdatesPaused, areUpdatesPaused, isConnectionLost, isPageOutdated, masterConnection, watchConnection } from './page-link.js';
-import { SubscriptionStore } from './part-store.js';
+import type { BrowserRequest, PayloadFor, ResponseFor, SubscriptionRequest } from '../protocol.js';
+import { RequestError } from './master-connection.js';
+import {
+  areUpdatesPaused,
+  isConnectionLost,
+  isPageOutdated,
+  masterConnection,
+  setUpdatesPaused,
+  watchConnection,
+} from './page-connection.js';
+import { SubscriptionStore } from './subscription-store.js';
 
 /**
  * Subscribes to live data and returns its latest value, which is retained while disconnected. Returns undefined until
  * data arrives, or if `request` is undefined.
  */
-export function useSubscription<Request extends SubscriptionRequest>(request: Request | undefined): PayloadFor<Request> | undefined {
+export function useSubscription<Request extends SubscriptionRequest>(
+  request: Request | undefined,
+): PayloadFor<Request> | undefined {
   const [store] = useState(() => new SubscriptionStore<Request>());
   useEffect(() => store.follow(request));
   useEffect(() => () => store.close(), [store]);
@@ -24,7 +33,10 @@ export type RequestState<Value> =
 const PENDING = { state: 'asking' } as const;
 
 /** Sends a request and returns its state. Resends it when the request or `version` changes, and after a reconnect. */
-export function useRequest<Req extends BrowserRequest>(request: Req | undefined, version = 0): RequestState<ResponseFor<Req>> {
+export function useRequest<Req extends BrowserRequest>(
+  request: Req | undefined,
+  version = 0,
+): RequestState<ResponseFor<Req>> {
   const [answer, setAnswer] = useState<RequestState<ResponseFor<Req>>>(PENDING);
   const text = request === undefined ? '' : JSON.stringify(request);
   const isOpen = useSyncExternalStore(watchConnection, () => masterConnection.state.kind === 'open');

@@ -1,22 +1,22 @@
 /** Agent list page, as a table or a map. The heading summarizes unavailable agents and free resources. */
 import { formatCount, formatCounted, formatScalar, formatSize } from '../../../base/text/format.js';
-import { hasNonZeroAmount } from '../../facts/amounts.js';
+import { hasNonZeroAmount } from '../../fields/amounts.js';
+import { CountOfTotal, SizeOfTotal } from '../components/amount.js';
+import { CapacityBar, capacityLegendKeys, Legend } from '../components/capacity-bar.js';
+import { Loading } from '../components/empty-state.js';
+import { NoAgents } from '../components/no-agents.js';
+import { formatStateLabel } from '../components/state.js';
 import { useSubscription } from '../live/hooks.js';
-import { CountOfTotal, SizeOfTotal } from '../parts/amount.js';
-import { CapacityBar, capacityLegendKeys, Legend } from '../parts/band.js';
-import { NoAgents } from '../parts/no-agents.js';
-import { Loading } from '../parts/say.js';
-import { formatStateLabel } from '../parts/state.js';
 import type { Amounts, Severity, TableRow, TotalsPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
 import { changeQuery, Link, useQueryParam } from '../shell/router.js';
 import { cellText, fieldColumn, type LiveColumn } from '../table/columns.js';
-import { type FilterPreset, FilterBar } from '../table/filter-bar.js';
+import { AGENT_COLUMN, STATE_COLUMN } from '../table/common-columns.js';
+import { FilterBar, type FilterPreset } from '../table/filter-bar.js';
 import { LiveTable, RowCount, useTable } from '../table/live-table.js';
-import { NoFilterMatches } from '../table/nothing-fits.js';
-import { AGENT_COLUMN, STATE_COLUMN } from '../table/thing-columns.js';
+import { NoFilterMatches } from '../table/no-filter-matches.js';
 import { AgentsMap } from './agents/agents-map.js';
-import { countConnectedAgents } from './cluster-words.js';
+import { countConnectedAgents } from './cluster-summary.js';
 
 const COLUMNS: readonly LiveColumn[] = [
   AGENT_COLUMN,
@@ -57,7 +57,9 @@ function barColumn(name: 'cpus' | 'mem_mb', heading: string): LiveColumn {
       const allocated = amountsOf(row, 'allocated')?.[name] ?? 0;
       const offered = amountsOf(row, 'offered')?.[name] ?? 0;
       const others = amountsOf(row, 'others')?.[name] ?? 0;
-      return total > 0 && <CapacityBar size="thin" total={total} allocated={allocated} offered={offered} others={others} />;
+      return (
+        total > 0 && <CapacityBar size="thin" total={total} allocated={allocated} offered={offered} others={others} />
+      );
     },
   };
 }

@@ -2,23 +2,23 @@
 import './apps/apps.css';
 import { formatCount, formatScalar, formatTime } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
-import { appHeadline, shortInstanceId } from '../../facts/app-words.js';
-import type { AppRow, AppVersion, InstanceRow } from '../../facts/service-rows.js';
+import { appHeadline, shortInstanceId } from '../../fields/services/headlines.js';
+import type { AppRow, AppVersion, InstanceRow } from '../../fields/services/service-rows.js';
 import type { AppPayload } from '../apps-protocol.js';
+import { Size } from '../components/amount.js';
+import { EmptyState } from '../components/empty-state.js';
+import { EntityLink, entityPath } from '../components/entity-link.js';
+import { Panel, PropertyList } from '../components/panel.js';
+import { StatusLabel } from '../components/state.js';
 import { Age } from '../live/age.js';
 import { useSubscription } from '../live/hooks.js';
-import { Size } from '../parts/amount.js';
-import { PropertyList, Panel } from '../parts/panel.js';
-import { EmptyState } from '../parts/say.js';
-import { StatusLabel } from '../parts/state.js';
-import { entityPath, EntityLink } from '../parts/thing-link.js';
 import type { PageProps } from '../routes.js';
 import { Page } from '../shell/page.js';
 import { Link } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
 import { AppActions, RollBack, RolloutSteps } from './apps/app-actions.js';
-import { TaskLogAndShellLinks, TaskLink } from './apps/app-links.js';
+import { TaskLink, TaskLogAndShellLinks } from './apps/app-links.js';
 import { NoServices, ServicesErrorBanner } from './apps/no-services.js';
 
 export default function App({ params: { app: name = '' } }: PageProps) {
@@ -139,13 +139,19 @@ function Instances({ part: { instanceCount, rollout, rows } }: { readonly part: 
 
 const COLUMNS: readonly GridColumn<InstanceRow>[] = [
   { heading: 'Instance', place: 'a', cell: ({ key, task }) => <TaskLink task={task}>{shortInstanceId(key)}</TaskLink> },
-  { heading: 'State', place: 'b', cell: ({ severity, state }) => <StatusLabel severity={severity}>{state}</StatusLabel> },
+  {
+    heading: 'State',
+    place: 'b',
+    cell: ({ severity, state }) => <StatusLabel severity={severity}>{state}</StatusLabel>,
+  },
   { heading: 'Note', isHeadingHidden: true, place: 'e', style: 'flex', cell: ({ note }) => note },
   {
     heading: 'Output',
     isHeadingHidden: true,
     place: 'c',
-    cell: ({ state, task }) => <TaskLogAndShellLinks task={task} isLive={state !== 'Starting' && state !== 'Unreachable'} />,
+    cell: ({ state, task }) => (
+      <TaskLogAndShellLinks task={task} isLive={state !== 'Starting' && state !== 'Unreachable'} />
+    ),
   },
   {
     heading: 'Agent',

@@ -1,16 +1,16 @@
 /** List page for apps and jobs, with their states and the reasons for waits and rollouts. */
 import { formatCount, formatCounted, formatScalar } from '../../../base/text/format.js';
-import { EXAMPLE_APP_COMMAND, EXAMPLE_JOB_COMMAND, appListHeadline } from '../../facts/app-words.js';
-import type { AppRow, JobRow } from '../../facts/service-rows.js';
+import { appListHeadline, EXAMPLE_APP_COMMAND, EXAMPLE_JOB_COMMAND } from '../../fields/services/headlines.js';
+import type { AppRow, JobRow } from '../../fields/services/service-rows.js';
 import type { AppsPayload, JobsPayload } from '../apps-protocol.js';
+import { CountOfTotal, Size } from '../components/amount.js';
+import { CapacityBar } from '../components/capacity-bar.js';
+import { EmptyState, Loading } from '../components/empty-state.js';
+import { Panel } from '../components/panel.js';
+import { SearchInput } from '../components/search-input.js';
+import { capitalize, formatStateLabel, StatusLabel } from '../components/state.js';
 import { Age, TimeRemaining } from '../live/age.js';
 import { useSubscription } from '../live/hooks.js';
-import { CountOfTotal, Size } from '../parts/amount.js';
-import { CapacityBar } from '../parts/band.js';
-import { SearchInput } from '../parts/find.js';
-import { Panel } from '../parts/panel.js';
-import { Loading, EmptyState } from '../parts/say.js';
-import { capitalize, StatusLabel, formatStateLabel } from '../parts/state.js';
 import { Page } from '../shell/page.js';
 import { useQueryParam } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
@@ -34,7 +34,12 @@ export default function Apps() {
       <Panel title="All apps" about={`${formatCount(part.total)}, problems first`}>
         {part.total > 0 && (
           <div className="filters">
-            <SearchInput aria-label="Filter" placeholder="Filter: a part of an id, waiting" value={text} onFind={setText} />
+            <SearchInput
+              aria-label="Filter"
+              placeholder="Filter: a part of an id, waiting"
+              value={text}
+              onFind={setText}
+            />
           </div>
         )}
         <AppTable part={part} text={text} />
@@ -138,7 +143,8 @@ const JOB_COLUMNS: readonly GridColumn<JobRow>[] = [
   {
     heading: 'Last run',
     place: 'b',
-    cell: ({ last, severity }) => last !== null && <StatusLabel severity={severity}>{formatStateLabel(last.state)}</StatusLabel>,
+    cell: ({ last, severity }) =>
+      last !== null && <StatusLabel severity={severity}>{formatStateLabel(last.state)}</StatusLabel>,
   },
   { heading: 'Note', isHeadingHidden: true, place: 'e', style: 'flex', cell: ({ last }) => last?.note },
   {
@@ -148,6 +154,12 @@ const JOB_COLUMNS: readonly GridColumn<JobRow>[] = [
     label: 'ago',
     cell: ({ last }) => <Age at={last?.at} />,
   },
-  { heading: 'Next in', place: 'd', style: 'num', label: 'to the next', cell: ({ nextAt }) => <TimeRemaining at={nextAt} /> },
+  {
+    heading: 'Next in',
+    place: 'd',
+    style: 'num',
+    label: 'to the next',
+    cell: ({ nextAt }) => <TimeRemaining at={nextAt} />,
+  },
   { heading: 'Schedule', place: 'x', style: 'lo', cell: ({ schedule }) => schedule !== '' && <code>{schedule}</code> },
 ];

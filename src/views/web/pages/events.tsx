@@ -2,20 +2,20 @@
 import './events.css';
 import { useEffect, useRef, useState } from 'react';
 import { formatCount, formatCounted } from '../../../base/text/format.js';
+import { CopyButton } from '../components/copy.js';
+import { EmptyState, Loading } from '../components/empty-state.js';
+import { EntityLink } from '../components/entity-link.js';
+import { SearchInput } from '../components/search-input.js';
+import { SegmentedControl } from '../components/segmented-control.js';
+import { capitalize, Glyph } from '../components/state.js';
 import { Age, TimeOfDay } from '../live/age.js';
 import { useSubscription } from '../live/hooks.js';
-import { CopyButton } from '../parts/copy.js';
-import { SearchInput } from '../parts/find.js';
-import { SegmentedControl } from '../parts/one-of.js';
-import { Loading, EmptyState } from '../parts/say.js';
-import { capitalize, Glyph } from '../parts/state.js';
-import { EntityLink } from '../parts/thing-link.js';
 import type { EventRow, EventsPayload, Severity, TableName } from '../protocol.js';
 import { Page } from '../shell/page.js';
 import { useQueryParam } from '../shell/router.js';
 import type { GridColumn } from '../table/columns.js';
 import { Grid } from '../table/grid.js';
-import { useShouldFreezeRows } from '../table/use-hold.js';
+import { useShouldFreezeRows } from '../table/use-freeze-rows.js';
 
 const STEP = 100;
 const PROBLEMS: readonly Severity[] = ['bad', 'unknown', 'waiting'];
@@ -95,10 +95,20 @@ export default function Events() {
             Problems
           </button>
         </span>
-        <SegmentedControl label="About" names={KINDS} chosen={kind} onChoose={(each) => setKind(each === kind ? '' : each)}>
+        <SegmentedControl
+          label="About"
+          names={KINDS}
+          chosen={kind}
+          onChoose={(each) => setKind(each === kind ? '' : each)}
+        >
           {(each) => `${capitalize(each)}s`}
         </SegmentedControl>
-        <SearchInput aria-label="Find in events" placeholder="Find: a task, a host, a cause" value={text} onFind={setText} />
+        <SearchInput
+          aria-label="Find in events"
+          placeholder="Find: a task, a host, a cause"
+          value={text}
+          onFind={setText}
+        />
         <Held part={part} onShow={() => setStopped(false)} />
       </div>
       {part.rows.length === 0 ? <NoEvents isFiltered={isOnlyProblems || kind !== '' || text !== ''} /> : null}
@@ -158,8 +168,13 @@ function Held({ part: { held }, onShow }: { readonly part: EventsPayload; readon
 }
 
 function NoEvents({ isFiltered }: { readonly isFiltered: boolean }) {
-  if (isFiltered) return <EmptyState title="No event fits">Of the last {formatCount(1000)} events, none does.</EmptyState>;
-  return <EmptyState title="Nothing has happened yet">Events are shown from the moment on at which somebody looks.</EmptyState>;
+  if (isFiltered)
+    return <EmptyState title="No event fits">Of the last {formatCount(1000)} events, none does.</EmptyState>;
+  return (
+    <EmptyState title="Nothing has happened yet">
+      Events are shown from the moment on at which somebody looks.
+    </EmptyState>
+  );
 }
 
 function useFlag(name: string): readonly [boolean, (value: boolean) => void] {

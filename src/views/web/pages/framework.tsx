@@ -1,19 +1,19 @@
 /** Framework detail page: why it gets no offers, its allocation, offer statistics, recent calls, and teardown. */
 import { formatCounted } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
+import { EmptyState, Loading } from '../components/empty-state.js';
+import { OfferExplanation } from '../components/offer-explanation.js';
+import { parseUnixSeconds } from '../components/parse-time.js';
 import { Age, TimeRemaining } from '../live/age.js';
 import { useSubscription } from '../live/hooks.js';
-import { useEntity } from '../live/use-thing.js';
-import { parseUnixSeconds } from '../parts/fact-time.js';
-import { Loading, EmptyState } from '../parts/say.js';
-import { OfferExplanation } from '../parts/why-not.js';
-import type { TableRow, EntityPayload } from '../protocol.js';
+import { useEntity } from '../live/use-entity.js';
+import type { EntityPayload, TableRow } from '../protocol.js';
 import type { PageProps } from '../routes.js';
 import { Page } from '../shell/page.js';
 import { Link } from '../shell/router.js';
 import { SchedulerCallsPanel } from './framework/calls.js';
-import { FrameworkProperties, type FrameworkRecord, OfferResponsesPanel } from './framework/facts.js';
-import { frameworkName, frameworkStatusPhrase } from './framework/standing.js';
+import { FrameworkProperties, type FrameworkRecord, OfferResponsesPanel } from './framework/properties.js';
+import { frameworkName, frameworkStatusPhrase } from './framework/status.js';
 import { TeardownButton } from './framework/teardown.js';
 import './framework.css';
 

@@ -1,20 +1,20 @@
 /** Framework list page, problems first, with task counts, dominant shares and outstanding offers. */
 import { formatCount, formatCounted } from '../../../base/text/format.js';
+import { CapacityBar } from '../components/capacity-bar.js';
+import { EmptyState } from '../components/empty-state.js';
+import { EntityLink } from '../components/entity-link.js';
 import { TimeRemaining } from '../live/age.js';
 import { useSubscription } from '../live/hooks.js';
-import { CapacityBar } from '../parts/band.js';
-import { EmptyState } from '../parts/say.js';
-import { EntityLink } from '../parts/thing-link.js';
 import type { TablePayload, TableRow, TotalsPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
 import { useQueryParam } from '../shell/router.js';
 import { fieldColumn, type LiveColumn } from '../table/columns.js';
-import { type FilterPreset, FilterBar } from '../table/filter-bar.js';
-import { sanitizeTableText } from '../table/foreign-text.js';
+import { STATE_COLUMN } from '../table/common-columns.js';
+import { FilterBar, type FilterPreset } from '../table/filter-bar.js';
 import { LiveTable, RowCount, useTable } from '../table/live-table.js';
-import { NoFilterMatches } from '../table/nothing-fits.js';
-import { STATE_COLUMN } from '../table/thing-columns.js';
-import { frameworkName, frameworkStatusPhrase } from './framework/standing.js';
+import { NoFilterMatches } from '../table/no-filter-matches.js';
+import { sanitizeTableText } from '../table/untrusted-text.js';
+import { frameworkName, frameworkStatusPhrase } from './framework/status.js';
 
 const COLUMNS: readonly LiveColumn[] = [
   fieldColumn('name', 'Framework', 'a', {
@@ -117,7 +117,8 @@ function headOf(totals: TotalsPayload | undefined, withProblems: TablePayload | 
   const [first] = withProblems.rows;
   if (first === undefined) return { title: frameworkCount === 0 ? 'No frameworks' : `${all} connected` };
   const lead = `${all} registered.`;
-  if (withProblems.size === 1) return { title: `${sanitizeTableText(frameworkName(first))} ${frameworkStatusPhrase(first)}`, lead };
+  if (withProblems.size === 1)
+    return { title: `${sanitizeTableText(frameworkName(first))} ${frameworkStatusPhrase(first)}`, lead };
   return { title: `${formatCount(withProblems.size)} frameworks have problems`, lead };
 }
 

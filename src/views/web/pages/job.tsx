@@ -1,15 +1,15 @@
 /** Job detail page: runs with log links, the next scheduled time, and actions. */
 import { formatSpan } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
-import { titleOfJob, onDemandJobText } from '../../facts/app-words.js';
-import type { JobRow, RunRow } from '../../facts/service-rows.js';
+import { onDemandJobText, titleOfJob } from '../../fields/services/headlines.js';
+import type { JobRow, RunRow } from '../../fields/services/service-rows.js';
 import type { JobPayload } from '../apps-protocol.js';
+import { EmptyState } from '../components/empty-state.js';
+import { EntityLink } from '../components/entity-link.js';
+import { Panel, PropertyList } from '../components/panel.js';
+import { formatStateLabel, StatusLabel } from '../components/state.js';
 import { Age, TimeRemaining } from '../live/age.js';
 import { useSubscription } from '../live/hooks.js';
-import { PropertyList, Panel } from '../parts/panel.js';
-import { EmptyState } from '../parts/say.js';
-import { StatusLabel, formatStateLabel } from '../parts/state.js';
-import { EntityLink } from '../parts/thing-link.js';
 import type { PageProps } from '../routes.js';
 import { Page } from '../shell/page.js';
 import { Link } from '../shell/router.js';
@@ -105,7 +105,11 @@ const columnsOf = (id: string, cluster: string): readonly GridColumn<RunRow>[] =
       </>
     ),
   },
-  { heading: 'State', place: 'b', cell: ({ severity, state }) => <StatusLabel severity={severity}>{formatStateLabel(state)}</StatusLabel> },
+  {
+    heading: 'State',
+    place: 'b',
+    cell: ({ severity, state }) => <StatusLabel severity={severity}>{formatStateLabel(state)}</StatusLabel>,
+  },
   { heading: 'Note', isHeadingHidden: true, place: 'e', style: 'flex', cell: ({ note }) => note },
   {
     heading: 'Took',

@@ -1,16 +1,17 @@
 /** Maintenance page: scheduled windows, tasks remaining on their machines, and other agents that accept no tasks. */
+
+import { EmptyState, Loading } from '../components/empty-state.js';
+import { Panel } from '../components/panel.js';
 import { useTickingText } from '../live/age.js';
 import { masterNow, useSubscription } from '../live/hooks.js';
-import { Panel } from '../parts/panel.js';
-import { Loading, EmptyState } from '../parts/say.js';
 import { Page } from '../shell/page.js';
 import { fieldColumn } from '../table/columns.js';
+import { AGENT_COLUMN, STATE_COLUMN } from '../table/common-columns.js';
 import { Grid } from '../table/grid.js';
-import { AGENT_COLUMN, STATE_COLUMN } from '../table/thing-columns.js';
 import { MaintenanceCalendar } from './maintenance/calendar.js';
+import { maintenanceHeadline } from './maintenance/format.js';
 import { ScheduleMaintenanceButton } from './maintenance/plan-window.js';
 import { MaintenanceWindowPanel } from './maintenance/window-panel.js';
-import { maintenanceHeadline } from './maintenance/words.js';
 
 const MAX_PANELS = 20;
 

@@ -1,12 +1,12 @@
 /** Masters page: the leader, each follower's replication lag, failure tolerance, and membership actions. */
 import { formatCount, formatTime } from '../../../base/text/format.js';
+import { DaemonLog } from '../components/daemon-log.js';
+import { EmptyState, Loading } from '../components/empty-state.js';
+import { Panel, PropertyList } from '../components/panel.js';
+import { capitalize, StatusLabel } from '../components/state.js';
+import { Tabs } from '../components/tabs.js';
 import { Age, TimeOfDay } from '../live/age.js';
 import { useSubscription } from '../live/hooks.js';
-import { DaemonLog } from '../parts/daemon-log.js';
-import { PropertyList, Panel } from '../parts/panel.js';
-import { Loading, EmptyState } from '../parts/say.js';
-import { capitalize, StatusLabel } from '../parts/state.js';
-import { Tabs } from '../parts/tabs.js';
 import type { ClusterPayload, MasterRow, MastersPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
 import type { GridColumn } from '../table/columns.js';
@@ -70,7 +70,11 @@ function columnsFor({ rows }: MastersPayload, cluster: string): readonly GridCol
       place: 'b',
       cell: ({ isLeader, role }) => (isLeader ? <strong>Leader</strong> : capitalize(role)),
     },
-    { heading: 'State', place: 'c', cell: ({ severity, state }) => <StatusLabel severity={severity}>{state}</StatusLabel> },
+    {
+      heading: 'State',
+      place: 'c',
+      cell: ({ severity, state }) => <StatusLabel severity={severity}>{state}</StatusLabel>,
+    },
     {
       heading: 'Last entry',
       place: 'x',

@@ -1,14 +1,14 @@
 /** Page of outstanding offers: their frameworks, agents, ages and time until expiry. */
 import { formatAgeOf, formatCount, formatCounted } from '../../../base/text/format.js';
-import { formatAmountList } from '../../facts/amounts.js';
+import { formatAmountList } from '../../fields/amounts.js';
+import { CapacityBar } from '../components/capacity-bar.js';
+import { EmptyState } from '../components/empty-state.js';
+import { EntityLink } from '../components/entity-link.js';
+import { Panel } from '../components/panel.js';
+import { parseUnixSeconds } from '../components/parse-time.js';
+import { StatusLabel } from '../components/state.js';
 import { useTickingText } from '../live/age.js';
 import { masterNow, useSubscription } from '../live/hooks.js';
-import { CapacityBar } from '../parts/band.js';
-import { parseUnixSeconds } from '../parts/fact-time.js';
-import { Panel } from '../parts/panel.js';
-import { EmptyState } from '../parts/say.js';
-import { StatusLabel } from '../parts/state.js';
-import { EntityLink } from '../parts/thing-link.js';
 import type { Amounts, TableRow, TotalsPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
 import { useQueryParam } from '../shell/router.js';
@@ -16,7 +16,7 @@ import { cellText, fieldColumn, type GridColumn, type LiveColumn, timeRemainingC
 import { FilterBar } from '../table/filter-bar.js';
 import { Grid } from '../table/grid.js';
 import { LiveTable, RowCount, useTable } from '../table/live-table.js';
-import { NoFilterMatches } from '../table/nothing-fits.js';
+import { NoFilterMatches } from '../table/no-filter-matches.js';
 
 const MAX_FRAMEWORKS = 8;
 
@@ -159,7 +159,9 @@ function OffersByFramework({ offered }: { readonly offered: Amounts }) {
       heading: 'Oldest',
       place: 'b',
       style: 'num',
-      cell: (row) => <StatusLabel severity={slow.has(row.key) ? 'bad' : 'normal'}>{cellText(row, 'oldest')}</StatusLabel>,
+      cell: (row) => (
+        <StatusLabel severity={slow.has(row.key) ? 'bad' : 'normal'}>{cellText(row, 'oldest')}</StatusLabel>
+      ),
     },
   ];
   const more = part.size - part.rows.length;

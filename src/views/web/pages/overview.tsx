@@ -1,25 +1,25 @@
 /** Overview page: cluster health and problems, resource allocation, and recent activity. */
 import { useState } from 'react';
 import { formatCount, formatCounted, formatPercent, formatRate } from '../../../base/text/format.js';
+import { AgentMap } from '../components/agent-map.js';
+import { BarChart } from '../components/bar-chart.js';
+import { CapacityTable } from '../components/capacity.js';
+import { CapacityBar, capacityLegendKeys, Legend } from '../components/capacity-bar.js';
+import { Loading } from '../components/empty-state.js';
+import { EntityLink } from '../components/entity-link.js';
+import { Issues } from '../components/issues.js';
+import { NoAgents } from '../components/no-agents.js';
+import { Panel } from '../components/panel.js';
+import { formatStateLabel, StatusLabel } from '../components/state.js';
 import { useSubscription } from '../live/hooks.js';
-import { AgentMap } from '../parts/agent-map.js';
-import { CapacityBar, capacityLegendKeys, Legend } from '../parts/band.js';
-import { CapacityTable } from '../parts/capacity.js';
-import { BarChart } from '../parts/chart.js';
-import { Issues } from '../parts/issues.js';
-import { NoAgents } from '../parts/no-agents.js';
-import { Panel } from '../parts/panel.js';
-import { Loading } from '../parts/say.js';
-import { StatusLabel, formatStateLabel } from '../parts/state.js';
-import { EntityLink } from '../parts/thing-link.js';
 import type { HistoryPayload, TableRow, TotalsPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
 import { Link, pathTo } from '../shell/router.js';
 import { fieldColumn, type GridColumn } from '../table/columns.js';
+import { AGENT_COLUMN, STATE_COLUMN } from '../table/common-columns.js';
 import { Grid } from '../table/grid.js';
 import { TASK_COLUMNS } from '../table/task-columns.js';
-import { AGENT_COLUMN, STATE_COLUMN } from '../table/thing-columns.js';
-import { describeCluster } from './cluster-words.js';
+import { describeCluster } from './cluster-summary.js';
 
 /** Number of problems shown until the user expands the list. */
 const FIRST_ISSUES = 5;
@@ -251,7 +251,9 @@ const FAILURE_COLUMNS = [
   TASK_COLUMNS.task,
   fieldColumn('state', 'Cause', 'e', {
     style: 'flex',
-    cell: (row) => <StatusLabel severity={row.severity}>{row.note || formatStateLabel(String(row.cells.state))}</StatusLabel>,
+    cell: (row) => (
+      <StatusLabel severity={row.severity}>{row.note || formatStateLabel(String(row.cells.state))}</StatusLabel>
+    ),
   }),
   TASK_COLUMNS.framework,
   TASK_COLUMNS.since,

@@ -2,10 +2,10 @@
 import { useState } from 'react';
 import { formatPercent, formatScalar } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
+import { Loading } from '../components/empty-state.js';
+import { OfferExplanation } from '../components/offer-explanation.js';
 import { useSubscription } from '../live/hooks.js';
-import { useEntity } from '../live/use-thing.js';
-import { Loading } from '../parts/say.js';
-import { OfferExplanation } from '../parts/why-not.js';
+import { useEntity } from '../live/use-entity.js';
 import type { TableRow } from '../protocol.js';
 import type { PageProps } from '../routes.js';
 import { Page } from '../shell/page.js';
@@ -13,7 +13,7 @@ import { Link } from '../shell/router.js';
 import { QuotaEditor } from './role/quota-editor.js';
 import { RoleAmounts } from './role/role-amounts.js';
 import { RoleFrameworks } from './role/role-frameworks.js';
-import { roleRecord, roleStatusPhrase, allocatedPlusOffered } from './role/standing.js';
+import { allocatedPlusOffered, roleRecord, roleStatusPhrase } from './role/status.js';
 
 /** Also renders for an unused role, so that its quota can be set in advance. */
 export default function Role({ params: { role: name = '' } }: PageProps) {

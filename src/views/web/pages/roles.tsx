@@ -1,25 +1,27 @@
 /** Role list page, most severe tree first, with actual and fair shares, guarantees and limits. */
 import { useMemo, useState } from 'react';
 import { formatCount, formatPercent } from '../../../base/text/format.js';
+import { Size } from '../components/amount.js';
+import { CapacityBar } from '../components/capacity-bar.js';
+import { ConfirmButton } from '../components/confirm-button.js';
+import { EmptyState } from '../components/empty-state.js';
+import { EntityLink, entityPath } from '../components/entity-link.js';
+import { capitalize, StatusLabel } from '../components/state.js';
 import { useSubscription } from '../live/hooks.js';
-import { Size } from '../parts/amount.js';
-import { ConfirmButton } from '../parts/asking-button.js';
-import { CapacityBar } from '../parts/band.js';
-import { EmptyState } from '../parts/say.js';
-import { capitalize, StatusLabel } from '../parts/state.js';
-import { entityPath, EntityLink } from '../parts/thing-link.js';
 import type { TablePayload, TableRow } from '../protocol.js';
 import { Page } from '../shell/page.js';
 import { Link, navigate, useQueryParam } from '../shell/router.js';
 import { fieldColumn, type LiveColumn } from '../table/columns.js';
 import { FilterBar } from '../table/filter-bar.js';
 import { LiveTable, RowCount, useTable } from '../table/live-table.js';
-import { NoFilterMatches } from '../table/nothing-fits.js';
-import { ROLE_JSON_FIELDS, roleRecord, roleStatusPhrase } from './role/standing.js';
+import { NoFilterMatches } from '../table/no-filter-matches.js';
+import { ROLE_JSON_FIELDS, roleRecord, roleStatusPhrase } from './role/status.js';
 
 const COLUMNS: readonly LiveColumn[] = [
   fieldColumn('role', 'Role', 'a', { style: 'name', cell: (row) => <RoleName name={row.key} /> }),
-  fieldColumn('note', 'State', 'b', { cell: (row) => <StatusLabel severity={row.severity}>{capitalize(row.note)}</StatusLabel> }),
+  fieldColumn('note', 'State', 'b', {
+    cell: (row) => <StatusLabel severity={row.severity}>{capitalize(row.note)}</StatusLabel>,
+  }),
   fieldColumn('weight', 'Weight', 'x', { style: 'num' }),
   fieldColumn('cpu', 'CPU', 'c', { style: 'num', label: 'cpu' }),
   fieldColumn('guarantee', 'CPU guaranteed', 'x', { style: 'num' }),
@@ -46,7 +48,12 @@ function fairColumn(scale: number): LiveColumn {
     const label =
       fair === null ? `has ${formatPercent(has)}` : `has ${formatPercent(has)}, fair ${formatPercent(fair)}`;
     return (
-      <CapacityBar total={scale} allocated={has} mark={fair === null ? undefined : Math.min(fair, scale)} label={label} />
+      <CapacityBar
+        total={scale}
+        allocated={has}
+        mark={fair === null ? undefined : Math.min(fair, scale)}
+        label={label}
+      />
     );
   };
   return { field: 'fair', heading: 'against its fair share', place: 'e', style: 'wide', cell };
@@ -107,7 +114,9 @@ export default function Roles() {
       <LiveTable
         view={view}
         caption="Roles"
-        empty={filter === '' ? <NoRoles /> : <NoFilterMatches noun="role" filter={filter} onClear={() => setFilter('')} />}
+        empty={
+          filter === '' ? <NoRoles /> : <NoFilterMatches noun="role" filter={filter} onClear={() => setFilter('')} />
+        }
       />
     </Page>
   );

@@ -3,28 +3,28 @@ import './task/task.css';
 import { formatSpan, formatTime } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import { isTerminal } from '../../../wire/task-state.js';
+import { ConfirmButton } from '../components/confirm-button.js';
+import { EmptyState, Loading } from '../components/empty-state.js';
+import { EntityEventsPanel } from '../components/entity-events.js';
+import { EntityLink } from '../components/entity-link.js';
+import { killTask } from '../components/kill-task.js';
+import { Panel, PropertyList } from '../components/panel.js';
+import { parseUnixSeconds } from '../components/parse-time.js';
+import { formatStateLabel } from '../components/state.js';
 import { Age } from '../live/age.js';
 import { useRequest, useSubscription } from '../live/hooks.js';
-import { useEntity } from '../live/use-thing.js';
-import { ConfirmButton } from '../parts/asking-button.js';
-import { parseUnixSeconds } from '../parts/fact-time.js';
-import { EntityEventsPanel } from '../parts/history.js';
-import { killTask } from '../parts/kill-task.js';
-import { PropertyList, Panel } from '../parts/panel.js';
-import { Loading, EmptyState } from '../parts/say.js';
-import { formatStateLabel } from '../parts/state.js';
-import { EntityLink } from '../parts/thing-link.js';
-import type { TableRow, EntityPayload } from '../protocol.js';
+import { useEntity } from '../live/use-entity.js';
+import type { EntityPayload, TableRow } from '../protocol.js';
 import type { PageProps } from '../routes.js';
 import { Page } from '../shell/page.js';
 import { Link } from '../shell/router.js';
 import { LaunchAgain } from './task/launch-again.js';
-import { TaskTimeline } from './task/life.js';
-import { SimilarFailures } from './task/same-cause.js';
-import type { TaskDetail, TaskRecord } from './task/task-facts.js';
+import { ResourceUsagePanel } from './task/resource-usage.js';
+import { SimilarFailures } from './task/similar-failures.js';
+import type { TaskDetail, TaskRecord } from './task/task-record.js';
 import { TaskTabs } from './task/task-tabs.js';
-import { UsageHistory } from './task/used-over.js';
-import { ResourceUsagePanel } from './task/uses.js';
+import { TaskTimeline } from './task/timeline.js';
+import { UsageHistory } from './task/usage-history.js';
 
 export default function Task({ params: { framework = '', task = '' } }: PageProps) {
   const key = `${framework}/${task}`;
@@ -180,7 +180,9 @@ interface TaskPropertiesProps {
 function TaskProperties({ facts, detail, program }: TaskPropertiesProps) {
   const { agent_id, hostname, role, ip, ports, networks, published, reason, source, launched_at, executor_id } = facts;
   const address = ip === null ? '' : `${ip}${ports.length === 0 || networks.length > 0 ? '' : `:${ports.join(', ')}`}`;
-  const portMappings = published.map(({ host_port, container_port }) => `${hostname ?? ''}:${host_port} to ${container_port}`);
+  const portMappings = published.map(
+    ({ host_port, container_port }) => `${hostname ?? ''}:${host_port} to ${container_port}`,
+  );
   const labels = detail?.labels.map(({ key, value }) => (value === null ? key : `${key}=${value}`)) ?? [];
   return (
     <PropertyList

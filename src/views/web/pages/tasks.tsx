@@ -3,21 +3,21 @@ import { formatCount, formatCounted } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import type { TaskState } from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
+import { ConfirmButton } from '../components/confirm-button.js';
+import { EmptyState } from '../components/empty-state.js';
+import { killTask } from '../components/kill-task.js';
+import { formatStateLabel } from '../components/state.js';
 import { useSubscription } from '../live/hooks.js';
-import { ConfirmButton } from '../parts/asking-button.js';
-import { killTask } from '../parts/kill-task.js';
-import { EmptyState } from '../parts/say.js';
-import { formatStateLabel } from '../parts/state.js';
 import type { Severity, TableRow, TotalsPayload } from '../protocol.js';
 import { Page } from '../shell/page.js';
 import { useQueryParam } from '../shell/router.js';
 import type { LiveColumn } from '../table/columns.js';
-import { type FilterPreset, FilterBar } from '../table/filter-bar.js';
+import { FilterBar, type FilterPreset } from '../table/filter-bar.js';
 import { LiveTable, RowCount, useTable } from '../table/live-table.js';
 import { type MarkedRows, useMarkedRows } from '../table/marks.js';
-import { NoFilterMatches } from '../table/nothing-fits.js';
+import { NoFilterMatches } from '../table/no-filter-matches.js';
 import { TASK_COLUMNS, TASK_JSON_FIELDS } from '../table/task-columns.js';
-import { missingAgentsNotice } from './cluster-words.js';
+import { missingAgentsNotice } from './cluster-summary.js';
 
 const COLUMNS: readonly LiveColumn[] = Object.values(TASK_COLUMNS);
 
@@ -96,7 +96,8 @@ function choicesOf(totals: TotalsPayload | undefined, total: number | undefined)
 
 function NoTasks({ totals }: { readonly totals: TotalsPayload | undefined }) {
   // The page heading already explains that agents are still re-registering.
-  if (totals !== undefined && missingAgentsNotice(totals) !== undefined) return <EmptyState title="No tasks are known yet" />;
+  if (totals !== undefined && missingAgentsNotice(totals) !== undefined)
+    return <EmptyState title="No tasks are known yet" />;
   return (
     <EmptyState title="No tasks">
       Nothing was launched yet. Try one: <code className="copy">mesoctl task launch -- sleep 60</code>

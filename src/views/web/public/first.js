@@ -1,5 +1,5 @@
 // Runs in <head>, before the first paint. It applies the saved theme (see shell/theme.tsx) and opens the WebSocket
-// while the main bundle loads. live/browser-wire.ts adopts the socket and its buffered messages.
+// while the main bundle loads. live/browser-transport.ts adopts the socket and its buffered messages.
 try {
   const theme = localStorage.getItem('theme');
   if (theme === 'light' || theme === 'dark') document.documentElement.dataset.theme = theme;

@@ -2,8 +2,8 @@
  * The application shell without data, shown before any script runs. The build prerenders it into index.html
  * (tools/web.mjs), and the real shell, which looks the same, replaces it.
  */
-import { Loading } from '../parts/say.js';
-import { NavSidebar } from './rail.js';
+import { Loading } from '../components/empty-state.js';
+import { NavSidebar } from './nav-sidebar.js';
 
 export function FirstFrame() {
   return (

@@ -1,9 +1,9 @@
 /** Shows how fresh the data is and which master provides it. Stale data stays visible and is labelled as stale. */
 import { formatAge } from '../../../base/text/format.js';
+import { Glyph } from '../components/state.js';
 import { useTickingText } from '../live/age.js';
 import { masterNow, retryConnection, useIsConnectionLost, useIsPageOutdated } from '../live/hooks.js';
-import { masterConnection } from '../live/page-link.js';
-import { Glyph } from '../parts/state.js';
+import { masterConnection } from '../live/page-connection.js';
 import type { ClusterPayload } from '../protocol.js';
 import { OtherMasters, useOtherMasters } from './other-masters.js';
 

@@ -1,8 +1,8 @@
 /** Common page layout: a heading with the status, a lead with cause and next step, actions, and the CLI equivalent. */
 import { type ReactNode, useEffect, useSyncExternalStore } from 'react';
-import { replaceBidiControls } from '../../../base/text/turning.js';
-import type { Severity } from '../../facts/rows.js';
-import { Glyph } from '../parts/state.js';
+import { replaceBidiControls } from '../../../base/text/bidi.js';
+import type { Severity } from '../../fields/rows.js';
+import { Glyph } from '../components/state.js';
 import { PageActions } from './page-actions.js';
 
 interface PageProps {

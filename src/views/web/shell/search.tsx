@@ -1,8 +1,8 @@
 /** Global search over IDs, hosts and names. `/` focuses it, the arrow keys select a result, and Enter opens it. */
 import { type KeyboardEvent, useId, useRef, useState } from 'react';
+import { entityPath } from '../components/entity-link.js';
+import { Glyph } from '../components/state.js';
 import { useSubscription } from '../live/hooks.js';
-import { Glyph } from '../parts/state.js';
-import { entityPath } from '../parts/thing-link.js';
 import type { TableName, TableRow } from '../protocol.js';
 import { useKeys } from './keys.js';
 import { Link, navigate } from './router.js';
@@ -107,7 +107,9 @@ function useSearchResults(word: string): { readonly found: readonly SearchResult
   const parts = TABLES.map(({ table, columns }) =>
     // The list of tables never changes, nor does the order of hooks.
     // biome-ignore lint/correctness/useHookAtTopLevel: see above
-    useSubscription(word === '' ? undefined : { part: 'table', table, columns, filter, from: 0, count: MAX_RESULTS_PER_TABLE }),
+    useSubscription(
+      word === '' ? undefined : { part: 'table', table, columns, filter, from: 0, count: MAX_RESULTS_PER_TABLE },
+    ),
   );
   const found = parts.flatMap((part, index) => {
     const { table, heading, columns } = TABLES[index] ?? { table: 'tasks', heading: '', columns: [] };

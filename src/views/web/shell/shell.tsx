@@ -3,22 +3,22 @@
  */
 import { useEffect, useRef, useState, useSyncExternalStore } from 'react';
 import { formatCounted } from '../../../base/text/format.js';
+import { BarFillPatterns } from '../components/capacity-bar.js';
+import { CopyButton, copyToClipboard } from '../components/copy.js';
+import { EmptyState } from '../components/empty-state.js';
 import { setPaused, useIsPaused, useSubscription } from '../live/hooks.js';
 import { currentAccessState, watchSession } from '../live/session.js';
 import { PAGES } from '../pages.js';
-import { BarFillPatterns } from '../parts/band.js';
-import { CopyButton, copyToClipboard } from '../parts/copy.js';
-import { EmptyState } from '../parts/say.js';
 import type { ClusterPayload, ProblemsPayload } from '../protocol.js';
 import { ROUTES } from '../routes.js';
 import { Account } from './account.js';
-import { PageErrorBoundary } from './boundary.js';
+import { PageErrorBoundary } from './error-boundary.js';
 import { Freshness, StaleBanner } from './freshness.js';
 import { KeyHelp } from './key-help.js';
 import { useKeys } from './keys.js';
+import { NavSidebar } from './nav-sidebar.js';
 import { Page, showActionResult, usePageInfo } from './page.js';
 import { goToActions } from './page-actions.js';
-import { NavSidebar } from './rail.js';
 import { Link, matchPath, navigate, usePath } from './router.js';
 import { Search } from './search.js';
 import { SignIn } from './sign-in.js';

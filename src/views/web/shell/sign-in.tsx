@@ -1,7 +1,7 @@
 /** Sign-in page, which replaces the UI until the user authenticates. The URL is kept, so the requested page follows. */
 import { type FormEvent, useEffect, useRef, useState } from 'react';
-import { type UiAccessState, signIn, signOut } from '../live/session.js';
-import { Glyph } from '../parts/state.js';
+import { Glyph } from '../components/state.js';
+import { signIn, signOut, type UiAccessState } from '../live/session.js';
 import { Logo } from './logo.js';
 
 type BlockedAccess = Exclude<UiAccessState, { readonly kind: 'open' }>;

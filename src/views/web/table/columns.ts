@@ -1,9 +1,9 @@
 /** Table column definitions, and renderers for the cells that the master formats. */
 import { createElement, type ReactNode } from 'react';
+import { withUnit } from '../components/amount.js';
 import { Age, TimeRemaining } from '../live/age.js';
-import { withUnit } from '../parts/amount.js';
 import type { TableRow } from '../protocol.js';
-import { sanitizeTableText } from './foreign-text.js';
+import { sanitizeTableText } from './untrusted-text.js';
 
 export interface GridColumn<R> {
   readonly heading: string;

@@ -1,9 +1,9 @@
 /** Filter controls of a table: preset buttons, and an input with the CLI's filter syntax that the `f` key focuses. */
 import { type ReactNode, useId, useRef } from 'react';
 import { formatCount } from '../../../base/text/format.js';
+import { SearchInput } from '../components/search-input.js';
+import { Glyph } from '../components/state.js';
 import { useRequest } from '../live/hooks.js';
-import { SearchInput } from '../parts/find.js';
-import { Glyph } from '../parts/state.js';
 import type { Severity, TableName } from '../protocol.js';
 import { useKeys } from '../shell/keys.js';
 

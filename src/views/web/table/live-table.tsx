@@ -14,20 +14,20 @@ import {
   useState,
 } from 'react';
 import { formatCount } from '../../../base/text/format.js';
+import { Loading } from '../components/empty-state.js';
 import { useSubscription } from '../live/hooks.js';
-import { Loading } from '../parts/say.js';
 import type { TableName, TablePayload, TableRow } from '../protocol.js';
 import { useKeys } from '../shell/keys.js';
 import { useQueryParam } from '../shell/router.js';
 import type { LiveColumn } from './columns.js';
-import { ToggleRowGroupContext } from './fold.js';
 import { Cells, HeadCell } from './grid.js';
 import type { MarkedRows } from './marks.js';
-import { PAGE_ROWS, PageLinks, type Pagination, useFocusOnPageChange, usePagination } from './plain-list.js';
-import { useShouldFreezeRows } from './use-hold.js';
-import { useRetainedFocusRow } from './use-kept-row.js';
+import { PAGE_ROWS, PageLinks, type Pagination, useFocusOnPageChange, usePagination } from './pagination.js';
+import { ToggleRowGroupContext } from './row-group.js';
+import { useShouldFreezeRows } from './use-freeze-rows.js';
+import { useRetainedFocusRow } from './use-retained-row.js';
 import { useSelectedRows } from './use-selected-rows.js';
-import { useStableColumnWidths } from './use-steady-widths.js';
+import { useStableColumnWidths } from './use-stable-widths.js';
 import { INITIAL_ROW_WINDOW, useRowWindow } from './use-window.js';
 import { rowElements, stickyHeaderHeight, WindowedBody } from './windowed-body.js';
 

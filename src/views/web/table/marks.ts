@@ -1,6 +1,6 @@
 /** Row selection for bulk actions. Marks survive scrolling, and marking a group marks all of its current members. */
 import { useMemo, useState } from 'react';
-import { sendRequest, formatRequestError } from '../live/hooks.js';
+import { formatRequestError, sendRequest } from '../live/hooks.js';
 import type { TableRow } from '../protocol.js';
 import { showActionResult } from '../shell/page.js';
 
@@ -36,7 +36,8 @@ export function useMarkedRows(filter: string): MarkedRows {
       rows,
       has,
       toggle: (row) => {
-        if (row.fold !== undefined) toggleFold(row).catch((error: unknown) => showActionResult(formatRequestError(error)));
+        if (row.fold !== undefined)
+          toggleFold(row).catch((error: unknown) => showActionResult(formatRequestError(error)));
         else setRows((before) => changed(before, [row], !before.has(row.key)));
       },
       clear: () => setRows(new Map()),

@@ -1,9 +1,9 @@
 /** Task columns shared by all pages that list tasks. Rows must include the fields in `TASK_JSON_FIELDS`. */
-import { EntityLink } from '../parts/thing-link.js';
+import { EntityLink } from '../components/entity-link.js';
 import type { TableRow } from '../protocol.js';
 import { cellText, fieldColumn } from './columns.js';
-import { RowGroupToggle } from './fold.js';
-import { STATE_COLUMN } from './thing-columns.js';
+import { STATE_COLUMN } from './common-columns.js';
+import { RowGroupToggle } from './row-group.js';
 
 export const TASK_JSON_FIELDS = ['agent_id', 'message'];
 

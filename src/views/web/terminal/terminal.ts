@@ -7,8 +7,8 @@ import '../style/tokens.css';
 import './terminal.css';
 import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
-import { connectBrowser } from '../live/browser-wire.js';
-import { MasterConnection, type Shell, type ShellExit } from '../live/link.js';
+import { connectBrowser } from '../live/browser-transport.js';
+import { MasterConnection, type Shell, type ShellExit } from '../live/master-connection.js';
 
 const task = new URLSearchParams(location.search).get('task') ?? '';
 const { backgroundColor, color } = getComputedStyle(document.body);

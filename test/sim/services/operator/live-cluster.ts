@@ -5,15 +5,15 @@
 import { present } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
 import { Timers } from '../../../../src/base/timers.js';
-import { appIdOf, parseTaskId } from '../../../../src/services/core/instance-id.js';
+import { appIdOf, parseTaskId } from '../../../../src/services/core/instances/instance-id.js';
 import type {
-  SchedulerAgent,
   ProbeResult,
   ProbeTarget,
+  SchedulerAgent,
   ServicesEffect,
   ServicesEvent,
 } from '../../../../src/services/core/protocol.js';
-import { JobScheduler } from '../../../../src/services/jobs/jobs.js';
+import { JobScheduler } from '../../../../src/services/jobs/job-scheduler.js';
 import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
 import { matchInSlices } from '../../../../src/services/placement/match-offers.js';
 import { assignServicePorts } from '../../../../src/services/placement/service-ports.js';

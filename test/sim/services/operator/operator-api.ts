@@ -4,17 +4,17 @@ import { explainState } from '../../../../src/cli/app/why-app.js';
 import type { Exchange } from '../../../../src/http/exchange.js';
 import { ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
 import { ALLOWS_EVERYTHING } from '../../../../src/security/rules/approver.js';
+import { previousReleaseOf } from '../../../../src/services/core/apps/releases.js';
 import { taskIdOf } from '../../../../src/services/core/model.js';
 import type { appStatusOf } from '../../../../src/services/core/problems.js';
 import type { ServicesChange } from '../../../../src/services/core/protocol.js';
-import { previousReleaseOf } from '../../../../src/services/core/releases.js';
 import { ApiRequest } from '../../../../src/services/http/api-request.js';
+import { handleExtensionRequest } from '../../../../src/services/http/extension-api.js';
+import { appReportOf } from '../../../../src/services/http/extension-apps.js';
+import { AppJsonCache } from '../../../../src/services/http/marathon/app-json-cache.js';
 import { deploymentsByApp } from '../../../../src/services/http/marathon/app-list.js';
-import { AppJsonCache } from '../../../../src/services/http/marathon/app-texts.js';
 import type { SchedulerInfo } from '../../../../src/services/http/marathon/info.js';
 import { handleMarathonRequest } from '../../../../src/services/http/marathon/marathon-api.js';
-import { handleExtensionRequest } from '../../../../src/services/http/own-api.js';
-import { appReportOf } from '../../../../src/services/http/own-apps.js';
 import { Permissions } from '../../../../src/services/http/permissions.js';
 import type { Reply } from '../../../../src/services/http/reply.js';
 import type { ActiveScheduler } from '../../../../src/services/shell/services.js';
@@ -77,7 +77,7 @@ export class OperatorApi {
       method,
       query: new URLSearchParams(query),
       header: () => undefined,
-      tellAuditor: () => {},
+      setAuditLine: () => {},
       readBody: async () => Buffer.from(JSON.stringify(body)),
     };
     const ask = async (change: ServicesChange) => {

@@ -42,13 +42,13 @@ function after(policy: Partial<Policy>, ...actions: readonly Action[]): Scenario
 /** Changed health checks apply to the running tasks, whose results stay as they are. */
 const CHECKS_IN_PLACE: PlantedBug['changes'] = [
   {
-    file: 'configuration.ts',
+    file: 'apps/configuration.ts',
     from: 'return Object.fromEntries(Object.entries(spec)',
     to: `const healthChecks = spec.healthChecks.filter(({ protocol }) => protocol === 'COMMAND');
       return Object.fromEntries(Object.entries({ ...spec, healthChecks })`,
   },
   {
-    file: 'change-app.ts',
+    file: 'apps/change-app.ts',
     from: 'putApp(context, after);',
     to: `putApp(context, after);
       if (!isDeepEqual(before.spec.healthChecks, spec.healthChecks))
@@ -61,7 +61,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a second rollback restores the version that failed',
-      'change-app.ts',
+      'apps/change-app.ts',
       'const from = healthy ??',
       'const from = wanted.previous?.from ?? healthy ??',
     ),
@@ -77,7 +77,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'the rollback of a group does not restore a deleted app',
-      'change-app.ts',
+      'apps/change-app.ts',
       'if (!book.app.isDeleting) archiveApp(',
       'if (false) archiveApp(',
     ),
@@ -102,7 +102,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'the deployment hangs after a wrong readiness check is corrected',
-      'configuration.ts',
+      'apps/configuration.ts',
       "  'rollout',\n",
       "  'rollout',\n  'readinessChecks',\n",
     ),
@@ -112,7 +112,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a rollback undoes scaling instead of the release',
-      'releases.ts',
+      'apps/releases.ts',
       'return lastHealthyOf(releases) ??',
       'return older[0] ??',
     ),
@@ -135,7 +135,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'an unchanged app conflicts with its own deployment',
-      'changes.ts',
+      'apps/changes.ts',
       ' && !isUnchanged(context, app));',
       ');',
     ),
@@ -145,7 +145,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'an abort undoes scaling',
-      'rollouts.ts',
+      'rollouts/rollouts.ts',
       'withInstances(before.spec, book.app.spec.instances)',
       'before.spec',
     ),
@@ -155,7 +155,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'the deadline runs while old tasks stop',
-      'rollouts.ts',
+      'rollouts/rollouts.ts',
       'isWaitingForNewInstances(book, rollout);',
       'true;',
     ),
@@ -165,7 +165,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'spread waits for a full agent',
-      'spread-waits.ts',
+      'offers/spread-waits.ts',
       'this.#narrowed.set(id, [...wait.skipped.values()]);',
       '',
     ),
@@ -175,21 +175,21 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     name: 'a replacement starts next to the killed task',
     changes: [
-      { file: 'stop-before-start.ts', from: 'allowed - restarting', to: 'count' },
-      { file: 'stop-before-start.ts', from: 'Math.max(0, excess)', to: '0' },
+      { file: 'rollouts/stop-before-start.ts', from: 'allowed - restarting', to: 'count' },
+      { file: 'rollouts/stop-before-start.ts', from: 'Math.max(0, excess)', to: '0' },
     ],
     invariant: 'stop before start',
     scenario: after({ stopSeconds: 8 }, { do: 'kill-task', app: 'a' }),
   },
   {
-    ...bug('constraints ignore stopping tasks', 'demand.ts', "['leaving', 'stopping']", "['leaving']"),
+    ...bug('constraints ignore stopping tasks', 'offers/demand.ts', "['leaving', 'stopping']", "['leaving']"),
     invariant: 'constraints',
     scenario: after({ placement: 'unique', stopSeconds: 70 }, scale(1), scale(3)),
   },
   {
     ...bug(
       'an update forgets the unreachable task of a single-instance app',
-      'stop-before-start.ts',
+      'rollouts/stop-before-start.ts',
       "instance.phase !== 'unreachable'",
       'true',
     ),
@@ -199,7 +199,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'pull progress does not extend the launch timeout',
-      'status-updates.ts',
+      'instances/status-updates.ts',
       "  startLaunchTimeout(context, book, put(context, book, { ...instance, phase: 'starting', phaseSince }));",
       "  put(context, book, { ...instance, phase: 'starting', phaseSince });",
     ),
@@ -209,7 +209,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'a single-instance app starts while its old task stops',
-      'stop-before-start.ts',
+      'rollouts/stop-before-start.ts',
       ' + standings.stopping.size;',
       ';',
     ),
@@ -219,7 +219,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'the KILL for a job timeout is not repeated when the agent is back',
-      'agent-returns.ts',
+      'agents/agent-returns.ts',
       'else if (flipped.length > 0)',
       'else if (false)',
     ),
@@ -227,7 +227,12 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
     scenario: after({}, { do: 'run-job' }, { do: 'takeover-without', agent: 'n1' }),
   },
   {
-    ...bug('unready old instances block the update that repairs them', 'reconcile-app.ts', 'mustStopOne ? 1 : 0', '0'),
+    ...bug(
+      'unready old instances block the update that repairs them',
+      'rollouts/reconcile-app.ts',
+      'mustStopOne ? 1 : 0',
+      '0',
+    ),
     invariant: 'convergence',
     scenario: {
       policy: { ...POLICY, minimumHealthCapacity: 0.5, maximumOverCapacity: 0 },
@@ -239,8 +244,8 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     name: 'old instances that keep restarting block the update that repairs them',
     changes: [
-      { file: 'reconcile-app.ts', from: 'isStuck ? unneeded + 1 : unneeded', to: 'unneeded' },
-      { file: 'reconcile-app.ts', from: '? room - 1 : room', to: '? room : room' },
+      { file: 'rollouts/reconcile-app.ts', from: 'isStuck ? unneeded + 1 : unneeded', to: 'unneeded' },
+      { file: 'rollouts/reconcile-app.ts', from: '? room - 1 : room', to: '? room : room' },
     ],
     invariant: 'convergence',
     scenario: {
@@ -263,7 +268,7 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
   {
     ...bug(
       'the last healthy instance is not restored during a bad update',
-      'reconcile-app.ts',
+      'rollouts/reconcile-app.ts',
       ' && restoreOld(app.spec, rollout, tally, 1).length === 0',
       '',
     ),
@@ -271,14 +276,19 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
     scenario: { ...after({}, deploy('crashing'), FLAP), instances: 1 },
   },
   {
-    ...bug('a paused update does not restore a healthy instance', 'reconcile-app.ts', 'restored?.count ?? 0', '0'),
+    ...bug(
+      'a paused update does not restore a healthy instance',
+      'rollouts/reconcile-app.ts',
+      'restored?.count ?? 0',
+      '0',
+    ),
     invariant: 'convergence',
     scenario: after({ onFailure: 'pause' }, deploy('crashing'), FLAP),
   },
   {
     ...bug(
       'a replaced old instance keeps surplus instances alive',
-      'reconcile-app.ts',
+      'rollouts/reconcile-app.ts',
       'oldTasks === 0',
       'tally.old.length === 0',
     ),
@@ -294,6 +304,6 @@ export const OPERATOR_BUGS: readonly OperatorBug[] = [
 export async function plantProduct(planted: PlantedBug): Promise<{ readonly product: Product; remove(): void }> {
   const { Core, load, remove } = await plant(planted);
   const { appStatusOf } = (await load('services/core/problems.js')) as Rules;
-  const { previousReleaseOf } = (await load('services/core/releases.js')) as Rules;
+  const { previousReleaseOf } = (await load('services/core/apps/releases.js')) as Rules;
   return { product: { Core, appStatusOf, previousReleaseOf }, remove };
 }

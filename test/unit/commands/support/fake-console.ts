@@ -1,5 +1,5 @@
 /** A console that keeps what it is given; answers are what somebody would type. */
-import type { Console } from '../../../../src/cli/console.js';
+import type { Console } from '../../../../src/cli/output/console.js';
 
 export interface FakeConsoleOptions {
   readonly columns?: number;

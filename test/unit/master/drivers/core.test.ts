@@ -1,9 +1,9 @@
 /** What the core knows of old drivers. */
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
-import { explainContextOf } from '../../../../src/daemon/master/core/read/cluster-facts.js';
+import { explainContextOf } from '../../../../src/daemon/master/core/read/explain-context.js';
 import { toApiFramework } from '../../../../src/daemon/master/core/read/extension.js';
-import { assessFrameworkHealth } from '../../../../src/views/facts/health.js';
+import { assessFrameworkHealth } from '../../../../src/views/fields/health/health.js';
 import { taskInfo } from '../support/fake-scheduler.js';
 import { Harness } from '../support/harness.js';
 

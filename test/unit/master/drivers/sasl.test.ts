@@ -1,7 +1,7 @@
 /** Anybody can begin an exchange, and each holds a link: all end in time, and there are never too many. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { isRejection, reject } from '../../../../src/base/rejection.js';
-import { type OutgoingDriverMessage, encodeDriverMessage } from '../../../../src/daemon/libprocess/outgoing.js';
+import { encodeDriverMessage, type OutgoingDriverMessage } from '../../../../src/daemon/libprocess/outgoing.js';
 import { SaslExchanges } from '../../../../src/daemon/master/drivers/sasl.js';
 import * as internal from '../../../../src/wire/gen/internal.js';
 
@@ -92,7 +92,10 @@ describe('bounds', () => {
 
   it('leave a message of more than 1 KB unread', () => {
     master.begin(0);
-    master.say(encodeDriverMessage(internal.AuthenticationStartMessage, { mechanism: 'CRAM-MD5', data: new Uint8Array(1024) }), 0);
+    master.say(
+      encodeDriverMessage(internal.AuthenticationStartMessage, { mechanism: 'CRAM-MD5', data: new Uint8Array(1024) }),
+      0,
+    );
     expect([master.ended, master.openLinks]).toEqual([['scheduler-0@127.0.0.1:1 invalid'], 0]);
   });
 });

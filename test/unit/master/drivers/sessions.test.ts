@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import { reject } from '../../../../src/base/rejection.js';
-import { PendingMessages } from '../../../../src/daemon/master/drivers/held.js';
+import { PendingMessages } from '../../../../src/daemon/master/drivers/pending-messages.js';
 import { decodeProtobuf } from '../../../../src/wire/codec.js';
 import * as internal from '../../../../src/wire/gen/internal.js';
 import { StoredDriver } from '../../../../src/wire/gen/mesoctl-registry.js';

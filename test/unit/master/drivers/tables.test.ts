@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import { CALL_MESSAGE_NAME, MESSAGE_TRANSLATORS } from '../../../../src/daemon/master/drivers/from-driver.js';
-import { toDriverMessage, takesEmptyPids } from '../../../../src/daemon/master/drivers/to-driver.js';
+import { takesEmptyPids, toDriverMessage } from '../../../../src/daemon/master/drivers/to-driver.js';
 import { decodeProtobuf } from '../../../../src/wire/codec.js';
 import * as internal from '../../../../src/wire/gen/internal.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
@@ -13,7 +13,8 @@ const [agent_id, executor_id, task_id, offer_id] = [{ value: 'a' }, { value: 'e'
 const data = Uint8Array.of(1, 2);
 
 describe('from a driver', () => {
-  const meaning = (name: string, message: object) => MESSAGE_TRANSLATORS.get(name)?.meaning({ framework_id, ...message });
+  const meaning = (name: string, message: object) =>
+    MESSAGE_TRANSLATORS.get(name)?.meaning({ framework_id, ...message });
   const declined = { type: 'DECLINE', decline: { offer_ids: [offer_id] } };
 
   it.each<[string, object, object]>([
@@ -36,7 +37,10 @@ describe('from a driver', () => {
 
   it('an ACCEPT that launches nothing declines', () => {
     const accept = { offer_ids: [offer_id], operations: [{ type: 'LAUNCH', launch: {} }] };
-    expect(meaning(CALL_MESSAGE_NAME, { type: 'ACCEPT', accept })).toEqual({ kind: 'call', call: { framework_id, ...declined } });
+    expect(meaning(CALL_MESSAGE_NAME, { type: 'ACCEPT', accept })).toEqual({
+      kind: 'call',
+      call: { framework_id, ...declined },
+    });
   });
 
   it.each(['ACKNOWLEDGE_OPERATION_STATUS', 'RECONCILE_OPERATIONS'])('%s is dropped', (type) => {

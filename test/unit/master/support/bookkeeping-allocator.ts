@@ -14,7 +14,7 @@ import type {
   OfferDecision,
   RoleUsage,
 } from '../../../../src/offers/allocator/allocator.js';
-import type { ExplainResult, IncrementalExplain } from '../../../../src/offers/explain/answer.js';
+import type { ExplainResult, IncrementalExplain } from '../../../../src/offers/explain/types.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
 
 interface Agent {

@@ -6,7 +6,7 @@ import { operationKey } from '../../../../src/daemon/master/core/model/operation
 import type { AgentMessage, ConnectionId } from '../../../../src/daemon/master/core/protocol.js';
 import { applyOperation } from '../../../../src/offers/resources/operations.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
-import { type Caller, ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
+import { ANONYMOUS_CALLER, type Caller } from '../../../../src/security/caller.js';
 import type * as link from '../../../../src/wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';

@@ -1,7 +1,12 @@
 /** A scheduler's side of the conversation: it records what it hears and knows its stream. */
 import { present } from '../../../../src/base/assert.js';
-import type { ConnectionId, DriverSubscription, HttpOutcome, RequestId } from '../../../../src/daemon/master/core/protocol.js';
-import { type Caller, ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
+import type {
+  ConnectionId,
+  DriverSubscription,
+  HttpOutcome,
+  RequestId,
+} from '../../../../src/daemon/master/core/protocol.js';
+import { ANONYMOUS_CALLER, type Caller } from '../../../../src/security/caller.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../../../src/wire/gen/scheduler.js';
 import { cpusMem, type Harness } from './harness.js';

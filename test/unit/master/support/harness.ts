@@ -13,7 +13,7 @@ import type {
 } from '../../../../src/daemon/master/core/protocol.js';
 import { applyOperation } from '../../../../src/daemon/master/registry/registry-machine.js';
 import type { Allocator } from '../../../../src/offers/allocator/allocator.js';
-import { type Caller, ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
+import { ANONYMOUS_CALLER, type Caller } from '../../../../src/security/caller.js';
 import { ALLOWS_EVERYTHING, type Approver } from '../../../../src/security/rules/approver.js';
 import type * as master from '../../../../src/wire/gen/master.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';

@@ -1,11 +1,11 @@
 /** What masters answer to reads that are written over many turns, read at once. */
 import { isRejection } from '../../../../src/base/rejection.js';
 import type { MasterView } from '../../../../src/daemon/master/core/model/view.js';
-import type { RenderFunction } from '../../../../src/daemon/master/documents/document-desk.js';
-import { ResponseBuilder } from '../../../../src/daemon/master/documents/draft.js';
-import { ChunkCache } from '../../../../src/daemon/master/documents/piece-store.js';
-import { TimeSlice } from '../../../../src/daemon/master/documents/turn.js';
-import { type ListedRead, writeListed } from '../../../../src/daemon/master/http/listed-reads.js';
+import { type ListedRead, writeListed } from '../../../../src/daemon/master/http/v1/listed-reads.js';
+import { ChunkCache } from '../../../../src/daemon/master/state-cache/chunk-cache.js';
+import { ResponseBuilder } from '../../../../src/daemon/master/state-cache/response-builder.js';
+import type { RenderFunction } from '../../../../src/daemon/master/state-cache/response-cache.js';
+import { TimeSlice } from '../../../../src/daemon/master/state-cache/time-slice.js';
 import { joinParts } from '../../../../src/http/body-parts.js';
 import * as master from '../../../../src/wire/gen/master.js';
 import { decodeJson } from '../../../../src/wire/json.js';

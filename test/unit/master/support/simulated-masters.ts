@@ -10,7 +10,7 @@ import { RaftRegistry, type RegistryMember } from '../../../../src/daemon/master
 import { MIGRATIONS } from '../../../../src/daemon/master/registry/registry-schema.js';
 import { RegistryStateMachine } from '../../../../src/daemon/master/registry/registry-state-machine.js';
 import { storeLimits } from '../../../../src/daemon/master/store/limits.js';
-import { StoreService } from '../../../../src/daemon/master/store/store-desk.js';
+import { StoreService } from '../../../../src/daemon/master/store/store-service.js';
 
 export const sleep = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms));
 

@@ -3,8 +3,8 @@
 import { integer, type JsonObject } from '../../../../src/daemon/http/legacy-json.js';
 import { describeTask } from '../../../../src/daemon/http/legacy-task.js';
 import type { MasterView, TaskView } from '../../../../src/daemon/master/core/model/view.js';
-import { describeFrameworkSummary, describeSlave } from '../../../../src/daemon/master/http/legacy-state.js';
-import type { MasterHandlerContext } from '../../../../src/daemon/master/http/site.js';
+import type { MasterHandlerContext } from '../../../../src/daemon/master/http/handler-context.js';
+import { describeFrameworkSummary, describeSlave } from '../../../../src/daemon/master/http/legacy/state.js';
 
 const COUNTED_STATES = [
   'TASK_STAGING',

@@ -6,13 +6,13 @@
 import { expect } from 'vitest';
 import type { MasterView } from '../../../../src/daemon/master/core/model/view.js';
 import type { ConnectionId, MasterEffect } from '../../../../src/daemon/master/core/protocol.js';
-import { filterCluster } from '../../../../src/daemon/master/core/read/seen-cluster.js';
-import { ViewAuthorizer } from '../../../../src/daemon/master/core/validation/eyes.js';
-import { seesEverything } from '../../../../src/daemon/master/core/validation/rights.js';
+import { filterCluster } from '../../../../src/daemon/master/core/read/filtered-cluster.js';
+import { seesEverything } from '../../../../src/daemon/master/core/validation/authorization.js';
+import { ViewAuthorizer } from '../../../../src/daemon/master/core/validation/view-authorizer.js';
 import type { Allocator } from '../../../../src/offers/allocator/allocator.js';
 import { createAllocator } from '../../../../src/offers/allocator/hierarchical-allocator.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
-import { type Caller, ANONYMOUS_CALLER } from '../../../../src/security/caller.js';
+import { ANONYMOUS_CALLER, type Caller } from '../../../../src/security/caller.js';
 import { createApprover } from '../../../../src/security/rules/create-approver.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';

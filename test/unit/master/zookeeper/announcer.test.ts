@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import type { Logger } from '../../../../src/base/system/logger.js';
-import { createMasterInfo } from '../../../../src/daemon/master/identity.js';
 import type { RegistryLeadership } from '../../../../src/daemon/master/registry/registry.js';
+import { createMasterInfo } from '../../../../src/daemon/master/term/identity.js';
 import { Announcer } from '../../../../src/daemon/master/zookeeper/announcer.js';
 import { ZooKeeperConnection } from '../../../../src/daemon/master/zookeeper/connection.js';
 import { int, long, PacketReader, record, sized } from '../../../../src/daemon/master/zookeeper/jute.js';
@@ -42,7 +42,9 @@ it.each([
   ['closes the connection', '', 'CONNECTION_LOST'],
 ])('has no session with a server that %s', async (_what, answer, code) => {
   const { address } = await serve((socket) => socket.end(answer));
-  await expect(new ZooKeeperConnection(address, () => undefined).handshake(10_000, undefined, 60_000)).rejects.toMatchObject({
+  await expect(
+    new ZooKeeperConnection(address, () => undefined).handshake(10_000, undefined, 60_000),
+  ).rejects.toMatchObject({
     code,
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createMasterInfo } from '../../../../src/daemon/master/identity.js';
+import { createMasterInfo } from '../../../../src/daemon/master/term/identity.js';
 import {
   type Contender,
   contendersAmong,

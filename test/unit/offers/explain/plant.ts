@@ -3,11 +3,11 @@ import type { Allocator, AllocatorOptions, OfferDecision } from '../../../../src
 import {
   type AbsentAgent,
   type AgentBlocker,
-  type ExplainResult,
   type ExplainMasterState,
-  NO_MASTER_STATE,
   type ExplainQuery,
-} from '../../../../src/offers/explain/answer.js';
+  type ExplainResult,
+  NO_MASTER_STATE,
+} from '../../../../src/offers/explain/types.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
 import type * as scheduler from '../../../../src/wire/gen/scheduler.js';
 import { agent, type FrameworkOptions, framework, NO_USE, newAllocator, res } from '../fixtures.js';

@@ -3,7 +3,7 @@
  * where several are planted, the one that hides the others, and what is behind it.
  */
 import { describe, expect, it } from 'vitest';
-import type { ExplainResult, ExplainCode, ExplainQuery, ExplainReason } from '../../../../src/offers/explain/answer.js';
+import type { ExplainCode, ExplainQuery, ExplainReason, ExplainResult } from '../../../../src/offers/explain/types.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
 import { res } from '../fixtures.js';
 import { constraints, Plant, rack, START_UNIX_MS } from './plant.js';

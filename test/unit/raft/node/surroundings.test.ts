@@ -1,6 +1,10 @@
 import { describe, expect, test } from 'vitest';
 import type { PeerAnnouncement } from '../../../../src/raft/core/bootstrap/protocol.js';
-import { addressesToProbe, type IdentityCheckInput, MemberIdentityCheck } from '../../../../src/raft/node/surroundings.js';
+import {
+  addressesToProbe,
+  type IdentityCheckInput,
+  MemberIdentityCheck,
+} from '../../../../src/raft/node/identity-check.js';
 
 const SELF = { id: 'a', name: 'm1', address: '10.0.0.1:5060' };
 

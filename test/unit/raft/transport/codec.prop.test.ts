@@ -6,9 +6,9 @@ import { decodeAppend } from '../../../../src/raft/transport/append-codec.js';
 import { encodeMessage, encodePeerRecord, messageFromWire } from '../../../../src/raft/transport/message-codec.js';
 import {
   decodePeerRecord,
+  encodeAnnouncement,
   encodeBootstrap,
   encodeHello,
-  encodeAnnouncement,
 } from '../../../../src/raft/transport/peer-codec.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../../src/wire/codec.js';
 import { PeerRecord } from '../../../../src/wire/gen/mesoctl-peer.js';

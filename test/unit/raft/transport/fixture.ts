@@ -6,7 +6,11 @@ import type { BootstrapMessage, PeerAnnouncement } from '../../../../src/raft/co
 import type { Message } from '../../../../src/raft/core/protocol.js';
 import { encodePeerRecord } from '../../../../src/raft/transport/message-codec.js';
 import { PeerTransport } from '../../../../src/raft/transport/peer-transport.js';
-import type { TransportLimits, TransportOptions, PeerTransportFailure } from '../../../../src/raft/transport/transport.js';
+import type {
+  PeerTransportFailure,
+  TransportLimits,
+  TransportOptions,
+} from '../../../../src/raft/transport/transport.js';
 import { decodeProtobuf } from '../../../../src/wire/codec.js';
 import { type Hello, PeerRecord } from '../../../../src/wire/gen/mesoctl-peer.js';
 import { RecordDecoder } from '../../../../src/wire/recordio.js';

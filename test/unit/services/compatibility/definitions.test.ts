@@ -2,9 +2,9 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import { readDefinitions } from '../../../../src/cli/app/definition-files.js';
-import { extractDefinitions } from '../../../../src/cli/import/found-definitions.js';
+import { extractDefinitions } from '../../../../src/cli/import/extract-definitions.js';
 import { planImport } from '../../../../src/cli/import/import-plan.js';
-import { needsNewTasks } from '../../../../src/services/core/configuration.js';
+import { needsNewTasks } from '../../../../src/services/core/apps/configuration.js';
 import { valueMeetsConstraint } from '../../../../src/services/placement/fixed-constraints.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type { ReadAppOptions } from '../../../../src/services/spec/read-app.js';

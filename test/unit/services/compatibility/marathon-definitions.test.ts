@@ -2,10 +2,10 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import { taskEnvironment } from '../../../../src/daemon/agent/shell/task-environment.js';
-import { appRequestSchema } from '../../../../src/services/spec/app-shape.js';
+import { appRequestSchema } from '../../../../src/services/spec/app-schema.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { podRequestSchema } from '../../../../src/services/spec/pod-shape.js';
-import { readGroup, groupRequestSchema } from '../../../../src/services/spec/read-group.js';
+import { podRequestSchema } from '../../../../src/services/spec/pod-schema.js';
+import { groupRequestSchema, readGroup } from '../../../../src/services/spec/read-group.js';
 import { readAppOrPod } from '../../../../src/services/spec/read-pod.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { checkKeys, type Outcome } from './check-keys.js';

@@ -120,5 +120,6 @@ export const SCENARIOS: Readonly<Record<string, (spec: AppSpec) => unknown>> = {
       .deploy([spec])
       .run(15).events,
   // A service port has no effect on the task. It is only assigned, and published for load balancers.
-  'service ports': (spec) => servicePortsOf(assignServicePorts(spec, undefined, new Set(), { next: () => 0 }) as AppSpec),
+  'service ports': (spec) =>
+    servicePortsOf(assignServicePorts(spec, undefined, new Set(), { next: () => 0 }) as AppSpec),
 };

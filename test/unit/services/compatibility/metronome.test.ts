@@ -7,7 +7,7 @@ import { newRun } from '../../../../src/services/jobs/run.js';
 import { demandOf } from '../../../../src/services/jobs/run-demand.js';
 import { matchInSlices } from '../../../../src/services/placement/match-offers.js';
 import { taskInfo } from '../../../../src/services/placement/task-info.js';
-import { jobRequestSchema } from '../../../../src/services/spec/job-shape.js';
+import { jobRequestSchema } from '../../../../src/services/spec/job-schema.js';
 import { jobWarnings } from '../../../../src/services/spec/job-warnings.js';
 import { withMetronomeDialect } from '../../../../src/services/spec/metronome-job.js';
 import { readJob } from '../../../../src/services/spec/read-job.js';

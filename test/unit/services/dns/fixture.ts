@@ -5,8 +5,8 @@ import { connect } from 'node:net';
 import { type Answer, type DecodedPacket, decode, encode, type Packet, type RecordType } from 'dns-packet';
 import { seededRandom } from '../../../../src/base/random.js';
 import { answerQuery } from '../../../../src/services/dns/answer.js';
+import type { DnsTask } from '../../../../src/services/dns/dns-task.js';
 import type { DnsTransport } from '../../../../src/services/dns/message.js';
-import type { DnsTask } from '../../../../src/services/dns/named-task.js';
 import { Zone } from '../../../../src/services/dns/zone.js';
 
 export type Replied = DecodedPacket & { readonly rcode: string };

@@ -10,9 +10,9 @@ import type {
   Rollout,
   TaskFailure,
 } from '../../../../src/services/core/model.js';
-import type { AppChangeResult, ServicesChange, PublishedEvent } from '../../../../src/services/core/protocol.js';
-import type { ReservationStatus, ServicesView, LaunchQueueStatus } from '../../../../src/services/core/view.js';
-import type { Job, JobChangeResult, JobChange, Run } from '../../../../src/services/jobs/protocol.js';
+import type { AppChangeResult, PublishedEvent, ServicesChange } from '../../../../src/services/core/protocol.js';
+import type { LaunchQueueStatus, ReservationStatus, ServicesView } from '../../../../src/services/core/view.js';
+import type { Job, JobChange, JobChangeResult, Run } from '../../../../src/services/jobs/protocol.js';
 import type { ActiveScheduler } from '../../../../src/services/shell/services.js';
 import { readApp } from '../../../../src/services/spec/read-app.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';

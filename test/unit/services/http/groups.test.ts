@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { MAX_PREVIOUS_VERSIONS } from '../../../../src/services/core/history.js';
+import { MAX_PREVIOUS_VERSIONS } from '../../../../src/services/core/apps/history.js';
 import { startPort } from './fixture.js';
 
 it('creates, shows, changes and deletes a tree of apps', async () => {

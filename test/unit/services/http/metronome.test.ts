@@ -1,11 +1,11 @@
 /** Metronome's keys and routes have the meaning that its source gives them. The port and the core are real, and the clock is virtual. */
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
-import { extractDefinitions } from '../../../../src/cli/import/found-definitions.js';
+import { extractDefinitions } from '../../../../src/cli/import/extract-definitions.js';
 import { demandOf } from '../../../../src/services/jobs/run-demand.js';
 import { nextDue } from '../../../../src/services/jobs/schedule/next-due.js';
 import { environmentOf } from '../../../../src/services/placement/task-environment.js';
-import { dueTimeText } from '../../../../src/views/facts/job.js';
+import { dueTimeText } from '../../../../src/views/fields/services/job.js';
 import { jobSpec, schedule } from '../../../sim/services/job-world.js';
 import { startJobsPort } from './jobs-fixture.js';
 

@@ -1,7 +1,7 @@
 /** The real HTTP port, core and placement over one simulated agent, in virtual time. */
 import { type Instance, taskIdsOf } from '../../../../src/services/core/model.js';
 import type { ProbeResult, PublishedEvent } from '../../../../src/services/core/protocol.js';
-import { RequestDispatcher } from '../../../../src/services/shell/desk.js';
+import { RequestDispatcher } from '../../../../src/services/shell/request-dispatcher.js';
 import type { TaskState } from '../../../../src/wire/gen/mesos.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { ResidentWorld } from '../../../sim/services/resident-world.js';

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../../src/base/random.js';
 import { CountedConstraints } from '../../../../src/services/placement/counted-constraints.js';
 import { matchInSlices } from '../../../../src/services/placement/match-offers.js';
-import type { PlacementDemand, PlacementResult, PlacedTask } from '../../../../src/services/placement/placement.js';
+import type { PlacedTask, PlacementDemand, PlacementResult } from '../../../../src/services/placement/placement.js';
 import type { Constraint } from '../../../../src/services/spec/app-spec.js';
 import { appSpec, demandOf, factsOf, matchOffers, offerOf, passInput } from './small-cluster.js';
 

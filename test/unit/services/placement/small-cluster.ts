@@ -4,7 +4,12 @@ import { isRejection } from '../../../../src/base/rejection.js';
 import { parseAttributes } from '../../../../src/offers/resources/attributes.js';
 import type { SchedulerAgent } from '../../../../src/services/core/protocol.js';
 import { matchInSlices } from '../../../../src/services/placement/match-offers.js';
-import type { PlacementDemand, PlacementInput, PlacementResult, WaitingTask } from '../../../../src/services/placement/placement.js';
+import type {
+  PlacementDemand,
+  PlacementInput,
+  PlacementResult,
+  WaitingTask,
+} from '../../../../src/services/placement/placement.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { appSpec as specOf } from '../../../sim/services/specs.js';
@@ -74,7 +79,10 @@ export function threeOffers(options: AgentOptions = {}): mesos.Offer[] {
   ];
 }
 
-export function factsOf(offers: readonly mesos.Offer[], changes: Partial<SchedulerAgent> = {}): Map<string, SchedulerAgent> {
+export function factsOf(
+  offers: readonly mesos.Offer[],
+  changes: Partial<SchedulerAgent> = {},
+): Map<string, SchedulerAgent> {
   return new Map(
     offers.map(({ agent_id, attributes = [], hostname }) => {
       return [agent_id.value, { id: agent_id.value, host: hostname, isDraining: false, attributes, ...changes }];

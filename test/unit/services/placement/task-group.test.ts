@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
-import { unsupportedByExecutor } from '../../../../src/runtime/support.js';
+import { findUnsupportedExecutorField } from '../../../../src/runtime/validation/support.js';
 import { readPod } from '../../../../src/services/spec/read-pod.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
@@ -46,7 +46,7 @@ function placed(pod: object, web: object = {}, side: object = {}) {
   const { group, place } = present(matchOffers(passInput([demandOf(spec, 1)], offers)).placed[0], 'it fits');
   const { executor, task_group } = present(group, 'it is a pod');
   const tasks = task_group.tasks ?? [];
-  for (const task of tasks) expect(unsupportedByExecutor(executor, task, true)).toBeUndefined();
+  for (const task of tasks) expect(findUnsupportedExecutorField(executor, task, true)).toBeUndefined();
   return { executor, place, web: present(tasks[0], 'web'), side: present(tasks[1], 'side') };
 }
 

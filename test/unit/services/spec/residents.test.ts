@@ -1,6 +1,6 @@
 import { describe, expect, it, test } from 'vitest';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
-import { appWithNamedPorts } from '../../../../src/services/spec/file-shapes.js';
+import { appWithNamedPorts } from '../../../../src/services/spec/file-schemas.js';
 import { type ReadAppOptions, readApp } from '../../../../src/services/spec/read-app.js';
 import { expandApp } from '../../../../src/services/spec/short-forms.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';

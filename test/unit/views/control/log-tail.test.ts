@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { pause } from '../../../../src/client/back-off.js';
 import { LogTail } from '../../../../src/views/control/log-tail.js';
-import type { LogState } from '../../../../src/views/control/wish.js';
+import type { LogState } from '../../../../src/views/control/ui-commands.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { until } from '../../../harness/process.mjs';
 

@@ -4,7 +4,7 @@ import { MesoError } from '../../../../src/base/error.js';
 import { pause } from '../../../../src/client/back-off.js';
 import type { ServicesStreamEvent } from '../../../../src/services/client/services-client.js';
 import { ServicesFeed } from '../../../../src/views/control/services-feed.js';
-import type { ServicesUpdate, ServicesTopic } from '../../../../src/views/control/services-news.js';
+import type { ServicesTopic, ServicesUpdate } from '../../../../src/views/control/services-updates.js';
 import { reportOf } from '../../apps/fixtures.js';
 
 const APP = reportOf({});

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { agentAddress } from '../../../../src/views/facts/agent.js';
+import { agentAddress } from '../../../../src/views/fields/entities/agent.js';
 import type { Agent } from '../../../../src/wire/gen/mesoctl-api.js';
 
 it.each([

@@ -2,8 +2,14 @@
 import { expect, test } from 'vitest';
 import { compareApps } from '../../../../src/services/client/app-order.js';
 import type { AppReport, JobReport } from '../../../../src/services/http/reports.js';
-import { noteOfApp } from '../../../../src/views/facts/app.js';
-import { appRollout, appRow, instanceRows, formatSpecCommand, runRow } from '../../../../src/views/facts/app-rows.js';
+import { noteOfApp } from '../../../../src/views/fields/services/app.js';
+import {
+  appRollout,
+  appRow,
+  formatSpecCommand,
+  instanceRows,
+  runRow,
+} from '../../../../src/views/fields/services/app-rows.js';
 import { instanceOf } from '../../../harness/fake-services.js';
 import { reportOf, specOf } from '../../apps/fixtures.js';
 

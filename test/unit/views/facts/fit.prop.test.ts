@@ -2,9 +2,9 @@
 
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { Column } from '../../../../src/views/facts/field.js';
-import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../../../src/views/facts/fit.js';
-import { columnsOf } from '../../../../src/views/facts/index.js';
+import type { Column } from '../../../../src/views/fields/field.js';
+import { COLUMN_GAP, type FittedColumn, fitColumns } from '../../../../src/views/fields/fit-columns.js';
+import { columnsOf } from '../../../../src/views/fields/index.js';
 
 interface Row {
   readonly key: string;

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import {
-  taskCauseLabel,
-  isBelowGuarantee,
   assessAgentHealth,
   assessFrameworkHealth,
   assessOfferHealth,
   assessRoleHealth,
   assessTaskHealth,
-} from '../../../../src/views/facts/health.js';
+  isBelowGuarantee,
+  taskCauseLabel,
+} from '../../../../src/views/fields/health/health.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 
@@ -17,7 +17,7 @@ function task(state: mesos.TaskState, more: Partial<api.Task> = {}): api.Task {
   return { framework_id: { value: 'f' }, task_id: { value: 't' }, state, ...more };
 }
 
-describe('judgeTask', () => {
+describe('assessTaskHealth', () => {
   it.each([
     ['TASK_FAILED', 'bad', 'failed'],
     ['TASK_ERROR', 'bad', 'error'],
@@ -84,7 +84,7 @@ describe('causeOf', () => {
   });
 });
 
-describe('judgeAgent and judgeFramework', () => {
+describe('assessAgentHealth and assessFrameworkHealth', () => {
   it('mark what is not as it should be', () => {
     const agent = (state: api.Agent_State) => assessAgentHealth({ agent_id: { value: 'a' }, state }).severity;
     expect(agent('ACTIVE')).toBe('normal');
@@ -125,12 +125,16 @@ describe('judgeOffer', () => {
     [80, 40],
     [10, 30],
   ])('of a timeout of %s s is held for long after %d s', (timeout, held) => {
-    expect(assessOfferHealth(offer(timeout), NOW + held - 1)).toEqual({ severity: 'normal', note: '', dueAt: NOW + held });
+    expect(assessOfferHealth(offer(timeout), NOW + held - 1)).toEqual({
+      severity: 'normal',
+      note: '',
+      dueAt: NOW + held,
+    });
     expect(assessOfferHealth(offer(timeout), NOW + held)).toEqual({ severity: 'bad', note: 'held', dueAt: undefined });
   });
 });
 
-describe('judgeRole', () => {
+describe('assessRoleHealth', () => {
   const role = (more: Partial<api.Role>): api.Role => ({ name: 'web', frameworks: 1, fair_share: 0.5, ...more });
 
   it('is below its guarantee when it wants more and does not even hold offers for it', () => {

@@ -5,7 +5,7 @@ import { containerOf } from '../../../../src/cli/launch/container-request.js';
 import { taskInputOf } from '../../../../src/cli/launch/task-flags.js';
 import { parseTaskRequest, type TaskRequest } from '../../../../src/cli/launch/task-request.js';
 import TaskLaunch from '../../../../src/commands/task/launch.js';
-import { launchCommand } from '../../../../src/views/facts/launch-command.js';
+import { launchCommand } from '../../../../src/views/fields/entities/launch-command.js';
 import { dockerSemanticsLabels } from '../../../../src/wire/docker-semantics.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { naturalKey } from '../../../../src/views/facts/natural-key.js';
+import { naturalKey } from '../../../../src/views/fields/natural-key.js';
 
 const byKey = (texts: readonly string[]) =>
   texts.toSorted((a, b) => (naturalKey(a) < naturalKey(b) ? -1 : naturalKey(a) > naturalKey(b) ? 1 : 0));

@@ -2,16 +2,16 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { AGENT_JSON } from '../../../../src/views/facts/agent.js';
-import { AGENT_DETAIL_JSON } from '../../../../src/views/facts/agent-detail.js';
-import { FRAMEWORK_JSON } from '../../../../src/views/facts/framework.js';
-import { FRAMEWORK_CALLS_JSON } from '../../../../src/views/facts/framework-calls.js';
-import { FRAMEWORK_DETAIL_JSON } from '../../../../src/views/facts/framework-detail.js';
-import type { JsonField, JsonKind } from '../../../../src/views/facts/json.js';
-import { OFFER_JSON } from '../../../../src/views/facts/offer.js';
-import { ROLE_JSON } from '../../../../src/views/facts/role.js';
-import { TASK_JSON } from '../../../../src/views/facts/task.js';
-import { TASK_DETAIL_JSON } from '../../../../src/views/facts/task-detail.js';
+import { AGENT_JSON } from '../../../../src/views/fields/entities/agent.js';
+import { AGENT_DETAIL_JSON } from '../../../../src/views/fields/entities/agent-detail.js';
+import { FRAMEWORK_JSON } from '../../../../src/views/fields/entities/framework.js';
+import { FRAMEWORK_CALLS_JSON } from '../../../../src/views/fields/entities/framework-calls.js';
+import { FRAMEWORK_DETAIL_JSON } from '../../../../src/views/fields/entities/framework-detail.js';
+import { OFFER_JSON } from '../../../../src/views/fields/entities/offer.js';
+import { ROLE_JSON } from '../../../../src/views/fields/entities/role.js';
+import { TASK_JSON } from '../../../../src/views/fields/entities/task.js';
+import { TASK_DETAIL_JSON } from '../../../../src/views/fields/entities/task-detail.js';
+import type { JsonField, JsonKind } from '../../../../src/views/fields/json.js';
 import { projectRoot } from '../../../harness/process.mjs';
 
 type Fields = readonly JsonField<never>[];

@@ -1,24 +1,24 @@
 /** The model against one that is made anew, by walking everything, after each event: rows, totals, and every view's whole order. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { searchTextOf } from '../../../../src/views/facts/field.js';
+import { searchTextOf } from '../../../../src/views/fields/field.js';
 import {
-  isBelowGuarantee,
   assessAgentHealth,
   assessFrameworkHealth,
   assessOfferHealth,
   assessRoleHealth,
   assessTaskHealth,
+  isBelowGuarantee,
   severityRank,
-} from '../../../../src/views/facts/health.js';
-import { fieldsOf } from '../../../../src/views/facts/index.js';
-import { naturalKey } from '../../../../src/views/facts/natural-key.js';
-import { type RowOf, type Severity, type TableName, taskKeyOf } from '../../../../src/views/facts/rows.js';
+} from '../../../../src/views/fields/health/health.js';
+import { fieldsOf } from '../../../../src/views/fields/index.js';
+import { naturalKey } from '../../../../src/views/fields/natural-key.js';
+import { type RowOf, type Severity, type TableName, taskKeyOf } from '../../../../src/views/fields/rows.js';
 import {
   type ClusterModel,
   createClusterModel,
-  type SortOrder,
   type SortedView,
+  type SortOrder,
 } from '../../../../src/views/model/cluster-model.js';
 import { parseFilter } from '../../../../src/views/model/filter.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';

@@ -27,7 +27,11 @@ function known() {
 }
 
 function words(event: Omit<api.Event, 'time'>) {
-  return formatEventLines(known(), { ...event, time: NOW }).map(({ severity, text, weight }) => [severity, text, weight]);
+  return formatEventLines(known(), { ...event, time: NOW }).map(({ severity, text, weight }) => [
+    severity,
+    text,
+    weight,
+  ]);
 }
 
 const agentEvent = (reason: api.Event_AgentsUpdated_Reason, state: api.Agent_State) =>
@@ -44,7 +48,7 @@ const roleEvent = (more: Partial<api.Role>) =>
     roles_updated: { roles: [{ name: 'dev', frameworks: 1, fair_share: 0.5, ...more }] },
   });
 
-describe('wordEvent', () => {
+describe('formatEventLines', () => {
   it('tells of agents', () => {
     expect(agentEvent('REGISTERED', 'ACTIVE')).toEqual([['normal', 'agent node-09 registered (S9)', 'main']]);
     expect(agentEvent('REREGISTERED', 'ACTIVE')).toEqual([['normal', 'agent node-09 re-registered', 'main']]);

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { searchTextOf } from '../../../../src/views/facts/field.js';
-import { columnsOf, fieldsOf } from '../../../../src/views/facts/index.js';
-import type { TaskRow } from '../../../../src/views/facts/rows.js';
+import { searchTextOf } from '../../../../src/views/fields/field.js';
+import { columnsOf, fieldsOf } from '../../../../src/views/fields/index.js';
+import type { TaskRow } from '../../../../src/views/fields/rows.js';
 import { parseFilter } from '../../../../src/views/model/filter.js';
 
 const NOW = 10_000;

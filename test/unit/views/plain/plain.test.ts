@@ -1,8 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { createClusterModel } from '../../../../src/views/model/cluster-model.js';
-import { announceChanges, currentAnnouncementCursor, INITIAL_ANNOUNCEMENT_CURSOR } from '../../../../src/views/plain/change-sentences.js';
+import {
+  announceChanges,
+  currentAnnouncementCursor,
+  INITIAL_ANNOUNCEMENT_CURSOR,
+} from '../../../../src/views/plain/announce-changes.js';
+import { announceTotals } from '../../../../src/views/plain/announce-totals.js';
 import { overviewLines } from '../../../../src/views/plain/overview-lines.js';
-import { announceTotals } from '../../../../src/views/plain/totals-sentences.js';
 import { displayWidth } from '../../../../src/views/text/width.js';
 import { ClusterStream } from '../../../bench/cluster-stream.js';
 
@@ -76,7 +80,7 @@ describe('overviewLines', () => {
   });
 });
 
-describe('totalsSentences', () => {
+describe('announceTotals', () => {
   it('has one fact a line, as label and value', () => {
     const lines = announceTotals(open().model, NOW_MS);
     for (const line of lines) expect(line).toMatch(/^[a-z0-9 ]+: \S/);
@@ -86,7 +90,7 @@ describe('totalsSentences', () => {
   });
 });
 
-describe('changeSentences', () => {
+describe('announceChanges', () => {
   it('says what is worth knowing once, problems first, and counts the rest', () => {
     const { stream, model } = open();
     const before = currentAnnouncementCursor(model);

@@ -1,9 +1,9 @@
 /** What a tab is told of apps: that there are no services, what those say, and that they are lost; and how changes reach them. */
 import { afterEach, expect, test, vi } from 'vitest';
 import { pause } from '../../../../src/client/back-off.js';
-import { handleBrowserRequest } from '../../../../src/views/tabs/answers.js';
-import { createSubscription } from '../../../../src/views/tabs/create-part.js';
-import type { BrowserClientContext } from '../../../../src/views/tabs/live-part.js';
+import { createSubscription } from '../../../../src/views/web-backend/create-subscription.js';
+import { handleBrowserRequest } from '../../../../src/views/web-backend/requests.js';
+import type { BrowserClientContext } from '../../../../src/views/web-backend/subscription.js';
 import { FakeServices, fillServices } from '../../../harness/fake-services.js';
 
 const SOON = { timeout: 60_000 };

@@ -3,8 +3,8 @@ import { expect, test } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { pause } from '../../../../src/client/back-off.js';
 import { createClusterModel } from '../../../../src/views/model/cluster-model.js';
-import { subscribeToDaemonLog } from '../../../../src/views/tabs/daemon-log.js';
-import type { BrowserClientContext } from '../../../../src/views/tabs/live-part.js';
+import { subscribeToDaemonLog } from '../../../../src/views/web-backend/daemon-log.js';
+import type { BrowserClientContext } from '../../../../src/views/web-backend/subscription.js';
 
 /** `read`: the log of the leader as it is now. */
 function worldOf(read: () => string): BrowserClientContext {

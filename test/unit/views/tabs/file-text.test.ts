@@ -1,6 +1,6 @@
 /** What the web UI shows of a file. */
 import { expect, it } from 'vitest';
-import { formatFileMode } from '../../../../src/views/tabs/file-text.js';
+import { formatFileMode } from '../../../../src/views/web-backend/file-text.js';
 
 it.each([
   [0o040755, 'drwxr-xr-x'],

@@ -1,9 +1,13 @@
 /** What a tab has after any changes is what the master has. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { decodeTextChunk } from '../../../../src/views/tabs/file-text.js';
-import { diffSubscriptionValue, reuseEqualItems, type SubscriptionValue } from '../../../../src/views/tabs/part-changes.js';
-import { applySubscriptionPatch } from '../../../../src/views/web/live/weave.js';
+import { applySubscriptionPatch } from '../../../../src/views/web/live/apply-patch.js';
+import { decodeTextChunk } from '../../../../src/views/web-backend/file-text.js';
+import {
+  diffSubscriptionValue,
+  reuseEqualItems,
+  type SubscriptionValue,
+} from '../../../../src/views/web-backend/subscription-diff.js';
 
 const items = Array.from({ length: 12 }, (_, key) => ({ key }));
 const rows = fc.oneof(fc.array(fc.constantFrom(...items), { maxLength: 15 }), fc.array(fc.constantFrom('a', 'b', 'c')));
@@ -27,7 +31,9 @@ test('changes, sent as text and merged, make the same part', () => {
 test('what says the same again is no change, and rows that stay are the same objects', () => {
   fc.assert(
     fc.property(part, part, (before, after) => {
-      expect(diffSubscriptionValue(before, { ...before, rows: [...before.rows], order: { ...before.order } })).toBeUndefined();
+      expect(
+        diffSubscriptionValue(before, { ...before, rows: [...before.rows], order: { ...before.order } }),
+      ).toBeUndefined();
       const merged = applySubscriptionPatch(before, diffSubscriptionValue(before, after) ?? {});
       const kept = (merged.rows as readonly unknown[]).filter((row) =>
         (before.rows as readonly unknown[]).includes(row),

@@ -1,7 +1,7 @@
 // Who shares a picture, in whose name it is asked for, and when it goes.
 import { expect, it } from 'vitest';
-import type { BrowserClientContext } from '../../../../src/views/tabs/live-part.js';
-import { RestrictedContextPool } from '../../../../src/views/tabs/part-worlds.js';
+import { RestrictedContextPool } from '../../../../src/views/web-backend/restricted-context-pool.js';
+import type { BrowserClientContext } from '../../../../src/views/web-backend/subscription.js';
 
 it('those who see the same share one, asked for in the name of whoever is there, until the last has left', () => {
   const log: string[] = [];

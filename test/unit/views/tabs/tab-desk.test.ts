@@ -1,18 +1,18 @@
 /** Tabs over a model that is fed by hand: when they are told, and what stands still while it is held. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createClusterModel } from '../../../../src/views/model/cluster-model.js';
-import type { BrowserClientContext } from '../../../../src/views/tabs/live-part.js';
-import { parseBrowserMessage } from '../../../../src/views/tabs/read-message.js';
-import { SharedViews } from '../../../../src/views/tabs/shared-views.js';
-import { BrowserClientManager } from '../../../../src/views/tabs/tab-desk.js';
-import { applySubscriptionPatch } from '../../../../src/views/web/live/weave.js';
+import { applySubscriptionPatch } from '../../../../src/views/web/live/apply-patch.js';
 import type {
+  BrowserMessage,
   EventsPayload,
   MasterMessage,
   SubscriptionRequest,
   TablePayload,
-  BrowserMessage,
 } from '../../../../src/views/web/protocol.js';
+import { BrowserClientManager } from '../../../../src/views/web-backend/browser-client-manager.js';
+import { parseBrowserMessage } from '../../../../src/views/web-backend/read-message.js';
+import { SharedViews } from '../../../../src/views/web-backend/shared-views.js';
+import type { BrowserClientContext } from '../../../../src/views/web-backend/subscription.js';
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import { info } from '../model/fixtures.js';
 

@@ -1,8 +1,8 @@
 /** Folded or not, rows of tasks add up to the same, whichever window is looked at. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { TaskRow } from '../../../../src/views/facts/rows.js';
-import { taskIdPattern, GroupedTaskView } from '../../../../src/views/tabs/task-folds.js';
+import type { TaskRow } from '../../../../src/views/fields/rows.js';
+import { GroupedTaskView, taskIdPattern } from '../../../../src/views/web-backend/grouped-task-view.js';
 
 const SEVERITIES = ['bad', 'unknown', 'waiting', 'normal'] as const;
 

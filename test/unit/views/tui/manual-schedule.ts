@@ -1,5 +1,5 @@
 /** Time that moves when the test says so. */
-import type { TuiTimers } from '../../../../src/views/tui/schedule.js';
+import type { TuiTimers } from '../../../../src/views/tui/timers.js';
 
 export class ManualSchedule implements TuiTimers {
   #nowMs = 0;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { layoutAgentMap } from '../../../../src/views/web/parts/agent-map.js';
+import { layoutAgentMap } from '../../../../src/views/web/components/agent-map.js';
 
 it.each([
   ['no agent', [], 1, 26],

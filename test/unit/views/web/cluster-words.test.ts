@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { describeCluster } from '../../../../src/views/web/pages/cluster-words.js';
+import { describeCluster } from '../../../../src/views/web/pages/cluster-summary.js';
 
 const totals = (agents: Readonly<Record<string, number>>, running: number) => ({
   agents,

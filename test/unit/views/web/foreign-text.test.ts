@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sanitizeTableText } from '../../../../src/views/web/table/foreign-text.js';
+import { sanitizeTableText } from '../../../../src/views/web/table/untrusted-text.js';
 
 it('names of others neither fill a screen nor turn what stands beside them around', () => {
   expect(sanitizeTableText('web.1 <b> ü')).toBe('web.1 <b> ü');

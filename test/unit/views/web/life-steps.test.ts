@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { taskTimelineSteps } from '../../../../src/views/web/pages/task/life-steps.js';
+import { taskTimelineSteps } from '../../../../src/views/web/pages/task/timeline-steps.js';
 
 const status = (
   state: 'TASK_STARTING' | 'TASK_RUNNING' | 'TASK_FAILED',

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { maintenanceHeadline, windowTimeText } from '../../../../src/views/web/pages/maintenance/words.js';
+import { maintenanceHeadline, windowTimeText } from '../../../../src/views/web/pages/maintenance/format.js';
 import type { MaintenanceWindow } from '../../../../src/views/web/protocol.js';
 
 /** In the zone of this process, as the browser's. */

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
-import { scheduleRender } from '../../../../src/views/web/live/pace.js';
+import { scheduleRender } from '../../../../src/views/web/live/render-throttle.js';
 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());

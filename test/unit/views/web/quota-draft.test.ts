@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import type { Quota } from '../../../../src/views/facts/quota.js';
-import { quotaCommand, describeQuotaEffects, applyQuotaInput, EMPTY_QUOTA_INPUT } from '../../../../src/views/web/pages/role/quota-draft.js';
+import type { Quota } from '../../../../src/views/fields/cluster/quota.js';
+import {
+  applyQuotaInput,
+  describeQuotaEffects,
+  EMPTY_QUOTA_INPUT,
+  quotaCommand,
+} from '../../../../src/views/web/pages/role/quota-draft.js';
 
 const BEFORE: Quota = { guarantees: { cpus: 400 }, limits: { cpus: 500, mem: 8192 } };
 

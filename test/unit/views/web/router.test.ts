@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { entityPath } from '../../../../src/views/web/parts/thing-link.js';
-import { matchPath, pathOfMesosUiLink, detailPath } from '../../../../src/views/web/shell/router.js';
+import { entityPath } from '../../../../src/views/web/components/entity-link.js';
+import { detailPath, matchPath, pathOfMesosUiLink } from '../../../../src/views/web/shell/router.js';
 
 test('ids may hold any character, and come back as they were', () => {
   const path = detailPath('tasks', 'f-1', 'a/b c%?#');

@@ -1,7 +1,13 @@
 /** Who is signed in, where answers come late. */
 import { afterEach, expect, it, vi } from 'vitest';
-import { deferred } from '../../../../src/runtime/deferred.js';
-import { fetchOneTimeToken, currentAccessState, currentSession, signIn, signOut } from '../../../../src/views/web/live/session.js';
+import { deferred } from '../../../../src/runtime/util/deferred.js';
+import {
+  currentAccessState,
+  currentSession,
+  fetchOneTimeToken,
+  signIn,
+  signOut,
+} from '../../../../src/views/web/live/session.js';
 
 afterEach(() => vi.unstubAllGlobals());
 

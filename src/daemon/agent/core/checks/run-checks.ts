@@ -6,12 +6,12 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_PENDING_CHECK_UPDATES, MIN_CHECK_INTERVAL_MS } from '../limits.js';
 import { newChecks } from '../model/task-checks.js';
 import type { TaskRun } from '../model/task-run.js';
-import type { TaskCheckResult, CheckKind } from '../protocol.js';
-import { taskLocationOf } from '../step/place.js';
+import type { CheckKind, TaskCheckResult } from '../protocol.js';
+import { taskLocationOf } from '../step/task-location.js';
 import { checkStatusOf, isSameCheckStatus } from '../tasks/check-status.js';
 import type { TaskContext } from '../tasks/context.js';
 import { reportAgain } from '../tasks/report.js';
-import { describeCheckResult, isHealthy } from './finding.js';
+import { describeCheckResult, isHealthy } from './check-result.js';
 import { onHealthy, onUnhealthy } from './health.js';
 import { healthThresholdsOf, timingOf } from './timing.js';
 
@@ -58,7 +58,12 @@ export function onCheckDue(context: TaskContext, task: TaskRun, kind: CheckKind)
 }
 
 /** Applies a check result and returns whether the task must be killed. Late results are ignored. */
-export function applyCheckResult(context: TaskContext, task: TaskRun, kind: CheckKind, result: TaskCheckResult): boolean {
+export function applyCheckResult(
+  context: TaskContext,
+  task: TaskRun,
+  kind: CheckKind,
+  result: TaskCheckResult,
+): boolean {
   const timing = timingOf(checksOf(task), kind);
   if (timing === undefined || !isChecked(task)) return false;
   const isFailingHealth = kind === 'health' && (result.kind === 'unavailable' || !isHealthy(result));

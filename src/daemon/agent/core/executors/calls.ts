@@ -21,7 +21,8 @@ export function handleExecutorCall(context: TaskContext, id: number, call: execu
   context.out.emit({ type: 'now', kind: 'answer-executor', id, rejection });
   if (isRejection(caller)) return;
   if (call.subscribe !== undefined && call.type === 'SUBSCRIBE') subscribe(context, caller, id, call.subscribe);
-  else if (call.update !== undefined && call.type === 'UPDATE') handleExecutorUpdate(context, caller, call.update.status);
+  else if (call.update !== undefined && call.type === 'UPDATE')
+    handleExecutorUpdate(context, caller, call.update.status);
   else if (call.message !== undefined && call.type === 'MESSAGE') passToScheduler(context, call, call.message);
 }
 

@@ -9,23 +9,23 @@ import type { TaskRun } from '../model/task-run.js';
 import type { AgentEvent } from '../protocol.js';
 import { executorOf, programIn, tasksIn } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
+import { reportStarting, reportTaskStatus } from '../tasks/report.js';
 import {
   expiredGraceSeconds,
   neverStarted,
-  type TaskOutcome,
   outcomeOfExecutorEnd,
-  outcomeOfLostContainer,
   outcomeOfGroupTask,
+  outcomeOfLostContainer,
   outcomeOfPreemption,
   outcomeOfTermination,
   outcomeOfUnknownUser,
-} from '../tasks/ending.js';
-import { reportTaskStatus, reportStarting } from '../tasks/report.js';
+  type TaskOutcome,
+} from '../tasks/task-outcome.js';
 import { advanceTaskDelivery } from './deliver.js';
-import { endContainer } from './end.js';
 import { launchMembersAgain } from './groups.js';
 import { beginKill, failedLaunch, findAgentKillOutcome } from './kill.js';
 import { relaunchContainer } from './launch.js';
+import { endContainer } from './termination.js';
 
 type FoundProcess = Pick<ContainerProcess, 'pid' | 'networks' | 'description'>;
 

@@ -4,7 +4,7 @@
  */
 import { isTerminal } from '../../../../wire/task-state.js';
 import { MAX_RECEIVED_UUIDS } from '../limits.js';
-import { findHighWaterMark } from '../model/driver-past.js';
+import { findHighWaterMark } from '../model/driver-update-history.js';
 import { type ExecutorProgram, isExecutorConnected, type ProgramDriver } from '../model/executor-program.js';
 import type { ExecutorRun } from '../model/executor-run.js';
 import { type FrameworkRecord, findCompleted } from '../model/framework.js';
@@ -12,12 +12,12 @@ import type { TaskRun } from '../model/task-run.js';
 import type { AgentEvent } from '../protocol.js';
 import { executorOf, liveTasksOf, undeliveredWith } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
-import type { TaskOutcome } from '../tasks/ending.js';
 import { reportTaskStatus } from '../tasks/report.js';
+import type { TaskOutcome } from '../tasks/task-outcome.js';
 import { killContainer } from './kill.js';
 import { missingResources, requiredCheckpointedResources } from './launch.js';
+import { sendToExecutor } from './send.js';
 import { resize } from './size.js';
-import { sendToExecutor } from './tell.js';
 
 export const GROUP_FOR_DRIVER: TaskOutcome = {
   state: 'TASK_FAILED',
@@ -37,7 +37,8 @@ export function addToExecutor(
   // The executor may resend updates of an earlier task with this id.
   task.receivedUuids = findCompleted(framework, task.taskId)?.receivedUuids ?? [];
   context.out.saveTask(task, 'machine');
-  if (task.group !== undefined && executor.program?.driver !== undefined) reportTaskStatus(context, task, GROUP_FOR_DRIVER);
+  if (task.group !== undefined && executor.program?.driver !== undefined)
+    reportTaskStatus(context, task, GROUP_FOR_DRIVER);
   else awaitTaskResources(context, framework, executor, task);
 }
 

@@ -5,8 +5,8 @@
  */
 import { formatDuration } from '../../../../base/text/duration.js';
 import type * as executor from '../../../../wire/gen/executor.js';
-import { DRIVER_RECONNECT_TIMEOUT_MS, DRIVER_RECONNECT_MAX_MS, DRIVER_RECONNECT_MIN_MS } from '../limits.js';
-import { recordDriverUpdate } from '../model/driver-past.js';
+import { DRIVER_RECONNECT_MAX_MS, DRIVER_RECONNECT_MIN_MS, DRIVER_RECONNECT_TIMEOUT_MS } from '../limits.js';
+import { recordDriverUpdate } from '../model/driver-update-history.js';
 import { createDriver, type ProgramDriver } from '../model/executor-program.js';
 import type { ExecutorRun } from '../model/executor-run.js';
 import type { FrameworkRecord } from '../model/framework.js';
@@ -14,13 +14,13 @@ import type { DriverCall } from '../protocol.js';
 import { executorOf, liveTasksOf } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import { reportTaskStatus } from '../tasks/report.js';
-import { passToScheduler, type CallingExecutor } from './calls.js';
+import { type CallingExecutor, passToScheduler } from './calls.js';
 import { GROUP_FOR_DRIVER } from './deliver.js';
 import { killContainer } from './kill.js';
 import { classifyResentUpdates } from './repeated-updates.js';
+import { sendToDriver, sendToExecutor } from './send.js';
 import { stopExecutor } from './stop.js';
-import { catchUp, sendSubscribed, mustShutDown } from './subscription.js';
-import { sendToDriver, sendToExecutor } from './tell.js';
+import { catchUp, mustShutDown, sendSubscribed } from './subscription.js';
 import { acknowledge, handleExecutorUpdate } from './updates.js';
 
 interface Caller extends CallingExecutor {
@@ -133,14 +133,23 @@ export function onDriverLost(context: TaskContext, containerId: string): void {
 }
 
 /** Sends Reconnect with backoff until the driver answers. Old drivers may send their answer on a dead connection. */
-export function requestDriverReconnect(context: TaskContext, executor: ExecutorRun, waitMs = DRIVER_RECONNECT_MIN_MS): void {
+export function requestDriverReconnect(
+  context: TaskContext,
+  executor: ExecutorRun,
+  waitMs = DRIVER_RECONNECT_MIN_MS,
+): void {
   const driver = executor.program?.driver;
   if (driver === undefined) return;
   sendToDriver(context, driver, { type: 'RECONNECT' });
   scheduleReconnect(context, executor, driver, Math.min(2 * waitMs, DRIVER_RECONNECT_MAX_MS));
 }
 
-function scheduleReconnect({ now, timers }: TaskContext, executor: ExecutorRun, driver: ProgramDriver, waitMs: number): void {
+function scheduleReconnect(
+  { now, timers }: TaskContext,
+  executor: ExecutorRun,
+  driver: ProgramDriver,
+  waitMs: number,
+): void {
   driver.recallTimer = timers.arm(now.monotonicMs + waitMs, { kind: 'driver-recall', executor, waitMs });
 }
 

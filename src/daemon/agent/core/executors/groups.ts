@@ -14,13 +14,13 @@ import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { AgentState } from '../step/context.js';
 import { liveTasksOf } from '../step/live.js';
-import { taskLocationOf } from '../step/place.js';
+import { taskLocationOf } from '../step/task-location.js';
 import type { TaskContext } from '../tasks/context.js';
 import { reportTaskStatus } from '../tasks/report.js';
-import { endContainer, terminateIfIdle } from './end.js';
 import { failedLaunch, killContainer } from './kill.js';
-import { armCompletion, missingResources, requiredCheckpointedResources, renewContainer } from './launch.js';
+import { armCompletion, missingResources, renewContainer, requiredCheckpointedResources } from './launch.js';
 import { resize, sizeOf } from './size.js';
+import { endContainer, terminateIfIdle } from './termination.js';
 
 /** Task states that terminate the whole group. */
 const GROUP_FAILURE_STATES: ReadonlySet<mesos.TaskState> = new Set<mesos.TaskState>(['TASK_FAILED', 'TASK_KILLED']);
@@ -40,7 +40,10 @@ export function launchMembers(
     context.out.saveTask(task, 'machine');
   }
   const { info } = executor;
-  const needed = requiredCheckpointedResources([...(info === undefined ? [] : [info]), ...tasks.map((task) => task.info)]);
+  const needed = requiredCheckpointedResources([
+    ...(info === undefined ? [] : [info]),
+    ...tasks.map((task) => task.info),
+  ]);
   const isToWait = !needed.isEmpty && context.operations.isBusy;
   for (const { container } of tasks) container.waits = isToWait;
   if (!isToWait) startMembers(context, framework, executor, { tasks, needed });

@@ -11,10 +11,10 @@ import type { ContainerRun, KillIntent } from '../model/container-run.js';
 import { hasCapability } from '../model/framework.js';
 import { executorOf, programIn, tasksIn } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
-import { type TaskOutcome, outcomeOfFailedLaunch, outcomeOfAgentKill } from '../tasks/ending.js';
 import { reportTaskStatus } from '../tasks/report.js';
-import { endContainer } from './end.js';
-import { sendToExecutor } from './tell.js';
+import { outcomeOfAgentKill, outcomeOfFailedLaunch, type TaskOutcome } from '../tasks/task-outcome.js';
+import { sendToExecutor } from './send.js';
+import { endContainer } from './termination.js';
 
 export interface KillRequest {
   readonly cause: KillIntent['cause'];
@@ -78,7 +78,10 @@ export function failedLaunch(context: TaskContext, container: ContainerRun, mess
 }
 
 /** Returns the task outcome if the agent itself decided to destroy the executor, and otherwise undefined. */
-export function findAgentKillOutcome({ state }: TaskContext, { frameworkId, kill }: ContainerRun): TaskOutcome | undefined {
+export function findAgentKillOutcome(
+  { state }: TaskContext,
+  { frameworkId, kill }: ContainerRun,
+): TaskOutcome | undefined {
   const framework = state.frameworks.get(frameworkId);
   const isAware = framework !== undefined && hasCapability(framework.info, 'PARTITION_AWARE');
   return outcomeOfAgentKill(kill, isAware);
@@ -126,7 +129,8 @@ function announceKill(context: TaskContext, container: ContainerRun): void {
   const framework = context.state.frameworks.get(container.frameworkId);
   if (framework === undefined || !hasCapability(framework.info, 'TASK_KILLING_STATE')) return;
   for (const task of tasksIn(context.state, container))
-    if (task.state !== 'TASK_KILLING') reportTaskStatus(context, task, { state: 'TASK_KILLING', source: 'SOURCE_EXECUTOR' });
+    if (task.state !== 'TASK_KILLING')
+      reportTaskStatus(context, task, { state: 'TASK_KILLING', source: 'SOURCE_EXECUTOR' });
 }
 
 function shortenGracePeriod(context: TaskContext, container: ContainerRun, request: KillRequest): void {

@@ -14,13 +14,13 @@ import { type FrameworkRecord, hasCapability } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import { freshContainerId } from '../step/context.js';
 import { executorOf, liveTasksOf, programIn, tasksIn } from '../step/live.js';
-import { effectiveOf, taskLocationOf } from '../step/place.js';
+import { effectiveOf, taskLocationOf } from '../step/task-location.js';
 import type { TaskContext } from '../tasks/context.js';
 import { durationMs } from '../tasks/durations.js';
-import { droppedState, type TaskOutcome } from '../tasks/ending.js';
 import { reportTaskStatus } from '../tasks/report.js';
-import { endContainer } from './end.js';
+import { droppedState, type TaskOutcome } from '../tasks/task-outcome.js';
 import { failedLaunch } from './kill.js';
+import { endContainer } from './termination.js';
 
 /** Launches the executor, after any earlier operations that may be creating its reservations or volumes. */
 export function launchExecutor(context: TaskContext, framework: FrameworkRecord, executor: ExecutorRun): void {
@@ -43,7 +43,9 @@ export function launchExecutor(context: TaskContext, framework: FrameworkRecord,
 }
 
 /** Returns the dynamic reservations and persistent volumes that the tasks or executors need. */
-export function requiredCheckpointedResources(infos: readonly { readonly resources?: mesos.Resource[] | undefined }[]): Resources {
+export function requiredCheckpointedResources(
+  infos: readonly { readonly resources?: mesos.Resource[] | undefined }[],
+): Resources {
   return checkpointedOf(Resources.of(infos.flatMap(({ resources }) => resources ?? [])).unallocated());
 }
 
@@ -110,7 +112,11 @@ export function onDownloadProgress(context: TaskContext, containerId: string, me
 }
 
 /** Starts or restarts the registration timeout. As in Mesos, it includes the time to create the container. */
-function armRegistrationTimeout({ now, options, timers }: TaskContext, executor: ExecutorRun, program: ExecutorProgram): void {
+function armRegistrationTimeout(
+  { now, options, timers }: TaskContext,
+  executor: ExecutorRun,
+  program: ExecutorProgram,
+): void {
   const waitMs = options.config.executorRegistrationTimeoutMs ?? EXECUTOR_REGISTRATION_TIMEOUT_MS;
   timers.cancel(program.timer);
   program.timer = timers.arm(now.monotonicMs + waitMs, { kind: 'executor-silent', executor });

@@ -7,7 +7,7 @@ import type * as executor from '../../../../wire/gen/executor.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { MAX_RECEIVED_UUIDS } from '../limits.js';
-import { timeOf } from '../model/driver-past.js';
+import { timeOf } from '../model/driver-update-history.js';
 import type { ExecutorRun } from '../model/executor-run.js';
 import type { TaskRun } from '../model/task-run.js';
 import { hasReceived } from './updates.js';
@@ -22,7 +22,10 @@ export interface RepeatedUpdates {
 /** The non-terminal states, in lifecycle order. */
 const STATES: readonly mesos.TaskState[] = ['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLING'];
 
-export function classifyResentUpdates(executor: ExecutorRun, updates: readonly executor.Call_Update[]): RepeatedUpdates {
+export function classifyResentUpdates(
+  executor: ExecutorRun,
+  updates: readonly executor.Call_Update[],
+): RepeatedUpdates {
   const sorted: RepeatedUpdates = { old: [], fresh: [] };
   for (const update of updates) sorted[isNewUpdate(executor, update.status) ? 'fresh' : 'old'].push(update);
   sorted.fresh.sort(({ status: a }, { status: b }) => rankOf(a) - rankOf(b) || timeOf(a) - timeOf(b));

@@ -13,12 +13,12 @@ import type { TaskRun } from '../model/task-run.js';
 import { executorOf, liveTasksOf, programIn, undeliveredWith } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import { durationMs } from '../tasks/durations.js';
-import { outcomeOfFailedLaunch } from '../tasks/ending.js';
 import { reportTaskStatus } from '../tasks/report.js';
+import { outcomeOfFailedLaunch } from '../tasks/task-outcome.js';
 import { advanceTaskDelivery } from './deliver.js';
-import { terminateIfIdle } from './end.js';
 import { type KillRequest, killContainer } from './kill.js';
-import { sendToExecutor } from './tell.js';
+import { sendToExecutor } from './send.js';
+import { terminateIfIdle } from './termination.js';
 
 export interface StopRequest extends KillRequest {
   /** The kill policy sent to a custom executor. If undefined, the executor chooses the grace period. */

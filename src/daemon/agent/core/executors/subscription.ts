@@ -15,13 +15,13 @@ import type { ExecutorRun } from '../model/executor-run.js';
 import { type FrameworkRecord, hasCapability } from '../model/framework.js';
 import { liveExecutors, liveTasksOf } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
-import { droppedState } from '../tasks/ending.js';
 import { reportTaskStatus } from '../tasks/report.js';
+import { droppedState } from '../tasks/task-outcome.js';
 import type { CallingExecutor } from './calls.js';
 import { advanceTaskDelivery } from './deliver.js';
 import { killContainer } from './kill.js';
-import { isUnused, stopExecutor, sendKillEvent } from './stop.js';
-import { endStream, sendToExecutor } from './tell.js';
+import { endStream, sendToExecutor } from './send.js';
+import { isUnused, sendKillEvent, stopExecutor } from './stop.js';
 import { handleExecutorUpdate } from './updates.js';
 
 /**
@@ -31,7 +31,12 @@ import { handleExecutorUpdate } from './updates.js';
 const REREGISTRATION_TIMEOUT_FACTOR = 15;
 
 /** Handles SUBSCRIBE. `stream` is the call's id, which also identifies its response stream. */
-export function subscribe(context: TaskContext, caller: CallingExecutor, stream: number, call: executor.Call_Subscribe): void {
+export function subscribe(
+  context: TaskContext,
+  caller: CallingExecutor,
+  stream: number,
+  call: executor.Call_Subscribe,
+): void {
   const { executor, program } = caller;
   const framework = context.state.frameworks.get(executor.frameworkId);
   if (framework === undefined) return;
@@ -68,7 +73,11 @@ export function catchUp(
   else advanceTaskDelivery(context, executor);
 }
 
-export function mustShutDown({ state }: TaskContext, { terminating }: FrameworkRecord, { container }: ExecutorRun): boolean {
+export function mustShutDown(
+  { state }: TaskContext,
+  { terminating }: FrameworkRecord,
+  { container }: ExecutorRun,
+): boolean {
   return terminating || state.ending !== undefined || container.phase === 'over' || container.kill !== undefined;
 }
 

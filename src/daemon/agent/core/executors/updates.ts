@@ -13,10 +13,14 @@ import type { TaskContext } from '../tasks/context.js';
 import { relayExecutorStatus, relayUnknown } from '../tasks/report.js';
 import type { CallingExecutor } from './calls.js';
 import { advanceTaskDelivery } from './deliver.js';
-import { sendToExecutor } from './tell.js';
+import { sendToExecutor } from './send.js';
 
 /** Records, forwards and acknowledges an update. `status` must have a uuid. */
-export function handleExecutorUpdate(context: TaskContext, { executor, program }: CallingExecutor, status: mesos.TaskStatus): void {
+export function handleExecutorUpdate(
+  context: TaskContext,
+  { executor, program }: CallingExecutor,
+  status: mesos.TaskStatus,
+): void {
   const { task_id, uuid = new Uint8Array() } = status;
   const task = executor.tasks.get(task_id.value);
   // An update for an undelivered task refers to an earlier task with that id.

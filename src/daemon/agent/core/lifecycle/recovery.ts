@@ -9,24 +9,24 @@ import { assert } from '../../../../base/assert.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
+import { endTasksOf } from '../commands/master-commands.js';
 import { becomeRunning, endLost, endTerminated } from '../executors/containers.js';
 import { awaitTaskResources } from '../executors/deliver.js';
 import { requestDriverReconnect } from '../executors/drivers.js';
-import { completeExecutor, completeTask, terminateIfIdle } from '../executors/end.js';
 import { launchMembersAgain } from '../executors/groups.js';
 import { armCompletion, relaunchContainer } from '../executors/launch.js';
 import { resumeResizes } from '../executors/resize-task.js';
 import { armReregistrationTimeout } from '../executors/subscription.js';
+import { completeExecutor, completeTask, terminateIfIdle } from '../executors/termination.js';
 import { type ContainerRun, createContainerRun, createEndedContainer } from '../model/container-run.js';
 import { type ExecutorRun, fromCheckpointExecutor, isBuiltIn } from '../model/executor-run.js';
 import { addTask, createFramework, type FrameworkRecord } from '../model/framework.js';
 import { executorIdOf, fromCheckpointTask, type TaskRun } from '../model/task-run.js';
-import { endTasksOf } from '../orders/orders.js';
 import type { CheckpointState, RecoveredContainerState } from '../protocol.js';
 import { saveAgent } from '../step/context.js';
 import { liveTasksOf, tasksIn } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
-import { neverStarted } from '../tasks/ending.js';
+import { neverStarted } from '../tasks/task-outcome.js';
 import { resumeDrain } from './drain.js';
 
 interface Recovery {
@@ -35,7 +35,11 @@ interface Recovery {
   readonly rebooted: boolean;
 }
 
-export function recover(context: TaskContext, state: CheckpointState, fates: ReadonlyMap<string, RecoveredContainerState>): void {
+export function recover(
+  context: TaskContext,
+  state: CheckpointState,
+  fates: ReadonlyMap<string, RecoveredContainerState>,
+): void {
   recoverAgent(context, state.agent);
   context.operations.recover(state);
   for (const { framework_info: info } of state.frameworks) {
@@ -212,14 +216,18 @@ function recoverContainer(
   const found = fates.get(container.id);
   if (found?.state === 'running') {
     becomeRunning(context, container, found);
-  } else if (found?.state === 'ended' && hasExitRecord(found.termination)) endTerminated(context, container, found.termination);
+  } else if (found?.state === 'ended' && hasExitRecord(found.termination))
+    endTerminated(context, container, found.termination);
   else if (found?.state === 'ended' && neverStarted(found.termination)) return false;
   else if (checkpointed.has(container.id) || rebooted) endLost(context, container, rebooted);
   else return false;
   return true;
 }
 
-function hasExitRecord({ waitStatus, limitation }: Extract<RecoveredContainerState, { state: 'ended' }>['termination']): boolean {
+function hasExitRecord({
+  waitStatus,
+  limitation,
+}: Extract<RecoveredContainerState, { state: 'ended' }>['termination']): boolean {
   return waitStatus !== undefined || limitation !== undefined;
 }
 

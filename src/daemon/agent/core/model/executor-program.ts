@@ -1,7 +1,7 @@
 /** The connection and resize state of a custom executor's process. The logic is in executors/. */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type { DriverAddress } from '../protocol.js';
-import { createDriverUpdateHistory, type DriverUpdateHistory } from './driver-past.js';
+import { createDriverUpdateHistory, type DriverUpdateHistory } from './driver-update-history.js';
 import type { TaskRun } from './task-run.js';
 
 export interface ProgramDriver {

@@ -10,9 +10,9 @@ import type { TimerHandle } from '../../../../base/timers.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { flushResizeResults } from '../executors/resize-task.js';
-import { flushExecutorExits } from '../executors/tell.js';
+import { flushExecutorExits } from '../executors/send.js';
 import { maybeEndDrain, onRegisteredWhileDraining } from '../lifecycle/drain.js';
-import { buildUpdateAgent } from '../lifecycle/room.js';
+import { buildUpdateAgent } from '../lifecycle/resource-pressure.js';
 import { REGISTRATION_BACKOFF_MAX_MS } from '../limits.js';
 import { saveAgent, sendWhenDurable } from '../step/context.js';
 import type { TaskContext } from '../tasks/context.js';
@@ -52,7 +52,7 @@ export class Registration {
     const { out, state } = this.#context;
     this.onLinkLost();
     const term = Number(welcome.term);
-    // The link has verified that the new cluster was restored from the old one (link/succession.ts). Its terms start
+    // The link has verified that the new cluster was restored from the old one (link/restored-cluster-check.ts). Its terms start
     // over.
     const isSuccessor = state.clusterId !== undefined && state.clusterId !== welcome.cluster_id;
     if (isSuccessor) {

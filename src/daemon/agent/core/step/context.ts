@@ -12,7 +12,7 @@ import type { OperationRecord } from '../model/operation.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { Drain } from '../model/view.js';
 import type { AgentCoreOptions } from '../options.js';
-import type { AgentMessage, AgentAddress, CheckKind } from '../protocol.js';
+import type { AgentAddress, AgentMessage, CheckKind } from '../protocol.js';
 import type { Outbox } from './outbox.js';
 
 export type AgentTimer =

@@ -1,7 +1,7 @@
 /** Adjusts the state and reason of killed tasks during a drain. See docs/protocol.md#draining. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { hasCapability } from '../model/framework.js';
-import type { TaskOutcome } from './ending.js';
+import type { TaskOutcome } from './task-outcome.js';
 
 /** Outcomes other than kills are returned unchanged. */
 export function outcomeWhileDraining(

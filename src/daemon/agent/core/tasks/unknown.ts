@@ -1,8 +1,8 @@
 /** Sends status updates for tasks that the agent does not know. */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { TaskContext } from './context.js';
-import { droppedState } from './ending.js';
 import { bareStatus } from './report.js';
+import { droppedState } from './task-outcome.js';
 
 export interface UnknownTask {
   readonly frameworkId: string;

@@ -15,8 +15,8 @@ import { validateAgentCall } from '../../../../wire/validation/agent-call.js';
 import { authorizeAttach } from '../../access/container-rules.js';
 import type { Sessions } from '../../sessions/sessions.js';
 import type { InputHandle } from '../../sessions/switchboard.js';
-import { OPERATOR_CALL_PERMISSIONS } from '../call-needs.js';
-import type { AgentHandlerContext } from '../site.js';
+import { OPERATOR_CALL_PERMISSIONS } from '../call-permissions.js';
+import type { AgentHandlerContext } from '../handler-context.js';
 import { type ContainerCallFailure, NO_STREAMS, refuse } from './failure.js';
 
 type AttachError = Rejection | ContainerCallFailure;
@@ -38,7 +38,7 @@ export async function attachInput(context: AttachContext, exchange: Exchange, fo
   const input = new InputStream(context.sessions, format, {
     refuse: (container_id) => {
       const call = { attach_container_input: { container_id } };
-      exchange.tellAuditor(() => auditLineOfCall(TYPE, OPERATOR_CALL_PERMISSIONS[TYPE], call));
+      exchange.setAuditLine(() => auditLineOfCall(TYPE, OPERATOR_CALL_PERMISSIONS[TYPE], call));
       const view = present(context.findView(), 'nobody attaches before the agent has recovered');
       return authorizeAttach(exchange, view, 'input', container_id);
     },

@@ -5,13 +5,13 @@
 import { removeTree } from '../../../../runtime/sandbox/remove-tree.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ClientContainers } from '../../containers/client-containers.js';
-import type { ContainerExit } from '../../containers/container-end.js';
+import type { ContainerExit } from '../../containers/container-exit.js';
 import { formatContainerId } from '../../containers/container-id.js';
 import { containerIdOf } from '../../core/model/container-run.js';
 import { isBuiltIn } from '../../core/model/executor-run.js';
 import type { AgentView, ContainerView, TaskView } from '../../core/model/view.js';
 import type { Sessions } from '../../sessions/sessions.js';
-import type { AgentHandlerContext } from '../site.js';
+import type { AgentHandlerContext } from '../handler-context.js';
 
 export interface FoundContainer {
   readonly isOver: boolean;
@@ -27,7 +27,11 @@ export interface FoundContainer {
   readonly remove: (() => void | Promise<void>) | undefined;
 }
 
-export function findContainer(context: AgentHandlerContext, view: AgentView, id: mesos.ContainerID): FoundContainer | undefined {
+export function findContainer(
+  context: AgentHandlerContext,
+  view: AgentView,
+  id: mesos.ContainerID,
+): FoundContainer | undefined {
   return findSession(context.sessions, id) ?? findOfClient(context.containers, id) ?? findOfTask(context, view, id);
 }
 
@@ -69,13 +73,21 @@ function findOfTask(context: AgentHandlerContext, view: AgentView, id: mesos.Con
       if (container.id !== outerId || container.phase !== 'running') continue;
       if (id.parent !== undefined)
         return findMember(context, [...executor.tasks.values(), ...framework.completedTasks], id);
-      return running(context, container, isBuiltIn(executor) ? context.ends.waitForGroupExit(container) : context.ends.of(container.id));
+      return running(
+        context,
+        container,
+        isBuiltIn(executor) ? context.ends.waitForGroupExit(container) : context.ends.of(container.id),
+      );
     }
   return undefined;
 }
 
 /** Finds a group task's container. Its exit status stays available while the parent exists, as in Mesos. */
-function findMember(context: AgentHandlerContext, tasks: readonly TaskView[], id: mesos.ContainerID): FoundContainer | undefined {
+function findMember(
+  context: AgentHandlerContext,
+  tasks: readonly TaskView[],
+  id: mesos.ContainerID,
+): FoundContainer | undefined {
   const name = formatContainerId(id);
   const task = tasks.find(({ container }) => formatContainerId(containerIdOf(container)) === name);
   if (task?.container.phase === 'running') return running(context, task.container, context.ends.of(id.value));
@@ -94,7 +106,11 @@ function findMember(context: AgentHandlerContext, tasks: readonly TaskView[], id
   };
 }
 
-function running({ signal }: AgentHandlerContext, { id, parentId }: ContainerView, ended: Promise<ContainerExit>): FoundContainer {
+function running(
+  { signal }: AgentHandlerContext,
+  { id, parentId }: ContainerView,
+  ended: Promise<ContainerExit>,
+): FoundContainer {
   return {
     isOver: false,
     ended,

@@ -1,7 +1,7 @@
 /** Tracks the clients that wait for container exits. It limits their number and drops those that disconnect. */
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type { Exchange } from '../../../../http/exchange.js';
-import type { ContainerExit } from '../../containers/container-end.js';
+import type { ContainerExit } from '../../containers/container-exit.js';
 
 const MAX_WAITS = 4_096;
 

@@ -7,9 +7,9 @@
  */
 import type { Duplex } from 'node:stream';
 import { messageOf } from '../../../../base/error.js';
-import { Semaphore } from '../../../../base/system/slots.js';
+import { Semaphore } from '../../../../base/system/semaphore.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import type { CheckEnded, TaskCheckResult, CheckRequest } from '../../core/protocol.js';
+import type { CheckEnded, CheckRequest, TaskCheckResult } from '../../core/protocol.js';
 import type { CommandChecks } from './command-checks.js';
 import { probeHttp } from './http-probe.js';
 import type { TaskNetwork } from './task-network.js';

@@ -14,12 +14,12 @@ import { clampTimerDelay } from '../../../../base/timer-delay.js';
 import type { Containerizer, ContainerSpec, ContainerTermination } from '../../../../runtime/containerizer.js';
 import { exitStatusOfExec } from '../../../../runtime/launcher/failure.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import type { TaskCheckResult, CheckRequest } from '../../core/protocol.js';
+import type { CheckRequest, TaskCheckResult } from '../../core/protocol.js';
 import { describeWaitStatus } from '../../core/tasks/wait-status.js';
 import { programOf } from '../container-spec.js';
-import { ExecProcesses } from '../guests.js';
+import { ExecProcesses } from '../exec-processes.js';
 import { ownVariables } from '../task-environment.js';
-import { notBegun, timedOut } from './findings.js';
+import { notBegun, timedOut } from './results.js';
 
 export interface CommandChecksOptions {
   readonly containerizer: Pick<Containerizer, 'launch' | 'destroy'>;

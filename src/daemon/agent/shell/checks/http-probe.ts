@@ -8,7 +8,7 @@ import { clampTimerDelay } from '../../../../base/timer-delay.js';
 import { hostAndPort } from '../../../../net/address.js';
 import { encryptUnverified, requestOver } from '../../../../net/dial.js';
 import type { TaskCheckResult } from '../../core/protocol.js';
-import { agentExhaustionResult, timedOut } from './findings.js';
+import { agentExhaustionResult, timedOut } from './results.js';
 import type { TaskNetwork, TaskPort } from './task-network.js';
 
 export interface HttpTarget extends TaskPort {
@@ -49,7 +49,9 @@ class HttpProbe {
     const socket = this.network.connect(this.target);
     this.#abort = () => socket.destroy();
     const fail = (error: unknown) =>
-      this.#end(agentExhaustionResult(error) ?? { kind: 'failed', message: `HTTP request failed: ${messageOf(error)}` });
+      this.#end(
+        agentExhaustionResult(error) ?? { kind: 'failed', message: `HTTP request failed: ${messageOf(error)}` },
+      );
     socket.on('error', fail);
     try {
       const call = requestOver(scheme === 'https' ? encryptUnverified(socket) : socket, {

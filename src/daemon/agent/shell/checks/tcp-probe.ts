@@ -2,7 +2,7 @@
 import { messageOf } from '../../../../base/error.js';
 import { clampTimerDelay } from '../../../../base/timer-delay.js';
 import type { TaskCheckResult } from '../../core/protocol.js';
-import { agentExhaustionResult, timedOut } from './findings.js';
+import { agentExhaustionResult, timedOut } from './results.js';
 import type { TaskNetwork, TaskPort } from './task-network.js';
 
 export function probeTcp(network: TaskNetwork, target: TaskPort, timeoutMs: number): Promise<TaskCheckResult> {

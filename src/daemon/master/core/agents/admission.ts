@@ -5,16 +5,16 @@
  */
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import { publishChange } from '../events/publish.js';
 import { addRecoveredFramework } from '../frameworks/lifecycle.js';
 import { type AgentDetails, AgentRecord } from '../model/agent.js';
+import type { ExecutorRecord } from '../model/agent-allocation.js';
 import type { FrameworkRecord } from '../model/framework.js';
-import type { ExecutorRecord } from '../model/holding.js';
 import type { TaskRecord } from '../model/task.js';
-import { resumeOffersIfRecovered } from '../offers/offer-hold.js';
-import { addReportedOperations, totalWithOperations } from '../operations/book.js';
+import { resumeOffersIfRecovered } from '../offers/recovery-pause.js';
+import { addReportedOperations, totalWithOperations } from '../operations/lifecycle.js';
 import type { Context } from '../step/context.js';
 import { addExecutor, addTask, removeFromUnreachable } from '../tasks/tasks.js';
-import { publishChange } from '../tell/tell.js';
 import { updateAddressIndex } from './channels.js';
 import { startAgentPings } from './liveness.js';
 import { reportedExecutor, reportedTask } from './report.js';
@@ -29,7 +29,12 @@ export interface AdmittedAgent {
 }
 
 /** Adds the agent in the disconnected state. `report` is empty for a new agent. */
-export function addAgentRecord(context: Context, agentId: string, details: AgentDetails, report: Report): AdmittedAgent {
+export function addAgentRecord(
+  context: Context,
+  agentId: string,
+  details: AgentDetails,
+  report: Report,
+): AdmittedAgent {
   const { state } = context;
   const agent = new AgentRecord(agentId, details, context.now.unixMs);
   agent.deactivation = state.deactivatedAgents.get(agentId);

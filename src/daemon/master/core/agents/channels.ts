@@ -2,12 +2,13 @@
  * Maps the channels of agent connections to agents. An agent has at most one channel, and a channel carries at most one
  * agent.
  */
+
+import { sendToAgent } from '../events/agent.js';
 import { MAX_CHANNELS_PER_CONNECTION } from '../limits.js';
 import type { AgentLink, AgentRecord } from '../model/agent.js';
 import type { ConnectionId } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import type { Channel } from '../step/state.js';
-import { sendToAgent } from '../tell/agent.js';
 
 /**
  * Updates the index of agents by HTTP address. The latest agent to announce an address gets the entry. If two connected

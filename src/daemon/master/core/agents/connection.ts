@@ -2,18 +2,19 @@
  * Handles agents connecting and disconnecting. A lost link only rescinds the agent's offers: its tasks stay live until
  * the master learns otherwise (docs/architecture.md#what-may-be-lost).
  */
+
+import { publishChange } from '../events/publish.js';
 import type { AgentRecord } from '../model/agent.js';
-import { rescindAgentOffers } from '../offers/inverse-offer-book.js';
+import { rescindAgentOffers } from '../offers/inverse-offers.js';
 import type { ConnectionId } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import type { Channel } from '../step/state.js';
-import { publishChange } from '../tell/tell.js';
 import { bindAgent, findChannel } from './channels.js';
 import { resumeDrain } from './drain.js';
+import { resolveDuplicateChecks } from './duplicate-ids.js';
 import { awaitReregistration, handleSignOfLife } from './liveness.js';
 import { applyMachineMode } from './machine-mode.js';
 import { failLostResizes } from './resizes.js';
-import { resolveDuplicateChecks } from './rivals.js';
 
 /**
  * Marks the agent as connected on `channel`. If the channel closed during the registry write, marks it as disconnected

@@ -6,6 +6,8 @@
 import { present } from '../../../../base/assert.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
+import { broadcastAgentFailure, sendStatusUpdate } from '../events/framework.js';
+import { publishChange } from '../events/publish.js';
 import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import { MAX_LOST_AGENTS } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
@@ -14,18 +16,16 @@ import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { UnreachableAgentDetails } from '../model/view.js';
 import { requestQuotaAllocation } from '../offers/allocate.js';
-import { rescindAgentOffers } from '../offers/inverse-offer-book.js';
-import { terminateAgentOperations } from '../operations/book.js';
+import { rescindAgentOffers } from '../offers/inverse-offers.js';
+import { terminateAgentOperations } from '../operations/lifecycle.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { agentQueueKey } from '../step/turns.js';
-import { AGENT_GONE_LOSS, type TaskLoss, lossStatus, agentRemovedLoss } from '../tasks/loss.js';
-import { completeTask, removeExecutor, moveToUnreachable, updateTask } from '../tasks/tasks.js';
-import { broadcastAgentFailure, sendStatusUpdate } from '../tell/framework.js';
-import { publishChange } from '../tell/tell.js';
-import { closeChannel, updateAddressIndex, shutDownAgent, unbindAgent } from './channels.js';
+import { agentQueueKey } from '../step/keyed-queue.js';
+import { AGENT_GONE_LOSS, agentRemovedLoss, lossStatus, type TaskLoss } from '../tasks/loss.js';
+import { completeTask, moveToUnreachable, removeExecutor, updateTask } from '../tasks/tasks.js';
+import { closeChannel, shutDownAgent, unbindAgent, updateAddressIndex } from './channels.js';
+import { resolveDuplicateChecks } from './duplicate-ids.js';
 import { failLostResizes } from './resizes.js';
-import { resolveDuplicateChecks } from './rivals.js';
 
 /** The states given to the tasks and operations of a departing agent. */
 interface DepartureOutcome extends TaskLoss {
@@ -65,7 +65,12 @@ export function markUnreachable(context: Context, agent: AgentRecord, why: strin
 }
 
 /** Records an agent as unreachable and retains its last known details for API reads. */
-export function recordUnreachableAgent(context: Context, agentId: string, since: mesos.TimeInfo, details: UnreachableAgentDetails): void {
+export function recordUnreachableAgent(
+  context: Context,
+  agentId: string,
+  since: mesos.TimeInfo,
+  details: UnreachableAgentDetails,
+): void {
   const { unreachableAgents, lostAgents } = context.state;
   unreachableAgents.set(agentId, since);
   lostAgents.set(agentId, details);

@@ -7,13 +7,13 @@
  * the end of each step for the agents in `state.maybeDrained`.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { sendToAgent } from '../events/agent.js';
+import { publishChange } from '../events/publish.js';
 import type { AgentRecord } from '../model/agent.js';
-import { rescindAgentOffers } from '../offers/inverse-offer-book.js';
+import { rescindAgentOffers } from '../offers/inverse-offers.js';
 import type { Deactivation } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { agentQueueKey } from '../step/turns.js';
-import { sendToAgent } from '../tell/agent.js';
-import { publishChange } from '../tell/tell.js';
+import { agentQueueKey } from '../step/keyed-queue.js';
 import { markGone } from './gone.js';
 
 /** Stops offering the agent, and starts draining it if `deactivation` includes a drain. */

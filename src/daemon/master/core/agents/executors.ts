@@ -3,13 +3,13 @@
  * an executor that is missing from a re-registration has also exited. See docs/protocol.md#executor-calls.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import { sendToFramework } from '../events/framework.js';
 import type { AgentRecord } from '../model/agent.js';
+import type { ExecutorRecord } from '../model/agent-allocation.js';
 import type { FrameworkRecord } from '../model/framework.js';
-import type { ExecutorRecord } from '../model/holding.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { removeExecutor } from '../tasks/tasks.js';
-import { sendToFramework } from '../tell/framework.js';
 
 /** Placeholder for an unknown wait status. */
 const UNKNOWN_STATUS = -1;
@@ -19,7 +19,8 @@ export function handleExecutorExited(context: Context, agent: AgentRecord, exite
   const { framework_id, executor_id, status } = exited;
   const framework = context.state.frameworks.get(framework_id.value);
   const executor = agent.holdings.get(framework_id.value)?.executors.get(executor_id.value);
-  if (framework !== undefined && executor !== undefined) removeExitedExecutor(context, framework, agent, executor, status);
+  if (framework !== undefined && executor !== undefined)
+    removeExitedExecutor(context, framework, agent, executor, status);
 }
 
 /** Removes an exited executor and notifies its framework. `status` is a wait(2) status. */

@@ -6,12 +6,12 @@
 import { present } from '../../../../base/assert.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { broadcastAgentFailure } from '../events/framework.js';
+import { publishChange } from '../events/publish.js';
 import { MAX_OPERATIONS_PER_CHANGE } from '../limits.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { agentQueueKey } from '../step/turns.js';
-import { broadcastAgentFailure } from '../tell/framework.js';
-import { publishChange } from '../tell/tell.js';
+import { agentQueueKey } from '../step/keyed-queue.js';
 import { countRemoval, logRegistryRejection, recordUnreachableAgent } from './departure.js';
 
 const MAX_EARLY_EXPIRY_PERCENT = 50;

@@ -7,26 +7,26 @@ import { validateResources } from '../../../../offers/resources/validation.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
+import { sendToAgent } from '../events/agent.js';
+import { sendStatusUpdate, sendToFramework } from '../events/framework.js';
 import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import type { AgentRecord } from '../model/agent.js';
-import { handleOperationUpdate } from '../operations/book.js';
+import { handleOperationUpdate } from '../operations/lifecycle.js';
 import { updateAgentTotal } from '../operations/totals.js';
 import type { MasterEvent } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import type { Channel } from '../step/state.js';
-import { shouldAutoAcknowledge } from '../tasks/left-alone.js';
-import { completeTask, clearPendingKill, updateTask } from '../tasks/tasks.js';
-import { sendToAgent } from '../tell/agent.js';
-import { sendToFramework, sendStatusUpdate } from '../tell/framework.js';
+import { shouldAutoAcknowledge } from '../tasks/detached-tasks.js';
+import { clearPendingKill, completeTask, updateTask } from '../tasks/tasks.js';
 import { channelOf } from './channels.js';
 import { removeAgent } from './departure.js';
-import { removeRejectedExecutor, handleExecutorExited } from './executors.js';
+import { resolveDuplicateChecks } from './duplicate-ids.js';
+import { handleExecutorExited, removeRejectedExecutor } from './executors.js';
 import { handleSignOfLife } from './liveness.js';
 import { handleRegister } from './registration.js';
 import { handleReregister } from './reregistration.js';
 import { handleTaskResized } from './resizes.js';
-import { resolveDuplicateChecks } from './rivals.js';
-import { updateResourcePressure } from './room.js';
+import { updateResourcePressure } from './resource-pressure.js';
 
 type FrameEvent = Extract<MasterEvent, { kind: 'agent-frame' }>;
 
@@ -156,7 +156,10 @@ function handleExecutorMessage(context: Context, agent: AgentRecord, message: li
     return;
   }
   context.counters.add('valid_executor_to_framework_messages');
-  sendToFramework(context, framework, { type: 'MESSAGE', message: { agent_id: { value: agent.id }, executor_id, data } });
+  sendToFramework(context, framework, {
+    type: 'MESSAGE',
+    message: { agent_id: { value: agent.id }, executor_id, data },
+  });
 }
 
 function handleUpdateAgent(context: Context, agent: AgentRecord, update: link.UpdateAgent): void {

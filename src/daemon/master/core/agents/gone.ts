@@ -3,13 +3,13 @@
  * the agent and its tasks are removed. It can never re-register. See docs/protocol.md#lost-agents.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { broadcastAgentFailure } from '../events/framework.js';
+import { publishChange } from '../events/publish.js';
 import type { RegistryResult } from '../protocol.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { agentQueueKey } from '../step/turns.js';
+import { agentQueueKey } from '../step/keyed-queue.js';
 import { AGENT_GONE_LOSS } from '../tasks/loss.js';
-import { broadcastAgentFailure } from '../tell/framework.js';
-import { publishChange } from '../tell/tell.js';
 import { removeGoneAgent } from './departure.js';
 import { terminateUnreachableTasks } from './lost-tasks.js';
 

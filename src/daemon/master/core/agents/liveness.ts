@@ -3,11 +3,12 @@
  * an agent is marked unreachable, subject to the removal rate limit. A pong or re-registration before then cancels the
  * removal. Pings to a disconnected agent count as missed. See docs/protocol.md#agent-liveness.
  */
+
+import { sendToAgent } from '../events/agent.js';
 import { PING_ROUNDS } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { Context } from '../step/context.js';
 import { nextPeriodMs } from '../step/periodic.js';
-import { sendToAgent } from '../tell/agent.js';
 import { markUnreachable } from './departure.js';
 
 /**

@@ -3,13 +3,13 @@
  * it returns only to be shut down. Only the master can report their outcome.
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { sendStatusUpdate } from '../events/framework.js';
 import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
-import { type TaskLoss, lossStatus } from '../tasks/loss.js';
+import { lossStatus, type TaskLoss } from '../tasks/loss.js';
 import { archiveTask, removeFromUnreachable } from '../tasks/tasks.js';
-import { sendStatusUpdate } from '../tell/framework.js';
 import { findLiveFramework } from './admission.js';
 import { reportedTask } from './report.js';
 

@@ -8,7 +8,7 @@ import type { AgentRecord } from '../model/agent.js';
 import { sameMessage } from '../model/equality.js';
 import { findMachineOf } from '../model/machine-id.js';
 import { machineName } from '../model/maintenance-plan.js';
-import { rescindAgentOffers } from '../offers/inverse-offer-book.js';
+import { rescindAgentOffers } from '../offers/inverse-offers.js';
 import type { Context } from '../step/context.js';
 import { shutDownAgent } from './channels.js';
 import { removeAgent } from './departure.js';

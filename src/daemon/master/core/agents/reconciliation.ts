@@ -4,14 +4,14 @@
  * their resources are accounted for. See docs/protocol.md#agent-re-registration.
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import { sendToAgent } from '../events/agent.js';
 import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import { MAX_TASKS_PER_RECONCILE } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
-import { addExecutor, addTask, resizeTask, archiveTask, removeFromUnreachable } from '../tasks/tasks.js';
-import { sendToAgent } from '../tell/agent.js';
+import { addExecutor, addTask, archiveTask, removeFromUnreachable, resizeTask } from '../tasks/tasks.js';
 import { adoptFrameworks, findLiveFramework } from './admission.js';
 import { removeExitedExecutor } from './executors.js';
 import { reportedExecutor, reportedTask } from './report.js';

@@ -7,16 +7,16 @@ import { isRejection } from '../../../../base/rejection.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type { AgentDetails, AgentRecord } from '../model/agent.js';
 import { sameMessage } from '../model/equality.js';
-import { reconcileOperations } from '../operations/book.js';
+import { reconcileOperations } from '../operations/lifecycle.js';
 import { updateAgentTotal } from '../operations/totals.js';
 import type { Context } from '../step/context.js';
+import { agentQueueKey } from '../step/keyed-queue.js';
 import type { Channel } from '../step/state.js';
-import { agentQueueKey } from '../step/turns.js';
-import { authorizeAgent } from '../validation/rights.js';
+import { authorizeAgent } from '../validation/authorization.js';
 import { addAgentRecord } from './admission.js';
 import { connectAgent } from './connection.js';
 import { logRegistryRejection, removeAgent } from './departure.js';
-import { validateAgentDomain, parseAgentDetails, type FrameSender } from './facts.js';
+import { type FrameSender, parseAgentDetails, validateAgentDomain } from './details.js';
 import { validateMachineNotDown } from './machine-mode.js';
 
 export function handleRegister(context: Context, channel: Channel, message: link.Register, sender: FrameSender): void {

@@ -6,8 +6,8 @@ import { merged } from '../../../../base/merged.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { toPostRefinement, validateResources } from '../../../../offers/resources/validation.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { ExecutorRecord } from '../model/agent-allocation.js';
 import { sameMessage } from '../model/equality.js';
-import { ExecutorRecord } from '../model/holding.js';
 import { TaskRecord } from '../model/task.js';
 
 /** Validates and normalizes resources. Old reports may lack the allocation role, which defaults to `*`. */

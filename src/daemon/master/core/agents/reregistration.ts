@@ -11,29 +11,29 @@
 import { isRejection } from '../../../../base/rejection.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
+import { sendToAgent } from '../events/agent.js';
+import { sendStatusUpdate } from '../events/framework.js';
 import type { AgentDetails, AgentRecord } from '../model/agent.js';
 import { sameMessage } from '../model/equality.js';
-import { rescindOffer } from '../offers/offer-book.js';
-import { reconcileOperations } from '../operations/book.js';
+import { rescindOffer } from '../offers/outstanding-offers.js';
+import { reconcileOperations } from '../operations/lifecycle.js';
 import { updateAgentTotal } from '../operations/totals.js';
 import type { Context } from '../step/context.js';
+import { agentQueueKey } from '../step/keyed-queue.js';
 import type { Channel } from '../step/state.js';
-import { agentQueueKey } from '../step/turns.js';
-import { AGENT_GONE_LOSS, type TaskLoss, agentRemovedLoss } from '../tasks/loss.js';
+import { AGENT_GONE_LOSS, agentRemovedLoss, type TaskLoss } from '../tasks/loss.js';
 import { currentTaskStatus } from '../tasks/status.js';
-import { sendToAgent } from '../tell/agent.js';
-import { sendStatusUpdate } from '../tell/framework.js';
-import { authorizeAgent } from '../validation/rights.js';
+import { authorizeAgent } from '../validation/authorization.js';
 import { addAgentRecord } from './admission.js';
 import { closeChannel, findChannel, updateAddressIndex } from './channels.js';
 import { connectAgent, disconnectAgent } from './connection.js';
 import { logRegistryRejection, removeAgent } from './departure.js';
-import { validateAgentDomain, parseAgentDetails, type FrameSender } from './facts.js';
+import { type FrameSender, parseAgentDetails, validateAgentDomain } from './details.js';
+import { probeExistingAgent } from './duplicate-ids.js';
 import { terminateReportedTasks, terminateUnreachableTasks } from './lost-tasks.js';
 import { validateMachineNotDown } from './machine-mode.js';
-import { queryUnreachableTasks, dropMissingExecutors, reconcileAgent } from './reconciliation.js';
+import { dropMissingExecutors, queryUnreachableTasks, reconcileAgent } from './reconciliation.js';
 import { sendRegistered, sendShutdown } from './registration.js';
-import { probeExistingAgent } from './rivals.js';
 
 const OWNER_MISMATCH =
   'was registered with another certificate: give this machine a work directory of its own, or join it again with a token of `mesoctl token create --join agent --replace AGENT`';
@@ -45,7 +45,12 @@ interface Reregistration {
   readonly facts: AgentDetails;
 }
 
-export function handleReregister(context: Context, channel: Channel, message: link.Reregister, sender: FrameSender): void {
+export function handleReregister(
+  context: Context,
+  channel: Channel,
+  message: link.Reregister,
+  sender: FrameSender,
+): void {
   context.counters.add('messages_reregister_slave');
   const agentId = message.agent_info.id?.value ?? '';
   if (channel.registering) return;
@@ -230,7 +235,8 @@ function syncFrameworks(context: Context, agent: AgentRecord, { frameworks }: li
     const { id } = info;
     if (id === undefined) continue;
     const framework = context.state.frameworks.get(id.value);
-    if (context.state.tombstones.has(id.value)) sendToAgent(context, agent, { shutdown_framework: { framework_id: id } });
+    if (context.state.tombstones.has(id.value))
+      sendToAgent(context, agent, { shutdown_framework: { framework_id: id } });
     else if (framework?.connected === true && !sameMessage(framework.info, info))
       sendToAgent(context, agent, { update_framework: { framework_info: framework.info } });
   }

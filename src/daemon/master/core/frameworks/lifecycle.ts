@@ -4,15 +4,15 @@
  */
 import { assert } from '../../../../base/assert.js';
 import type { AllocatorFramework } from '../../../../offers/allocator/allocator.js';
+import { sendToAgent } from '../events/agent.js';
+import { sendToFramework } from '../events/framework.js';
+import { publishChange } from '../events/publish.js';
 import { HEARTBEAT_INTERVAL_MS } from '../limits.js';
-import { type FrameworkSettings, FrameworkRecord, type SchedulerStream } from '../model/framework.js';
-import { discardInverseOffer } from '../offers/inverse-offer-book.js';
-import { discardOffer, rescindOffer } from '../offers/offer-book.js';
+import { FrameworkRecord, type FrameworkSettings, type SchedulerStream } from '../model/framework.js';
+import { discardInverseOffer } from '../offers/inverse-offers.js';
+import { discardOffer, rescindOffer } from '../offers/outstanding-offers.js';
 import type { Context } from '../step/context.js';
 import { nextPeriodMs } from '../step/periodic.js';
-import { sendToAgent } from '../tell/agent.js';
-import { sendToFramework } from '../tell/framework.js';
-import { publishChange } from '../tell/tell.js';
 
 export const FAILED_OVER = 'Framework failed over';
 

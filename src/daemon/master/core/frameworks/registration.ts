@@ -8,7 +8,7 @@ import { sameMessage } from '../model/equality.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { frameworkQueueKey } from '../step/turns.js';
+import { frameworkQueueKey } from '../step/keyed-queue.js';
 
 /**
  * Persists the framework as connected with `info`. Calls `then` with the registry's error message, or undefined on

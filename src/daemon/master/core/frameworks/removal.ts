@@ -5,20 +5,20 @@
  */
 import { present } from '../../../../base/assert.js';
 import { isDetachedLaunch } from '../../../../wire/launch-label.js';
+import { sendToAgent } from '../events/agent.js';
+import { publishChange } from '../events/publish.js';
 import { MAX_FAILOVER_TIMEOUT_SECONDS, MAX_TOMBSTONES, MIN_GRACE_MS } from '../limits.js';
 import { trimOldest } from '../model/bounded-history.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
-import { discardInverseOffer } from '../offers/inverse-offer-book.js';
-import { discardOffer } from '../offers/offer-book.js';
-import { abandonOperations } from '../operations/book.js';
+import { discardInverseOffer } from '../offers/inverse-offers.js';
+import { discardOffer } from '../offers/outstanding-offers.js';
+import { abandonOperations } from '../operations/lifecycle.js';
 import { timeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { frameworkQueueKey } from '../step/turns.js';
+import { frameworkQueueKey } from '../step/keyed-queue.js';
 import { masterStatus } from '../tasks/status.js';
-import { completeTask, removeExecutor, archiveTask, removeFromUnreachable, updateTask } from '../tasks/tasks.js';
-import { sendToAgent } from '../tell/agent.js';
-import { publishChange } from '../tell/tell.js';
+import { archiveTask, completeTask, removeExecutor, removeFromUnreachable, updateTask } from '../tasks/tasks.js';
 import { detachStream } from './lifecycle.js';
 
 export type RemovalReason = 'teardown' | 'failover-timeout';

@@ -9,7 +9,14 @@ export const OPERATION_PREFIXES: readonly string[] = [
 ];
 
 /** The states in which the master stops tracking an operation. */
-export const FINAL_OPERATION_STATES = ['unreachable', 'finished', 'failed', 'error', 'dropped', 'gone_by_operator'] as const;
+export const FINAL_OPERATION_STATES = [
+  'unreachable',
+  'finished',
+  'failed',
+  'error',
+  'dropped',
+  'gone_by_operator',
+] as const;
 
 const COUNTER_NAMES: readonly string[] = [
   'dropped_messages',

@@ -7,8 +7,8 @@ import type { TimerHandle } from '../../../../base/timers.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { ConnectionId, Deactivation, RequestId } from '../protocol.js';
-import { AllocationOwner } from './holder.js';
-import type { AgentAllocation } from './holding.js';
+import type { AgentAllocation } from './agent-allocation.js';
+import { AllocationOwner } from './allocation-owner.js';
 import { flatten } from './iteration.js';
 import type { OfferRecord } from './offer.js';
 import type { OperationRecord } from './operation.js';
@@ -98,7 +98,7 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   reregisterTimer: TimerHandle | undefined;
   /**
    * Callbacks of other processes that claim this agent id and wait to learn whether this one is alive; see
-   * agents/rivals.ts.
+   * agents/duplicate-ids.ts.
    */
   readonly rivals = new Set<(isThere: boolean) => void>();
   /** Whether the agent is waiting for a permit from the removal rate limiter. */

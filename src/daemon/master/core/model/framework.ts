@@ -9,15 +9,15 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { rolesOfFramework } from '../../../../wire/validation/framework-info.js';
 import type { ConnectionId } from '../protocol.js';
+import type { AgentAllocation } from './agent-allocation.js';
+import { AllocationOwner } from './allocation-owner.js';
 import { CallLog } from './call-log.js';
 import { CompletedTasks } from './completed-tasks.js';
-import { AllocationOwner } from './holder.js';
-import type { AgentAllocation } from './holding.js';
 import { map } from './iteration.js';
 import type { OfferRecord } from './offer.js';
 import type { OperationRecord } from './operation.js';
 import { PagedMap } from './paged.js';
-import { PerPageCache } from './per-page.js';
+import { PerPageCache } from './per-page-cache.js';
 import { ResourceTally } from './tally.js';
 import type { TaskRecord } from './task.js';
 import type { FrameworkScope, FrameworkState, FrameworkView } from './view.js';
@@ -64,7 +64,9 @@ export class FrameworkRecord extends AllocationOwner implements FrameworkView {
   failoverTimer: TimerHandle | undefined;
   readonly holdings = new PagedMap<AgentAllocation>();
   readonly offers = new PagedMap<OfferRecord>();
-  readonly #allocated = new PerPageCache<AgentAllocation, Resources>((holdings) => Resources.sum(map(holdings, ({ used }) => used)));
+  readonly #allocated = new PerPageCache<AgentAllocation, Resources>((holdings) =>
+    Resources.sum(map(holdings, ({ used }) => used)),
+  );
   readonly #offered = new PerPageCache<OfferRecord, Resources>((offers) =>
     Resources.sum(map(offers, ({ resources }) => resources)),
   );

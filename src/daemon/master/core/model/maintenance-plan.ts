@@ -33,7 +33,10 @@ export function withSchedule(plan: MaintenancePlan, schedule: maintenance.Schedu
 }
 
 /** Returns the plan with all of `ids` moved from DRAINING to DOWN, or an error message. */
-export function withMaintenanceStarted(plan: MaintenancePlan, ids: readonly mesos.MachineID[]): MaintenancePlan | string {
+export function withMaintenanceStarted(
+  plan: MaintenancePlan,
+  ids: readonly mesos.MachineID[],
+): MaintenancePlan | string {
   const chosen = chooseMachines(plan, ids, 'DRAINING');
   if (typeof chosen === 'string') return chosen;
   const machines = new Map(plan.machines);
@@ -42,7 +45,10 @@ export function withMaintenanceStarted(plan: MaintenancePlan, ids: readonly meso
 }
 
 /** Returns the plan with all of `ids` moved from DOWN to UP and unscheduled, or an error message. */
-export function withMaintenanceStopped(plan: MaintenancePlan, ids: readonly mesos.MachineID[]): MaintenancePlan | string {
+export function withMaintenanceStopped(
+  plan: MaintenancePlan,
+  ids: readonly mesos.MachineID[],
+): MaintenancePlan | string {
   const chosen = chooseMachines(plan, ids, 'DOWN');
   if (typeof chosen === 'string') return chosen;
   const machines = new Map([...plan.machines].filter(([key]) => !chosen.has(key)));

@@ -9,7 +9,7 @@ import type * as maintenance from '../../../../wire/gen/maintenance.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as quota from '../../../../wire/gen/quota.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
-import type { EventCounters } from '../metrics/happenings.js';
+import type { EventCounters } from '../metrics/event-counters.js';
 import type { Deactivation } from '../protocol.js';
 import type { CallLogView } from './call-log.js';
 import type { PagedView, PageView, Revisioned } from './paged.js';
@@ -214,7 +214,7 @@ export interface FrameworkView extends Revisioned {
   readonly offeredTally: TallyView;
   /** Yields the per-page sums behind `allocated` and `offered`. Iterating warms their cache incrementally. */
   sums(): Iterable<Resources>;
-  /** Returns the allocated resources. O(agents the framework runs on) at worst; see per-page.ts. */
+  /** Returns the allocated resources. O(agents the framework runs on) at worst; see per-page-cache.ts. */
   allocated(): Resources;
   /** Returns the offered resources. O(offers of the framework) at worst. */
   offered(): Resources;

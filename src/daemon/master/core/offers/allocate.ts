@@ -5,14 +5,14 @@
 import { present } from '../../../../base/assert.js';
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { sendToFramework } from '../events/framework.js';
+import { publishChange } from '../events/publish.js';
 import { ALLOCATION_BUDGET, BUSY_STEP, MAX_OFFERS_PER_EVENT } from '../limits.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
-import { sendToFramework } from '../tell/framework.js';
-import { publishChange } from '../tell/tell.js';
 import { watchHeldOffer } from './held-offers.js';
-import { sendInverseOffers } from './inverse-offer-book.js';
-import { makeOffer } from './offer-book.js';
+import { sendInverseOffers } from './inverse-offers.js';
+import { makeOffer } from './outstanding-offers.js';
 
 /**
  * Runs one allocation slice, with a smaller budget if the step handled many events. Returns whether more work is due

@@ -6,7 +6,7 @@
  */
 import type { OfferRecord } from '../model/offer.js';
 import type { Context } from '../step/context.js';
-import { rescindOffer } from './offer-book.js';
+import { rescindOffer } from './outstanding-offers.js';
 
 /** Starts the periodic check for a new offer. `takeOffer` cancels it. */
 export function watchHeldOffer(context: Context, offer: OfferRecord): void {

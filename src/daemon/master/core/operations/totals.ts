@@ -5,11 +5,11 @@
 import { isRejection } from '../../../../base/rejection.js';
 import { applyOperation } from '../../../../offers/resources/operations.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
+import { publishChange } from '../events/publish.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { OperationRecord } from '../model/operation.js';
-import { rescindOffer } from '../offers/offer-book.js';
+import { rescindOffer } from '../offers/outstanding-offers.js';
 import type { Context } from '../step/context.js';
-import { publishChange } from '../tell/tell.js';
 
 /** Updates the agent's total from the resources that it has `reported`. */
 export function updateAgentTotal(context: Context, agent: AgentRecord, reported: Resources): void {

@@ -13,9 +13,9 @@ import { markGone as makeGone } from '../agents/gone.js';
 import { findMachineOf } from '../model/machine-id.js';
 import { machineName } from '../model/maintenance-plan.js';
 import type { RequestId } from '../protocol.js';
-import { type CallError, enqueueRegistryChange, asBadRequest } from '../registry/change-in-turn.js';
+import { asBadRequest, type CallError, enqueueRegistryChange } from '../registry/queued-change.js';
 import type { Context } from '../step/context.js';
-import { agentQueueKey } from '../step/turns.js';
+import { agentQueueKey } from '../step/keyed-queue.js';
 
 export function markAgentGone(context: Context, requestId: RequestId, agentId: string): void {
   if (context.state.goneAgents.has(agentId)) {

@@ -12,7 +12,7 @@ import { removeQuota, setQuota, updateQuota } from '../registry/quota.js';
 import { updateWeights } from '../registry/weights.js';
 import type { Context } from '../step/context.js';
 import { deactivateAgent, drainAgent, markAgentGone, reactivateAgent } from './agent-calls.js';
-import { isOperatorCallAllowed } from './call-rights.js';
+import { isOperatorCallAllowed } from './call-authorization.js';
 import { changeResources, resourceCallOf } from './resource-calls.js';
 
 type CallEvent = Extract<MasterEvent, { kind: 'operator-call' }>;

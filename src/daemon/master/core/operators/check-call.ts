@@ -7,12 +7,12 @@ import type { Caller } from '../../../../security/caller.js';
 import { FORBIDDEN } from '../../../../security/rules/approver.js';
 import type * as master from '../../../../wire/gen/master.js';
 import type { RequestId } from '../protocol.js';
-import { type CallError, asBadRequest } from '../registry/change-in-turn.js';
 import { validateMaintenanceChange } from '../registry/maintenance.js';
+import { asBadRequest, type CallError } from '../registry/queued-change.js';
 import { validateQuotaUpdate } from '../registry/quota.js';
 import type { Context } from '../step/context.js';
 import { checkAgentChange, checkMarkGone } from './agent-calls.js';
-import { isOperatorCallAllowed } from './call-rights.js';
+import { isOperatorCallAllowed } from './call-authorization.js';
 
 /** Responds with the result that `call` would have now. `call` has passed schema validation. */
 export function checkCall(context: Context, requestId: RequestId, caller: Caller, call: master.Call): void {

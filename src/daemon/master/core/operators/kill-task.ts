@@ -23,7 +23,10 @@ export function killTask(context: Context, event: CallEvent, call: api.Call_Kill
   }
   const isDisconnected = context.state.agents.get(task.agentId)?.connected !== true;
   if (call.dry_run !== true) kill(context, event, task, call);
-  const kill_task: api.Response_KillTask = { task: toApiTask(task), waits_for_agent: isDisconnected ? true : undefined };
+  const kill_task: api.Response_KillTask = {
+    task: toApiTask(task),
+    waits_for_agent: isDisconnected ? true : undefined,
+  };
   context.outbox.respondExtension(requestId, { type: 'KILL_TASK', kill_task });
 }
 

@@ -9,7 +9,7 @@ import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
-import { mayStopTask } from './call-rights.js';
+import { mayStopTask } from './call-authorization.js';
 
 type TaskReference = Pick<api.Call_KillTask, 'task_id' | 'framework_id'>;
 type TaskAction = 'killed' | 'resized';

@@ -12,15 +12,15 @@ import type { Resources } from '../../../../offers/resources/resources.js';
 import type { Caller } from '../../../../security/caller.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { isBeingResized, resizeResponse } from '../agents/resizes.js';
+import { sendToAgent } from '../events/agent.js';
 import type { AgentLink, AgentRecord } from '../model/agent.js';
 import { operationKey } from '../model/operation.js';
 import type { TaskRecord } from '../model/task.js';
-import { rescindWithFilter, resourcesOverlap } from '../offers/give-up.js';
+import { rescindWithFilter, resourcesOverlap } from '../offers/reclaim.js';
 import type { MasterEvent, RequestId } from '../protocol.js';
-import { validateQuotaIncrease, rescindForQuota } from '../registry/quota-room.js';
+import { rescindForQuota, validateQuotaIncrease } from '../registry/quota-headroom.js';
 import type { Context } from '../step/context.js';
 import { resizeTask } from '../tasks/tasks.js';
-import { sendToAgent } from '../tell/agent.js';
 import { findLiveTask, httpStatusOf } from './live-task.js';
 
 type CallEvent = Extract<MasterEvent, { kind: 'extension-call' }>;

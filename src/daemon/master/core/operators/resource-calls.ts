@@ -12,14 +12,14 @@ import { FORBIDDEN } from '../../../../security/rules/approver.js';
 import type * as master from '../../../../wire/gen/master.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentRecord } from '../model/agent.js';
-import { rescindWithFilter, resourcesOverlap } from '../offers/give-up.js';
-import { startOperation } from '../operations/book.js';
+import { rescindWithFilter, resourcesOverlap } from '../offers/reclaim.js';
+import { startOperation } from '../operations/lifecycle.js';
 import { convertTotal } from '../operations/totals.js';
 import type { RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
+import { authorizeOperation } from '../validation/authorization.js';
+import { normalizeOperation } from '../validation/normalization.js';
 import { validatedConversion } from '../validation/operation.js';
-import { normalizeOperation } from '../validation/preparation.js';
-import { authorizeOperation } from '../validation/rights.js';
 
 export interface ResourceCall {
   readonly agentId: string;
@@ -142,5 +142,6 @@ function takeAvailable(
 function rescindSharers(context: Context, agent: AgentRecord, consumed: Resources): void {
   const shared = consumed.shared();
   if (shared.isEmpty) return;
-  for (const offer of [...agent.offers.values()]) if (resourcesOverlap(offer.resources, shared)) rescindWithFilter(context, offer);
+  for (const offer of [...agent.offers.values()])
+    if (resourcesOverlap(offer.resources, shared)) rescindWithFilter(context, offer);
 }

@@ -7,8 +7,8 @@ import type { ConnectionId, MasterEvent } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import { nextPeriodMs } from '../step/periodic.js';
 import type { HeartbeatRound } from '../step/state.js';
-import { ViewAuthorizer } from '../validation/eyes.js';
-import { seesEverything } from '../validation/rights.js';
+import { seesEverything } from '../validation/authorization.js';
+import { ViewAuthorizer } from '../validation/view-authorizer.js';
 
 type SubscribeEvent = Extract<MasterEvent, { kind: 'operator-subscribe' }>;
 

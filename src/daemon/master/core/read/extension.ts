@@ -10,7 +10,15 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
 import { isDetachedLaunch } from '../../../../wire/launch-label.js';
 import { ResourceTally } from '../model/tally.js';
-import type { AgentView, FrameworkView, UnreachableAgentDetails, MasterView, OfferView, TallyView, TaskView } from '../model/view.js';
+import type {
+  AgentView,
+  FrameworkView,
+  MasterView,
+  OfferView,
+  TallyView,
+  TaskView,
+  UnreachableAgentDetails,
+} from '../model/view.js';
 
 const MAX_MESSAGE_CHARS = 512;
 const MAX_PORTS = 8;
@@ -29,7 +37,10 @@ const PLACES: Readonly<Record<TaskView['place'], api.Task_Place>> = {
 
 // Agents.
 
-type AgentTables = Pick<MasterView, 'agents' | 'recoveredAgents' | 'electedAtUnixMs' | 'unreachableAgents' | 'lostAgents'>;
+type AgentTables = Pick<
+  MasterView,
+  'agents' | 'recoveredAgents' | 'electedAtUnixMs' | 'unreachableAgents' | 'lostAgents'
+>;
 
 /** Converts a registered, recovered or unreachable agent. Returns undefined if it is unknown or gone. */
 export function toApiAgent(view: AgentTables, agentId: string): api.Agent | undefined {
@@ -95,7 +106,11 @@ function recoveredAgent(agentId: string, info: mesos.AgentInfo, electedAtUnixMs:
   };
 }
 
-function unreachableAgent(agentId: string, since: mesos.TimeInfo, lost: UnreachableAgentDetails | undefined): api.Agent {
+function unreachableAgent(
+  agentId: string,
+  since: mesos.TimeInfo,
+  lost: UnreachableAgentDetails | undefined,
+): api.Agent {
   return {
     agent_id: { value: agentId },
     state: 'UNREACHABLE',

@@ -8,11 +8,11 @@
 import { assert } from '../../../../base/assert.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
-import { expireStragglers, expireRecoveredAgents } from '../agents/expiry.js';
+import { expireRecoveredAgents, expireStragglers } from '../agents/expiry.js';
 import { addRecoveredFramework } from '../frameworks/lifecycle.js';
-import { addTombstone, startFailoverTimer, failoverTimeoutMs } from '../frameworks/removal.js';
+import { addTombstone, failoverTimeoutMs, startFailoverTimer } from '../frameworks/removal.js';
 import { MIN_GRACE_MS } from '../limits.js';
-import { pauseOffersForRecovery } from '../offers/offer-hold.js';
+import { pauseOffersForRecovery } from '../offers/recovery-pause.js';
 import type { MasterEvent, RegistryState } from '../protocol.js';
 import type { Context } from '../step/context.js';
 import { collectGarbage } from './garbage.js';

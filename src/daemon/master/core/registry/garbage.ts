@@ -4,9 +4,9 @@
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
+import { publishChange } from '../events/publish.js';
 import { MAX_AGENTS_PER_PRUNE } from '../limits.js';
 import type { Context } from '../step/context.js';
-import { publishChange } from '../tell/tell.js';
 
 export function collectGarbage(context: Context): void {
   const { unreachableAgents, goneAgents } = context.state;

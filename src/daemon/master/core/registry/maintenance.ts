@@ -5,10 +5,15 @@
 import { type Rejection, reject } from '../../../../base/rejection.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
 import { applyMachineMode } from '../agents/machine-mode.js';
-import { type MaintenancePlan, withSchedule, withMaintenanceStarted, withMaintenanceStopped } from '../model/maintenance-plan.js';
+import {
+  type MaintenancePlan,
+  withMaintenanceStarted,
+  withMaintenanceStopped,
+  withSchedule,
+} from '../model/maintenance-plan.js';
 import type { RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { enqueueRegistryChange } from './change-in-turn.js';
+import { enqueueRegistryChange } from './queued-change.js';
 
 export type MaintenanceOperation = Pick<
   registry.Operation,

@@ -13,12 +13,12 @@ import type * as master from '../../../../wire/gen/master.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as quota from '../../../../wire/gen/quota.js';
 import { guaranteesOf } from '../../../../wire/validation/quota.js';
-import { rescindOffer } from '../offers/offer-book.js';
+import { publishChange } from '../events/publish.js';
+import { rescindOffer } from '../offers/outstanding-offers.js';
 import type { RegistryState, RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { publishChange } from '../tell/tell.js';
 import { validateRolesListed } from '../validation/listed-roles.js';
-import { type CallError, enqueueRegistryChange } from './change-in-turn.js';
+import { type CallError, enqueueRegistryChange } from './queued-change.js';
 
 const QUEUE_KEY = 'quota';
 
@@ -193,7 +193,10 @@ function isCovered(quotas: Quotas, role: string, name: string): boolean {
  * Rescinds outstanding offers that exceed a limit or are needed for a guarantee in `configs`. Best effort; stops once
  * no conflict remains.
  */
-export function* rescindConflictingOffers(context: Context, configs: readonly quota.QuotaConfig[]): Generator<void, void> {
+export function* rescindConflictingOffers(
+  context: Context,
+  configs: readonly quota.QuotaConfig[],
+): Generator<void, void> {
   const { offers } = context.state;
   const uses = new Map(context.allocator.roles().map((use) => [use.name, use]));
   const excess = excessOf(configs, uses);

@@ -6,10 +6,10 @@
 import { reject } from '../../../../base/rejection.js';
 import { parentRole } from '../../../../offers/resources/roles.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { rescindOffer } from '../offers/offer-book.js';
+import { publishChange } from '../events/publish.js';
+import { rescindOffer } from '../offers/outstanding-offers.js';
 import type { RegistryState, RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { publishChange } from '../tell/tell.js';
 import { validateRolesListed } from '../validation/listed-roles.js';
 
 const DEFAULT_WEIGHT = 1;

@@ -4,7 +4,7 @@ import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
 import { addUsage } from '../tasks/tasks.js';
-import type { TaskNormalizer } from '../validation/preparation.js';
+import type { TaskNormalizer } from '../validation/normalization.js';
 
 /** The state shared by the operations of one ACCEPT call. */
 export interface AcceptScope {

@@ -11,13 +11,13 @@ import { CALL_COUNTS } from '../metrics/framework-counts.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { MasterEvent } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { validateFrameworkPrincipal } from '../validation/rights.js';
+import { validateFrameworkPrincipal } from '../validation/authorization.js';
 import { handleAccept } from './accept.js';
-import { summarizeCall } from './call-subject.js';
+import { summarizeCall } from './call-summary.js';
 import { answerInverseOffers, handleDecline, handleRevive, handleSuppress } from './offer-calls.js';
 import { handleAcknowledgeOperation } from './operation-feedback.js';
 import { handleReconcile, handleReconcileOperations, mayReconcile } from './reconcile.js';
-import { type SchedulerRequest, refuseCall } from './refuse-call.js';
+import { refuseCall, type SchedulerRequest } from './refuse-call.js';
 import { handleAcknowledge, handleKill, handleMessage, handleShutdownExecutor } from './task-calls.js';
 import { handleUpdateFramework } from './update-framework.js';
 

@@ -7,12 +7,12 @@ import { isRejection, type Rejection, reject } from '../../../../base/rejection.
 import { applyConversion, type Conversion } from '../../../../offers/resources/operations.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { rescindOffer } from '../offers/offer-book.js';
-import { startOperation } from '../operations/book.js';
+import { rescindOffer } from '../offers/outstanding-offers.js';
+import { startOperation } from '../operations/lifecycle.js';
 import { convertTotal } from '../operations/totals.js';
+import { authorizeOperation } from '../validation/authorization.js';
+import { normalizeOperation } from '../validation/normalization.js';
 import { validatedConversion } from '../validation/operation.js';
-import { normalizeOperation } from '../validation/preparation.js';
-import { authorizeOperation } from '../validation/rights.js';
 import type { AcceptScope } from './accept-scope.js';
 import { refuseOperation } from './operation-feedback.js';
 

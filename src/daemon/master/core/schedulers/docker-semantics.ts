@@ -2,7 +2,7 @@
 import { dockerSemanticsOf } from '../../../../wire/docker-semantics.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTaskLaunch } from '../../../../wire/launch-label.js';
-import { mayRunAsRoot } from '../validation/rights.js';
+import { mayRunAsRoot } from '../validation/authorization.js';
 import type { AcceptScope } from './accept-scope.js';
 
 /** A task behaves the same on an older agent, which ignores these. */

@@ -1,10 +1,11 @@
 /** Handles the events that are specific to legacy scheduler drivers. See docs/drivers.md. */
+
+import { publishChange } from '../events/publish.js';
 import { stopOffering } from '../frameworks/lifecycle.js';
 import { UNCONFIRMED_OFFER_TIMEOUT_MS } from '../limits.js';
-import { rescindOffer } from '../offers/offer-book.js';
+import { rescindOffer } from '../offers/outstanding-offers.js';
 import type { ConnectionId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { publishChange } from '../tell/tell.js';
 
 /**
  * Deactivates a framework and rescinds its offers. Its tasks keep running, and no failover timer runs while the driver

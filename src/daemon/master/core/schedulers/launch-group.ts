@@ -1,11 +1,11 @@
 /** LAUNCH_GROUP: all tasks of the group, under one executor, or none. See docs/protocol.md#task-groups. */
 import { isRejection } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { sendToAgent } from '../events/agent.js';
 import { countOperation } from '../metrics/framework-counts.js';
-import { sendToAgent } from '../tell/agent.js';
+import { authorizeLaunch } from '../validation/authorization.js';
 import { validateGroupLaunch } from '../validation/group.js';
-import { type NormalizedTask, normalizeExecutor } from '../validation/preparation.js';
-import { authorizeLaunch } from '../validation/rights.js';
+import { type NormalizedTask, normalizeExecutor } from '../validation/normalization.js';
 import type { AcceptScope } from './accept-scope.js';
 import { validateAgentSupport } from './docker-semantics.js';
 import { admitExecutor, admitTask, refuseTask } from './launch.js';
@@ -45,7 +45,8 @@ export function launchGroup(scope: AcceptScope, operation: mesos.Offer_Operation
     return;
   }
   const error =
-    validateGroupLaunch(scope, tasks, executor) ?? tasks.map((task) => validateAgentSupport(scope, task.info)).find(Boolean);
+    validateGroupLaunch(scope, tasks, executor) ??
+    tasks.map((task) => validateAgentSupport(scope, task.info)).find(Boolean);
   if (error !== undefined) {
     refuseAll(error);
     return;

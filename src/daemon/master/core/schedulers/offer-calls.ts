@@ -2,12 +2,12 @@
 import type * as allocator from '../../../../wire/gen/allocator.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
+import { publishChange } from '../events/publish.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { refusedSeconds, refusedUntilMs } from '../offers/filters.js';
-import { answerInverseOffer } from '../offers/inverse-offer-book.js';
-import { recoverOffered, removeOffer } from '../offers/offer-book.js';
+import { answerInverseOffer } from '../offers/inverse-offers.js';
+import { recoverOffered, removeOffer } from '../offers/outstanding-offers.js';
 import type { Context } from '../step/context.js';
-import { publishChange } from '../tell/tell.js';
 
 /** Declines offers. Unknown offers and those of other frameworks are ignored. */
 export function declineOffers(

@@ -6,13 +6,13 @@
 import { sameBytes } from '../../../../base/same-bytes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
+import { sendOperationUpdate } from '../events/framework.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { OperationRecord } from '../model/operation.js';
-import { acknowledgeOperation, countOperationOutcome } from '../operations/book.js';
+import { acknowledgeOperation, countOperationOutcome } from '../operations/lifecycle.js';
 import type { Context } from '../step/context.js';
-import { sendOperationUpdate } from '../tell/framework.js';
-import { operationName } from './call-subject.js';
+import { operationName } from './call-summary.js';
 
 export function refuseOperation(
   context: Context,

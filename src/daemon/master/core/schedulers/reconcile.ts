@@ -5,13 +5,13 @@
  */
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
+import { sendOperationUpdate, sendStatusUpdate } from '../events/framework.js';
 import { MAX_RECONCILIATIONS, MAX_WAITING_RECONCILIATIONS } from '../limits.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
-import type { WorkIterator } from '../step/jobs.js';
-import { agentQueueKey } from '../step/turns.js';
-import { lossState, masterStatus, currentTaskStatus } from '../tasks/status.js';
-import { sendOperationUpdate, sendStatusUpdate } from '../tell/framework.js';
+import type { WorkIterator } from '../step/incremental-work.js';
+import { agentQueueKey } from '../step/keyed-queue.js';
+import { currentTaskStatus, lossState, masterStatus } from '../tasks/status.js';
 
 export function handleReconcile(context: Context, framework: FrameworkRecord, call: scheduler.Call_Reconcile): void {
   context.counters.add('messages_reconcile_tasks');

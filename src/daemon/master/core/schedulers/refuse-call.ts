@@ -8,7 +8,7 @@ import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import type { CallRejection } from '../model/call-log.js';
 import type { RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { summarizeCall } from './call-subject.js';
+import { summarizeCall } from './call-summary.js';
 
 export interface SchedulerRequest {
   readonly requestId: RequestId;

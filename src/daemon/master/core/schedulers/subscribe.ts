@@ -4,20 +4,20 @@
  */
 import { isRejection, reject } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { publishChange } from '../events/publish.js';
 import { addFramework, disconnectFramework, FAILED_OVER, reconnectFramework } from '../frameworks/lifecycle.js';
 import { recordDisconnection, recordFramework } from '../frameworks/registration.js';
-import { startFailoverTimer, failoverTimeoutMs } from '../frameworks/removal.js';
+import { failoverTimeoutMs, startFailoverTimer } from '../frameworks/removal.js';
 import { MIN_GRACE_MS } from '../limits.js';
-import type { FrameworkSettings, FrameworkRecord } from '../model/framework.js';
+import type { FrameworkRecord, FrameworkSettings } from '../model/framework.js';
 import type { ConnectionId, MasterEvent, RequestId } from '../protocol.js';
 import type { Context } from '../step/context.js';
-import { frameworkQueueKey } from '../step/turns.js';
-import { publishChange } from '../tell/tell.js';
+import { frameworkQueueKey } from '../step/keyed-queue.js';
+import { authorizeRegistration, validateFrameworkPrincipal } from '../validation/authorization.js';
 import { parseFrameworkSettings } from '../validation/framework.js';
-import { validateFrameworkPrincipal, authorizeRegistration } from '../validation/rights.js';
-import { summarizeCall } from './call-subject.js';
+import { summarizeCall } from './call-summary.js';
 import { continueReconciliations } from './reconcile.js';
-import { refuseCall, logRejectedCall } from './refuse-call.js';
+import { logRejectedCall, refuseCall } from './refuse-call.js';
 
 type SubscribeEvent = Extract<MasterEvent, { kind: 'scheduler-subscribe' }>;
 
@@ -105,7 +105,11 @@ function validateResubscription(
 }
 
 /** `user` and `checkpoint` stay as they were at the first subscription, whatever a later one says. */
-function keepFixed(known: FrameworkRecord | undefined, frameworkId: string, facts: FrameworkSettings): FrameworkSettings {
+function keepFixed(
+  known: FrameworkRecord | undefined,
+  frameworkId: string,
+  facts: FrameworkSettings,
+): FrameworkSettings {
   const { user, checkpoint } = known?.info ?? facts.info;
   return { ...facts, info: { ...facts.info, id: { value: frameworkId }, user, checkpoint } };
 }

@@ -7,11 +7,11 @@ import { sameBytes } from '../../../../base/same-bytes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
 import { isTerminal } from '../../../../wire/task-state.js';
+import { sendToAgent } from '../events/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { completeTask } from '../tasks/tasks.js';
-import { sendToAgent } from '../tell/agent.js';
 import { reconcileTask } from './reconcile.js';
 
 const AGENT_DISCONNECTED = 'the agent is not connected';

@@ -9,11 +9,11 @@ import { updateFramework } from '../frameworks/lifecycle.js';
 import { recordFramework } from '../frameworks/registration.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
-import { frameworkQueueKey } from '../step/turns.js';
+import { frameworkQueueKey } from '../step/keyed-queue.js';
+import { authorizeRegistration } from '../validation/authorization.js';
 import { parseFrameworkSettings } from '../validation/framework.js';
-import { authorizeRegistration } from '../validation/rights.js';
-import { summarizeCall } from './call-subject.js';
-import { type SchedulerRequest, refuseCall } from './refuse-call.js';
+import { summarizeCall } from './call-summary.js';
+import { refuseCall, type SchedulerRequest } from './refuse-call.js';
 
 export function handleUpdateFramework(
   context: Context,

@@ -10,14 +10,14 @@ import type { Allocator } from '../../../../offers/allocator/allocator.js';
 import type { Approver } from '../../../../security/rules/approver.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { Counters } from '../metrics/counters.js';
-import { EventCounters } from '../metrics/happenings.js';
+import { EventCounters } from '../metrics/event-counters.js';
 import type { MasterCoreConfig, MasterCoreOptions } from '../options.js';
-import { IncrementalWork } from './jobs.js';
+import { IncrementalWork } from './incremental-work.js';
+import { KeyedQueue } from './keyed-queue.js';
 import { Outbox } from './outbox.js';
 import { RegistryChanges } from './registry-changes.js';
 import { RemovalLimiter } from './removal-limiter.js';
 import { MasterState } from './state.js';
-import { KeyedQueue } from './turns.js';
 import { Watchers } from './watchers.js';
 
 export class Context {

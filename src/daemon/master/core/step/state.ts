@@ -16,7 +16,7 @@ import { RecoveredAgents } from '../model/recovered-agents.js';
 import type { TaskRecord } from '../model/task.js';
 import type { UnreachableAgentDetails } from '../model/view.js';
 import type { ConnectionId, Deactivation } from '../protocol.js';
-import type { ViewAuthorizer } from '../validation/eyes.js';
+import type { ViewAuthorizer } from '../validation/view-authorizer.js';
 
 /** The state of one channel of an agent link. */
 export interface Channel {

@@ -1,15 +1,15 @@
 /**
- * State of the extension event stream: subscribers, the event being batched, and changed usage. Only `tell/` and
+ * State of the extension event stream: subscribers, the event being batched, and changed usage. Only `events/` and
  * `watchers/` modify it. Nothing is tracked for a kind that has no subscriber.
  */
 import type { TimerHandle } from '../../../../base/timers.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import { Counters } from '../metrics/counters.js';
-import { EventCounters } from '../metrics/happenings.js';
+import { EventCounters } from '../metrics/event-counters.js';
 import type { MasterView } from '../model/view.js';
 import type { ConnectionId } from '../protocol.js';
-import type { ViewAuthorizer } from '../validation/eyes.js';
-import type { WorkIterator } from './jobs.js';
+import type { ViewAuthorizer } from '../validation/view-authorizer.js';
+import type { WorkIterator } from './incremental-work.js';
 
 export type WatchedKind = Exclude<api.Kind, 'UNKNOWN_KIND'>;
 /** A category of events. COUNTED events go to subscribers that watch every kind. */

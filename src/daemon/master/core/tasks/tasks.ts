@@ -6,14 +6,14 @@ import { assert, present } from '../../../../base/assert.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
+import { publishChange } from '../events/publish.js';
 import { ACTIVE_COUNTS } from '../metrics/framework-counts.js';
 import type { AgentRecord } from '../model/agent.js';
+import { AgentAllocation, type ExecutorRecord } from '../model/agent-allocation.js';
 import { trimOldest } from '../model/bounded-history.js';
 import type { FrameworkRecord } from '../model/framework.js';
-import { type ExecutorRecord, AgentAllocation } from '../model/holding.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
-import { publishChange } from '../tell/tell.js';
 
 function allocationOf(agent: AgentRecord, framework: FrameworkRecord): AgentAllocation {
   const known = agent.holdings.get(framework.id);
@@ -173,7 +173,12 @@ function releaseResources(context: Context, framework: FrameworkRecord, task: Ta
   returnToAllocator(context, framework.id, task.agentId, task.resources);
 }
 
-function returnToAllocator(context: Context, frameworkId: string, agentId: string, resources: TaskRecord['resources']): void {
+function returnToAllocator(
+  context: Context,
+  frameworkId: string,
+  agentId: string,
+  resources: TaskRecord['resources'],
+): void {
   if (resources.isEmpty) return;
   context.allocator.recoverResources({ frameworkId, agentId, resources, allocated: true });
   context.allocation.requestNow(context.now.monotonicMs, agentId);

@@ -35,14 +35,19 @@ const FEEDBACK_MISSING =
 const TOO_MANY = `${MAX_OPERATIONS_PER_AGENT} operations of the agent are under way or not acknowledged: try again later`;
 
 /** Validates a normalized operation and returns its resource conversion. Has no side effects. */
-export function validatedConversion(context: OperationContext, operation: mesos.Offer_Operation): Conversion | Rejection {
+export function validatedConversion(
+  context: OperationContext,
+  operation: mesos.Offer_Operation,
+): Conversion | Rejection {
   if (operation.type === 'CREATE_DISK' || operation.type === 'DESTROY_DISK')
     return reject('unimplemented', `${operation.type} ${PROVIDERS_MISSING}`);
   if (!context.agent.capabilitySet.has('AGENT_OPERATION_FEEDBACK')) return reject('invalid', FEEDBACK_MISSING);
   const conversion = conversionOf(operation);
   if (isRejection(conversion)) return conversion;
   const error =
-    validateOperationId(context, operation) ?? validateOperationResources(context, operation) ?? validateByType(context, operation);
+    validateOperationId(context, operation) ??
+    validateOperationResources(context, operation) ??
+    validateByType(context, operation);
   if (error !== undefined) return reject('invalid', error);
   if (context.agent.operations.size >= MAX_OPERATIONS_PER_AGENT) return reject('unavailable', TOO_MANY);
   const after = applyConversion(context.agent.total, unallocated(conversion));

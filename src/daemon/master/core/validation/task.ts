@@ -6,8 +6,8 @@ import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { validateTaskInfo } from '../../../../wire/validation/task.js';
 import type { AgentRecord } from '../model/agent.js';
-import { validateLaunchExecutor, isExecutorRunning } from './executor.js';
-import type { NormalizedTask } from './preparation.js';
+import { isExecutorRunning, validateLaunchExecutor } from './executor.js';
+import type { NormalizedTask } from './normalization.js';
 import { validateNoOverlap } from './resources.js';
 
 type TaskIds = Pick<ReadonlySet<string>, 'has'>;

@@ -5,16 +5,16 @@
  */
 import type { Caller } from '../../../../security/caller.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import { flushBatch, publishEvent } from '../events/broadcast.js';
 import { WATCH_HEARTBEAT_MS } from '../limits.js';
 import type { MasterView } from '../model/view.js';
 import type { ConnectionId, MasterEvent } from '../protocol.js';
-import { filterCluster } from '../read/seen-cluster.js';
+import { filterCluster } from '../read/filtered-cluster.js';
 import type { Context } from '../step/context.js';
-import { SubscriberGroup, type WatchInterest, WATCHED_KINDS, type Watcher } from '../step/watchers.js';
-import { flushBatch, publishEvent } from '../tell/broadcast.js';
-import { ViewAuthorizer } from '../validation/eyes.js';
-import { visibilityKeyOf } from '../validation/rights.js';
-import { continueSnapshot, generateSnapshot } from './opening.js';
+import { SubscriberGroup, WATCHED_KINDS, type Watcher, type WatchInterest } from '../step/watchers.js';
+import { visibilityKeyOf } from '../validation/authorization.js';
+import { ViewAuthorizer } from '../validation/view-authorizer.js';
+import { continueSnapshot, generateSnapshot } from './initial-snapshot.js';
 
 const HEARTBEAT_S = WATCH_HEARTBEAT_MS / 1000;
 

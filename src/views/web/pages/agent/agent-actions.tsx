@@ -3,8 +3,8 @@ import { type ReactNode, useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import { parseDuration } from '../../../../base/text/duration.js';
 import { formatCounted } from '../../../../base/text/format.js';
+import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { sendRequest } from '../../live/hooks.js';
-import { ConfirmDialog } from '../../parts/question.js';
 import type { BrowserRequest as Asked } from '../../protocol.js';
 
 interface AgentActionsProps {
@@ -45,7 +45,9 @@ export function AgentActions(agent: AgentActionsProps) {
         </button>
       ))}
       {openDialog === 'drain' && <DrainDialog {...agent} onClose={onClose} />}
-      {openDialog !== undefined && openDialog !== 'drain' && <ChangeDialog {...agent} change={openDialog} onClose={onClose} />}
+      {openDialog !== undefined && openDialog !== 'drain' && (
+        <ChangeDialog {...agent} change={openDialog} onClose={onClose} />
+      )}
     </>
   );
 }

@@ -1,7 +1,7 @@
 /** Panel with each role's allocated, offered and reserved resources on an agent. */
 import { formatScalar, formatSize } from '../../../../base/text/format.js';
-import { Panel } from '../../parts/panel.js';
-import { EntityLink } from '../../parts/thing-link.js';
+import { EntityLink } from '../../components/entity-link.js';
+import { Panel } from '../../components/panel.js';
 import type { Amounts } from '../../protocol.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
@@ -26,7 +26,13 @@ const COLUMNS: readonly GridColumn<RoleAmounts>[] = [
   },
   { heading: 'Allocated', place: 'b', style: 'num', cell: ({ allocated }) => formatCpusAndMem(allocated) },
   { heading: 'Offered', place: 'c', style: 'num', label: 'offered', cell: ({ offered }) => formatCpusAndMem(offered) },
-  { heading: 'Reserved', place: 'd', style: 'num', label: 'reserved', cell: ({ reserved }) => formatCpusAndMem(reserved) },
+  {
+    heading: 'Reserved',
+    place: 'd',
+    style: 'num',
+    label: 'reserved',
+    cell: ({ reserved }) => formatCpusAndMem(reserved),
+  },
 ];
 
 /** Formats CPUs and memory as `2 / 8G`. */

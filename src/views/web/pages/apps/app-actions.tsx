@@ -1,11 +1,11 @@
 /** Buttons and confirmation dialogs for app changes. The page's subscription shows their progress. */
 import { type ComponentProps, useState } from 'react';
-import { appChangeOutcome, appChangePrompt, MAX_APP_INSTANCES } from '../../../facts/change-words.js';
-import type { AppChange, AppRow, AppVersion, RolloutStep } from '../../../facts/service-rows.js';
+import { appChangeOutcome, appChangePrompt, MAX_APP_INSTANCES } from '../../../fields/services/change-prompts.js';
+import type { AppChange, AppRow, AppVersion, RolloutStep } from '../../../fields/services/service-rows.js';
 import type { AppPayload } from '../../apps-protocol.js';
+import { ConfirmButton, DialogButton } from '../../components/confirm-button.js';
+import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { sendRequest } from '../../live/hooks.js';
-import { ConfirmButton, DialogButton } from '../../parts/asking-button.js';
-import { ConfirmDialog } from '../../parts/question.js';
 
 interface AppProps {
   readonly row: AppRow;

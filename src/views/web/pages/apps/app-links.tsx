@@ -1,7 +1,7 @@
 /** Links to apps, jobs and the tasks of their instances. */
 import type { ReactNode } from 'react';
-import { entityPath } from '../../parts/thing-link.js';
-import { Link, detailPath } from '../../shell/router.js';
+import { entityPath } from '../../components/entity-link.js';
+import { detailPath, Link } from '../../shell/router.js';
 
 /** Links to an app's page. The URL omits the leading slash of `id` (`/shop/web`). */
 export function AppLink({ id }: { readonly id: string }) {

@@ -1,8 +1,8 @@
 /** Buttons and confirmation dialogs for actions on a job and its runs. */
-import { jobChangePrompt } from '../../../facts/change-words.js';
-import type { JobChange, JobRow, RunRow } from '../../../facts/service-rows.js';
+import { jobChangePrompt } from '../../../fields/services/change-prompts.js';
+import type { JobChange, JobRow, RunRow } from '../../../fields/services/service-rows.js';
+import { ConfirmButton } from '../../components/confirm-button.js';
 import { sendRequest } from '../../live/hooks.js';
-import { ConfirmButton } from '../../parts/asking-button.js';
 
 /** Label of the confirm button for each action. */
 const YES: Readonly<Record<JobChange['action'], string>> = {

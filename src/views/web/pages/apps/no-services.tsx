@@ -1,6 +1,6 @@
 /** Placeholders for app and job pages when the services scheduler is absent or unreachable. */
-import { NO_SERVICES_MESSAGE, START_SERVICES_COMMAND } from '../../../facts/app-words.js';
-import { Loading, EmptyState } from '../../parts/say.js';
+import { NO_SERVICES_MESSAGE, START_SERVICES_COMMAND } from '../../../fields/services/headlines.js';
+import { EmptyState, Loading } from '../../components/empty-state.js';
 import { Page } from '../../shell/page.js';
 
 interface ServicesStatus {

@@ -1,12 +1,12 @@
 /** Panel with a framework's recent scheduler calls and their outcomes, newest first. */
 import { formatCount, formatCounted, shortId } from '../../../../base/text/format.js';
 import type { Response_SchedulerCall } from '../../../../wire/gen/mesoctl-api.js';
-import { callRejectionReasons, callSubjectText } from '../../../facts/call-text.js';
+import { callRejectionReasons, callSubjectText } from '../../../fields/entities/call-text.js';
+import { Panel } from '../../components/panel.js';
+import { formatStateLabel, StatusLabel } from '../../components/state.js';
 import { Age } from '../../live/age.js';
 import { useRequest } from '../../live/hooks.js';
-import { usePeriodicRefresh } from '../../live/use-turns.js';
-import { Panel } from '../../parts/panel.js';
-import { StatusLabel, formatStateLabel } from '../../parts/state.js';
+import { usePeriodicRefresh } from '../../live/use-periodic-refresh.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
 
@@ -24,7 +24,9 @@ const COLUMNS: readonly GridColumn<Response_SchedulerCall>[] = [
   {
     heading: 'Outcome',
     place: 'b',
-    cell: ({ outcome }) => <StatusLabel severity={outcome === 'DONE' ? 'normal' : 'bad'}>{formatStateLabel(outcome)}</StatusLabel>,
+    cell: ({ outcome }) => (
+      <StatusLabel severity={outcome === 'DONE' ? 'normal' : 'bad'}>{formatStateLabel(outcome)}</StatusLabel>
+    ),
   },
   { heading: 'Ago', place: 'd', style: 'num', cell: ({ time }) => <Age at={time} /> },
 ];

@@ -1,7 +1,7 @@
 /** Button and confirmation dialog that tear down a framework and kill its tasks. */
 import { formatCounted } from '../../../../base/text/format.js';
+import { ConfirmButton } from '../../components/confirm-button.js';
 import { sendRequest } from '../../live/hooks.js';
-import { ConfirmButton } from '../../parts/asking-button.js';
 
 interface TeardownProps {
   readonly id: string;

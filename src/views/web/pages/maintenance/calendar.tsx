@@ -1,11 +1,11 @@
 /** Timeline of the next few days, with one row per maintenance window. */
 import { Fragment } from 'react';
 import { formatCounted } from '../../../../base/text/format.js';
+import { Panel } from '../../components/panel.js';
 import { useTickingText } from '../../live/age.js';
 import { masterNow } from '../../live/hooks.js';
-import { Panel } from '../../parts/panel.js';
 import type { MaintenanceWindow } from '../../protocol.js';
-import { machinesText, windowTimeText } from './words.js';
+import { machinesText, windowTimeText } from './format.js';
 import './calendar.css';
 
 const DAYS = 5;

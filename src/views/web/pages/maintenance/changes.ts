@@ -1,21 +1,27 @@
 /** Maintenance API calls. The master replaces the schedule as a whole, so edits read, modify and write it back. */
 import type { Schedule } from '../../../../wire/gen/maintenance.js';
 import type { MachineID } from '../../../../wire/gen/mesos.js';
-import { withoutMachines, withWindow } from '../../../facts/maintenance-schedule.js';
+import { withoutMachines, withWindow } from '../../../fields/cluster/maintenance-schedule.js';
 import { sendRequest } from '../../live/hooks.js';
-import { RequestError } from '../../live/link.js';
-import type { Machine } from './words.js';
+import { RequestError } from '../../live/master-connection.js';
+import type { Machine } from './format.js';
 
 function idOf({ hostname, ip }: Machine): MachineID {
   return { hostname: hostname || undefined, ip: ip || undefined };
 }
 
 export async function startMaintenance(machines: readonly Machine[]): Promise<void> {
-  await sendRequest({ ask: 'mesos', call: { type: 'START_MAINTENANCE', start_maintenance: { machines: machines.map(idOf) } } });
+  await sendRequest({
+    ask: 'mesos',
+    call: { type: 'START_MAINTENANCE', start_maintenance: { machines: machines.map(idOf) } },
+  });
 }
 
 export async function stopMaintenance(machines: readonly Machine[]): Promise<void> {
-  await sendRequest({ ask: 'mesos', call: { type: 'STOP_MAINTENANCE', stop_maintenance: { machines: machines.map(idOf) } } });
+  await sendRequest({
+    ask: 'mesos',
+    call: { type: 'STOP_MAINTENANCE', stop_maintenance: { machines: machines.map(idOf) } },
+  });
 }
 
 export async function unscheduleMaintenance(machines: readonly Machine[]): Promise<void> {

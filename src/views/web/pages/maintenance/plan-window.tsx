@@ -3,8 +3,8 @@ import { useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import { parseDuration } from '../../../../base/text/duration.js';
 import { formatCounted } from '../../../../base/text/format.js';
-import { RequestError } from '../../live/link.js';
-import { ConfirmDialog } from '../../parts/question.js';
+import { ConfirmDialog } from '../../components/confirm-dialog.js';
+import { RequestError } from '../../live/master-connection.js';
 import { scheduleMaintenance } from './changes.js';
 
 const HOUR_MS = 3_600_000;
@@ -28,7 +28,8 @@ function ScheduleDialog({ cluster, onClose }: { readonly cluster: string; readon
   const plan = async () => {
     const machines = names.split(/[\s,]+/).filter((name) => name !== '');
     const durationMs = duration.trim() === '' ? undefined : parseDuration(duration);
-    if (isRejection(durationMs)) throw new RequestError({ code: 'BAD_INPUT', message: durationMs.message, suggestions: [] });
+    if (isRejection(durationMs))
+      throw new RequestError({ code: 'BAD_INPUT', message: durationMs.message, suggestions: [] });
     await scheduleMaintenance(machines, { startMs: new Date(start).getTime(), durationMs });
     return `planned maintenance of ${formatCounted(machines.length, 'machine')}`;
   };

@@ -1,17 +1,17 @@
 /** Panel for one maintenance window: its machines, their remaining tasks, and actions. */
 import { useState } from 'react';
 import { formatCount, formatCounted } from '../../../../base/text/format.js';
+import { ConfirmDialog } from '../../components/confirm-dialog.js';
+import { EntityLink } from '../../components/entity-link.js';
+import { Panel } from '../../components/panel.js';
+import { StatusLabel } from '../../components/state.js';
 import { useTickingText } from '../../live/age.js';
 import { masterNow } from '../../live/hooks.js';
-import { Panel } from '../../parts/panel.js';
-import { ConfirmDialog } from '../../parts/question.js';
-import { StatusLabel } from '../../parts/state.js';
-import { EntityLink } from '../../parts/thing-link.js';
 import type { MaintenanceWindow } from '../../protocol.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
-import { stopMaintenance, startMaintenance, unscheduleMaintenance } from './changes.js';
-import { type Machine, machineName, machinesText, windowTimeText } from './words.js';
+import { startMaintenance, stopMaintenance, unscheduleMaintenance } from './changes.js';
+import { type Machine, machineName, machinesText, windowTimeText } from './format.js';
 
 const MAX_MACHINES = 30;
 

@@ -4,9 +4,9 @@
 
 import { useState } from 'react';
 import { sh } from '../../../../base/text/shell-word.js';
+import { ConfirmButton } from '../../components/confirm-button.js';
+import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { sendRequest } from '../../live/hooks.js';
-import { ConfirmButton } from '../../parts/asking-button.js';
-import { ConfirmDialog } from '../../parts/question.js';
 import type { MasterRow } from '../../protocol.js';
 
 interface MemberActionsProps {

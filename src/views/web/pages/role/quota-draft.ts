@@ -4,7 +4,7 @@ import { roundToThousandths } from '../../../../base/text/format.js';
 import { shellCommand } from '../../../../base/text/shell-word.js';
 import { formatAmount, formatExactAmounts, parseAmount } from '../../../../offers/resources/amount-text.js';
 import type { QuotaConfig } from '../../../../wire/gen/quota.js';
-import { type QuotaAmounts, toQuotaAmounts, type Quota } from '../../../facts/quota.js';
+import { type Quota, type QuotaAmounts, toQuotaAmounts } from '../../../fields/cluster/quota.js';
 
 /** Input text of the edited fields, by resource name. An empty string removes that guarantee or limit. */
 export type QuotaInput = Readonly<Record<keyof Quota, Readonly<Record<string, string>>>>;
@@ -79,7 +79,8 @@ export function describeQuotaEffects({ role, before, wanted, has, total, configs
     const shortfall = amount - (has[name] ?? 0);
     if (shortfall <= 0) return [];
     const previousShortfall = Math.max(0, (before.guarantees[name] ?? 0) - (has[name] ?? 0));
-    const change = previousShortfall === shortfall || previousShortfall === 0 ? '' : `, not ${withName(name, previousShortfall)}`;
+    const change =
+      previousShortfall === shortfall || previousShortfall === 0 ? '' : `, not ${withName(name, previousShortfall)}`;
     return [
       `It lacks ${withName(name, shortfall)}${change}, until room is found. Others get offers of it only after that.`,
     ];

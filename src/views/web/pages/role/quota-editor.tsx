@@ -2,23 +2,23 @@
 import { type FormEvent, useEffect, useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import type { QuotaConfig } from '../../../../wire/gen/quota.js';
-import type * as facts from '../../../facts/amounts.js';
-import { type QuotaAmounts, toQuotaAmounts, toQuotaConfigs, type Quota } from '../../../facts/quota.js';
-import { sendRequest, formatRequestError, useRequest } from '../../live/hooks.js';
-import { usePeriodicRefresh } from '../../live/use-turns.js';
-import { Panel } from '../../parts/panel.js';
-import { EmptyState } from '../../parts/say.js';
-import { Glyph } from '../../parts/state.js';
+import type * as facts from '../../../fields/amounts.js';
+import { type Quota, type QuotaAmounts, toQuotaAmounts, toQuotaConfigs } from '../../../fields/cluster/quota.js';
+import { EmptyState } from '../../components/empty-state.js';
+import { Panel } from '../../components/panel.js';
+import { Glyph } from '../../components/state.js';
+import { formatRequestError, sendRequest, useRequest } from '../../live/hooks.js';
+import { usePeriodicRefresh } from '../../live/use-periodic-refresh.js';
 import { showActionResult } from '../../shell/page.js';
 import {
   amountText,
-  quotaCommand,
-  describeQuotaEffects,
-  isEmptyQuota,
   applyQuotaInput,
-  resourceLabel,
-  type QuotaInput,
+  describeQuotaEffects,
   EMPTY_QUOTA_INPUT,
+  isEmptyQuota,
+  type QuotaInput,
+  quotaCommand,
+  resourceLabel,
 } from './quota-draft.js';
 import './quota-editor.css';
 
@@ -111,7 +111,9 @@ function Editor({ role, cluster, has, total, configs, onCommand, onSet }: Editor
         {command !== '' && (
           <div className="acts">
             <button type="submit" className="btn main" disabled={isBusy || !isPossible}>
-              {isBusy ? 'Working…' : `${isRejection(wanted) || !isEmptyQuota(wanted) ? 'Set' : 'Remove'} quota on ${cluster}`}
+              {isBusy
+                ? 'Working…'
+                : `${isRejection(wanted) || !isEmptyQuota(wanted) ? 'Set' : 'Remove'} quota on ${cluster}`}
             </button>
             <button type="button" className="btn" onClick={reset}>
               Cancel
@@ -172,7 +174,13 @@ interface QuotaCheck {
   readonly needsForce: boolean;
 }
 
-function Effects({ verdict, effects }: { readonly verdict: QuotaCheck | undefined; readonly effects: readonly string[] }) {
+function Effects({
+  verdict,
+  effects,
+}: {
+  readonly verdict: QuotaCheck | undefined;
+  readonly effects: readonly string[];
+}) {
   return (
     <>
       <h3>What this does</h3>

@@ -1,12 +1,12 @@
 /** Panel that compares the resources of a role and its descendants with its quota guarantee and limit. */
-import { type Amounts, RESOURCE_KINDS, type ResourceKind } from '../../../facts/amounts.js';
-import { withUnit } from '../../parts/amount.js';
-import { CapacityBar, Legend } from '../../parts/band.js';
-import { RESOURCE_NAMES } from '../../parts/capacity.js';
-import { Panel } from '../../parts/panel.js';
+import { type Amounts, RESOURCE_KINDS, type ResourceKind } from '../../../fields/amounts.js';
+import { withUnit } from '../../components/amount.js';
+import { RESOURCE_NAMES } from '../../components/capacity.js';
+import { CapacityBar, Legend } from '../../components/capacity-bar.js';
+import { Panel } from '../../components/panel.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
-import type { RoleRecord } from './standing.js';
+import type { RoleRecord } from './status.js';
 
 export function RoleAmounts({ name: role, facts }: { readonly name: string; readonly facts: RoleRecord }) {
   const { allocated, offered, reserved, guarantee, limit } = facts;

@@ -1,12 +1,13 @@
 /** Panel that lists the frameworks in a role or its descendants. */
+
+import { EntityLink } from '../../components/entity-link.js';
+import { Panel } from '../../components/panel.js';
 import { useSubscription } from '../../live/hooks.js';
-import { Panel } from '../../parts/panel.js';
-import { EntityLink } from '../../parts/thing-link.js';
 import { fieldColumn } from '../../table/columns.js';
-import { sanitizeTableText } from '../../table/foreign-text.js';
+import { STATE_COLUMN } from '../../table/common-columns.js';
 import { Grid } from '../../table/grid.js';
-import { STATE_COLUMN } from '../../table/thing-columns.js';
-import { frameworkName } from '../framework/standing.js';
+import { sanitizeTableText } from '../../table/untrusted-text.js';
+import { frameworkName } from '../framework/status.js';
 
 const MAX_FRAMEWORKS = 100;
 

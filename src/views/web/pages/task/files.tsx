@@ -1,10 +1,10 @@
 /** Sandbox file browser that reads text files in chunks. The master proxies the content, which is never executed. */
 import { type AnchorHTMLAttributes, type MouseEvent, useState } from 'react';
 import { formatBytes } from '../../../../base/text/format.js';
+import { EmptyState, Loading } from '../../components/empty-state.js';
 import { Age } from '../../live/age.js';
 import { useRequest } from '../../live/hooks.js';
-import { fetchOneTimeToken, currentSession } from '../../live/session.js';
-import { Loading, EmptyState } from '../../parts/say.js';
+import { currentSession, fetchOneTimeToken } from '../../live/session.js';
 import { DOWNLOAD_PATH, type FileEntry } from '../../protocol.js';
 import { changeQuery, currentPath, Link, useQueryParam } from '../../shell/router.js';
 import type { GridColumn } from '../../table/columns.js';

@@ -2,8 +2,8 @@
  * Dialog with a command that relaunches a terminated task. The page only copies it, because the user's CLI determines
  * who owns the new task.
  */
-import { ConfirmButton } from '../../parts/asking-button.js';
-import { copyToClipboard } from '../../parts/copy.js';
+import { ConfirmButton } from '../../components/confirm-button.js';
+import { copyToClipboard } from '../../components/copy.js';
 import type { LaunchCommandResponse } from '../../protocol.js';
 
 export function LaunchAgain({

@@ -1,7 +1,8 @@
 /** Live view of a task's stdout or stderr. */
+
+import { LogView } from '../../components/log-view.js';
+import { SegmentedControl } from '../../components/segmented-control.js';
 import { useSubscription } from '../../live/hooks.js';
-import { LogView } from '../../parts/log-view.js';
-import { SegmentedControl } from '../../parts/one-of.js';
 import { useQueryParam } from '../../shell/router.js';
 import { DownloadLink } from './files.js';
 

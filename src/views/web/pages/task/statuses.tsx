@@ -1,11 +1,12 @@
 /** Table of a task's status updates, newest first. */
+
+import { EmptyState, Loading } from '../../components/empty-state.js';
+import { parseUnixSeconds } from '../../components/parse-time.js';
+import { formatStateLabel } from '../../components/state.js';
 import { TimeOfDay } from '../../live/age.js';
-import { parseUnixSeconds } from '../../parts/fact-time.js';
-import { Loading, EmptyState } from '../../parts/say.js';
-import { formatStateLabel } from '../../parts/state.js';
 import type { GridColumn } from '../../table/columns.js';
 import { Grid } from '../../table/grid.js';
-import type { TaskDetail, TaskStatus } from './task-facts.js';
+import type { TaskDetail, TaskStatus } from './task-record.js';
 
 const COLUMNS: readonly GridColumn<TaskStatus>[] = [
   { heading: 'State', place: 'a', cell: ({ state }) => formatStateLabel(state) },
@@ -25,7 +26,8 @@ function statusDetails({ reason, message, healthy }: TaskStatus): string {
 
 export function Statuses({ detail }: { readonly detail: TaskDetail | undefined }) {
   if (detail === undefined) return <Loading />;
-  if (detail.statuses.length === 0) return <EmptyState title="No status yet">Its agent has not reported any.</EmptyState>;
+  if (detail.statuses.length === 0)
+    return <EmptyState title="No status yet">Its agent has not reported any.</EmptyState>;
   const rows = detail.statuses.toReversed();
   return (
     <Grid

@@ -1,11 +1,11 @@
 /** Tabs of the task page: log, files, terminal, status updates and JSON. */
-import { CopyButton } from '../../parts/copy.js';
-import { Loading, EmptyState } from '../../parts/say.js';
-import { Tabs } from '../../parts/tabs.js';
+import { CopyButton } from '../../components/copy.js';
+import { EmptyState, Loading } from '../../components/empty-state.js';
+import { Tabs } from '../../components/tabs.js';
 import { SandboxBrowser } from './files.js';
 import { Log } from './log.js';
 import { Statuses } from './statuses.js';
-import type { TaskDetail } from './task-facts.js';
+import type { TaskDetail } from './task-record.js';
 
 interface TaskTabsProps {
   readonly taskKey: string;

@@ -1,0 +1,30 @@
+/** Reads secrets from a prompt or from stdin. Secrets are never flags, which every process on the machine can read. */
+import { MesoError } from '../../base/error.js';
+import type { Console } from '../output/console.js';
+
+/** Minimum password length. The master enforces the same limit. */
+const MIN_PASSWORD_LENGTH = 12;
+
+/**
+ * Reads a new password: twice on a terminal, once from a pipe. Throws BAD_INPUT if it is too short or the two entries
+ * differ.
+ */
+export async function promptNewPassword(user: string, console: Console): Promise<string> {
+  const password = await promptSecret(`New password of ${user}: `, console);
+  if (password.length < MIN_PASSWORD_LENGTH)
+    throw new MesoError('BAD_INPUT', `the password is too short: ${MIN_PASSWORD_LENGTH} characters at least`);
+  if (console.canAsk && (await promptSecret('Once more: ', console)) !== password)
+    throw new MesoError('BAD_INPUT', 'the two passwords differ: nothing was done');
+  return password;
+}
+
+/** Prompts for a secret on a terminal, or otherwise reads one line of stdin. Throws BAD_INPUT if the input is empty. */
+export async function promptSecret(question: string, console: Console): Promise<string> {
+  // Turn off echo before printing the prompt.
+  const answer = console.canAsk ? console.readSecret() : console.readLine();
+  if (console.canAsk) console.writeStderr(question);
+  const secret = await answer;
+  if (console.canAsk) console.writeStderr('\n');
+  if (secret !== undefined && secret !== '') return secret;
+  throw new MesoError('BAD_INPUT', `${question.replace(/: $/, '')}: nothing was given`);
+}

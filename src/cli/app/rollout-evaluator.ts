@@ -1,0 +1,173 @@
+/** Decides from the reports of an app whether a change has succeeded, has failed or is still under way. Pure. */
+import { MesoError } from '../../base/error.js';
+import { formatCounted, formatSpan } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
+import { failedCheckCauseOf } from '../../services/core/health/failed-check.js';
+import type { Rollout } from '../../services/core/model.js';
+import type { AppReport } from '../../services/http/reports.js';
+import { simplifyFailureMessage } from '../services/plain-cause.js';
+import { nameOfApp } from './app-name.js';
+import type { AppObservation } from './app-watch.js';
+import type { FailedTask } from './failure-report.js';
+import { needsManualAction } from './paused-rollout.js';
+
+export interface RolloutExpectation {
+  readonly deploymentId: string;
+  /** The command created the app. */
+  readonly isNew: boolean;
+  /** The command asked for the previous version, so a rollback is a success. */
+  readonly isReturning: boolean;
+}
+
+/** Number of consecutive failed launches after which the change is reported as failed. */
+const MAX_FAILED_STARTS = 3;
+/** Versions are unique, so the time in a version can be slightly ahead of the clock. */
+const VERSION_LEAD_MS = 1_000;
+
+const FAILED_CHANGES: Readonly<Partial<Record<Rollout['state'], string>>> = {
+  failed: 'the change failed',
+  returned: 'the change failed, and the old version is back',
+  cancelled: 'the change was ended by another one',
+};
+
+export class RolloutEvaluator {
+  /** The newest report. */
+  report: AppReport | undefined;
+  /** Kept from report to report, because a rollback removes the failed instances. */
+  failedTask: FailedTask | undefined;
+  readonly #name: string;
+  readonly #expected: RolloutExpectation;
+  readonly #confirmedTasks = new Set<string>();
+  /** New tasks that were killed for a failed health check or a stalled launch. Each is replaced by another instance. */
+  readonly #killedTasks = new Set<string>();
+  /** When the change was accepted, by the scheduler's clock. */
+  #changedAt: number | undefined;
+
+  constructor(id: string, expected: RolloutExpectation) {
+    this.#name = nameOfApp(id);
+    this.#expected = expected;
+  }
+
+  get changedAt(): number | undefined {
+    return this.#changedAt;
+  }
+
+  /** Returns the report once all wanted instances are ready, or the change waits for a person. Throws REFUSED and TASK_FAILED. */
+  judge({ report, starts }: AppObservation): AppReport | undefined {
+    const { deploymentId, isReturning } = this.#expected;
+    if (report === undefined || report.state === 'deleting')
+      throw new MesoError('REFUSED', `${this.#name} was deleted meanwhile`, { suggestions: ['mesoctl app list'] });
+    this.report = report;
+    this.#changedAt ??= Date.parse(report.version);
+    const found = failedTaskOf(report, this.#changedAt);
+    const isRolledBack = report.rollout?.state === 'returning' || report.rollout?.state === 'returned';
+    this.failedTask = isRolledBack ? (this.failedTask ?? found) : (found ?? this.failedTask);
+    this.#refuseNeverRan(report, starts);
+    if (!(isReturning && report.rollout?.state === 'returned')) this.#refuseFailedChange(report);
+    this.#refuseCrashLoop(report, starts);
+    if (needsManualAction(report, deploymentId)) return report;
+    return !report.deployments.includes(deploymentId) && report.ready >= report.wanted ? report : undefined;
+  }
+
+  /**
+   * Whether the report has no task that the change started and that no earlier call has seen. A task without checks is ready as soon as its
+   * process exists, so the caller accepts a result only after it has seen every new task twice, with a pause in between.
+   */
+  isConfirmed(report: AppReport): boolean {
+    if (needsManualAction(report, this.#expected.deploymentId)) return true;
+    const known = this.#confirmedTasks.size;
+    const since = (this.#changedAt ?? 0) - VERSION_LEAD_MS;
+    for (const { phase, place, taskId } of report.instances ?? [])
+      if (phase === 'running' && (place?.launchedAt ?? 0) >= since) this.#confirmedTasks.add(taskId);
+    return this.#confirmedTasks.size === known;
+  }
+
+  #refuseNeverRan(report: AppReport, starts: AppObservation['starts']): void {
+    if (!this.#expected.isNew || starts.hasRun || starts.failed < MAX_FAILED_STARTS) return;
+    const why = starts.message || (report.lastFailure?.message ?? 'the agent gave no reason');
+    const message = `${this.#name} was started ${starts.failed} times and never ran: ${simplifyFailureMessage(why)}`;
+    throw new MesoError('TASK_FAILED', message, {
+      details: { app: report.id, failure: report.lastFailure },
+      suggestions: this.#remedies(report),
+    });
+  }
+
+  #refuseCrashLoop(report: AppReport, { exits }: AppObservation['starts']): void {
+    const { deployments, instances = [], rollout, spec } = report;
+    const isDeploying = deployments.includes(this.#expected.deploymentId);
+    // The scheduler is going to pause or roll back this deployment, and the user wants to know that outcome.
+    if (isDeploying && !this.#expected.isNew && (spec.rollout?.onFailure ?? 'none') !== 'none') return;
+    if (isDeploying) this.#refuseRepeatedKills(report);
+    for (const { id, version } of instances) {
+      const exit = exits?.get(id);
+      if (exit === undefined || exit.count < MAX_FAILED_STARTS || (isDeploying && version !== rollout?.to)) continue;
+      this.failedTask = exit;
+      const why = exit.message === '' ? '.' : `: ${simplifyFailureMessage(exit.message)}`;
+      const message = `${this.#name} does not stay up: its task ended ${exit.count} times${why} It keeps being restarted.`;
+      throw new MesoError('TASK_FAILED', message, {
+        details: { app: report.id, failure: report.lastFailure },
+        suggestions: this.#remedies(report),
+      });
+    }
+  }
+
+  #refuseRepeatedKills(report: AppReport): void {
+    const { instances = [], lastFailure: failure, rollout } = report;
+    if (failure?.state !== 'TASK_KILLED' || failure.version !== rollout?.to || failure.at < (this.#changedAt ?? 0))
+      return;
+    const { size } = this.#killedTasks.add(failure.taskId);
+    if (size < MAX_FAILED_STARTS || instances.some(({ isReady, version }) => isReady && version === rollout.to)) return;
+    const message = `${this.#name} does not become ready: ${size} new tasks were killed. ${simplifyFailureMessage(failure.message)} It keeps being restarted.`;
+    throw new MesoError('TASK_FAILED', message, {
+      details: { app: report.id, failure },
+      suggestions: this.#remedies(report),
+    });
+  }
+
+  #remedies({ deployments, rollout, versions }: AppReport): readonly string[] {
+    const name = this.#name;
+    const why = sh`mesoctl why app ${name}`;
+    const force = deployments.length > 0 ? ' --force' : '';
+    if (versions.length === 1) return [why, `${sh`mesoctl app set ${name}`}${force} -- COMMAND`];
+    const canAbort = deployments.length > 0 && rollout?.from !== undefined && rollout.from !== rollout.to;
+    return [why, canAbort ? sh`mesoctl app abort ${name}` : sh`mesoctl app rollback ${name}`];
+  }
+
+  #refuseFailedChange({ rollout }: AppReport): void {
+    if (rollout?.deploymentId !== this.#expected.deploymentId) return;
+    const name = this.#name;
+    const hasReason = rollout.reason !== undefined;
+    const isPaused = rollout.state === 'paused' && hasReason;
+    const isAbandoned = rollout.state === 'blocked' && hasReason;
+    const ended = isAbandoned ? 'the change was not started' : FAILED_CHANGES[rollout.state];
+    const what = isPaused ? 'the change failed and is paused' : ended;
+    if (what === undefined) return;
+    const why = rollout.reason === undefined ? '.' : `: ${simplifyFailureMessage(rollout.reason)}`;
+    const steps = [sh`mesoctl app resume ${name}`, sh`mesoctl app abort ${name}`];
+    throw new MesoError('TASK_FAILED', `${name}: ${what}${why}`, {
+      details: { rollout },
+      suggestions: isPaused || isAbandoned ? steps : [sh`mesoctl app show ${name}`],
+    });
+  }
+}
+
+/** The last task that failed since the change, or else a task of the change that runs and is not ready. */
+function failedTaskOf({ instances = [], lastFailure }: AppReport, changedAt: number): FailedTask | undefined {
+  if (lastFailure !== undefined && lastFailure.at >= changedAt)
+    return { taskId: lastFailure.taskId, message: lastFailure.message || lastFailure.state };
+  const unready = instances.find(
+    ({ isReady, phase, place }) => phase === 'running' && !isReady && (place?.launchedAt ?? 0) >= changedAt,
+  );
+  return unready && { taskId: unready.taskId, message: failedCheckCauseOf(unready) ?? '' };
+}
+
+/** The error for a wait that has reached `--timeout`. */
+export function timeoutError(name: string, report: AppReport | undefined, timeoutMs: number): MesoError {
+  const span = formatSpan(timeoutMs);
+  const details = { app: report?.id, ready: report?.ready, wanted: report?.wanted };
+  const suggestions = [sh`mesoctl why app ${name}`, sh`mesoctl app show ${name}`];
+  if (report?.wait?.delayLeftMs === 0 && report.ready === 0)
+    return new MesoError('NO_FIT', `${name} was not placed within ${span}. It stays queued.`, { details, suggestions });
+  const left = report === undefined ? '' : `: ${report.ready} of ${formatCounted(report.wanted, 'instance')}`;
+  return new MesoError('TIMEOUT', `${name} was not ready within ${span}${left}. It goes on.`, { details, suggestions });
+}

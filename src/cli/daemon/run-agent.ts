@@ -1,0 +1,57 @@
+/**
+ * Implements `mesoctl agent join`: loads the configuration, starts the agent and handles signals. As in Mesos, SIGUSR1
+ * kills the tasks and unregisters the agent.
+ */
+import { unreachable } from '../../base/assert.js';
+import { MesoError } from '../../base/error.js';
+import type { AgentExit } from '../../daemon/agent/agent-handle.js';
+import { startAgent } from '../../daemon/agent/main.js';
+import { type ConfigSources, loadAgentConfig } from '../../daemon/config/load-config.js';
+import { runDaemon } from '../../daemon/lifecycle/run-daemon.js';
+import { setAgentUmask } from '../../daemon/lifecycle/umask.js';
+import { requireLinux } from '../machine-needs.js';
+import { withDaemonExitStatus } from './daemon-failure.js';
+import { createDaemonLogger } from './terminal-logger.js';
+
+export async function runAgent(sources: ConfigSources, debug: boolean): Promise<void> {
+  await withDaemonExitStatus(() => requireLinux('agent join'));
+  setAgentUmask();
+  const { config, warnings } = loadAgentConfig(sources);
+  const logger = createDaemonLogger('mesoctl-agent', debug ? 'debug' : config.logLevel);
+  for (const warning of warnings) logger.warn({}, warning);
+  // Install the handler before startup. By default SIGUSR1 would terminate the process or open a debugger.
+  let unregister: () => void = () => undefined;
+  const onUnregister = () => unregister();
+  process.on('SIGUSR1', onUnregister);
+  try {
+    await withDaemonExitStatus(() =>
+      runDaemon(async (signal) => {
+        const agent = await startAgent(config, logger, signal);
+        unregister = () => void agent.unregister();
+        return { ended: agent.ended.then(throwIfAbnormalExit), stop: () => agent.stop() };
+      }),
+    );
+  } finally {
+    process.removeListener('SIGUSR1', onUnregister);
+  }
+}
+
+/** Throws if the agent stopped for a reason that needs an operator's attention. */
+function throwIfAbnormalExit(end: AgentExit): void {
+  switch (end.kind) {
+    case 'stopped':
+    case 'unregistered':
+      return;
+    case 'shut-down':
+      throw new MesoError('AGENT_REFUSED', `the master shut this agent down: ${end.message}`, {
+        suggestions: [
+          'start it again with the same --work-dir when that is over, as maintenance is',
+          'start it with an empty --work-dir if it was marked gone: it is a new agent then',
+        ],
+      });
+    case 'failed':
+      throw end.error;
+    default:
+      unreachable(end);
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * Implements `mesoctl emulate --ladder`: measures each cluster size on fresh masters, stops at the first failure, and
+ * prints the results so far.
+ */
+import { MesoError } from '../../base/error.js';
+import { systemClock } from '../../base/system/clock.js';
+import { createLogger } from '../../base/system/logger.js';
+import { formatCounted } from '../../base/text/format.js';
+import { type MeasurementPhase, ScaleStep } from '../../daemon/emulator/scale-step.js';
+import { type EmulationPlan, planScaleSweep } from './emulation-plan.js';
+import { type EmulateOptions, type EmulationSetup, startMasters } from './emulation-setup.js';
+import { formatScaleSweep, type SweepStepRecord, sweepStepRecord } from './sweep-report.js';
+
+const STEP_LABELS: Readonly<Record<MeasurementPhase, string>> = {
+  agent: 'they join',
+  task: 'tasks are launched',
+  rest: 'at rest',
+  update: 'tasks send updates',
+  framework: 'more frameworks',
+  role: 'more roles',
+};
+
+/** Resolves with the exit status. */
+export async function runScaleSweep(options: EmulateOptions, setup: EmulationSetup): Promise<number> {
+  const rungs: SweepStepRecord[] = [];
+  let failure: string | null = null;
+  for (const plan of planScaleSweep(options, setup.openFiles, setup.random))
+    try {
+      rungs.push(await measureSize(plan, options, setup));
+    } catch (error) {
+      const isOfSize = error instanceof MesoError && error.code !== 'BAD_INPUT';
+      if (isOfSize) failure = `With ${formatCounted(plan.agents.count, 'agent')}: ${error.message}`;
+      else if (error instanceof MesoError || !setup.ending.signal.aborted || rungs.length === 0) throw error;
+      break;
+    }
+  setup.progress.end();
+  const record = { masters: options.masters ?? 1, secured: options.secured === true, rungs, failure };
+  await setup.console.print(options.json ? `${JSON.stringify(record, null, 2)}\n` : formatScaleSweep(record));
+  return failure === null ? 0 : 1;
+}
+
+async function measureSize(
+  plan: EmulationPlan,
+  options: EmulateOptions,
+  setup: EmulationSetup,
+): Promise<SweepStepRecord> {
+  const { ending, logLevel, progress, random } = setup;
+  const logger = createLogger({ name: 'mesoctl-emulate', level: logLevel });
+  const masters = await startMasters(options, ending);
+  try {
+    const result = await ScaleStep.run({
+      ...plan,
+      agents: { ...plan.agents, logger, random },
+      masters,
+      restMs: plan.durationMs ?? 0,
+      clock: systemClock,
+      signal: ending.signal,
+      onStep: (step) => progress.update(`${formatCounted(plan.agents.count, 'agent')}: ${STEP_LABELS[step]}`),
+    });
+    return sweepStepRecord(plan, result);
+  } finally {
+    await masters.stop();
+  }
+}

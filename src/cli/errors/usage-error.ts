@@ -1,0 +1,72 @@
+/**
+ * Rewrites oclif's parser errors as one line with the closest flag and a help command. Errors are classified by their
+ * properties, never by their text.
+ */
+
+import { findNearest } from '../../base/text/nearest.js';
+import { shellCommand } from '../../base/text/shell-word.js';
+import { splitAtDoubleDash } from '../args/arguments.js';
+import { Errors } from '../oclif.js';
+
+export interface CommandInvocation {
+  /** The oclif command ID, such as `task:list`. */
+  readonly id: string | undefined;
+  readonly flagNames: readonly string[];
+  /** See `needsCommand`. */
+  readonly needsCommand?: boolean | undefined;
+  /** The arguments that the user typed. */
+  readonly argv?: readonly string[] | undefined;
+}
+
+/** Whether the usage string requires a command after `--`. */
+export function needsCommand(usage: string | readonly string[]): boolean {
+  return usage.includes('[flags] -- COMMAND [ARG...]');
+}
+
+export function explainUsage(
+  error: Errors.CLIError,
+  { id = '', flagNames, needsCommand: isMissing = false, argv = [] }: CommandInvocation,
+): Errors.CLIError {
+  const command = `mesoctl ${id.replaceAll(':', ' ')}`;
+  const { args } = error as { readonly args?: unknown };
+  const suggestions = isMissing && isTexts(args) ? [`${command} -- ${shellCommand(args)}`] : [`${command} --help`];
+  return new Errors.CLIError(messageFor(error, flagNames, argv), { exit: 2, suggestions });
+}
+
+function messageFor(error: Errors.CLIError, flagNames: readonly string[], argv: readonly string[]): string {
+  const { flags = unknownFlagsIn(argv, flagNames), args } = error as {
+    readonly flags?: unknown;
+    readonly args?: unknown;
+  };
+  if (isTexts(flags)) return flags.map((flag) => unknownFlag(flag, flagNames)).join('; ');
+  if (isArgs(args))
+    return args.map(({ name, description = '' }) => `${name.toUpperCase()} is missing: ${description}`).join('; ');
+  return error.message
+    .replace(/\nSee more help with --help$/, '')
+    .trim()
+    .replaceAll(/:?\s*\n\s*/g, ': ');
+}
+
+/** Finds unknown flags. The parser would first report their values as unexpected arguments. */
+function unknownFlagsIn(argv: readonly string[], flagNames: readonly string[]): readonly string[] {
+  const known = new Set(flagNames.flatMap((name) => [`--${name}`, `--no-${name}`]));
+  return splitAtDoubleDash(argv)
+    .before.map((word) => word.split('=', 1)[0] ?? '')
+    .filter((word) => /^--[a-z]/i.test(word) && !known.has(word.replaceAll('_', '-')));
+}
+
+function unknownFlag(flag: string, flagNames: readonly string[]): string {
+  const nearest = findNearest(
+    flag,
+    flagNames.map((name) => `--${name}`),
+  );
+  return `there is no flag ${flag}${nearest === undefined ? '' : `. Did you mean ${nearest}?`}`;
+}
+
+function isTexts(value: unknown): value is readonly string[] {
+  return Array.isArray(value) && value.length > 0 && value.every((item) => typeof item === 'string');
+}
+
+function isArgs(value: unknown): value is readonly { readonly name: string; readonly description?: string }[] {
+  return Array.isArray(value) && value.length > 0 && value.every((item) => typeof item?.name === 'string');
+}

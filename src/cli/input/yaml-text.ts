@@ -1,0 +1,64 @@
+/** Parses hand-written or pasted YAML and JSON, and reports errors with their line and column. */
+
+import { MesoError } from '../../base/error.js';
+import { type Document, isScalar, LineCounter, parseAllDocuments, parseDocument } from '../yaml.js';
+import { resolveAliases } from './yaml-aliases.js';
+
+export interface YamlText {
+  readonly document: Document;
+  readonly lines: LineCounter;
+}
+
+/** Parses one document and resolves its aliases. `file` names the source in BAD_INPUT errors. */
+export function parseYamlText(text: string, file: string): YamlText {
+  // Text copied from web pages and chats contains non-breaking spaces, which YAML does not treat as whitespace.
+  const written = parseYaml(text.replaceAll('\u00A0', ' '), file, { uniqueKeys: false });
+  resolveIn([written.document], { file, lines: written.lines });
+  return written;
+}
+
+/** Parses all non-empty documents, with `<<` merge keys enabled and aliases resolved. Throws BAD_INPUT. */
+export function parseYamlTexts(text: string, file: string): readonly YamlText[] {
+  const lines = new LineCounter();
+  const options = { lineCounter: lines, merge: true, prettyErrors: false, uniqueKeys: false };
+  // Files joined with `cat` may each have a byte order mark, which the parser would treat as content.
+  const unmarked = text.replaceAll('\n\uFEFF', '\n');
+  const documents = parseAllDocuments(unmarked.replaceAll('\u00A0', ' '), options);
+  // Empty input has no documents.
+  if (!Array.isArray(documents)) return [];
+  for (const { errors } of documents)
+    for (const error of errors) throw parseErrorAt({ file, lines }, error.pos[0], error.message);
+  resolveIn(documents, { file, lines });
+  const isEmpty = ({ contents }: Document) => contents === null || (isScalar(contents) && contents.value === null);
+  return documents.filter((document) => !isEmpty(document)).map((document) => ({ document, lines }));
+}
+
+/** Parses a document without normalizing it, so that it can be written back. `merge` enables `<<` merge keys. */
+export function parseYaml(text: string, file: string, { merge = false, uniqueKeys = true } = {}): YamlText {
+  const lines = new LineCounter();
+  const document = parseDocument(text, { lineCounter: lines, merge, prettyErrors: false, uniqueKeys });
+  const [error] = document.errors;
+  if (error === undefined) return { document, lines };
+  const why = error.code === 'MULTIPLE_DOCS' ? 'a second document begins, and there is room for one' : error.message;
+  throw parseErrorAt({ file, lines }, error.pos[0], why);
+}
+
+/** Resolves aliases and checks that keys are unique. */
+function resolveIn(documents: readonly Document[], source: Parameters<typeof parseErrorAt>[0]): void {
+  resolveAliases(documents, (offset, why) => {
+    throw offset === undefined
+      ? new MesoError('BAD_INPUT', `${source.file}: ${why}`)
+      : parseErrorAt(source, offset, why);
+  });
+}
+
+/** Builds a BAD_INPUT error for a text offset, such as `cluster.yaml line 3, column 5: ...`. */
+export function parseErrorAt(
+  { file, lines }: { readonly file: string; readonly lines: LineCounter },
+  offset: number,
+  why: string,
+): MesoError {
+  const { col: column, line } = lines.linePos(offset);
+  const place = line === 0 ? '' : ` line ${line}, column ${column}`;
+  return new MesoError('BAD_INPUT', `${file}${place}: ${why}`, { details: { file, line, column } });
+}

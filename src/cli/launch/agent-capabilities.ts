@@ -1,0 +1,143 @@
+/** Queries agents for capabilities that offers do not show: the containerizer for `--runtime`, and named networks. */
+import { type AgentClient, addressOfOffer } from '../../client/agent-client.js';
+import { type AgentEndpoint, createAgentClient } from '../../client/agent-endpoint.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import { formatAddress } from '../../net/address.js';
+import type * as master from '../../wire/gen/master.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import type { Runtime } from './runtime-request.js';
+import type { TaskRequest } from './task-request.js';
+
+/** The agent capabilities that a task requires. */
+export interface RequiredAgentCapabilities {
+  /** Undefined means the default containerizer, which every agent has. */
+  readonly runtime: Runtime | undefined;
+  /** Names of the container networks that the agent must provide. */
+  readonly networks: readonly string[];
+}
+
+type CapabilityCheck = (agent: AgentEndpoint, required: RequiredAgentCapabilities) => Promise<boolean>;
+
+const MAX_CONCURRENT_CHECKS = 16;
+const TIMEOUT_MS = 2_000;
+const FLAG = 'containerizers';
+
+/**
+ * Returns a task's required capabilities, or undefined if any agent will do. Docker networks are excluded, because the
+ * agent does not manage them.
+ */
+export function requiredCapabilitiesOf({
+  network,
+  runtime,
+}: Pick<TaskRequest, 'network' | 'runtime'>): RequiredAgentCapabilities | undefined {
+  const networks = runtime?.name === 'docker' ? [] : network.names;
+  return runtime === undefined && networks.length === 0 ? undefined : { runtime: runtime?.name, networks };
+}
+
+/**
+ * Returns the first offer from a capable agent. Returns undefined if only agents without a current offer are capable.
+ * If no agent is capable, it returns the first offer, so that its agent reports what is missing.
+ */
+export async function chooseOffer(
+  offers: Iterable<mesos.Offer>,
+  required: RequiredAgentCapabilities,
+  master: Pick<OperatorClient, 'getAgents'>,
+  check: CapabilityCheck,
+): Promise<mesos.Offer | undefined> {
+  const looked: mesos.Offer[] = [];
+  const noted = function* () {
+    for (const offer of offers) {
+      looked.push(offer);
+      yield offer;
+    }
+  };
+  const able = await findCapable(noted(), placeOfOffer, required, check);
+  const [first] = looked;
+  if (able !== undefined || first === undefined) return able;
+  const offered = new Set(looked.map(({ agent_id }) => agent_id.value));
+  const agents = await master.getAgents().catch(() => []);
+  const others = agents.filter(({ active, agent_info: { id } }) => active && !offered.has(id?.value ?? ''));
+  return (await findCapable(others, placeOfAgent, required, check)) === undefined ? first : undefined;
+}
+
+/** Returns a capability check that queries each agent only once for identical tasks. */
+export function cachedCapabilityCheck(cluster: Pick<OperatorClient, 'accessToAgent'>): CapabilityCheck {
+  const answers = new Map<string, Promise<boolean>>();
+  return (agent, required) => {
+    const key = `${formatAddress(agent)} ${JSON.stringify(required)}`;
+    const answer = answers.get(key) ?? hasCapabilities(cluster, agent, required);
+    answers.set(key, answer);
+    return answer;
+  };
+}
+
+async function findCapable<T>(
+  places: Iterable<T>,
+  placeOf: (one: T) => AgentEndpoint | undefined,
+  required: RequiredAgentCapabilities,
+  check: CapabilityCheck,
+): Promise<T | undefined> {
+  for (const asked of groupsOf(places, MAX_CONCURRENT_CHECKS)) {
+    const answers = await Promise.all(
+      asked.map(async (one) => {
+        const place = placeOf(one);
+        return place !== undefined && check(place, required);
+      }),
+    );
+    const able = asked.find((_, i) => answers[i]);
+    if (able !== undefined) return able;
+  }
+  return undefined;
+}
+
+function* groupsOf<T>(items: Iterable<T>, size: number): Generator<readonly T[]> {
+  let group: T[] = [];
+  for (const item of items) {
+    if (group.push(item) < size) continue;
+    yield group;
+    group = [];
+  }
+  if (group.length > 0) yield group;
+}
+
+function placeOfOffer(offer: mesos.Offer): AgentEndpoint | undefined {
+  const address = addressOfOffer(offer);
+  return address && { ...address, agentId: offer.agent_id.value };
+}
+
+/** Extracts an agent's address from its libprocess PID, such as `slave(1)@10.0.0.4:5051`. */
+function placeOfAgent({ agent_info, pid }: master.Response_GetAgents_Agent): AgentEndpoint | undefined {
+  const [, host, port] = /@\[?([^\]]+)\]?:(\d+)$/.exec(pid ?? '') ?? [];
+  const agentId = agent_info.id?.value ?? '';
+  return host === undefined ? undefined : { agentId, host, port: Number(port) };
+}
+
+/** Whether the agent has the capabilities. Returns false if it does not respond. */
+async function hasCapabilities(
+  cluster: Pick<OperatorClient, 'accessToAgent'>,
+  agent: AgentEndpoint,
+  { networks, runtime }: RequiredAgentCapabilities,
+): Promise<boolean> {
+  const client = createAgentClient(cluster, agent, { timeoutMs: TIMEOUT_MS });
+  try {
+    if (runtime !== undefined && !(await findRuntimes(client)).includes(runtime)) return false;
+    if (networks.length === 0) return true;
+    const offered = await findNetworks(client);
+    return networks.every((name) => offered.includes(name));
+  } catch {
+    return false;
+  } finally {
+    client.close();
+  }
+}
+
+async function findRuntimes(client: AgentClient): Promise<readonly string[]> {
+  const { get_flags } = await client.call({ type: 'GET_FLAGS' });
+  return get_flags?.flags?.find(({ name }) => name === FLAG)?.value?.split(',') ?? [];
+}
+
+/** Lists the agent's currently usable networks. */
+async function findNetworks(client: AgentClient): Promise<readonly string[]> {
+  const { networks = [] } = await client.callExtension({ type: 'LIST_NETWORKS' });
+  return networks.flatMap(({ name, problem }) => (name === undefined || problem !== undefined ? [] : [name]));
+}

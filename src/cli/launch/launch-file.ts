@@ -1,0 +1,131 @@
+/**
+ * `task launch --file`: a TaskInfo, a list of them, or a TaskGroupInfo, as `mesos-execute` takes them, in JSON or YAML. Pure, but for the
+ * random part of ids.
+ */
+import { isRejection, type Rejection } from '../../base/rejection.js';
+import { checkResourceList } from '../../offers/resources/resource-text.js';
+import { Resources } from '../../offers/resources/resources.js';
+import { sanitize } from '../../views/text/width.js';
+import * as mesos from '../../wire/gen/mesos.js';
+import { namedNetworks } from '../../wire/named-networks.js';
+import { isSystemContainer } from '../../wire/system-container.js';
+import { validateTaskInfo } from '../../wire/validation/task.js';
+import { isMap, isSeq, type Node } from '../yaml.js';
+import { type Launch, type LaunchPart, newId, type PlacementRequirements, type TaskPlan } from './launch-part.js';
+import { MessageReader } from './message-reader.js';
+import { completeResources, type RequestedResources, resourcesOf } from './task-resources.js';
+
+export interface LaunchFileOptions {
+  /** File name for messages. */
+  readonly file: string;
+  readonly role: string;
+  readonly userName: string;
+}
+
+/** A task from the file and its placement requirements. */
+interface FileTask {
+  readonly plan: TaskPlan;
+  readonly need: PlacementRequirements;
+}
+
+/** Maximum length of a group's label, which joins the names of its tasks. */
+const MAX_LABEL = 60;
+
+type Item = Node | null | undefined;
+
+/** Throws BAD_INPUT. */
+export function parseLaunchFile(text: string, { file, role, userName }: LaunchFileOptions): Launch {
+  const reader = new MessageReader(text, file);
+  const root = reader.root;
+  const items = isSeq(root) ? root.items.map((item) => item as Item) : [root];
+  if (items.length === 0 || root === null) throw reader.errorAt(root, 'there is no task in it');
+  const ids = new Set<string>();
+  const parts = items.map((item) => readPart(reader, item, role, ids));
+  const [first, ...others] = parts;
+  return { name: first === undefined || others.length > 0 ? file : first.label, user: userName, role, parts };
+}
+
+function readPart(reader: MessageReader, item: Item, role: string, ids: Set<string>): LaunchPart {
+  const members = isMap(item) ? item.get('tasks', true) : undefined;
+  if (!isMap(item) || members === undefined) {
+    const { need, plan } = readTask(reader, item, role, ids);
+    return { label: plan.label, need, tasks: [plan], isGroup: false };
+  }
+  const other = item.items.find(({ key }) => String(key) !== 'tasks');
+  if (other !== undefined) throw reader.errorAt(other.key as Item, `a group has "tasks" and no "${String(other.key)}"`);
+  if (!isSeq(members) || members.items.length === 0)
+    throw reader.errorAt(members, '"tasks" is a list with a task or more');
+  const tasks = members.items.map((member) => readTask(reader, member as Item, role, ids));
+  const plans = tasks.map(({ plan }) => plan);
+  return {
+    label: plans
+      .map(({ label }) => label)
+      .join('+')
+      .slice(0, MAX_LABEL),
+    need: needOfAll(tasks, role),
+    tasks: plans,
+    isGroup: true,
+  };
+}
+
+function readTask(reader: MessageReader, item: Item, role: string, ids: Set<string>): FileTask {
+  const unnamed = { value: '' };
+  const info = reader.read(item, mesos.TaskInfo, { task_id: unnamed, agent_id: unnamed });
+  const { agent_id, resources = [], task_id, ...rest } = info;
+  const at = (name: string) => reader.fieldOf(item, name);
+  if (info.executor !== undefined)
+    throw reader.errorAt(at('executor'), 'executors are for frameworks: tasks here have a "command"');
+  if (info.command === undefined) throw reader.errorAt(at('command'), 'it has no "command"');
+  if (agent_id.value !== '')
+    throw reader.errorAt(at('agent_id'), 'the task goes where there is room: leave out "agent_id"');
+  if (task_id.value !== '' && ids.has(task_id.value))
+    throw reader.errorAt(at('task_id'), `there are two tasks ${task_id.value}`);
+  ids.add(task_id.value);
+  reader.check(item, validateTaskInfo({ ...info, task_id: task_id.value === '' ? { value: 'new' } : task_id }));
+  const wanted = reader.check(at('resources'), wantedOf(resources, role));
+  const { command, container, name } = info;
+  return {
+    need: { ...wanted, ...containerRequirements(container), role },
+    plan: {
+      label: sanitize(name),
+      wanted: resourcesOf(wanted, false),
+      ports: [],
+      isPrepared:
+        command.uris !== undefined || container?.mesos?.image !== undefined || container?.docker !== undefined,
+      describe: () => ({ ...rest, task_id: task_id.value === '' ? { value: newId(name) } : task_id }),
+    },
+  };
+}
+
+/** Validates the listed resources and fills in the same defaults as the flags. */
+function wantedOf(listed: readonly mesos.Resource[], role: string): RequestedResources | Rejection {
+  const checked = checkResourceList(listed);
+  return isRejection(checked) ? checked : completeResources(checked, role);
+}
+
+function containerRequirements(
+  container: mesos.ContainerInfo | undefined,
+): Pick<PlacementRequirements, 'network' | 'runtime'> {
+  const names = namedNetworks(container).flatMap(({ name }) => name ?? []);
+  const name = isSystemContainer(container) ? 'lxc' : 'docker';
+  return {
+    network: { names, ports: [], hostname: undefined },
+    runtime: container?.type === 'DOCKER' ? { name, parameters: [] } : undefined,
+  };
+}
+
+/** Sums the requirements of a group's tasks, which must all fit on one agent. */
+function needOfAll(tasks: readonly FileTask[], role: string): PlacementRequirements {
+  const needs = tasks.map(({ need }) => need);
+  const sum = (name: keyof RequestedResources['amounts']) =>
+    needs.reduce((total, { amounts }) => total + (amounts[name] ?? 0), 0);
+  const others = Resources.sum(needs.map((need) => need.others ?? Resources.empty));
+  const names = [...new Set(needs.flatMap(({ network }) => network.names))];
+  return {
+    amounts: { cpus: sum('cpus'), mem: sum('mem'), disk: sum('disk'), gpus: sum('gpus') },
+    ...(others.isEmpty ? {} : { others }),
+    network: { names, ports: [], hostname: undefined },
+    runtime: needs.find(({ runtime }) => runtime !== undefined)?.runtime,
+    role,
+  };
+}

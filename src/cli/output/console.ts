@@ -1,0 +1,122 @@
+/**
+ * Standard streams of a command: stdout carries data, and stderr carries messages. Terminal detection is centralized
+ * here so that other code can be tested without a terminal. Control and bidirectional characters in terminal text are
+ * escaped here for all commands.
+ */
+
+import { escapeControls } from '../../base/text/sanitize.js';
+import { wantsColor } from './color.js';
+import { mapBetweenColors } from './severity-color.js';
+
+export interface Console {
+  /** Terminal width. Undefined if stdout is not a terminal, in which case output is not truncated. */
+  readonly columns: number | undefined;
+  /** Terminal height in lines. */
+  readonly rows: number;
+  /** Whether stdout uses colour. */
+  readonly color: boolean;
+  /** Whether prompts are possible: stdin and stderr are both terminals. */
+  readonly canAsk: boolean;
+  /** Whether stderr is a terminal whose last line may be redrawn to show progress. */
+  readonly isLively: boolean;
+  /** Whether stdin and stdout are a terminal that allows a full-screen display. */
+  readonly canRepaint: boolean;
+  /** Writes data to stdout and resolves when it is flushed. Bytes, and text for a pipe, are not escaped. */
+  print(data: string | Uint8Array): Promise<void>;
+  /** Writes a status line to stderr, unless `--quiet` is set. */
+  say(line: string): void;
+  /** Writes a footer or a suggested next step to stderr, on a terminal only. */
+  hint(line: string): void;
+  /** Writes text to stderr without a newline. It may begin with `ERASE_LINE`. */
+  writeStderr(text: string): void;
+  /** Reads the next line of stdin. Resolves to undefined at EOF. */
+  readLine(): Promise<string | undefined>;
+  /** Reads the next line of stdin with echo turned off. */
+  readSecret(): Promise<string | undefined>;
+}
+
+export interface ConsoleOptions {
+  /** Suppresses all messages except errors and prompts. */
+  readonly quiet?: boolean | undefined;
+}
+
+export const ERASE_LINE = '\r\u001b[K';
+
+export function openConsole(
+  options: ConsoleOptions = {},
+  { stdin, stdout, stderr }: Pick<NodeJS.Process, 'stdin' | 'stdout' | 'stderr'> = process,
+): Console {
+  const isTerminal = stdout.isTTY === true;
+  const isQuiet = options.quiet === true;
+  const isMoving = !isPlain(process.env);
+  const writeTalk = (text: string) => {
+    const erase = text.startsWith(ERASE_LINE) ? ERASE_LINE : '';
+    stderr.write(`${erase}${escapeControls(text.slice(erase.length))}`);
+  };
+  const say = (line: string) => (isQuiet ? undefined : void stderr.write(`${escapeControls(line)}\n`));
+  const color = wantsColor(stdout);
+  const forTerminal = (text: string) => (color ? mapBetweenColors(text, escapeControls) : escapeControls(text));
+  return {
+    get columns() {
+      return isTerminal ? stdout.columns : undefined;
+    },
+    get rows() {
+      return stdout.rows ?? DEFAULT_ROWS;
+    },
+    color,
+    canAsk: stdin.isTTY === true && stderr.isTTY === true,
+    isLively: stderr.isTTY === true && !isQuiet && isMoving,
+    canRepaint: isTerminal && stdin.isTTY === true && isMoving,
+    print: (data) =>
+      new Promise((resolve) => {
+        // A closed pipe raises the stream's error event, on which `main` exits.
+        stdout.write(isTerminal && typeof data === 'string' ? forTerminal(data) : data, () => resolve());
+      }),
+    say,
+    hint: (line) => (isTerminal && stderr.isTTY === true ? say(line) : undefined),
+    writeStderr: writeTalk,
+    readLine,
+    readSecret,
+  };
+}
+
+const DEFAULT_ROWS = 24;
+
+/** Whether animation is disabled, as it is for CI logs and screen readers. */
+function isPlain(env: NodeJS.ProcessEnv): boolean {
+  return [env.CI, env.MESOCTL_ACCESSIBLE].some((value) => value !== undefined && value !== '') || env.TERM === 'dumb';
+}
+
+async function readLine(): Promise<string | undefined> {
+  const { createInterface } = await import('node:readline');
+  // With `terminal: false`, the terminal driver edits the line and Ctrl-C still sends SIGINT.
+  const lines = createInterface({ input: process.stdin, terminal: false });
+  return new Promise((resolve) => {
+    lines.once('line', (line) => {
+      resolve(line);
+      lines.close();
+    });
+    lines.once('close', () => resolve(undefined));
+  });
+}
+
+async function readSecret(): Promise<string | undefined> {
+  // Turn off echo before the first await, so that input that a program sends immediately is hidden too.
+  if (process.stdin.isTTY) process.stdin.setRawMode(true);
+  const { createInterface } = await import('node:readline');
+  const { Writable } = await import('node:stream');
+  const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() });
+  // Use terminal mode and discard the echo. Ctrl-C then arrives as a key instead of a signal.
+  const lines = createInterface({ input: process.stdin, output: nowhere, terminal: true, historySize: 0 });
+  return new Promise((resolve) => {
+    lines.once('SIGINT', () => {
+      lines.close();
+      process.kill(process.pid, 'SIGINT');
+    });
+    lines.once('line', (line) => {
+      resolve(line);
+      lines.close();
+    });
+    lines.once('close', () => resolve(undefined));
+  });
+}

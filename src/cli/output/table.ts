@@ -1,0 +1,29 @@
+/** Small tables of plain commands: two spaces between columns, no borders, one record a line. Pure. */
+import { displayWidth, padEndTo, padStartTo, sanitize } from '../../views/text/width.js';
+
+export interface TableHead {
+  readonly head: string;
+  /** Right alignment, for numeric columns. */
+  readonly align: 'right';
+}
+
+/** Returns the header and the rows as padded lines. Empty cells are `-`, so that awk sees every field. */
+export function formatTable(
+  heads: readonly (string | TableHead)[],
+  rows: readonly (readonly string[])[],
+): readonly string[] {
+  const titles = heads.map((head) => (typeof head === 'string' ? head : head.head));
+  const cells = [titles, ...rows.map((row) => row.map((cell) => (cell === '' ? '-' : sanitize(cell))))];
+  const widths = heads.map((_, column) =>
+    cells.reduce((widest, row) => Math.max(widest, displayWidth(row[column] ?? '')), 0),
+  );
+  return cells.map((row) =>
+    row
+      .map((cell, column) => {
+        const width = widths[column] ?? 0;
+        return typeof heads[column] === 'string' ? padEndTo(cell, width) : padStartTo(cell, width);
+      })
+      .join('  ')
+      .trimEnd(),
+  );
+}

@@ -1,0 +1,39 @@
+/**
+ * Implements `security init` and `export`, which write a cluster's CA to a file for bootstrapping masters. Neither
+ * contacts a master.
+ */
+import { resolve } from 'node:path';
+import { MesoError } from '../../base/error.js';
+import { systemClock } from '../../base/system/clock.js';
+import { shellQuote } from '../../base/text/shell-word.js';
+import { defaultWorkDir } from '../../daemon/config/work-dir.js';
+import { readKeys, securityDirectory } from '../../daemon/security/key-files.js';
+import { writeSecurityFile } from '../../daemon/security/security-file.js';
+import { createCertificateAuthority } from '../../security/certificates/certificate.js';
+import type { Console } from '../output/console.js';
+
+const SECRET_FILE_WARNING = 'Whoever has this file can be a master of the cluster: keep it where only you can read it.';
+
+export async function createCaFile(out: string, console: Console): Promise<void> {
+  const authority = createCertificateAuthority({ nowMs: systemClock.now().unixMs });
+  writeSecurityFile(out, { authority, authorities: [authority.certificate] });
+  await console.print(`Made ${out}, the authority of a new cluster\n`);
+  console.say(SECRET_FILE_WARNING);
+  console.hint(`Next, on each master: mesoctl master start --peers ... --security-file ${shellQuote(out)}`);
+}
+
+/** Exports the CA from the master work directory `given`, or from the default work directory. */
+export async function exportCaFile(given: string | undefined, out: string, console: Console): Promise<void> {
+  const workDir = resolve(given ?? defaultWorkDir('master', { isRoot: process.geteuid?.() === 0, env: process.env }));
+  const keys = readKeys(workDir);
+  if (keys?.authority === undefined)
+    throw new MesoError('NOT_FOUND', `${securityDirectory(workDir)} has no authority of a cluster`, {
+      suggestions: ['run this on a master, as its user, with the --work-dir that it has'],
+    });
+  writeSecurityFile(out, { authority: keys.authority, authorities: keys.authorities });
+  await console.print(`Wrote ${out}, the authority of this cluster\n`);
+  console.say(SECRET_FILE_WARNING);
+  console.hint(
+    `After a restore whoever trusted this cluster trusts the new one: master start --security-file ${shellQuote(out)}`,
+  );
+}

@@ -1,0 +1,28 @@
+/** Formats the output of `show` commands: a headline, `label  value` fields, then titled sections. */
+import { displayWidth, padEndTo, sanitize } from '../../views/text/width.js';
+
+/** A labelled field. It is omitted if it has no value. */
+export type DetailField = readonly [label: string, value: string | undefined];
+
+export interface DetailSection {
+  readonly title: string;
+  readonly lines: readonly string[];
+}
+
+export function formatDetailFields(
+  headline: string,
+  fields: readonly DetailField[],
+  sections: readonly DetailSection[] = [],
+): string {
+  const present = fields.filter((fact): fact is readonly [string, string] => fact[1] !== undefined && fact[1] !== '');
+  const width = present.reduce((widest, [label]) => Math.max(widest, displayWidth(label)), 0);
+  const lines = [
+    sanitize(headline),
+    '',
+    ...present.map(([label, value]) => `${padEndTo(label, width)}  ${sanitize(value)}`),
+    ...sections
+      .filter(({ lines: of }) => of.length > 0)
+      .flatMap(({ title, lines: of }) => ['', title, ...of.map((line) => `  ${sanitize(line)}`)]),
+  ];
+  return `${lines.join('\n')}\n`;
+}

@@ -1,0 +1,99 @@
+/**
+ * Checks whether masters and agents can be downgraded, which requires that the older release can open their work
+ * directories.
+ */
+import { compareVersions, isBuildOf } from '../../base/release.js';
+import type * as api from '../../wire/gen/mesoctl-api.js';
+import { formatAgentCount } from './agent-count.js';
+import {
+  agentsWith,
+  agentVersions,
+  type ClusterReleases,
+  masterVersions,
+  totalAgentCount,
+} from './cluster-releases.js';
+import { formatsOf, LAST_RELEASE_WITH_OLD_FORMATS } from './formats.js';
+
+export interface DowngradeCheck {
+  readonly to: string;
+  /** Whether all these daemons can currently be downgraded. Undefined if unknown. */
+  readonly isOpen: boolean | undefined;
+  /** Whether the downgrade remains possible after all of them run the target release. */
+  readonly isLasting: boolean;
+  readonly reason: string;
+}
+
+export interface Releases {
+  /** The release of this command. */
+  readonly own: string;
+  readonly target: string;
+}
+
+const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = {
+  UNKNOWN: 'data of a later release',
+  ACCOUNTS: 'accounts',
+  CERTIFICATES: 'certificates',
+  DRIVERS: 'addresses of drivers',
+  STORE: 'the store',
+};
+const SAME_FORMAT = 'it reads the same format';
+const TOO_NEW = 'this command is older than the cluster';
+
+export function checkMasterDowngrade(cluster: ClusterReleases, { own, target }: Releases): DowngradeCheck {
+  const versions = masterVersions(cluster);
+  const to = releaseBefore(target, versions);
+  const reads = formatsOf(to, own)?.registry;
+  if (reads === undefined) return unknown(to, TOO_NEW);
+  const { registry } = cluster;
+  // The cluster never writes a format that one of its masters cannot read.
+  const atMost = Math.min(...versions.map((version) => formatsOf(version, own)?.registry ?? Number.POSITIVE_INFINITY));
+  if (registry === undefined && atMost > reads) return unknown(to, 'no leader tells the format of the registry');
+  if (registry !== undefined && registry.format > reads) {
+    const contents = registry.contents.map((content) => CONTENT_LABELS[content]).join(', ');
+    const reason = `the registry has format ${registry.format}${contents && ` (${contents})`}, ${to} reads up to ${reads}`;
+    return { to, isOpen: false, isLasting: false, reason };
+  }
+  const writes = formatsOf(target, own)?.registry;
+  if (writes !== undefined && writes <= reads) return { to, isOpen: true, isLasting: true, reason: SAME_FORMAT };
+  const what = writes === undefined ? 'something that it cannot read' : 'accounts, apps, drivers or a store';
+  return { to, isOpen: true, isLasting: false, reason: `until the registry keeps ${what}` };
+}
+
+export function checkAgentDowngrade(cluster: ClusterReleases, { own, target }: Releases): DowngradeCheck {
+  const to = releaseBefore(target, agentVersions(cluster));
+  const reads = formatsOf(to, own)?.checkpoint;
+  if (reads === undefined) return unknown(to, TOO_NEW);
+  const writtenBy = (version: string) => formatsOf(version, own)?.checkpoint;
+  const bound = totalAgentCount(agentsWith(cluster, (version) => (writtenBy(version) ?? 0) > reads));
+  if (bound > 0) {
+    const reason = `${to} refuses the checkpoint of ${formatAgentCount(bound)}; only an empty work directory goes back`;
+    return { to, isOpen: false, isLasting: false, reason };
+  }
+  const writes = writtenBy(target);
+  if (writes === undefined || agentVersions(cluster).some((version) => writtenBy(version) === undefined))
+    return unknown(to, TOO_NEW);
+  if (writtenBy(own) === reads && writes <= reads) return { to, isOpen: true, isLasting: true, reason: SAME_FORMAT };
+  const { agents } = cluster;
+  const isAllKnown =
+    agents !== undefined &&
+    agents.awaited + agents.unreachable === 0 &&
+    agents.groups.every(({ version }) => version !== undefined);
+  if (!isAllKnown) return unknown(to, 'an agent that has run a later release cannot, and not all are known');
+  if (writes <= reads) return { to, isOpen: true, isLasting: true, reason: SAME_FORMAT };
+  return {
+    to,
+    isOpen: true,
+    isLasting: false,
+    reason: 'until they are upgraded: the first start changes the checkpoint for good',
+  };
+}
+
+/** Returns the release that a downgrade would go to. `versions` is sorted newest first. */
+function releaseBefore(target: string, versions: readonly string[]): string {
+  if (versions.some((version) => compareVersions(version, target) > 0)) return target;
+  return versions.find((version) => !isBuildOf(version, target)) ?? LAST_RELEASE_WITH_OLD_FORMATS;
+}
+
+function unknown(to: string, reason: string): DowngradeCheck {
+  return { to, isOpen: undefined, isLasting: false, reason };
+}

@@ -1,0 +1,168 @@
+/**
+ * Decides which machines can be upgraded next. This module is pure.
+ *
+ * An agent must never be newer than a master. Masters therefore upgrade first, one at a time and the leader last. In a
+ * downgrade, agents go first.
+ */
+
+import { compareVersions, isBuildOf } from '../../base/release.js';
+import { sh } from '../../base/text/shell-word.js';
+import { leaderOf, majorityOf, votersOf } from '../../views/fields/cluster/member-rows.js';
+import { formatAgentCount } from './agent-count.js';
+import { findUpgradeBlockers, type UpgradeIssue } from './blockers.js';
+import {
+  type AgentGroup,
+  agentsWith,
+  agentVersions,
+  type ClusterReleases,
+  masterVersions,
+  newestFirst,
+  totalAgentCount,
+  type UpgradeMachine,
+} from './cluster-releases.js';
+import { checkAgentDowngrade, checkMasterDowngrade, type DowngradeCheck } from './downgrade-check.js';
+
+export interface UpgradeQuery {
+  /** The release of this command. */
+  readonly own: string;
+  /** The target release. Defaults to the newest known release. */
+  readonly to?: string | undefined;
+  readonly machine?: UpgradeMachine | undefined;
+}
+
+export type UpgradeStep =
+  | {
+      readonly kind: 'masters';
+      /** The masters that may go next, one at a time. */
+      readonly names: readonly string[];
+      /** A master that can take over leadership. Set when the leader is next. */
+      readonly transferTo?: string | undefined;
+      /** True if stopping one master loses the quorum. */
+      readonly pauses: boolean;
+    }
+  | { readonly kind: 'agents'; readonly groups: readonly AgentGroup[] };
+
+interface Decision {
+  /** Whether to proceed. Unlike WAIT, REFUSED does not change with time. */
+  readonly verdict: 'GO' | 'DONE' | 'WAIT' | 'REFUSED';
+  /** The reasons for WAIT or REFUSED. */
+  readonly reasons: readonly UpgradeIssue[];
+  /**
+   * The next step for the whole cluster, even if one machine was named. Undefined if the upgrade is blocked or
+   * complete.
+   */
+  readonly next?: UpgradeStep | undefined;
+}
+
+export interface UpgradeEvaluation extends Decision {
+  readonly target: string;
+  readonly warnings: readonly UpgradeIssue[];
+  readonly back: { readonly masters: DowngradeCheck; readonly agents: DowngradeCheck };
+}
+
+export function evaluateUpgrade(cluster: ClusterReleases, { own, to, machine }: UpgradeQuery): UpgradeEvaluation {
+  const known = newestFirst([own, ...masterVersions(cluster), ...agentVersions(cluster)]);
+  const target = to ?? known[0] ?? own;
+  const back = {
+    masters: checkMasterDowngrade(cluster, { own, target }),
+    agents: checkAgentDowngrade(cluster, { own, target }),
+  };
+  const about = { target, back, warnings: findWarnings(cluster, target, known) };
+  const refusals = findRefusals(cluster, target, back);
+  if (refusals.length > 0) return { ...about, verdict: 'REFUSED', reasons: refusals };
+  const blockers = findUpgradeBlockers(cluster);
+  if (blockers.length > 0) return { ...about, verdict: 'WAIT', reasons: blockers };
+  const next = nextStep(cluster, target);
+  return { ...about, ...(machine === undefined ? decideAll(next) : decideOne(machine, next, cluster, target)) };
+}
+
+function nextStep(cluster: ClusterReleases, target: string): UpgradeStep | undefined {
+  const newer = agentsWith(cluster, (version) => compareVersions(version, target) > 0);
+  if (newer.length > 0) return { kind: 'agents', groups: newer };
+  const { masters } = cluster;
+  const left = masters.map(({ member }) => member).filter(({ version = '' }) => !isBuildOf(version, target));
+  const voters = votersOf(masters).length;
+  const pauses = voters - 1 < majorityOf(voters);
+  const standbys = left.filter(({ leader }) => !leader).map(({ name }) => name);
+  if (standbys.length > 0) return { kind: 'masters', names: standbys, pauses };
+  if (left.length > 0) {
+    const transferTo = pauses ? undefined : masters.find(({ member }) => !member.leader)?.member.name;
+    return { kind: 'masters', names: left.map(({ name }) => name), transferTo, pauses };
+  }
+  const groups = agentsWith(cluster, (version) => !isBuildOf(version, target));
+  return groups.length === 0 ? undefined : { kind: 'agents', groups };
+}
+
+function decideAll(next: UpgradeStep | undefined): Decision {
+  if (next === undefined) return { verdict: 'DONE', reasons: [] };
+  if (next.kind === 'masters' || next.groups.some(({ connected }) => connected > 0))
+    return { verdict: 'GO', reasons: [], next };
+  return wait('AGENT_AWAY', `what is left is disconnected: ${formatAgentCount(totalAgentCount(next.groups))}`);
+}
+
+function decideOne(
+  machine: UpgradeMachine,
+  next: UpgradeStep | undefined,
+  cluster: ClusterReleases,
+  target: string,
+): Decision {
+  const { name } = machine;
+  if (machine.kind === 'agent' && machine.isAway) return { ...wait('AGENT_AWAY', `${name} is not connected`), next };
+  const { version = '' } =
+    machine.kind === 'agent' ? machine : (cluster.masters.find(({ member }) => member.name === name)?.member ?? {});
+  if (next === undefined || isBuildOf(version, target)) return { verdict: 'DONE', reasons: [], next };
+  const isNext =
+    next.kind === 'masters'
+      ? machine.kind === 'master' && next.names.includes(name)
+      : machine.kind === 'agent' && next.groups.some((group) => group.version === version);
+  if (isNext) return { verdict: 'GO', reasons: [], next };
+  if (next.kind === 'agents') return { ...wait('NOT_ITS_TURN', `agents that are newer than ${target} go first`), next };
+  const leads = machine.kind === 'master' && leaderOf(cluster.masters)?.name === name;
+  const first = next.names.join(', ');
+  const message = leads
+    ? `${name} leads: upgrade ${first} first, or ${sh`mesoctl master transfer ${next.names.slice(0, 1)}`}`
+    : `masters go first: ${first}`;
+  return { ...wait('NOT_ITS_TURN', message), next };
+}
+
+function wait(code: string, message: string): Decision {
+  return { verdict: 'WAIT', reasons: [{ code, message }] };
+}
+
+/** Finds downgrades in which the target release could not open the existing work directories. */
+function findRefusals(
+  cluster: ClusterReleases,
+  target: string,
+  back: UpgradeEvaluation['back'],
+): readonly UpgradeIssue[] {
+  const versions = { masters: masterVersions(cluster), agents: agentVersions(cluster) };
+  return (['masters', 'agents'] as const)
+    .filter((kind) => back[kind].isOpen === false && versions[kind].some((one) => compareVersions(one, target) > 0))
+    .map((kind) => ({ code: 'NO_WAY_BACK', message: `${kind} cannot go back to ${target}` }));
+}
+
+function findWarnings(cluster: ClusterReleases, target: string, known: readonly string[]): readonly UpgradeIssue[] {
+  const warnings: UpgradeIssue[] = [];
+  const oldest = masterVersions(cluster).at(-1);
+  const ahead = totalAgentCount(
+    agentsWith(cluster, (version) => oldest !== undefined && compareVersions(version, oldest) > 0),
+  );
+  if (ahead > 0)
+    warnings.push({
+      code: 'AGENTS_NEWER',
+      message: `a master runs ${oldest}, which is older than ${formatAgentCount(ahead)}`,
+    });
+  const others = known.filter((version) => compareVersions(version, target) === 0 && !isBuildOf(version, target));
+  if (others.length > 0)
+    warnings.push({
+      code: 'ORDER_UNKNOWN',
+      message: `whether ${target} is newer than ${others.join(', ')} is not known: --to chooses the build`,
+    });
+  const unreachable = cluster.agents?.unreachable ?? 0;
+  if (unreachable > 0)
+    warnings.push({
+      code: 'AGENTS_UNREACHABLE',
+      message: `unreachable, and so not judged: ${formatAgentCount(unreachable)}`,
+    });
+  return warnings;
+}

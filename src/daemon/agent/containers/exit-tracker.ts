@@ -1,0 +1,63 @@
+/** Provides the exit status of task and executor containers to API clients. The core does not retain it. */
+import type { ContainerTermination } from '../../../runtime/containerizer.js';
+import { type Deferred, deferred } from '../../../runtime/util/deferred.js';
+import type { ContainerView } from '../core/model/view.js';
+import { type ContainerExit, toContainerExit } from './container-exit.js';
+
+const POLL_INTERVAL_MS = 500;
+const MAX_REMEMBERED = 1_000;
+
+export class ContainerExitTracker {
+  readonly #ends = new Map<string, Deferred<ContainerExit>>();
+  /** Recent exits, oldest first. */
+  readonly #past = new Map<string, ContainerExit>();
+
+  /** Waits for the exit of a container that the core considers running. */
+  of(containerId: string): Promise<ContainerExit> {
+    return this.#endOf(containerId).promise;
+  }
+
+  /** Waits for the exit of a task group's parent container. It has no process to report an exit, so this polls. */
+  waitForGroupExit(container: Pick<ContainerView, 'id' | 'phase'>): Promise<ContainerExit> {
+    const isWatched = this.#ends.has(container.id);
+    const end = this.#endOf(container.id);
+    if (isWatched) return end.promise;
+    const timer = setInterval(() => {
+      if (container.phase !== 'over') return;
+      clearInterval(timer);
+      this.#ends.delete(container.id);
+      end.resolve({ exit_status: 0 });
+    }, POLL_INTERVAL_MS).unref();
+    return end.promise;
+  }
+
+  /**
+   * Publishes an exit to waiting clients. `processed` settles once the core has processed it, after which no new waits
+   * arrive.
+   */
+  tell(termination: ContainerTermination, processed: Promise<void>): void {
+    const { containerId } = termination;
+    const end = toContainerExit(termination);
+    this.#endOf(containerId).resolve(end);
+    this.#past.set(containerId, end);
+    const [oldest] = this.#past.keys();
+    if (this.#past.size > MAX_REMEMBERED && oldest !== undefined) this.#past.delete(oldest);
+    const forget = () => void this.#ends.delete(containerId);
+    processed.then(forget, forget);
+  }
+
+  /** Returns an exit recorded since the agent started, unless it has been evicted. */
+  findPast(containerId: string): ContainerExit | undefined {
+    return this.#past.get(containerId);
+  }
+
+  forget(containerId: string): void {
+    this.#past.delete(containerId);
+  }
+
+  #endOf(containerId: string): Deferred<ContainerExit> {
+    const end = this.#ends.get(containerId) ?? deferred<ContainerExit>();
+    this.#ends.set(containerId, end);
+    return end;
+  }
+}

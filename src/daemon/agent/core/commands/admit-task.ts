@@ -1,0 +1,103 @@
+/**
+ * Adds a task to a generated, running or newly launched executor. A rejected task is recorded too, because its terminal
+ * update must be retried until acknowledged.
+ */
+import type * as mesos from '../../../../wire/gen/mesos.js';
+import { addToExecutor } from '../executors/deliver.js';
+import { launchExecutor } from '../executors/launch.js';
+import { type ContainerRun, createContainerRun, createEndedContainer } from '../model/container-run.js';
+import { createExecutorRun, type ExecutorRun, isBuiltIn } from '../model/executor-run.js';
+import { addTask, type FrameworkRecord } from '../model/framework.js';
+import { createTaskRun } from '../model/task-run.js';
+import { type AgentState, freshContainerId } from '../step/context.js';
+import type { TaskContext } from '../tasks/context.js';
+import { reportTaskStatus } from '../tasks/report.js';
+import type { TaskOutcome } from '../tasks/task-outcome.js';
+import type { UnknownTask } from '../tasks/unknown.js';
+
+interface IncomingTask {
+  readonly frameworkId: string;
+  readonly taskId: string;
+  readonly executor: mesos.ExecutorInfo | undefined;
+  /** Whether a new executor may be launched for the task. */
+  readonly isNew: boolean;
+}
+
+/** Returns why the task cannot be added to its executor, or undefined if it can. */
+export function findExecutorConflict(
+  { frameworks }: AgentState,
+  { executor, frameworkId, isNew, taskId }: IncomingTask,
+): Pick<UnknownTask, 'reason' | 'message'> | undefined {
+  const reason = 'REASON_EXECUTOR_TERMINATED';
+  const known = frameworks.get(frameworkId)?.executors.get(executor?.executor_id.value ?? taskId);
+  if (known !== undefined && (known.info === undefined) !== (executor === undefined))
+    return { reason, message: `A command task and an executor cannot both have the id '${known.executorId}'` };
+  if (known === undefined || known.container.phase === 'over')
+    return isNew || executor === undefined ? undefined : { reason, message: 'The executor is not there any more' };
+  return known.container.kill === undefined ? undefined : { reason, message: 'The executor is shutting down' };
+}
+
+export interface AdmittedTask {
+  readonly info: mesos.TaskInfo;
+  readonly executor: mesos.ExecutorInfo | undefined;
+  /** The terminal outcome of a task that was rejected before launch. */
+  readonly refusal: TaskOutcome | undefined;
+  readonly group: string | undefined;
+}
+
+/**
+ * Records and launches a task that passed `findExecutorConflict`. Under the built-in executor, the caller launches the group
+ * once all its tasks are recorded.
+ */
+export function admitTask(
+  context: TaskContext,
+  framework: FrameworkRecord,
+  { executor: executorInfo, group, info, refusal }: AdmittedTask,
+): void {
+  const executorId = (executorInfo?.executor_id ?? info.task_id).value;
+  const known = framework.executors.get(executorId);
+  const isThere = known !== undefined && known.container.phase !== 'over';
+  const executor = isThere ? known : beginExecutor(context, framework, { executorId, info: executorInfo });
+  const home = containerForTask(context, executor, refusal !== undefined && isThere);
+  const isCommand = executorInfo === undefined;
+  const task = createTaskRun({ info, container: home, group, isCommand, launchedAtMs: context.now.unixMs });
+  addTask(framework, executor, task);
+  if (refusal !== undefined) {
+    home.phase = 'over';
+    if (!isThere) executor.container.phase = 'over';
+    context.out.saveExecutor(executor, 'machine');
+    reportTaskStatus(context, task, refusal);
+  } else if (isBuiltIn(executor)) return;
+  else if (isThere) addToExecutor(context, framework, executor, task);
+  else launchExecutor(context, framework, executor);
+}
+
+/**
+ * Returns the task's container. With `isApart`, a rejected task gets a placeholder instead of its running executor's
+ * container.
+ */
+function containerForTask(context: TaskContext, executor: ExecutorRun, isApart: boolean): ContainerRun {
+  const { container } = executor;
+  if (isBuiltIn(executor))
+    return createContainerRun({ ...container, id: freshContainerId(context), parentId: container.id });
+  return isApart ? createEndedContainer({ ...container, id: freshContainerId(context) }) : container;
+}
+
+/** Creates an executor. If it replaces an exited one, it inherits that executor's unacknowledged tasks. */
+function beginExecutor(
+  context: TaskContext,
+  framework: FrameworkRecord,
+  { executorId, info }: { readonly executorId: string; readonly info: mesos.ExecutorInfo | undefined },
+): ExecutorRun {
+  const before = framework.executors.get(executorId);
+  const containerId = freshContainerId(context);
+  const executor = createExecutorRun({ frameworkId: framework.id, executorId, containerId, info });
+  for (const [taskId, task] of before?.tasks ?? []) executor.tasks.set(taskId, task);
+  if (before !== undefined) {
+    const { container, frameworkId } = before;
+    const run = { frameworkId, executorId, containerId: container.id, over: 'run' } as const;
+    context.out.emit({ type: 'now', kind: 'retire-sandbox', ...run });
+  }
+  framework.executors.set(executorId, executor);
+  return executor;
+}

@@ -1,0 +1,112 @@
+/**
+ * Handles the master's task and executor commands other than RunTasks. Handlers never fail; invalid commands are
+ * ignored.
+ */
+import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import type * as mesos from '../../../../wire/gen/mesos.js';
+import { sendToExecutor } from '../executors/send.js';
+import { killGraceMs, stopExecutor, stopTask } from '../executors/stop.js';
+import { completeTask } from '../executors/termination.js';
+import { isExecutorConnected } from '../model/executor-program.js';
+import { type FrameworkRecord, hasCapability } from '../model/framework.js';
+import type { TaskContext } from '../tasks/context.js';
+import { answerUnknownTask } from '../tasks/unknown.js';
+
+export function killTask(context: TaskContext, message: link.KillTask): void {
+  const frameworkId = message.framework_id.value;
+  const taskId = message.task_id.value;
+  const framework = context.state.frameworks.get(frameworkId);
+  if (framework === undefined) {
+    context.out.log('warn', 'kill for an unknown framework ignored', { frameworkId, taskId });
+    return;
+  }
+  const task = framework.tasks.get(taskId);
+  if (task !== undefined)
+    stopTask(context, task, {
+      cause: 'SCHEDULER',
+      graceMs: killGraceMs(context, task, message.kill_policy),
+      policy: message.kill_policy,
+    });
+  else
+    answerUnknownTask(context, {
+      frameworkId,
+      taskId,
+      partitionAware: hasCapability(framework.info, 'PARTITION_AWARE'),
+      reason: 'REASON_EXECUTOR_TERMINATED',
+      message: 'Cannot find executor',
+    });
+}
+
+export function acknowledgeUpdate(context: TaskContext, message: link.AcknowledgeUpdate): void {
+  const frameworkId = message.framework_id.value;
+  const taskId = message.task_id.value;
+  const outcome = context.streams.acknowledge(frameworkId, taskId, message.uuid);
+  const task = context.state.frameworks.get(frameworkId)?.tasks.get(taskId);
+  if (outcome === 'ignored') context.out.log('debug', 'acknowledgement of no pending update', { frameworkId, taskId });
+  else if (outcome === 'finished' && task !== undefined) completeTask(context, task);
+}
+
+export function reconcileTasks(context: TaskContext, message: link.ReconcileTasks): void {
+  for (const task of message.tasks ?? []) {
+    const frameworkId = task.framework_id.value;
+    const taskId = task.task_id.value;
+    if (context.state.frameworks.get(frameworkId)?.tasks.has(taskId) === true) continue;
+    answerUnknownTask(context, {
+      frameworkId,
+      taskId,
+      partitionAware: task.partition_aware === true,
+      reason: 'REASON_RECONCILIATION',
+      message: 'Reconciliation: task unknown to the agent',
+    });
+  }
+}
+
+/** Kills the tasks of a framework that the master has removed, without sending status updates. */
+export function shutdownFramework(context: TaskContext, frameworkId: string): void {
+  const framework = context.state.frameworks.get(frameworkId);
+  context.streams.closeFramework(frameworkId);
+  if (framework === undefined) return;
+  framework.terminating = true;
+  endTasksOf(context, framework);
+}
+
+/** Stops a terminating framework's executors and completes its exited tasks. */
+export function endTasksOf(context: TaskContext, framework: FrameworkRecord): void {
+  for (const task of [...framework.tasks.values()]) if (task.container.phase === 'over') completeTask(context, task);
+  for (const executor of [...framework.executors.values()]) stopExecutor(context, executor, 'FRAMEWORK_REMOVED');
+}
+
+export function shutdownExecutor(context: TaskContext, message: link.ShutdownExecutor): void {
+  const frameworkId = message.framework_id.value;
+  const executorId = message.executor_id.value;
+  const executor = context.state.frameworks.get(frameworkId)?.executors.get(executorId);
+  if (executor === undefined)
+    context.out.log('warn', 'shutdown of an unknown executor ignored', { frameworkId, executorId });
+  else stopExecutor(context, executor, 'SCHEDULER');
+}
+
+/** Stores the new FrameworkInfo and resends pending updates, because the scheduler has connected. */
+export function updateFramework(context: TaskContext, info: mesos.FrameworkInfo): void {
+  const framework = context.state.frameworks.get(info.id?.value ?? '');
+  if (framework === undefined) return;
+  framework.info = info;
+  context.out.persist({ kind: 'put-framework', framework: { framework_info: info } }, 'machine');
+  context.streams.resume(framework.id);
+}
+
+/**
+ * Forwards a scheduler's message to its executor on a best-effort basis. Command executors receive none
+ * (docs/protocol.md#how-tasks-end).
+ */
+export function passMessage(context: TaskContext, message: link.FrameworkMessage): void {
+  const frameworkId = message.framework_id.value;
+  const executorId = message.executor_id.value;
+  const program = context.state.frameworks.get(frameworkId)?.executors.get(executorId)?.program;
+  if (program !== undefined && isExecutorConnected(program)) {
+    context.state.passedMessages += 1;
+    sendToExecutor(context, program, { type: 'MESSAGE', message: { data: message.data } });
+    return;
+  }
+  context.state.ignoredMessages += 1;
+  context.out.log('debug', 'message to an executor that does not listen ignored', { frameworkId, executorId });
+}

@@ -1,0 +1,182 @@
+/** Handles RunTasks: accepts each task or immediately reports why it is rejected. */
+import { effectiveTask } from '../../../../runtime/validation/effective-task.js';
+import { findTaskRejection } from '../../../../runtime/validation/task-rejection.js';
+import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import type * as mesos from '../../../../wire/gen/mesos.js';
+import { launchMembers } from '../executors/groups.js';
+import { sendExecutorExited, UNKNOWN_STATUS } from '../executors/send.js';
+import { isBuiltIn } from '../model/executor-run.js';
+import { createFramework, type FrameworkRecord, hasCapability } from '../model/framework.js';
+import { type AgentState, freshContainerId } from '../step/context.js';
+import { liveTasksOf } from '../step/live.js';
+import type { TaskContext } from '../tasks/context.js';
+import type { TaskOutcome } from '../tasks/task-outcome.js';
+import { answerUnknownTask, type UnknownTask } from '../tasks/unknown.js';
+import { admitTask, findExecutorConflict } from './admit-task.js';
+import { authorizeTaskLaunch } from './authorize-task.js';
+
+export function runTasks(context: TaskContext, message: link.RunTasks): void {
+  const { out, state } = context;
+  const frameworkId = message.framework_info.id?.value;
+  if (frameworkId === undefined || state.ending !== undefined) {
+    out.log('warn', 'tasks ignored', { frameworkId, ending: state.ending?.why });
+    return;
+  }
+  if (state.frameworks.get(frameworkId)?.terminating === true) {
+    out.log('warn', 'tasks of a framework that is shutting down ignored', { frameworkId });
+    return;
+  }
+  const why = findBatchRejection(state, message);
+  if (why !== undefined) {
+    refuseAll(context, message, why);
+    reportUnlaunchedExecutor(context, message);
+    return;
+  }
+  const { tasks = [] } = message;
+  const refusals = tasks.map((info) => authorizeTaskLaunch(context, message, info) ?? refusalOf(message, info));
+  // A group is accepted or rejected as a whole.
+  const ofGroup = message.group ? refusals.find((refusal) => refusal !== undefined) : undefined;
+  // The group id is random, because task ids may be reused while a terminal update is unacknowledged.
+  const group = message.group ? freshContainerId(context) : undefined;
+  const isTaken = (info: mesos.TaskInfo, i: number) =>
+    takeTask(context, message, { frameworkId, info, group, refusal: ofGroup ?? refusals[i] });
+  const [isBegun] = tasks.map(isTaken);
+  if (group !== undefined) launchEntered(context, message, group);
+  // A launched executor's exit is reported through the normal path, even if it was immediate.
+  if (isBegun !== true) reportUnlaunchedExecutor(context, message);
+}
+
+/** Returns a reason to reject all tasks of the message, if there is one. */
+function findBatchRejection(
+  { drain, frameworks, full }: AgentState,
+  { framework_info, group, tasks = [] }: link.RunTasks,
+): Pick<UnknownTask, 'reason' | 'message'> | undefined {
+  if (drain !== undefined)
+    return { reason: 'REASON_AGENT_DRAINING', message: 'The agent is draining: it takes no tasks' };
+  if (full !== undefined)
+    return {
+      reason: 'REASON_CONTAINER_LAUNCH_FAILED',
+      message: `The agent takes no tasks until there is room: ${full}`,
+    };
+  // If an acknowledgement was lost, an old task with the same id remains. Ignoring only the duplicate would launch a
+  // partial group.
+  const known = frameworks.get(framework_info.id?.value ?? '')?.tasks;
+  const isHere = group ? tasks.find(({ task_id }) => known?.has(task_id.value)) : undefined;
+  if (isHere === undefined) return undefined;
+  const message = `An earlier task '${isHere.task_id.value}' is still here: its group cannot come`;
+  return { reason: 'REASON_TASK_GROUP_INVALID', message };
+}
+
+/** Launches a recorded group under the built-in executor. Custom executors were handled as each task was added. */
+function launchEntered(context: TaskContext, { executor, framework_info }: link.RunTasks, group: string): void {
+  const framework = context.state.frameworks.get(framework_info.id?.value ?? '');
+  const run = framework?.executors.get(executor?.executor_id.value ?? '');
+  if (framework === undefined || run === undefined || !isBuiltIn(run)) return;
+  const tasks = liveTasksOf(run).filter((task) => task.group === group);
+  if (tasks.length > 0) launchMembers(context, framework, run, tasks);
+}
+
+/**
+ * Reports an exit for an executor that was never launched, because the master accounts for it from the moment it sends
+ * the launch.
+ */
+function reportUnlaunchedExecutor(
+  context: TaskContext,
+  { executor, framework_info, launch_executor }: link.RunTasks,
+): void {
+  const frameworkId = framework_info.id?.value ?? '';
+  if (executor === undefined || !launch_executor) return;
+  const { executor_id } = executor;
+  const known = context.state.frameworks.get(frameworkId)?.executors.get(executor_id.value);
+  const isLive = known?.info !== undefined && known.container.phase !== 'over';
+  if (!isLive)
+    sendExecutorExited(context, { framework_id: { value: frameworkId }, executor_id, status: UNKNOWN_STATUS });
+}
+
+interface OfferedTask {
+  readonly frameworkId: string;
+  readonly info: mesos.TaskInfo;
+  readonly group: string | undefined;
+  /** The terminal outcome of a task that was rejected before launch. */
+  readonly refusal: TaskOutcome | undefined;
+}
+
+/**
+ * Accepts one task. Returns false, and launches no executor, if the task is a duplicate or was rejected with a status
+ * update.
+ */
+function takeTask(context: TaskContext, message: link.RunTasks, offered: OfferedTask): boolean {
+  const { frameworkId, group, info, refusal } = offered;
+  const { out, state, streams } = context;
+  const taskId = info.task_id.value;
+  if (state.frameworks.get(frameworkId)?.tasks.has(taskId) === true) {
+    out.log('warn', 'task that is already here ignored', { frameworkId, taskId });
+    return false;
+  }
+  const { executor, framework_info: framework, tasks: [first] = [] } = message;
+  const isNew = refusal !== undefined || (message.launch_executor && info === first);
+  const conflict = findExecutorConflict(state, { frameworkId, taskId, executor, isNew });
+  if (conflict !== undefined) {
+    const partitionAware = hasCapability(framework, 'PARTITION_AWARE');
+    answerUnknownTask(context, { frameworkId, taskId, partitionAware, ...conflict });
+    return false;
+  }
+  const { ignored } = effectiveTask(info, executor, context.options.isolation);
+  if (refusal === undefined && ignored.length > 0)
+    out.log('warn', 'task has fields that have no effect on this agent', {
+      frameworkId,
+      taskId,
+      fields: ignored.join('; '),
+    });
+  // Discard any pending "unknown task" update for this id, which is now outdated.
+  streams.close(frameworkId, taskId);
+  admitTask(context, admitFramework(context, frameworkId, framework), {
+    info,
+    executor,
+    refusal,
+    group,
+  });
+  return refusal === undefined;
+}
+
+/** Rejects all tasks of the message without checkpointing them. */
+function refuseAll(
+  context: TaskContext,
+  { framework_info: framework, tasks = [] }: link.RunTasks,
+  why: Pick<UnknownTask, 'reason' | 'message'>,
+): void {
+  const frameworkId = framework.id?.value ?? '';
+  const isHere = (taskId: string) => context.state.frameworks.get(frameworkId)?.tasks.has(taskId) === true;
+  for (const { task_id } of tasks.filter(({ task_id: { value } }) => !isHere(value)))
+    answerUnknownTask(context, {
+      frameworkId,
+      taskId: task_id.value,
+      partitionAware: hasCapability(framework, 'PARTITION_AWARE'),
+      ...why,
+    });
+}
+
+function admitFramework({ out, state }: TaskContext, id: string, info: mesos.FrameworkInfo): FrameworkRecord {
+  const known = state.frameworks.get(id);
+  if (known !== undefined) return known;
+  const framework = state.completedFrameworks.get(id) ?? createFramework(id, info);
+  framework.info = info;
+  state.completedFrameworks.delete(id);
+  state.frameworks.set(id, framework);
+  out.persist({ kind: 'put-framework', framework: { framework_info: info } }, 'machine');
+  return framework;
+}
+
+function refusalOf(message: link.RunTasks, info: mesos.TaskInfo): TaskOutcome | undefined {
+  const why = findTaskRejection(message, info);
+  return why === undefined ? undefined : failed(why);
+}
+
+function failed(why: string): TaskOutcome {
+  return {
+    state: 'TASK_FAILED',
+    source: 'SOURCE_AGENT',
+    reason: 'REASON_CONTAINER_LAUNCH_FAILED',
+    message: `Failed to launch container: ${why}`,
+  };
+}

@@ -1,0 +1,52 @@
+/**
+ * Handles resource exhaustion on the host. The agent keeps its tasks, rejects new ones and notifies the master, which
+ * stops offering its resources. The state is not checkpointed; the next process measures again.
+ */
+import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import type { AgentEvent } from '../protocol.js';
+import { type Context, sendWhenDurable } from '../step/context.js';
+
+export function updateResourcePressure(
+  context: Context,
+  event: Extract<AgentEvent, { readonly kind: 'machine-full' }>,
+): void {
+  const { out, state } = context;
+  const isRepeat = state.full === event.full;
+  if (!isRepeat) setFull(context, event.full);
+  if (event.full === undefined) return;
+  if (isRepeat) retireEndedSandboxes(context);
+  // Other messages wait for the blocked commit. This one also carries the total resources, which an operation may have changed without being durable.
+  if (event.isCheckpointBlocked === true && state.registered && state.operations.size === 0)
+    out.emit({ type: 'now', kind: 'send', frame: { update_agent: buildUpdateAgent(context) } });
+}
+
+/**
+ * Normally a sandbox can be collected once its task's exit is acknowledged. An agent that stays full cannot wait for that: the scheduler may be away, and
+ * reporting the exit may need the very space that the sandbox takes.
+ */
+function retireEndedSandboxes({ out, state }: Context): void {
+  for (const { executors } of state.frameworks.values())
+    for (const { container, executorId, frameworkId } of executors.values())
+      if (container.phase === 'over')
+        out.emit({
+          type: 'now',
+          kind: 'retire-sandbox',
+          frameworkId,
+          executorId,
+          containerId: container.id,
+          over: 'run',
+        });
+}
+
+function setFull(context: Context, full: string | undefined): void {
+  const { out, state } = context;
+  state.full = full;
+  if (full === undefined) out.log('info', 'the machine has room again, taking tasks', {});
+  else out.log('warn', 'the machine is full, taking no tasks until there is room', { reason: full });
+  if (state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgent(context) });
+}
+
+/** Builds the UpdateAgent message with the total resources and any exhausted host resource. */
+export function buildUpdateAgent({ state }: Context): link.UpdateAgent {
+  return { total_resources: state.total.toWire(), ...(state.full === undefined ? {} : { full: state.full }) };
+}

@@ -1,0 +1,36 @@
+/**
+ * Offers allocated but idle resources as revocable, in addition to the agent's total. oversubscription/ decides the
+ * amount and which executors to preempt. The amount is sent to the master but not checkpointed; the next process
+ * measures again. See docs/protocol.md#oversubscription.
+ */
+import type { Resources } from '../../../../offers/resources/resources.js';
+import { destroyExecutor } from '../executors/stop.js';
+import type { AgentEvent } from '../protocol.js';
+import { type Context, sendWhenDurable } from '../step/context.js';
+import type { TaskContext } from '../tasks/context.js';
+import { buildUpdateAgent } from './resource-pressure.js';
+
+/**
+ * Sets the revocable total. If it is below current use, nothing more is offered until enough revocable tasks terminate.
+ */
+export function updateRevocableResources(context: Context, resources: Resources): void {
+  const { out, state } = context;
+  if (resources.equals(state.lent)) return;
+  state.total = state.total.subtract(state.lent).add(resources);
+  state.lent = resources;
+  out.log('info', 'lends what its tasks do not use', { resources: resources.toString() });
+  if (state.registered) sendWhenDurable(context, { update_agent: buildUpdateAgent(context) });
+}
+
+export function preempt(context: TaskContext, order: Extract<AgentEvent, { readonly kind: 'preempt' }>): void {
+  const { containerId, executorId, frameworkId, message } = order;
+  const { out, state } = context;
+  const framework = state.frameworks.get(frameworkId);
+  const executor = framework?.executors.get(executorId);
+  if (executor === undefined || framework?.terminating === true) return;
+  const { container } = executor;
+  if (container.id !== containerId || container.phase === 'over' || container.kill !== undefined) return;
+  state.preemptions += 1;
+  out.log('warn', 'an executor has to give back what it was lent', { frameworkId, executorId, reason: message });
+  destroyExecutor(context, executor, { cause: 'PREEMPTED', message });
+}

@@ -1,0 +1,27 @@
+/** Builds the `TaskLocation` that the shell needs to run a process for a task. */
+import { type EffectiveTask, effectiveTask } from '../../../../runtime/validation/effective-task.js';
+import { namedNetworks } from '../../../../wire/named-networks.js';
+import type { FrameworkRecord } from '../model/framework.js';
+import type { TaskRun } from '../model/task-run.js';
+import type { TaskLocation } from '../protocol.js';
+import type { Context } from './context.js';
+
+/** Returns the task and its executor without the fields that have no effect on this agent. */
+export function effectiveOf({ options, state }: Context, { executorId, frameworkId, info }: TaskRun): EffectiveTask {
+  return effectiveTask(info, state.frameworks.get(frameworkId)?.executors.get(executorId)?.info, options.isolation);
+}
+
+export function taskLocationOf(context: Context, framework: Pick<FrameworkRecord, 'info'>, run: TaskRun): TaskLocation {
+  const { executorId } = run;
+  const { id, parentId } = run.container;
+  const { executor, task } = effectiveOf(context, run);
+  const { container, resources = [] } = executor ?? {};
+  const outer = { executorId, networks: namedNetworks(container), hostname: container?.hostname, resources };
+  return {
+    containerId: id,
+    agentId: context.state.agentInfo.id?.value ?? '',
+    framework: framework.info,
+    task,
+    ...(parentId === undefined ? {} : { within: { ...outer, containerId: parentId } }),
+  };
+}

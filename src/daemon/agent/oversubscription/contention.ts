@@ -1,0 +1,72 @@
+/** Detects when revocable tasks cause CPU or memory contention, and chooses the executor to preempt. */
+import type { CpuAndMemory, ExecutorAllocation } from './allocations.js';
+
+/** Fraction of free memory below which it could run out before the next sample. */
+const NO_MEMORY = 0.05;
+/**
+ * Memory is also low if less than `LITTLE_MEMORY` is free while processes stall for more than `LONG_MEMORY_WAIT` of the
+ * time.
+ */
+const LITTLE_MEMORY = 0.2;
+const LONG_MEMORY_WAIT = 0.1;
+/**
+ * A task is starved if it waits for a CPU more than `LONG_CPU_WAIT` of the time and gets less than `ENOUGH_CPUS` of its
+ * allocation.
+ */
+const LONG_CPU_WAIT = 0.25;
+const ENOUGH_CPUS = 0.9;
+/** Executors that use less than this are not worth preempting. */
+const MIN_VICTIM_USAGE: CpuAndMemory = { cpus: 0.05, memMb: 8 };
+
+export interface ResourceContention {
+  readonly of: keyof CpuAndMemory;
+  /** A human-readable reason, with the measurements. */
+  readonly why: string;
+}
+
+export interface MemoryState {
+  readonly memMb: number;
+  readonly freeMemMb: number;
+  /** Fraction of the time since the last sample in which some process was stalled on memory. */
+  readonly waited: number;
+}
+
+export function findMemoryPressure({ freeMemMb, memMb, waited }: MemoryState): ResourceContention | undefined {
+  const part = freeMemMb / memMb;
+  const isShort = part < NO_MEMORY || (part < LITTLE_MEMORY && waited > LONG_MEMORY_WAIT);
+  if (!isShort) return undefined;
+  const waits = waited > LONG_MEMORY_WAIT ? `, and tasks waited for it ${percent(waited)} of the time` : '';
+  return { of: 'memMb', why: `${Math.round(freeMemMb)} of ${Math.round(memMb)} MB memory were free${waits}` };
+}
+
+/** An executor's usage since the previous sample. */
+export interface ExecutorUsageSample {
+  readonly tenant: ExecutorAllocation;
+  /** Average cores and current memory in MB. */
+  readonly used: CpuAndMemory;
+  /** Fraction of the time spent waiting for a CPU. */
+  readonly waited: number;
+}
+
+export function findCpuStarvation(samples: readonly ExecutorUsageSample[]): ResourceContention | undefined {
+  const heldBack = samples.find(
+    ({ tenant: { firm }, used, waited }) => waited > LONG_CPU_WAIT && used.cpus < ENOUGH_CPUS * firm.cpus,
+  );
+  if (heldBack === undefined) return undefined;
+  const { tenant, used, waited } = heldBack;
+  const got = `${used.cpus.toFixed(1)} of ${tenant.firm.cpus} cpus`;
+  return { of: 'cpus', why: `a task got ${got} and waited ${percent(waited)} of the time` };
+}
+
+/** Returns the revocable executor that uses most of the scarce resource, or undefined if no preemption would help. */
+export function choosePreemptionVictim(
+  { of }: ResourceContention,
+  samples: readonly ExecutorUsageSample[],
+): ExecutorAllocation | undefined {
+  const candidates = samples.filter(({ tenant, used }) => tenant.isLent && used[of] >= MIN_VICTIM_USAGE[of]);
+  return candidates.toSorted((one, other) => other.used[of] - one.used[of])[0]?.tenant;
+}
+
+function percent(part: number): string {
+  return `${Math.round(part * 100)}%`;
+}

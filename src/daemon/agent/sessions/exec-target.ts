@@ -1,0 +1,68 @@
+/**
+ * Describes a container as an exec target: the environment, user and directories that a new process inherits from its
+ * task or executor.
+ */
+import type { ContainerVolume, StreamsSpec } from '../../../runtime/containerizer.js';
+import type { ProvidedImage } from '../../../runtime/provision/images.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { containerIdOf } from '../core/model/container-run.js';
+import { isBuiltIn } from '../core/model/executor-run.js';
+import type { AgentView, ExecutorView, TaskView } from '../core/model/view.js';
+import { processUserOf, streamsOf, workingDirOf } from '../shell/container-spec.js';
+import type { ExecParent } from '../shell/exec-processes.js';
+import { type TaskEnvironmentOptions, taskEnvironment } from '../shell/task-environment.js';
+import { attachedVolumesIn, volumesIn } from '../shell/task-volumes.js';
+
+export interface ExecTarget extends ExecParent {
+  /** The container's id in the APIs. A group task's id has a parent. */
+  readonly id: mesos.ContainerID;
+  /** The task's own streams, if clients can attach to them. */
+  readonly streams?: StreamsSpec | undefined;
+  /** The persistent volumes in the sandbox. */
+  readonly volumes?: readonly ContainerVolume[] | undefined;
+}
+
+export interface ExecTargetDeps extends Pick<TaskEnvironmentOptions, 'agentId' | 'config' | 'endpoint'> {
+  readonly workDir: string;
+  sandboxPath(run: Pick<ExecutorView, 'frameworkId' | 'executorId' | 'container'>): string;
+  imageOf(containerId: string): ProvidedImage | undefined;
+}
+
+/** Returns the exec target, or undefined if no task or executor process runs in the container. */
+export function findExecTarget(view: AgentView, containerId: string, deps: ExecTargetDeps): ExecTarget | undefined {
+  const isMeant = ({ container }: Pick<ExecutorView, 'container'>) =>
+    container.id === containerId && container.phase === 'running';
+  for (const { executors, info: framework, tasks } of view.frameworks.values()) {
+    const executor = [...executors.values()].find(isMeant);
+    // The built-in executor's container has no process to join.
+    if (executor !== undefined && isBuiltIn(executor)) return undefined;
+    const run = executor ?? [...tasks.values()].find(isMeant);
+    if (run !== undefined) return describeExecTarget(run, framework, deps);
+  }
+  return undefined;
+}
+
+function describeExecTarget(
+  run: ExecutorView | TaskView,
+  framework: mesos.FrameworkInfo,
+  { agentId, config, endpoint, imageOf, sandboxPath, workDir }: ExecTargetDeps,
+): ExecTarget {
+  const isTask = 'taskId' in run;
+  const [first] = isTask ? [run] : run.tasks.values();
+  const executor = isTask ? undefined : run.info;
+  // A custom executor may have no task. A placeholder suffices, because its environment does not depend on one.
+  const task = first?.info ?? { name: '', task_id: { value: '' }, agent_id: { value: agentId } };
+  const sandboxDir = sandboxPath(run);
+  const within = isTask ? run : undefined;
+  const image = imageOf(run.container.id)?.runtime;
+  return {
+    id: containerIdOf(run.container),
+    containerId: run.container.id,
+    environment: taskEnvironment({ agentId, config, endpoint, framework, sandboxDir, task, executor, within, image }),
+    sandboxDir,
+    user: processUserOf({ executor, framework, task }),
+    workingDir: workingDirOf({ executor, task }, image),
+    streams: streamsOf(executor ?? task),
+    volumes: [...volumesIn(workDir, executor ?? task), ...(isTask ? [] : attachedVolumesIn(workDir, run))],
+  };
+}

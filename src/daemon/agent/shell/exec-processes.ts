@@ -1,0 +1,87 @@
+/**
+ * Runs exec processes, for sessions and command checks, in a task's container. The core does not track them. They are
+ * not checkpointed, and they exit with their task or the agent.
+ *
+ * Invariant: each launched process reports exactly one exit, which resolves `ended`.
+ */
+import { randomUuid } from '../../../base/system/random.js';
+import type {
+  ContainerCheckpoint,
+  Containerizer,
+  ContainerSpec,
+  ContainerTermination,
+} from '../../../runtime/containerizer.js';
+import { type Deferred, deferred } from '../../../runtime/util/deferred.js';
+
+/** The properties that an exec process inherits from the task. */
+export interface ExecParent extends Pick<ContainerSpec, 'containerId' | 'environment' | 'user' | 'workingDir'> {
+  /** The directory for the output of a process without attached streams. */
+  readonly sandboxDir: string;
+}
+
+/** The command of an exec process, and the settings that differ from the task's. */
+export interface ExecSpec extends Pick<ContainerSpec, 'argv' | 'program' | 'streams'> {
+  /** Lets the caller know the id before the launch. Defaults to a random id. */
+  readonly containerId?: string | undefined;
+  /** Added to the environment of the task. */
+  readonly environment?: Readonly<Record<string, string>> | undefined;
+  readonly user?: string | undefined;
+}
+
+export interface ExecProcess {
+  readonly containerId: string;
+  readonly ended: Promise<ContainerTermination>;
+}
+
+/** An exec process shares the task's resources. */
+const NO_RESOURCES: Pick<ContainerSpec, 'requests' | 'limits'> = {
+  requests: { cpus: 0, memMb: 0, diskMb: 0 },
+  limits: {},
+};
+
+export class ExecProcesses {
+  readonly #containerizer: Pick<Containerizer, 'launch'>;
+  readonly #ends = new Map<string, Deferred<ContainerTermination>>();
+
+  constructor(containerizer: Pick<Containerizer, 'launch'>) {
+    this.#containerizer = containerizer;
+  }
+
+  /**
+   * Launches an exec process. `starting` runs before the command, and prevents it by rejecting. Throws LAUNCH_FAILED.
+   */
+  async launch(
+    host: ExecParent,
+    { containerId = randomUuid(), environment, user, ...program }: ExecSpec,
+    starting: (checkpoint: ContainerCheckpoint) => Promise<void> = () => Promise.resolve(),
+  ): Promise<ExecProcess> {
+    const end = deferred<ContainerTermination>();
+    const spec: ContainerSpec = {
+      ...program,
+      ...NO_RESOURCES,
+      containerId,
+      joins: host.containerId,
+      environment: { ...host.environment, ...environment },
+      user: host.user,
+      execUser: user || undefined,
+      sandboxDir: host.sandboxDir,
+      workingDir: host.workingDir,
+    };
+    this.#ends.set(containerId, end);
+    try {
+      await this.#containerizer.launch(spec, starting);
+    } catch (error) {
+      this.#ends.delete(containerId);
+      throw error;
+    }
+    return { containerId, ended: end.promise };
+  }
+
+  /** Handles a container exit. Returns false if it is not one of these exec processes. */
+  onTerminated(termination: ContainerTermination): boolean {
+    const end = this.#ends.get(termination.containerId);
+    this.#ends.delete(termination.containerId);
+    end?.resolve(termination);
+    return end !== undefined;
+  }
+}

@@ -1,0 +1,125 @@
+/**
+ * Monitors the host resources that new tasks need: disk space, inodes, file descriptors and memory. The message for an
+ * exhausted resource stays the same while the condition lasts.
+ */
+import { readFile } from 'node:fs/promises';
+import type { Clock } from '../../../base/clock.js';
+import { checkFreeDescriptors } from '../../../base/system/descriptors.js';
+import { type DiskCapacity, type DiskSpace, readDiskSpace } from '../../../runtime/sandbox/disk-space.js';
+
+/**
+ * Minimum free amounts. The disk thresholds are 1% of the file system, clamped between `small` (enough for a few
+ * launches) and `usual`.
+ */
+const MIN_FREE_BYTES = { usual: 16 * 1024 * 1024, small: 1024 * 1024 };
+const MIN_FREE_INODES = { usual: 1_000, small: 128 };
+const MIN_FREE_FRACTION = 0.01;
+const MIN_FREE_MEMORY_KB = 16 * 1024;
+/** Hysteresis: an exhausted resource recovers once this multiple of its threshold is free. */
+const RECOVERY_FACTOR = 2;
+/** Minimum free file descriptors: those of one launch, plus a margin. */
+const MIN_FREE_DESCRIPTORS = 16;
+/** Minimum interval of checks triggered by launches, which can exhaust resources between periodic checks. */
+const LAUNCH_INTERVAL_MS = 500;
+const CHECKPOINT_BLOCKED = 'the agent cannot write its checkpoint: the disk is full or a quota is exhausted';
+
+export interface HostResourceMonitorOptions {
+  readonly clock: Clock;
+  /** The directories that launches write to. */
+  readonly places: readonly string[];
+  readonly intervalMs: number;
+  /** Called at each check while the machine is full, and once with undefined when it no longer is. */
+  onResult(full: string | undefined, isCheckpointBlocked: boolean): void;
+  /** Called to free resources at each check that finds one exhausted. */
+  onFull(): void;
+}
+
+export class HostResourceMonitor {
+  readonly #timer: NodeJS.Timeout;
+  #full: string | undefined;
+  #checking: Promise<void> | undefined;
+  #checkedAtMs = 0;
+  #isCheckpointBlocked = false;
+
+  constructor(private readonly options: HostResourceMonitorOptions) {
+    this.#timer = setInterval(() => void this.look(), options.intervalMs);
+    this.#timer.unref();
+  }
+
+  /** Checks at the start of a launch, unless a check has just run. */
+  onLaunch(): void {
+    if (this.options.clock.now().monotonicMs - this.#checkedAtMs >= LAUNCH_INTERVAL_MS) void this.look();
+  }
+
+  /** A blocked checkpoint makes the agent full even if the disk is not, as with an exhausted quota. */
+  setCheckpointBlocked(isBlocked: boolean): void {
+    this.#isCheckpointBlocked = isBlocked;
+    void this.look();
+  }
+
+  /** Checks immediately. Concurrent callers share one check. Never rejects. */
+  look(): Promise<void> {
+    this.#checking ??= this.#check().finally(() => {
+      this.#checking = undefined;
+    });
+    return this.#checking;
+  }
+
+  close(): void {
+    clearInterval(this.#timer);
+  }
+
+  async #check(): Promise<void> {
+    this.#checkedAtMs = this.options.clock.now().monotonicMs;
+    const exhausted = await findExhaustedResource(this.options.places, this.#full);
+    const full = exhausted ?? (this.#isCheckpointBlocked ? CHECKPOINT_BLOCKED : undefined);
+    if (full === undefined && this.#full === undefined) return;
+    if (full !== undefined) this.options.onFull();
+    this.#full = full;
+    this.options.onResult(full, this.#isCheckpointBlocked);
+  }
+}
+
+/** Describes the first exhausted resource, if any. `before` is the previous result. */
+async function findExhaustedResource(
+  places: readonly string[],
+  before: string | undefined,
+): Promise<string | undefined> {
+  if (checkFreeDescriptors(MIN_FREE_DESCRIPTORS) !== undefined)
+    return 'the agent has no open files left: close connections to it, or raise LimitNOFILE=';
+  for (const directory of places) {
+    const space = await readDiskSpace(directory).catch(() => undefined);
+    const exhausted = space === undefined ? undefined : describeDiskExhaustion(directory, space, before);
+    if (exhausted !== undefined) return exhausted;
+  }
+  const memory = 'the machine has no memory left';
+  return isScarce(await readMemoryKb(), MIN_FREE_MEMORY_KB, before === memory) ? memory : undefined;
+}
+
+/** Returns a message if the directory's file system is out of space or inodes. `before` is the previous result. */
+export function describeDiskExhaustion(
+  directory: string,
+  { bytes, inodes }: DiskSpace,
+  before: string | undefined,
+): string | undefined {
+  const noRoom = `the disk of ${directory} is full`;
+  if (isUsedUp(bytes, MIN_FREE_BYTES, before === noRoom)) return noRoom;
+  const noInodes = `the disk of ${directory} has no inodes left`;
+  return inodes !== undefined && isUsedUp(inodes, MIN_FREE_INODES, before === noInodes) ? noInodes : undefined;
+}
+
+function isUsedUp({ free, total }: DiskCapacity, least: typeof MIN_FREE_BYTES, wasUsedUp: boolean): boolean {
+  return isScarce(free, Math.min(least.usual, Math.max(least.small, total * MIN_FREE_FRACTION)), wasUsedUp);
+}
+
+function isScarce(free: number, least: number, wasScarce: boolean): boolean {
+  return free < (wasScarce ? RECOVERY_FACTOR * least : least);
+}
+
+/** Returns available memory plus free swap, or infinity if the kernel does not report it. */
+async function readMemoryKb(): Promise<number> {
+  const text = await readFile('/proc/meminfo', 'utf8').catch(() => '');
+  const read = (name: string) => Number(new RegExp(`^${name}:\\s*(\\d+) kB$`, 'm').exec(text)?.[1]);
+  const kb = read('MemAvailable') + (read('SwapFree') || 0);
+  return Number.isNaN(kb) ? Number.POSITIVE_INFINITY : kb;
+}

@@ -1,0 +1,75 @@
+/**
+ * Resolves `--isolation auto`. The isolators in use are stored next to the checkpoint, so that a restart fails instead
+ * of weakening isolation. Versions that stored nothing required the full default set.
+ */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { MesoError, messageOf } from '../../../base/error.js';
+import { isRejection } from '../../../base/rejection.js';
+import { writeDurably } from '../../../base/system/durable-file.js';
+import type { Logger } from '../../../base/system/logger.js';
+import { chooseIsolation } from '../../../runtime/isolators/choose-isolation.js';
+import { describeMissingIsolation } from '../../../runtime/isolators/missing-isolation.js';
+import { AUTO_ISOLATION, DEFAULT_ISOLATION, parseIsolation } from '../../../runtime/isolators/names.js';
+import { type IsolationProbeResults, probeIsolationSupport } from '../../../runtime/isolators/requirements.js';
+
+const FILE = 'isolation';
+const EAGAIN = 11;
+const ENOMEM = 12;
+
+export interface IsolationRequest {
+  /** The value of --isolation, which may include `auto`. Undefined means `auto`. */
+  readonly asked: readonly string[] | undefined;
+  readonly cgroupsRoot: string;
+  /** The checkpoint directory, which must exist. */
+  readonly directory: string;
+  /** Whether the checkpoint has an agent record from an earlier start. */
+  readonly hasRunBefore: boolean;
+  readonly logger: Logger;
+}
+
+/** Returns the isolator names for the containerizer. Throws ISOLATION_MISSING. */
+export async function resolveAgentIsolation(
+  { asked, cgroupsRoot, directory, hasRunBefore, logger }: IsolationRequest,
+  readFacts: (options: { readonly cgroupsRoot: string }) => Promise<IsolationProbeResults> = probeIsolationSupport,
+): Promise<readonly string[]> {
+  if (asked !== undefined && !asked.includes(AUTO_ISOLATION)) return asked;
+  const before = readStoredIsolation(directory) ?? (hasRunBefore ? DEFAULT_ISOLATION : []);
+  const facts = await readFacts({ cgroupsRoot });
+  if (isProbeInconclusive(facts))
+    throw new MesoError('OVERLOADED', 'this machine is too short of processes or memory to tell what it can isolate');
+  const { isolation, reduced } = chooseIsolation(facts, before);
+  if (reduced.length > 0)
+    logger.warn(
+      {},
+      `this machine isolates tasks less than it could, without ${describeMissingIsolation(reduced.map(({ isolator }) => isolator))}; mesoctl doctor says why and what to do`,
+    );
+  const all = parseIsolation(asked ?? [AUTO_ISOLATION], isolation);
+  if (isRejection(all)) throw new MesoError('ISOLATION_MISSING', all.message, { suggestions: ['mesoctl doctor'] });
+  return all;
+}
+
+/** Whether the probes failed for lack of processes or memory. Such transient results must not decide the isolation. */
+function isProbeInconclusive({ namespaces }: IsolationProbeResults): boolean {
+  return namespaces.size === 0 || [...namespaces.values()].some((errno) => errno === EAGAIN || errno === ENOMEM);
+}
+
+function readStoredIsolation(directory: string): readonly string[] | undefined {
+  try {
+    return readFileSync(join(directory, FILE), 'utf8').trim().split(',');
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw new MesoError('DISK', `cannot read what isolation this agent had: ${messageOf(error)}`, { cause: error });
+  }
+}
+
+/** Stores the isolators atomically. Call it once they are known to work, before the first task. Throws DISK. */
+export async function storeIsolation(directory: string, isolation: readonly string[]): Promise<void> {
+  const before = readStoredIsolation(directory);
+  if (before?.join() === isolation.join()) return;
+  try {
+    await writeDurably(join(directory, FILE), `${isolation.join(',')}\n`);
+  } catch (error) {
+    throw new MesoError('DISK', `cannot write down the isolation of this agent: ${messageOf(error)}`, { cause: error });
+  }
+}

@@ -1,0 +1,48 @@
+/** Updates counters and framework state timestamps from changes, whether or not there are subscribers. */
+import { TERMINAL_COUNTS } from '../metrics/framework-counts.js';
+import { countTaskReason, countTerminalTask } from '../metrics/task-metrics.js';
+import type { Context } from '../step/context.js';
+import type { StateChange } from './change.js';
+
+export function countChange(context: Context, change: StateChange): void {
+  const { now, state } = context;
+  countEvent(context, change);
+  switch (change.type) {
+    case 'task-updated':
+      if (change.hasEnded) state.frameworks.get(change.task.frameworkId)?.count(TERMINAL_COUNTS.get(change.task.state));
+      return;
+    case 'framework-added':
+    case 'framework-updated':
+    case 'framework-changed':
+    case 'framework-removed':
+      change.framework.updateStateTimestamp(now.unixMs);
+      return;
+    default:
+  }
+}
+
+/** Updates the task and offer counters from which rates are computed. */
+export function countEvent(
+  { counters, happenings }: Pick<Context, 'counters' | 'happenings'>,
+  change: StateChange,
+): void {
+  switch (change.type) {
+    case 'launch-judged':
+      if (change.refusal === undefined) happenings.tasksLaunched++;
+      else countTerminalTask(counters, change.refusal);
+      return;
+    case 'task-updated':
+      if (change.hasEnded) countTerminalTask(counters, { ...change.status, state: change.task.state });
+      else if (change.isNews && change.task.state === 'TASK_UNREACHABLE') countTaskReason(counters, change.status);
+      return;
+    case 'offer-made':
+      happenings.offersSent++;
+      return;
+    case 'offer-ended':
+      if (change.ending.outcome === 'ACCEPTED') happenings.offersAccepted++;
+      else if (change.ending.outcome === 'DECLINED') happenings.offersDeclined++;
+      else if (change.ending.outcome !== 'RETURNED') happenings.offersRescinded++;
+      return;
+    default:
+  }
+}

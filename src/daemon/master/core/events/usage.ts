@@ -1,0 +1,120 @@
+/**
+ * Throttles the values that change with every task and offer: agent and framework usage, roles and counts. Changed
+ * entries are marked dirty and published at most once a second, incrementally, with each agent read when it is sent. No
+ * timer runs without subscribers.
+ */
+import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import { WATCH_USAGE_INTERVAL_MS } from '../limits.js';
+import { sameMessage } from '../model/equality.js';
+import type { OfferRecord } from '../model/offer.js';
+import { agentUsage, frameworkUsage, toApiCounts, toApiRole } from '../read/extension.js';
+import type { Context } from '../step/context.js';
+import type { SubscriberGroup } from '../step/watchers.js';
+import { addToBatch, publishEvent, type Topic } from './broadcast.js';
+
+const AGENTS_USED: Topic<api.AgentUsage> = {
+  key: 'AGENTS_USED',
+  to: 'AGENTS',
+  build: (_group, usages) => ({ type: 'AGENTS_USED', agents_used: [...usages] }),
+};
+
+const FRAMEWORKS_USED: Topic<api.FrameworkUsage> = {
+  key: 'FRAMEWORKS_USED',
+  to: 'FRAMEWORKS',
+  build: (_group, usages) => ({ type: 'FRAMEWORKS_USED', frameworks_used: [...usages] }),
+};
+
+/** Marks the usage of a framework and an agent as dirty after their tasks, executors or offers changed. */
+export function markUsageDirty(
+  context: Context,
+  group: SubscriberGroup,
+  { frameworkId, agentId }: Pick<OfferRecord, 'frameworkId' | 'agentId'>,
+): void {
+  if (group.watches('AGENTS')) group.dirtyAgents.add(agentId);
+  if (group.watches('FRAMEWORKS')) group.dirtyFrameworks.add(frameworkId);
+  markSumsDirty(context, group);
+}
+
+/** Marks only the agent's usage as dirty, for a change by a hidden framework. */
+export function markAgentDirty(context: Context, group: SubscriberGroup, agentId: string): void {
+  if (!group.watches('AGENTS')) return;
+  group.dirtyAgents.add(agentId);
+  markSumsDirty(context, group);
+}
+
+/** Marks all frameworks as dirty, because a change of the cluster total affects every share. */
+export function markTotalsDirty(context: Context, group: SubscriberGroup): void {
+  if (group.watches('FRAMEWORKS')) for (const id of group.cluster.frameworks.keys()) group.dirtyFrameworks.add(id);
+  markSumsDirty(context, group);
+}
+
+/** Marks roles and counts as dirty and schedules the next publication. */
+export function markSumsDirty(context: Context, group: SubscriberGroup): void {
+  if (group.watches('ROLES') || group.watches('COUNTS')) group.dirtySums = true;
+  if (group.usageTimer !== undefined || !isDirty(group)) return;
+  const atMs = Math.max(context.now.monotonicMs, group.lastUsageMs + WATCH_USAGE_INTERVAL_MS);
+  group.usageTimer = context.timers.arm(atMs, () => {
+    group.usageTimer = undefined;
+    group.lastUsageMs = context.now.monotonicMs;
+    context.jobs.add(publishUsage(context, group));
+  });
+}
+
+function isDirty({ dirtyAgents, dirtyFrameworks, dirtySums }: SubscriberGroup): boolean {
+  return dirtySums || dirtyAgents.size > 0 || dirtyFrameworks.size > 0;
+}
+
+/** Publishes the dirty entries. The sets are swapped first, so that concurrent changes go into the next round. */
+function* publishUsage(context: Context, group: SubscriberGroup): Generator<void, void> {
+  const { cluster, dirtyAgents, dirtyFrameworks, dirtySums } = group;
+  group.dirtyAgents = new Set();
+  group.dirtyFrameworks = new Set();
+  group.dirtySums = false;
+  for (const id of dirtyAgents) {
+    const agent = cluster.agents.get(id);
+    if (agent !== undefined) addToBatch(context, group, AGENTS_USED, agentUsage(agent));
+    yield;
+  }
+  const totals = cluster.totals();
+  for (const id of dirtyFrameworks) {
+    const framework = cluster.frameworks.get(id);
+    if (framework !== undefined) addToBatch(context, group, FRAMEWORKS_USED, frameworkUsage(framework, totals));
+    yield;
+  }
+  if (!dirtySums) return;
+  publishRoles(context, group);
+  yield;
+  publishCounts(context, group);
+}
+
+/** Publishes the roles that changed since they were last sent. */
+export function publishRoles(context: Context, group: SubscriberGroup): void {
+  if (!group.watches('ROLES')) return;
+  const { cluster, toldRoles } = group;
+  const roles: api.Role[] = [];
+  const gone = new Set(toldRoles.keys());
+  for (const use of cluster.roles()) {
+    const role = toApiRole(use);
+    gone.delete(role.name);
+    if (sameMessage(toldRoles.get(role.name), role)) continue;
+    toldRoles.set(role.name, role);
+    roles.push(role);
+  }
+  if (roles.length === 0 && gone.size === 0) return;
+  for (const name of gone) toldRoles.delete(name);
+  publishEvent(context, group, 'ROLES', { type: 'ROLES_UPDATED', roles_updated: { roles, removed: [...gone] } });
+}
+
+export function countsOf(context: Context, group: SubscriberGroup): api.Counts {
+  const { counters, happenings } = group.eyes === undefined ? context : group;
+  const { allocator } = context;
+  return toApiCounts({ happenings, counters: counters.all, allocationRuns: allocator.allocationRuns });
+}
+
+function publishCounts(context: Context, group: SubscriberGroup): void {
+  if (!group.watches('COUNTS')) return;
+  const counted = countsOf(context, group);
+  if (sameMessage(group.toldCounts, counted)) return;
+  group.toldCounts = counted;
+  publishEvent(context, group, 'COUNTS', { type: 'COUNTED', counted });
+}

@@ -1,0 +1,229 @@
+/**
+ * Converts state changes to events of the extension stream, filtered for each subscriber group. See `Event` in
+ * mesoctl/api.proto.
+ */
+import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import type { FrameworkRecord } from '../model/framework.js';
+import type { FrameworkView, OfferView, TaskView } from '../model/view.js';
+import { toApiAgent, toApiFramework, toApiOffer, toApiTask } from '../read/extension.js';
+import { filterFramework } from '../read/filtered-cluster.js';
+import type { Context } from '../step/context.js';
+import type { SubscriberGroup } from '../step/watchers.js';
+import type { ViewAuthorizer } from '../validation/view-authorizer.js';
+import { addToBatch, type EventBody, publishEvent, type Topic } from './broadcast.js';
+import type { ChangeOf, FrameworkReason, StateChange } from './change.js';
+import { isChangeVisible } from './change-visibility.js';
+import { countEvent } from './counts.js';
+import { markAgentDirty, markSumsDirty, markTotalsDirty, markUsageDirty } from './usage.js';
+
+export function publishToWatchers(context: Context, change: StateChange): void {
+  for (const group of context.watchers.audiences) {
+    const { eyes } = group;
+    if (eyes !== undefined) {
+      if (
+        (change.type === 'framework-updated' || change.type === 'framework-widened') &&
+        changesVisibility(eyes, change)
+      ) {
+        // All of the framework's tasks and offers appear or disappear with it, so send a new snapshot.
+        for (const watcher of group.watchers) watcher.begin();
+        continue;
+      }
+      if (!isChangeVisible(eyes, change)) {
+        // A hidden framework's usage still changes what is free on the agent.
+        const agentId = agentUsedBy(change);
+        if (agentId !== undefined) markAgentDirty(context, group, agentId);
+        continue;
+      }
+      countEvent(group, change);
+    }
+    publishToGroup(context, group, change);
+  }
+}
+
+/** A new role may make a framework visible, and another principal or user may hide it. */
+function changesVisibility(
+  eyes: ViewAuthorizer,
+  { before, framework }: ChangeOf<'framework-updated'> | ChangeOf<'framework-widened'>,
+): boolean {
+  return (eyes.of(before) === undefined) !== (eyes.of(framework.scope) === undefined);
+}
+
+/** Returns the agent whose used or offered resources the change affects, if any. */
+function agentUsedBy(change: StateChange): string | undefined {
+  switch (change.type) {
+    case 'task-added':
+    case 'task-updated':
+      return change.task.agentId;
+    case 'use-changed':
+      return change.agentId;
+    case 'offer-made':
+    case 'offer-ended':
+      return change.offer.agentId;
+    default:
+      return undefined;
+  }
+}
+
+function publishToGroup(context: Context, group: SubscriberGroup, change: StateChange): void {
+  switch (change.type) {
+    case 'task-added':
+      addToBatch(context, group, TASKS_UPDATED, change.task);
+      markUsageDirty(context, group, change.task);
+      return;
+    case 'task-updated':
+      addToBatch(context, group, TASKS_UPDATED, change.task);
+      if (change.hasEnded) markUsageDirty(context, group, change.task);
+      return;
+    case 'task-resized':
+    case 'task-moved':
+      addToBatch(context, group, TASKS_UPDATED, change.task);
+      return;
+    case 'task-forgotten':
+      publishEviction(context, group, change);
+      return;
+    case 'use-changed':
+      markUsageDirty(context, group, change);
+      return;
+    case 'offer-made':
+      addToBatch(context, group, OFFERS_MADE, change.offer);
+      markUsageDirty(context, group, change.offer);
+      return;
+    case 'offer-ended':
+      addToBatch(context, group, OFFERS_ENDED, change);
+      markUsageDirty(context, group, change.offer);
+      return;
+    case 'agent-changed':
+      addToBatch(context, group, agentsUpdated(change), change.agentId);
+      markTotalsDirty(context, group);
+      return;
+    case 'agent-removed':
+      publishEvent(context, group, 'AGENTS', agentRemoved(change));
+      markTotalsDirty(context, group);
+      return;
+    case 'framework-added':
+    case 'framework-updated':
+    case 'framework-changed':
+      publishFrameworkState(context, group, change);
+      if (change.reason !== 'RECOVERED') markSumsDirty(context, group);
+      return;
+    case 'framework-removed':
+      publishFrameworkRemoved(context, group, change);
+      return;
+    case 'launch-judged':
+    case 'sums-changed':
+      markSumsDirty(context, group);
+      return;
+    default:
+  }
+}
+
+const TASKS_UPDATED: Topic<TaskView> = {
+  key: 'TASKS_UPDATED',
+  to: 'TASKS',
+  build: (_group, tasks) => ({ type: 'TASKS_UPDATED', tasks_updated: tasks.map(toApiTask) }),
+};
+
+const TASKS_REMOVED: Topic<TaskView> = {
+  key: 'TASKS_REMOVED',
+  to: 'TASKS',
+  build: (_group, tasks) => ({
+    type: 'TASKS_REMOVED',
+    tasks_removed: tasks.map(({ message: { framework_id, task_id } }) => ({ framework_id, task_id })),
+  }),
+};
+
+/** Publishes a task's eviction. If another task has the same id, publishes that task instead. */
+function publishEviction(
+  context: Context,
+  group: SubscriberGroup,
+  { framework, task }: ChangeOf<'task-forgotten'>,
+): void {
+  if (!group.watches('TASKS')) return;
+  const { tasks, unreachableTasks, completedTasks } = visibleFramework(group, framework) ?? framework;
+  const sameIdTask = tasks.get(task.id) ?? unreachableTasks.get(task.id) ?? completedTasks.find(task.id);
+  if (sameIdTask === undefined) addToBatch(context, group, TASKS_REMOVED, task);
+  else addToBatch(context, group, TASKS_UPDATED, sameIdTask);
+}
+
+const OFFERS_MADE: Topic<OfferView> = {
+  key: 'OFFERS_MADE',
+  to: 'OFFERS',
+  build: (_group, offers) => ({ type: 'OFFERS_MADE', offers_made: offers.map(toApiOffer) }),
+};
+
+const OFFERS_ENDED: Topic<ChangeOf<'offer-ended'>> = {
+  key: 'OFFERS_ENDED',
+  to: 'OFFERS',
+  build: (_group, ended) => ({
+    type: 'OFFERS_ENDED',
+    offers_ended: ended.map(({ offer, ending }) => ({
+      offer_id: { value: offer.id },
+      framework_id: { value: offer.frameworkId },
+      agent_id: { value: offer.agentId },
+      outcome: ending.outcome,
+      refuse_seconds: ending.refuseSeconds,
+    })),
+  }),
+};
+
+function agentsUpdated({ reason, message }: ChangeOf<'agent-changed'>): Topic<string> {
+  return {
+    key: `AGENTS_UPDATED ${reason} ${message ?? ''}`,
+    to: 'AGENTS',
+    build: ({ cluster }, ids) => {
+      const agents = ids.map((id) => toApiAgent(cluster, id)).filter((agent) => agent !== undefined);
+      return agents.length === 0 ? undefined : { type: 'AGENTS_UPDATED', agents_updated: { reason, agents, message } };
+    },
+  };
+}
+
+function agentRemoved({ agentId, reason, hostname }: ChangeOf<'agent-removed'>): EventBody {
+  return { type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: agentId }, reason, hostname } };
+}
+
+/**
+ * Batches copies, not live records, so that a framework removed within the step is first reported in its earlier state.
+ */
+function frameworksUpdated(reason: FrameworkReason): Topic<api.Framework> {
+  return {
+    key: `FRAMEWORKS_UPDATED ${reason}`,
+    to: 'FRAMEWORKS',
+    build: (_group, frameworks) => ({
+      type: 'FRAMEWORKS_UPDATED',
+      frameworks_updated: { reason, frameworks: [...frameworks] },
+    }),
+  };
+}
+
+function publishFrameworkState(
+  context: Context,
+  group: SubscriberGroup,
+  { framework, reason }: { readonly framework: FrameworkRecord; readonly reason: FrameworkReason },
+): void {
+  if (!group.watches('FRAMEWORKS')) return;
+  const seen = visibleFramework(group, framework);
+  if (seen !== undefined) addToBatch(context, group, frameworksUpdated(reason), toApiFramework(group.cluster, seen));
+}
+
+/**
+ * Publishes a removal. An evicted framework's tasks are removed with it; any other framework is then reported as
+ * completed.
+ */
+function publishFrameworkRemoved(
+  context: Context,
+  group: SubscriberGroup,
+  { framework, reason }: ChangeOf<'framework-removed'>,
+): void {
+  const isForgotten = reason === 'FORGOTTEN';
+  if (isForgotten)
+    for (const task of visibleFramework(group, framework)?.completedTasks ?? [])
+      addToBatch(context, group, TASKS_REMOVED, task);
+  const framework_removed = { framework_id: { value: framework.id }, reason, name: framework.info.name };
+  publishEvent(context, group, 'FRAMEWORKS', { type: 'FRAMEWORK_REMOVED', framework_removed });
+  if (!isForgotten) publishFrameworkState(context, group, { framework, reason: 'CHANGED' });
+}
+
+/** Returns the framework filtered for the group, or undefined if it is hidden. */
+function visibleFramework({ eyes }: SubscriberGroup, framework: FrameworkRecord): FrameworkView | undefined {
+  return eyes === undefined ? framework : filterFramework(framework, eyes);
+}

@@ -1,0 +1,23 @@
+/** Base class of the framework and agent records, both of which track allocations and offers. */
+import { Resources } from '../../../../offers/resources/resources.js';
+import type { AgentAllocation, ExecutorRecord } from './agent-allocation.js';
+import type { InverseOfferRecord } from './inverse-offer.js';
+import { flatten, map } from './iteration.js';
+import type { OfferRecord } from './offer.js';
+import { PagedItem } from './paged.js';
+
+export abstract class AllocationOwner extends PagedItem {
+  abstract readonly holdings: Map<string, AgentAllocation>;
+  abstract readonly offers: Map<string, OfferRecord>;
+  readonly inverseOffers = new Map<string, InverseOfferRecord>();
+
+  get executors(): Iterable<ExecutorRecord> {
+    return flatten(this.holdings.values(), (holding) => holding.executors.values());
+  }
+  allocated(): Resources {
+    return Resources.sum(map(this.holdings.values(), (holding) => holding.used));
+  }
+  offered(): Resources {
+    return Resources.sum(map(this.offers.values(), (offer) => offer.resources));
+  }
+}

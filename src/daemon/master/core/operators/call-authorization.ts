@@ -1,0 +1,75 @@
+/**
+ * Authorizes operator calls. A call is rejected as a whole unless every action that it implies is allowed. Calls on
+ * unknown objects pass, so that the handler can report them as unknown. Resource changes are authorized with their
+ * operation (resource-calls.ts).
+ */
+import { type Caller, SERVICES_PRINCIPAL } from '../../../../security/caller.js';
+import type { MesosActionName } from '../../../../security/rules/actions.js';
+import type * as master from '../../../../wire/gen/master.js';
+import type { FrameworkScope, TaskView } from '../model/view.js';
+import type { Context } from '../step/context.js';
+import { frameworkObject, hasAllPermissions, type RequiredPermission } from '../validation/authorization.js';
+
+export function isOperatorCallAllowed(context: Context, caller: Caller, call: master.Call): boolean {
+  const required = requiredPermissions(context, call);
+  return required !== undefined && hasAllPermissions(context.approver, caller, required);
+}
+
+/** Returns whether the caller may kill or resize a task of the framework. The task's own role decides; without a task, any role of the framework does. */
+export function mayStopTask(
+  { approver }: Context,
+  caller: Caller,
+  scope: FrameworkScope,
+  task: Pick<TaskView, 'resources'> | undefined,
+): boolean {
+  const mayIn = (role: string | undefined) =>
+    approver.approves(caller, 'teardown_frameworks', frameworkObject(scope, scope.info.principal ?? '', role));
+  return task === undefined ? mayIn(undefined) || [...scope.roles].some(mayIn) : mayIn(task.resources.allocationRole);
+}
+
+function tearingDown(scope: FrameworkScope): RequiredPermission {
+  const object = frameworkObject(scope, scope.info.principal ?? '');
+  // The framework of apps and jobs serves all teams, whichever roles it has at the moment.
+  return ['teardown_frameworks', object.owner === SERVICES_PRINCIPAL ? { ...object, roles: undefined } : object];
+}
+
+/** Returns the permissions that a call requires. Undefined for an unlisted call type, which is denied. */
+function requiredPermissions({ state }: Context, call: master.Call): readonly RequiredPermission[] | undefined {
+  switch (call.type) {
+    case 'TEARDOWN': {
+      const scope = state.frameworks.get(call.teardown?.framework_id.value ?? '')?.scope;
+      return scope === undefined ? [] : [tearingDown(scope)];
+    }
+    case 'MARK_AGENT_GONE':
+      return [['mark_agents_gone']];
+    case 'DRAIN_AGENT':
+      return call.drain_agent?.mark_gone === true ? [['drain_agents'], ['mark_agents_gone']] : [['drain_agents']];
+    case 'DEACTIVATE_AGENT':
+      return [['deactivate_agents']];
+    case 'REACTIVATE_AGENT':
+      return [['reactivate_agents']];
+    case 'UPDATE_WEIGHTS':
+      return ofRoles('update_weights', call.update_weights?.weight_infos);
+    case 'UPDATE_QUOTA':
+      return ofRoles('update_quotas', call.update_quota?.quota_configs);
+    case 'SET_QUOTA':
+      return ofRoles('update_quotas', [call.set_quota?.quota_request ?? {}]);
+    case 'REMOVE_QUOTA':
+      return ofRoles('update_quotas', [call.remove_quota ?? {}]);
+    case 'UPDATE_MAINTENANCE_SCHEDULE':
+      return [['update_maintenance_schedules']];
+    case 'START_MAINTENANCE':
+      return [['start_maintenances']];
+    case 'STOP_MAINTENANCE':
+      return [['stop_maintenances']];
+    default:
+      return undefined;
+  }
+}
+
+function ofRoles(
+  action: MesosActionName,
+  items: readonly { readonly role?: string | undefined }[] = [],
+): readonly RequiredPermission[] {
+  return items.map(({ role }) => [action, { value: role }]);
+}

@@ -1,0 +1,97 @@
+/** Summarizes a scheduler call as a few ids for the call log. */
+import type * as mesos from '../../../../wire/gen/mesos.js';
+import type * as scheduler from '../../../../wire/gen/scheduler.js';
+import { type CallSummary, named } from '../model/call-log.js';
+
+type Named = CallSummary['named'];
+type Id = { readonly value: string };
+
+const idOf = ({ value }: Id) => value;
+const itself = (name: string) => name;
+const taskOf = ({ task_id }: { readonly task_id: Id }) => task_id.value;
+const operationOf = ({ operation_id }: { readonly operation_id: Id }) => operation_id.value;
+
+/** Summarizes `call`, which has passed validation (wire/validation). */
+export function summarizeCall(call: scheduler.Call): CallSummary {
+  const { type = 'UNKNOWN' } = call;
+  if (type === 'ACCEPT') return summarizeAccept(call.accept ?? {});
+  const answered = call.decline ?? call.accept_inverse_offers ?? call.decline_inverse_offers;
+  const about = namedBy(call);
+  return { type, named: about, parts: about[0]?.total ?? 0, refuseSeconds: answered?.filters?.refuse_seconds };
+}
+
+function summarizeAccept({ offer_ids, operations = [], filters }: scheduler.Call_Accept): CallSummary {
+  const launches: (readonly mesos.TaskInfo[])[] = [];
+  const others: mesos.Offer_Operation[] = [];
+  for (const operation of operations) {
+    const launched = tasksLaunchedBy(operation);
+    if (launched === undefined) others.push(operation);
+    else launches.push(launched);
+  }
+  // Avoid the copy in the common case of a single launch.
+  const tasks = (launches.length === 1 ? launches[0] : launches.flat()) ?? [];
+  return {
+    type: 'ACCEPT',
+    named: named('TASK', tasks, taskOf).concat(
+      named('OPERATION', others, operationName),
+      named('OFFER', offer_ids, idOf),
+    ),
+    parts: tasks.length + others.length,
+    refuseSeconds: filters?.refuse_seconds,
+  };
+}
+
+/** Returns the tasks of a LAUNCH or LAUNCH_GROUP, or undefined for other operations. */
+export function tasksLaunchedBy({
+  launch,
+  launch_group,
+}: mesos.Offer_Operation): readonly mesos.TaskInfo[] | undefined {
+  return launch?.task_infos ?? launch_group?.task_group.tasks;
+}
+
+/** Returns the operation's id, or its type if it has none. */
+export function operationName({ id, type = 'UNKNOWN' }: mesos.Offer_Operation): string {
+  return id?.value ?? type;
+}
+
+function namedBy(call: scheduler.Call): Named {
+  const { kill, shutdown, acknowledge, acknowledge_operation_status, message } = call;
+  switch (call.type) {
+    case 'DECLINE':
+      return named('OFFER', call.decline?.offer_ids, idOf);
+    case 'ACCEPT_INVERSE_OFFERS':
+      return named('INVERSE_OFFER', call.accept_inverse_offers?.inverse_offer_ids, idOf);
+    case 'DECLINE_INVERSE_OFFERS':
+      return named('INVERSE_OFFER', call.decline_inverse_offers?.inverse_offer_ids, idOf);
+    case 'REVIVE':
+      return named('ROLE', call.revive?.roles, itself);
+    case 'SUPPRESS':
+      return named('ROLE', call.suppress?.roles, itself);
+    case 'KILL':
+      return kill === undefined ? [] : named('TASK', [kill], taskOf);
+    case 'ACKNOWLEDGE':
+      return acknowledge === undefined ? [] : named('TASK', [acknowledge], taskOf);
+    case 'ACKNOWLEDGE_OPERATION_STATUS':
+      return acknowledge_operation_status === undefined
+        ? []
+        : named('OPERATION', [acknowledge_operation_status], operationOf);
+    case 'SHUTDOWN':
+      return shutdown === undefined ? [] : executorNamed(shutdown);
+    case 'MESSAGE':
+      return message === undefined ? [] : executorNamed(message);
+    case 'RECONCILE':
+      return named('TASK', call.reconcile?.tasks, taskOf);
+    case 'RECONCILE_OPERATIONS':
+      return named('OPERATION', call.reconcile_operations?.operations, operationOf);
+    case 'SUBSCRIBE':
+      return named('ROLE', call.subscribe?.framework_info.roles, itself);
+    case 'UPDATE_FRAMEWORK':
+      return named('ROLE', call.update_framework?.framework_info.roles, itself);
+    default:
+      return [];
+  }
+}
+
+function executorNamed({ executor_id, agent_id }: { readonly executor_id: Id; readonly agent_id: Id }): Named {
+  return [...named('EXECUTOR', [executor_id], idOf), ...named('AGENT', [agent_id], idOf)];
+}

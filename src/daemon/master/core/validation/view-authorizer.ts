@@ -1,0 +1,147 @@
+/**
+ * Decides which objects a restricted caller may view, as in Mesos. Frameworks, tasks and executors are authorized by
+ * their user and role, and resources by their reservation and allocation roles. Hidden objects are omitted silently.
+ */
+import type { ResourceEntry, Resources } from '../../../../offers/resources/resources.js';
+import type { Caller } from '../../../../security/caller.js';
+import type { Action } from '../../../../security/rules/actions.js';
+import { type ActionObject, type Approver, canViewFramework } from '../../../../security/rules/approver.js';
+import type * as mesos from '../../../../wire/gen/mesos.js';
+import type { ExecutorView, FrameworkScope, OfferView, TaskView } from '../model/view.js';
+import { frameworkObject } from './authorization.js';
+
+type Frameworks = ReadonlyMap<string, { readonly scope: FrameworkScope }>;
+
+/** Lookup tables for active and completed frameworks. */
+interface FrameworkTables {
+  readonly frameworks: Frameworks;
+  readonly completedFrameworks: Frameworks;
+}
+
+/** Describes which parts of a visible framework the caller may view. */
+export interface FrameworkVisibility {
+  /** False if the framework also has roles that the caller may not see. */
+  readonly isWhole: boolean;
+  /** The framework's info without those roles. */
+  readonly info: mesos.FrameworkInfo;
+  includesRole(role: string): boolean;
+  seesTask(task: Pick<TaskView, 'message' | 'resources'>): boolean;
+  seesExecutor(executor: Pick<ExecutorView, 'info' | 'resources'>): boolean;
+}
+
+export class ViewAuthorizer {
+  readonly #approver: Approver;
+  readonly #caller: Caller;
+  readonly #tables: FrameworkTables;
+  readonly #seesAllRoles: boolean;
+  readonly #visibilities = new WeakMap<FrameworkScope, { readonly sight: FrameworkVisibility | undefined }>();
+  readonly #agentInfos = new WeakMap<mesos.AgentInfo, mesos.AgentInfo>();
+
+  constructor(approver: Approver, caller: Caller, { completedFrameworks, frameworks }: FrameworkTables) {
+    this.#approver = approver;
+    this.#caller = caller;
+    this.#tables = { completedFrameworks, frameworks };
+    this.#seesAllRoles = approver.approvesAll(caller, 'view_roles');
+  }
+
+  /**
+   * The roles to which the caller's account is restricted, and which it sees completely. Undefined if other rules
+   * apply.
+   */
+  get boundTo(): string[] | undefined {
+    const { level, roles } = this.#caller;
+    return roles === undefined || level === 'framework' ? undefined : [...roles];
+  }
+
+  /** Authorizes a read that does not refer to a specific object. */
+  may(action: 'get_maintenance_schedules' | 'get_maintenance_statuses' | 'view_flags'): boolean {
+    return this.#approver.approves(this.#caller, action);
+  }
+
+  /** Returns the caller's visibility of a framework, or undefined if the framework is hidden entirely. */
+  of(scope: FrameworkScope): FrameworkVisibility | undefined {
+    const known = this.#visibilities.get(scope);
+    if (known !== undefined) return known.sight;
+    const sight = this.#evaluate(scope);
+    this.#visibilities.set(scope, { sight });
+    return sight;
+  }
+
+  ofFramework(id: string): FrameworkVisibility | undefined {
+    const { completedFrameworks, frameworks } = this.#tables;
+    const framework = frameworks.get(id) ?? completedFrameworks.get(id);
+    return framework === undefined ? undefined : this.of(framework.scope);
+  }
+
+  seesOffer({ frameworkId, role }: Pick<OfferView, 'frameworkId' | 'role'>): boolean {
+    return this.ofFramework(frameworkId)?.includesRole(role) === true;
+  }
+
+  #evaluate(scope: FrameworkScope): FrameworkVisibility | undefined {
+    const { info } = scope;
+    const approves = (action: Action, object: ActionObject) => this.#approver.approves(this.#caller, action, object);
+    const framework = frameworkObject(scope, info.user);
+    if (!canViewFramework(approves, framework)) return undefined;
+    // The rules are asked once for each pair of role and user.
+    const cached = (action: Action) => {
+      const byRole = new Map<string | undefined, Map<string, boolean>>();
+      return (role: string | undefined, user = info.user) => {
+        const byUser = byRole.get(role) ?? new Map<string, boolean>();
+        const known = byUser.get(user);
+        if (known !== undefined) return known;
+        const sees = approves(action, frameworkObject(scope, user, role));
+        byRole.set(role, byUser.set(user, sees));
+        return sees;
+      };
+    };
+    const roles = cached('view_frameworks');
+    const tasks = cached('view_tasks');
+    const executors = cached('view_executors');
+    const isWhole = approves('view_frameworks', framework);
+    return {
+      isWhole,
+      info: isWhole ? info : { ...info, roles: info.roles?.filter((role) => roles(role)) },
+      includesRole: (role) => roles(role),
+      seesTask: ({ message, resources }) => tasks(resources.allocationRole, message.user),
+      seesExecutor: (executor) => executors(executor.resources.allocationRole, executor.info.command?.user),
+    };
+  }
+
+  seesRole(role: string): boolean {
+    return this.#seesAllRoles || this.#approver.approves(this.#caller, 'view_roles', { value: role });
+  }
+
+  seesQuota(role: string): boolean {
+    return this.#approver.approves(this.#caller, 'get_quotas', { value: role });
+  }
+
+  /** Returns the resources whose reservation and allocation roles are all visible. */
+  resources(resources: Resources): Resources {
+    return this.#seesAllRoles ? resources : resources.filter((entry) => this.#seesEntry(entry));
+  }
+
+  /** Returns the resources whose reservation roles are visible, regardless of their allocation role. */
+  reserved(resources: Resources): Resources {
+    return this.#seesAllRoles ? resources : resources.filter(({ kind }) => this.#seesRolesOf(kind.reservations));
+  }
+
+  #seesEntry({ kind, allocationRole }: ResourceEntry): boolean {
+    return this.#seesRolesOf(kind.reservations) && (allocationRole === undefined || this.seesRole(allocationRole));
+  }
+
+  agentInfo(info: mesos.AgentInfo): mesos.AgentInfo {
+    if (this.#seesAllRoles || info.resources === undefined) return info;
+    const known = this.#agentInfos.get(info);
+    if (known !== undefined) return known;
+    const resources = info.resources.filter(
+      ({ reservations = [], role }) => this.#seesRolesOf(reservations) && (role === undefined || this.seesRole(role)),
+    );
+    const seen = { ...info, resources };
+    this.#agentInfos.set(info, seen);
+    return seen;
+  }
+
+  #seesRolesOf(reservations: readonly mesos.Resource_ReservationInfo[]): boolean {
+    return reservations.every(({ role }) => role === undefined || this.seesRole(role));
+  }
+}

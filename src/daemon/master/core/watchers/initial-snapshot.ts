@@ -1,0 +1,138 @@
+/**
+ * Sends the initial snapshot to a new subscriber of the extension stream. It is built incrementally, one entity per
+ * unit, in SNAPSHOT events that are flushed at the end of each step. Each unit reads the current state and concurrent
+ * changes are published as usual, so the parts need not reflect one instant. The snapshot pauses under back-pressure,
+ * so the master never buffers all of it for a slow reader.
+ */
+import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import { addToBatch, publishEvent, type Topic } from '../events/broadcast.js';
+import { countsOf, publishRoles } from '../events/usage.js';
+import { MAX_ITEMS_PER_EVENT } from '../limits.js';
+import type { FrameworkView, MasterView, TaskView } from '../model/view.js';
+import { toApiAgent, toApiFramework, toApiOffer, toApiTask } from '../read/extension.js';
+import type { Context } from '../step/context.js';
+import type { Watcher } from '../step/watchers.js';
+
+/** Schedules the next slice of the snapshot, unless the subscriber is backlogged. */
+export function continueSnapshot(context: Context, watcher: Watcher): void {
+  if (watcher.opening !== undefined && !watcher.backlogged) context.jobs.add(slice(context, watcher));
+}
+
+function* slice(context: Context, watcher: Watcher): Generator<void, void> {
+  for (let units = 0; units < MAX_ITEMS_PER_EVENT; units++) {
+    const { opening } = watcher;
+    if (opening === undefined || watcher.backlogged) return;
+    if (opening.next().done === true) return;
+    yield;
+  }
+  continueSnapshot(context, watcher);
+}
+
+/** Generates a subscriber's snapshot, and calls `onEnd` after SNAPSHOT_END. */
+export function* generateSnapshot(context: Context, watcher: Watcher, onEnd: () => void): Generator<void, void> {
+  const { audience, interests } = watcher;
+  const { cluster } = audience;
+  const topic = partsFor(watcher);
+  const add = (part: Part) => addToBatch(context, audience, topic, part);
+  yield* sums(context, watcher);
+  if (interests.has('AGENTS')) yield* agents(cluster, (agent) => add({ agent }));
+  if (interests.has('FRAMEWORKS')) yield* frameworks(cluster, (framework) => add({ framework }));
+  if (interests.has('OFFERS')) yield* offers(cluster, (offer) => add({ offer }));
+  if (interests.has('TASKS')) yield* tasks(cluster, (task) => add({ task }));
+  publishEvent(context, audience, watcher, { type: 'SNAPSHOT_END' });
+  onEnd();
+}
+
+/**
+ * Sends roles and counts. Existing subscribers are updated first, so that one table records what the whole group has
+ * received.
+ */
+function* sums(context: Context, watcher: Watcher): Generator<void, void> {
+  const { audience, interests } = watcher;
+  const snapshot: api.Event_Snapshot = {};
+  if (interests.has('ROLES')) {
+    publishRoles(context, audience);
+    snapshot.roles = [...audience.toldRoles.values()];
+  }
+  if (interests.has('COUNTS')) snapshot.counts = countsOf(context, audience);
+  if (snapshot.roles === undefined && snapshot.counts === undefined) return;
+  publishEvent(context, audience, watcher, { type: 'SNAPSHOT', snapshot });
+  yield;
+}
+
+function* agents(cluster: MasterView, add: (agent: api.Agent) => void): Generator<void, void> {
+  const { agents: registered, recoveredAgents, unreachableAgents } = cluster;
+  for (const table of [registered, recoveredAgents, unreachableAgents])
+    for (const id of table.keys()) {
+      const agent = toApiAgent(cluster, id);
+      if (agent !== undefined) add(agent);
+      yield;
+    }
+}
+
+function* frameworks(cluster: MasterView, add: (framework: api.Framework) => void): Generator<void, void> {
+  for (const framework of allFrameworks(cluster)) {
+    add(toApiFramework(cluster, framework));
+    yield;
+  }
+}
+
+function* offers(cluster: MasterView, add: (offer: api.Offer) => void): Generator<void, void> {
+  for (const offer of cluster.offers.values()) {
+    add(toApiOffer(offer));
+    yield;
+  }
+}
+
+function* allFrameworks(cluster: MasterView): Generator<FrameworkView, void> {
+  yield* cluster.frameworks.values();
+  yield* cluster.completedFrameworks.values();
+}
+
+function* tasks(cluster: MasterView, add: (task: api.Task) => void): Generator<void, void> {
+  for (const framework of allFrameworks(cluster)) {
+    // Iterate over a copy, because the ring buffer can rotate between units.
+    for (const task of [...framework.completedTasks]) {
+      if (isNewest(framework, task)) add(toApiTask(task));
+      yield;
+    }
+    for (const table of [framework.unreachableTasks, framework.tasks])
+      for (const task of table.values()) {
+        add(toApiTask(task));
+        yield;
+      }
+  }
+}
+
+/** Returns whether a completed task is still in the history and is the newest task with its id. */
+function isNewest({ tasks: live, unreachableTasks, completedTasks }: FrameworkView, task: TaskView): boolean {
+  if (task.place !== 'completed' || live.has(task.id) || unreachableTasks.has(task.id)) return false;
+  return completedTasks.find(task.id) === task;
+}
+
+type Part =
+  | { readonly agent: api.Agent }
+  | { readonly framework: api.Framework }
+  | { readonly offer: api.Offer }
+  | { readonly task: api.Task };
+
+function partsFor(watcher: Watcher): Topic<Part> {
+  return {
+    key: `SNAPSHOT ${watcher.connectionId}`,
+    to: watcher,
+    build: (_audience, parts) => ({
+      type: 'SNAPSHOT',
+      snapshot: {
+        agents: listed(parts, (part) => ('agent' in part ? part.agent : undefined)),
+        frameworks: listed(parts, (part) => ('framework' in part ? part.framework : undefined)),
+        offers: listed(parts, (part) => ('offer' in part ? part.offer : undefined)),
+        tasks: listed(parts, (part) => ('task' in part ? part.task : undefined)),
+      },
+    }),
+  };
+}
+
+function listed<T>(parts: readonly Part[], pick: (part: Part) => T | undefined): T[] | undefined {
+  const found = parts.map(pick).filter((item) => item !== undefined);
+  return found.length === 0 ? undefined : found;
+}

@@ -1,0 +1,31 @@
+/**
+ * Checks whether a stored driver's transport is still allowed. The master's flags may have changed since the driver
+ * registered.
+ */
+import { type Rejection, reject } from '../../../base/rejection.js';
+import type { SecurePort } from '../../../net/secure-port.js';
+import type { StoredDriver } from '../../../wire/gen/mesoctl-registry.js';
+import { validateClaimedUpid } from '../../libprocess/senders.js';
+
+export interface AllowedTransports {
+  /** The port's TLS settings. Undefined if it has no TLS. */
+  readonly port: Pick<SecurePort, 'plain'> | undefined;
+  readonly takesAnyAddress: boolean;
+}
+
+/**
+ * Rejects a driver that can no longer reach this master. If resumed, it would get offers, possibly in plaintext, and
+ * could never answer them.
+ */
+export function validateDriverTransport(
+  { port, takesAnyAddress }: AllowedTransports,
+  driver: StoredDriver,
+): Rejection | undefined {
+  const { encrypted = false, pid, remote_ip } = driver;
+  if (encrypted && port === undefined) return reject('forbidden', 'it speaks TLS, and this master no longer does');
+  if (!encrypted && port?.plain === 'refused')
+    return reject('forbidden', 'it speaks no TLS: set LIBPROCESS_SSL_ENABLED, or master start --ssl-support-downgrade');
+  return validateClaimedUpid(pid, remote_ip, takesAnyAddress) === pid
+    ? undefined
+    : reject('forbidden', `it comes from ${remote_ip}: see --no-require-peer-address-ip-match`);
+}

@@ -1,0 +1,116 @@
+/**
+ * `POST /api/mesoctl/v1`: the calls that the Mesos API lacks (docs/extension-api.md). Any master answers MEMBERS,
+ * WHOAMI and LEASE_GET, and only the leader answers the rest. Reads are served synchronously from the view, except for
+ * WHY (extension/why.ts). SUBSCRIBE, KILL_TASK, RESIZE_TASK and CHECK go to the core.
+ */
+import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
+import * as api from '../../../../wire/gen/mesoctl-api.js';
+import { validateExtensionCall } from '../../../../wire/validation/extension-call.js';
+import type { CallApi, CallApiResult, ReceivedCall } from '../../../http/handle-call.js';
+import { findEntities } from '../../core/read/find.js';
+import { describeCalls } from '../../core/read/framework-calls.js';
+import { contextFor } from '../auth/visibility-filters.js';
+import { MASTER_EXTENSION_CALL_PERMISSIONS } from '../call-permissions.js';
+import type { MasterHandlerContext } from '../handler-context.js';
+import { requireLeader } from '../leader-only.js';
+import { handleAccountCall, isAccountCall, whoAmI } from './account-calls.js';
+import { changeMembers, isMembershipCall, listMembers } from './members.js';
+import { handleNodeCall, isNodeCall } from './node-calls.js';
+import { describeReleases } from './releases.js';
+import { getLeaseHolder, handleStoreCall, isStoreCall } from './store-calls.js';
+import { createWhyHandler, type WhyHandler } from './why.js';
+
+/** Raised with every addition to the API. */
+const API_VERSION = 11;
+
+export function createExtensionApi(context: MasterHandlerContext): CallApi<api.Call, api.Response> {
+  const why = createWhyHandler();
+  return {
+    realm: 'extension',
+    needs: MASTER_EXTENSION_CALL_PERMISSIONS,
+    call: api.Call,
+    response: api.Response,
+    check: (call) => validateExtensionCall(call) ?? call,
+    answer: (received) => answer(contextFor(context, received.exchange.caller), received, why),
+  };
+}
+
+async function answer(
+  context: MasterHandlerContext,
+  { exchange, call, format }: ReceivedCall<api.Call>,
+  explain: WhyHandler,
+): Promise<CallApiResult<api.Response>> {
+  const { caller } = exchange;
+  if (call.type === 'MEMBERS') return listMembers(context);
+  if (call.type === 'WHOAMI') return whoAmI(context, caller);
+  if (call.type === 'LEASE_GET') return getLeaseHolder(context, call);
+  // Check leadership only now, because it may have changed while the body was read.
+  if (!requireLeader(context, exchange)) return undefined;
+  if (isMembershipCall(call)) return changeMembers(context, call);
+  if (call.type === 'GET_RELEASES') return describeReleases(context);
+  if (isNodeCall(call)) return handleNodeCall(context, call);
+  if (isAccountCall(call)) return handleAccountCall(context, call, caller);
+  if (isStoreCall(call)) return handleStoreCall(context, { exchange, call, format });
+  if (call.type === 'WHY') {
+    // The explanation names competing frameworks and roles.
+    if (context.sights.of(caller) !== undefined)
+      return reject(
+        'forbidden',
+        'Explaining offers needs an account that may see all roles and frameworks. For your own app or job, use mesoctl why app or mesoctl why job',
+      );
+    const why = await explain(context, call.why ?? {}, () => exchange.isClosed);
+    // Check leadership again, because the query may have taken a long time.
+    if (!requireLeader(context, exchange)) return undefined;
+    return isRejection(why) ? why : { type: 'WHY', why };
+  }
+  if (call.type === 'SUBSCRIBE') {
+    const connectionId = context.nextConnectionId();
+    const requestId = context.pending.add({ exchange, format, purpose: { kind: 'watch-stream' } });
+    const { subscribe = {} } = call;
+    context.post({ kind: 'watch', requestId, connectionId, caller, subscribe, info: describeCluster(context) });
+  } else if (call.type === 'KILL_TASK' || call.type === 'RESIZE_TASK' || call.type === 'CHECK') {
+    const requestId = context.pending.add({
+      exchange,
+      format,
+      purpose: { kind: 'call' },
+      isChange: call.type !== 'CHECK',
+    });
+    context.post({ kind: 'extension-call', requestId, caller, call });
+  } else return read(context, call);
+  return undefined;
+}
+
+/** The calls that only read. */
+function read(context: MasterHandlerContext, call: api.Call): api.Response | Rejection {
+  switch (call.type) {
+    case 'GET_INFO':
+      return { type: 'GET_INFO', info: describeCluster(context) };
+    case 'FIND':
+      return call.find === undefined
+        ? reject('invalid', 'no question')
+        : { type: 'FIND', find: findEntities(context.view(), call.find) };
+    case 'FRAMEWORK_CALLS': {
+      const id = call.framework_calls?.framework_id.value ?? '';
+      const framework_calls = describeCalls(context.view(), id);
+      if (framework_calls === undefined) return reject('not-found', `no framework ${id}`);
+      return { type: 'FRAMEWORK_CALLS', framework_calls };
+    }
+    default:
+      return reject('unimplemented', 'This master does not know that call: it may be older than the client');
+  }
+}
+
+function describeCluster(context: MasterHandlerContext): api.Response_Info {
+  const state = context.leader();
+  const { startedAtUnixMs, electedAtUnixMs } = context.view();
+  return {
+    cluster_id: state.kind === 'leading' ? state.clusterId : '',
+    term: context.view().term,
+    master_info: context.masterInfo,
+    api_version: API_VERSION,
+    cluster_name: context.config.cluster,
+    version: context.productVersion,
+    started_at: startedAtUnixMs / 1000,
+    elected_at: electedAtUnixMs === undefined ? undefined : electedAtUnixMs / 1000,
+  };
+}

@@ -1,0 +1,37 @@
+/**
+ * GET_RELEASES: the releases that agents run, and the registry format and contents that a downgraded master would have
+ * to read. See docs/extension-api.md#get_releases.
+ */
+import { messageOf } from '../../../../base/error.js';
+import { type Rejection, reject } from '../../../../base/rejection.js';
+import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import { countAgentReleases } from '../../core/read/agent-releases.js';
+import type { RecordKind } from '../../registry/record-store.js';
+import type { MasterHandlerContext } from '../handler-context.js';
+
+const CONTENT_OF_RECORD: Readonly<Record<RecordKind, api.Response_Releases_Content>> = {
+  user: 'ACCOUNTS',
+  token: 'ACCOUNTS',
+  authority: 'CERTIFICATES',
+  node: 'CERTIFICATES',
+  'agent-owner': 'CERTIFICATES',
+  cluster: 'CERTIFICATES',
+  driver: 'DRIVERS',
+};
+
+export async function describeReleases(context: MasterHandlerContext): Promise<api.Response | Rejection> {
+  const { registry } = context;
+  // Read the view before the first await, while this master is known to lead.
+  const counts = countAgentReleases(context.view());
+  try {
+    const { format, hasStore } = await registry.readFormat();
+    const kinds = (Object.keys(CONTENT_OF_RECORD) as RecordKind[]).filter(
+      (kind) => registry.records.all(kind).size > 0,
+    );
+    const contents = new Set(kinds.map((kind) => CONTENT_OF_RECORD[kind]));
+    if (hasStore) contents.add('STORE');
+    return { type: 'GET_RELEASES', releases: { ...counts, registry_format: format, registry_contents: [...contents] } };
+  } catch (error) {
+    return reject('unavailable', messageOf(error));
+  }
+}

@@ -1,0 +1,202 @@
+/**
+ * WHY of the extension API: converts the call to an allocator query and the result to wire format. An unknown framework
+ * or agent is a 404, never "no offers". Source: mesoctl/api.proto, `Why`.
+ *
+ * A query takes about 100 ms on a large cluster. Queries therefore run one at a time, in slices of `SLICE_MS`, so that
+ * they cannot starve the core. Both the queue length and the waiting time are limited.
+ */
+import type { Clock, Instant } from '../../../../base/clock.js';
+import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
+import type {
+  ExplainEntry,
+  ExplainQuery,
+  ExplainReason,
+  ExplainResult,
+  IncrementalExplain,
+  ResourceHolder,
+  ShareRank,
+} from '../../../../offers/explain/types.js';
+import { Resources } from '../../../../offers/resources/resources.js';
+import { validateResources } from '../../../../offers/resources/validation.js';
+import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import type { MasterView } from '../../core/model/view.js';
+import { explainContextOf } from '../../core/read/explain-context.js';
+import type { MasterHandlerContext } from '../handler-context.js';
+
+export type WhyContext = Pick<MasterHandlerContext, 'clock' | 'leader' | 'view' | 'explainInSlices'>;
+
+const SLICE_MS = 4;
+/** Work units between clock checks. A unit takes a few microseconds, and reading the clock about a tenth of one. */
+const UNITS_PER_CLOCK_CHECK = 32;
+/** Deadline of a query, including its time in the queue. */
+const DEADLINE_MS = 10_000;
+/** Maximum number of queued and running queries. A user or UI has only one or two in flight. */
+const MAX_QUERIES = 32;
+
+const BUSY = reject('unavailable', `${MAX_QUERIES} questions wait for their answers: try again later`);
+const LATE = reject('unavailable', `The master is too busy to answer within ${DEADLINE_MS / 1000} s: try again later`);
+const DEPOSED = reject('unavailable', 'The leader changed meanwhile: ask again');
+
+/**
+ * Handles a validated WHY call (wire/validation/extension-call). `isGone` returns whether the client has disconnected.
+ */
+export type WhyHandler = (
+  context: WhyContext,
+  call: api.Call_Why,
+  isGone: () => boolean,
+) => Promise<api.Response_Why | Rejection>;
+
+/** Creates a master's WHY handler with its queue. */
+export function createWhyHandler(): WhyHandler {
+  let waiting = 0;
+  let last: Promise<unknown> = Promise.resolve();
+  return async (context, call, isGone) => {
+    if (waiting >= MAX_QUERIES) return BUSY;
+    waiting++;
+    const untilMs = context.clock.now().monotonicMs + DEADLINE_MS;
+    const answer = last.then(() => answerWhy(context, call, () => stopOf(context, untilMs, isGone)));
+    last = answer.catch(() => undefined).finally(() => waiting--);
+    return await answer;
+  };
+}
+
+function stopOf(context: WhyContext, untilMs: number, isGone: () => boolean): Rejection | undefined {
+  if (isGone() || context.leader().kind !== 'leading') return DEPOSED;
+  return context.clock.now().monotonicMs > untilMs ? LATE : undefined;
+}
+
+async function answerWhy(
+  context: WhyContext,
+  call: api.Call_Why,
+  findStop: () => Rejection | undefined,
+): Promise<api.Response_Why | Rejection> {
+  const view = context.view();
+  const first = findStop() ?? queryOf(view, call);
+  if (isRejection(first)) return first;
+  const work = context.explainInSlices(first, context.clock.now(), explainContextOf(view));
+  for (let resumedAt: Instant | undefined; ; resumedAt = context.clock.now()) {
+    const answer = runSlice(context.clock, work, resumedAt);
+    if (answer !== undefined) return describeAnswer(answer);
+    await new Promise((resolve) => setImmediate(resolve));
+    if (context.view() !== view) return DEPOSED;
+    // The queried framework or agent may have been removed between slices.
+    const stop = findStop() ?? queryOf(view, call);
+    if (isRejection(stop)) return stop;
+  }
+}
+
+function runSlice(clock: Clock, work: IncrementalExplain, resumedAt: Instant | undefined): ExplainResult | undefined {
+  const endMs = clock.now().monotonicMs + SLICE_MS;
+  let next = work.next(resumedAt);
+  for (let units = 1; next.done !== true; units++) {
+    if (units % UNITS_PER_CLOCK_CHECK === 0 && clock.now().monotonicMs >= endMs) return undefined;
+    next = work.next(undefined);
+  }
+  return next.value;
+}
+
+function queryOf(view: MasterView, call: api.Call_Why): ExplainQuery | Rejection {
+  const wire = call.resources ?? [];
+  const frameworkId = call.framework_id?.value;
+  const agentId = call.agent_id?.value;
+  const wanted = validateResources(wire) ?? Resources.of(wire);
+  if (isRejection(wanted)) return wanted;
+  if (frameworkId !== undefined && !view.frameworks.has(frameworkId) && !view.completedFrameworks.has(frameworkId))
+    return reject('not-found', `no framework ${frameworkId}`);
+  if (agentId !== undefined && !isKnownAgent(view, agentId)) return reject('not-found', `no agent ${agentId}`);
+  return {
+    frameworkId,
+    agentId,
+    role: call.role,
+    wanted,
+    constraints: call.constraints,
+    hasLimits: Object.keys(call.limits ?? {}).length > 0,
+    listed: call.max_findings,
+  };
+}
+
+function isKnownAgent({ agents, recoveredAgents, unreachableAgents }: MasterView, agentId: string): boolean {
+  return agents.has(agentId) || recoveredAgents.has(agentId) || unreachableAgents.has(agentId);
+}
+
+function describeAnswer(answer: ExplainResult): api.Response_Why {
+  return {
+    summary: answer.summary,
+    reasons: answer.reasons.map(describeReason),
+    first_step: answer.firstStep,
+    commands: [...answer.commands],
+    agents: answer.agents,
+    available: answer.available,
+    findings: answer.findings.map(describeFinding),
+  };
+}
+
+function describeReason(reason: ExplainReason): api.Response_Reason {
+  return {
+    code: reason.code,
+    message: reason.message,
+    agents: reason.agents,
+    best_agent_id: idOf(reason.bestAgentId),
+    best_hostname: reason.bestHostname,
+    best_available: reason.bestAvailable?.toWire(),
+    behind: [...reason.behind],
+    frameworks: reason.frameworks,
+    shortages: reason.shortages?.map((shortage) => ({ ...shortage })),
+    holders: reason.holders?.map(describeHolder),
+    role: reason.role,
+    since: seconds(reason.sinceUnixMs),
+    until: seconds(reason.untilUnixMs),
+    offer_id: idOf(reason.offerId),
+    constraint: reason.constraint,
+    capability: reason.capability,
+    lacked_by: reason.lackedBy,
+    state: reason.state,
+    region: reason.region,
+    master_region: reason.masterRegion,
+    ahead: reason.ahead?.map(describeStanding),
+    own: reason.own === undefined ? undefined : describeStanding(reason.own),
+    own_offer: reason.isOwn,
+    drawn: reason.isDrawn,
+    outstanding: reason.outstanding,
+    max_offers: reason.maxOffers,
+    fraction: reason.fraction,
+  };
+}
+
+function describeHolder(holder: ResourceHolder) {
+  return {
+    framework_id: idOf(holder.frameworkId),
+    framework_name: holder.frameworkName,
+    role: holder.role,
+    resources: holder.resources.toWire(),
+    offer_id: idOf(holder.offerId),
+    since: seconds(holder.sinceUnixMs),
+    until: seconds(holder.untilUnixMs),
+    held_until: seconds(holder.heldUntilUnixMs),
+  } satisfies api.Response_Holder;
+}
+
+function describeStanding({ role, frameworkId, frameworkName, share, weight }: ShareRank): api.Response_Standing {
+  return { role, framework_id: { value: frameworkId }, framework_name: frameworkName, share, weight };
+}
+
+function describeFinding(finding: ExplainEntry): api.Response_Finding {
+  return {
+    agent_id: { value: finding.agentId },
+    hostname: finding.hostname,
+    framework_id: idOf(finding.frameworkId),
+    framework_name: finding.frameworkName,
+    role: finding.role,
+    code: finding.code,
+    message: finding.message,
+    behind: [...finding.behind],
+  };
+}
+
+function idOf(value: string | undefined): { value: string } | undefined {
+  return value === undefined ? undefined : { value };
+}
+
+function seconds(unixMs: number | undefined): number | undefined {
+  return unixMs === undefined ? undefined : unixMs / 1000;
+}

@@ -1,0 +1,85 @@
+/** The context through which HTTP handlers access the rest of the master. main.ts creates it once. */
+import type { Clock } from '../../../base/clock.js';
+import type { Exchange } from '../../../http/exchange.js';
+import type { Allocator } from '../../../offers/allocator/allocator.js';
+import type { SandboxFiles } from '../../../runtime/sandbox/files.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { MasterConfig } from '../../config/master-config.js';
+import type { Verbosity } from '../../http/verbosity.js';
+import type { Exposition } from '../../metrics/exposition.js';
+import type { Metric } from '../../metrics/snapshot.js';
+import type { MasterKeys } from '../../security/master-keys.js';
+import type { InsecureClientTracker } from '../auth/insecure-clients.js';
+import type { CaManager } from '../ca/ca-manager.js';
+import type { CertificateIssuer } from '../ca/certificate-issuer.js';
+import type { MasterView } from '../core/model/view.js';
+import type { ConnectionId, MasterEvent } from '../core/protocol.js';
+import type { Registry } from '../registry/registry.js';
+import type { ResponseCache } from '../state-cache/response-cache.js';
+import type { StoreService } from '../store/store-service.js';
+import type { PendingExchanges } from '../term/pending-exchanges.js';
+import type { VisibilityFilters } from './auth/visibility-filters.js';
+import type { AccountServices } from './extension/account-calls.js';
+
+/** This master's view of the leadership. */
+export type LeaderState =
+  | { readonly kind: 'leading'; readonly term: number; readonly clusterId: string }
+  /** Elected, but the registry is not read yet. */
+  | { readonly kind: 'recovering' }
+  | { readonly kind: 'following'; readonly leader: { readonly hostname: string; readonly port: number } }
+  | { readonly kind: 'no-leader' };
+
+export interface MasterHandlerContext {
+  readonly config: MasterConfig;
+  readonly clock: Clock;
+  /** This master's identity in the term that it leads, or would lead next. */
+  readonly masterInfo: mesos.MasterInfo;
+  readonly registry: Omit<Registry, 'propose' | 'proposeToStore' | 'askStore' | 'close'>;
+  readonly store: StoreService;
+  /** Account management. Undefined in an open cluster. */
+  readonly desk?: AccountServices | undefined;
+  readonly productVersion: string;
+  readonly files: SandboxFiles;
+  readonly verbosity: Verbosity;
+  readonly pending: PendingExchanges;
+  readonly documents: ResponseCache;
+  /** Filtered views for restricted callers. */
+  readonly sights: VisibilityFilters;
+  /** Node certificate management. Undefined in an open cluster. */
+  readonly nodes?: NodeServices | undefined;
+  leader(): LeaderState;
+  /** During a leader change, returns a promise that resolves when a leader is known or the wait times out. */
+  vacancy(): Promise<void> | undefined;
+  /** Returns the current leader's MasterInfo, or undefined if no leader is ready. */
+  leaderInfo(): mesos.MasterInfo | undefined;
+  /** Queues an event for the core's next step. */
+  post(event: MasterEvent): void;
+  /** Returns the core's live state, which must be read synchronously. */
+  view(): MasterView;
+  /** Runs a read-only explain query on this term's allocator, which the core owns. */
+  readonly explainInSlices: Allocator['explainInSlices'];
+  nextConnectionId(): ConnectionId;
+  /**
+   * Returns the metrics of `/metrics/snapshot`. With `seen`, only the roles and frameworks in that view have series.
+   */
+  metrics(seen?: MasterView): Iterable<Metric>;
+  /** Adds the master's Prometheus metrics for `/metrics`, excluding process metrics. */
+  expose(into: Exposition, seen?: MasterView): Promise<void>;
+  /** A scheduler call was refused before the core saw it. */
+  onInvalidSchedulerCall(): void;
+  /** Returns when a registry snapshot was last downloaded completely, in Unix seconds. */
+  snapshotSavedAt(): number | undefined;
+  /** Records a completed snapshot download. */
+  onSnapshotSaved(): void;
+}
+
+/** The components that issue and manage node certificates in a secured cluster. */
+export interface NodeServices {
+  readonly keys: Pick<MasterKeys, 'authorityOfAgents' | 'ring'>;
+  readonly registrar: CertificateIssuer;
+  readonly keeper: CaManager;
+  /** Tracks insecure clients. Undefined unless `--security optional` admits them. */
+  readonly openClients?: Pick<InsecureClientTracker, 'list'> | undefined;
+}
+
+export type MasterHandler = (context: MasterHandlerContext, exchange: Exchange) => void | Promise<void>;

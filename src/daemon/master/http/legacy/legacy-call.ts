@@ -1,0 +1,57 @@
+/**
+ * Endpoints from before the v1 API that change something: a JSON body becomes an operator call.
+ * See docs/protocol.md#older-endpoints.
+ */
+import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
+import { auditLineOfCall } from '../../../../http/audit/auditor.js';
+import type { Exchange } from '../../../../http/exchange.js';
+import { MAX_OPERATOR_BODY_BYTES } from '../../../../http/http-limits.js';
+import type * as master from '../../../../wire/gen/master.js';
+import { decodeJsonValue, parseJsonText } from '../../../../wire/json.js';
+import { decodeJsonText } from '../../../../wire/message-body.js';
+import type { MessageType } from '../../../../wire/schema.js';
+import { validateMasterCall } from '../../../../wire/validation/master-call.js';
+import { MASTER_CALL_PERMISSIONS } from '../call-permissions.js';
+import type { MasterHandlerContext } from '../handler-context.js';
+import { requireLeader } from '../leader-only.js';
+
+/** Converts the request body to an operator call with `read`, validates it, and posts it to the core. */
+export async function postCall(
+  context: MasterHandlerContext,
+  exchange: Exchange,
+  read: (body: string) => master.Call | Rejection,
+): Promise<void> {
+  const body = await exchange.readBody(MAX_OPERATOR_BODY_BYTES);
+  const text = isRejection(body) ? body : decodeJsonText(body);
+  const call = isRejection(text) ? text : read(text);
+  const error = isRejection(call) ? call : validateMasterCall(call);
+  if (isRejection(call) || error !== undefined) {
+    if (error !== undefined) exchange.reject(error);
+    return;
+  }
+  // Check again, because leadership may have been lost while the body was read.
+  if (!requireLeader(context, exchange)) return;
+  const { type = 'UNKNOWN' } = call;
+  exchange.setAuditLine(() => auditLineOfCall(type, MASTER_CALL_PERMISSIONS[type], call));
+  const requestId = context.pending.add({ exchange, format: 'json', purpose: { kind: 'call' }, isChange: true });
+  context.post({ kind: 'operator-call', requestId, caller: exchange.caller, call });
+}
+
+/** Parses a JSON array of messages. `expected` describes the items in errors, as in "machines with hostname and ip". */
+export function readList<T extends object>(
+  type: MessageType<T>,
+  text: string,
+  expected: string,
+  syntaxPrefix?: string,
+): T[] | Rejection {
+  const list = parseJsonText(text, syntaxPrefix);
+  if (isRejection(list)) return list;
+  if (!Array.isArray(list)) return reject('malformed', `Expecting a JSON array of ${expected}`);
+  const messages: T[] = [];
+  for (const item of list) {
+    const message = decodeJsonValue(type, item);
+    if (isRejection(message)) return message;
+    messages.push(message);
+  }
+  return messages;
+}

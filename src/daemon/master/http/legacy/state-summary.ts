@@ -1,0 +1,83 @@
+/**
+ * `GET /state-summary`: agents and frameworks with task counts by state. Completed frameworks are excluded, even from
+ * the agents' counts, so that every framework id in the document resolves. See docs/protocol.md#older-endpoints.
+ */
+import { BodyPart } from '../../../../http/body-parts.js';
+import { stringifyLegacy } from '../../../http/legacy-json.js';
+import type { PageView } from '../../core/model/paged.js';
+import type { FrameworkView, TaskView } from '../../core/model/view.js';
+import { JsonEntries, jsonTemplateOf } from '../../state-cache/json-parts.js';
+import type { CachedComputation, ResponseBuilder } from '../../state-cache/response-builder.js';
+import type { IncrementalRender } from '../../state-cache/response-cache.js';
+import { writeEach } from '../../state-cache/write-each.js';
+import type { MasterHandlerContext } from '../handler-context.js';
+import { describeFrameworkSummary, SLAVES } from './state.js';
+import { COUNTED_STATES, entryOf, OTHER_STATES_INDEX, SummaryCounts, type TaskColumns } from './summary-counts.js';
+
+const KEYS = COUNTED_STATES.map((state) => `,"${state}":`);
+const STATE_INDEX: ReadonlyMap<string, number> = new Map(COUNTED_STATES.map((state, index) => [state, index]));
+
+const TASK_COLUMNS: CachedComputation<PageView<TaskView>, TaskColumns> = {
+  write: ({ items }) => ({
+    agentIds: items.map(({ agentId }) => agentId),
+    states: Uint8Array.from(items, ({ message }) => STATE_INDEX.get(message.state) ?? OTHER_STATES_INDEX),
+  }),
+};
+
+const ENDS = BodyPart.of('}');
+
+const FRAMEWORK_HEADS: CachedComputation<FrameworkView, string> = {
+  prepare: (framework) => framework.sums(),
+  write: (framework) => withoutEnds(`,${stringifyLegacy(describeFrameworkSummary(framework))}`),
+};
+
+export function* writeSummary(context: MasterHandlerContext, builder: ResponseBuilder): IncrementalRender {
+  const view = context.view();
+  const agentIds = [...view.agents.keys()];
+  const agentParts = builder.entries(view.agents.pages, SLAVES);
+  const frameworks = Array.from(view.frameworks.values(), (framework) => ({
+    entry: entryOf(framework.id),
+    head: builder.computed(framework, FRAMEWORK_HEADS) ?? '',
+    pages: [framework.tasks.pages, framework.unreachableTasks.pages, framework.completedTasks.pages].flatMap((pages) =>
+      Array.from(pages, (page) => builder.computed(page, TASK_COLUMNS) ?? []).flat(),
+    ),
+  }));
+  yield;
+  const counts = new SummaryCounts(agentIds.length);
+  for (const id of agentIds) {
+    counts.enter(id);
+    yield;
+  }
+  const frameworkParts: BodyPart[] = [];
+  for (const [index, { head, pages }] of frameworks.entries()) {
+    const { states, agents } = yield* counts.count(index, pages);
+    const slaveIds = new JsonEntries(yield* writeEach(agents, (agent) => counts.entries[agent] ?? ''));
+    frameworkParts.push(BodyPart.of(`,${head}${countsText(states)},"slave_ids":`), ...slaveIds.pieces(), ENDS);
+  }
+  const agentTexts = agentParts.flatMap(({ texts }) => texts);
+  const slaves = yield* writeEach(agentIds.keys(), (agent) => {
+    let others = '';
+    for (const framework of counts.frameworksOf(agent)) others += frameworks[framework]?.entry ?? '';
+    const head = withoutEnds(agentTexts[agent] ?? '');
+    return `,${head}${countsText(counts.statesOf(agent))},"framework_ids":[${others.slice(1)}]}`;
+  });
+  return builder.fill(
+    jsonTemplateOf({
+      hostname: context.masterInfo.hostname,
+      cluster: context.config.cluster,
+      slaves: new JsonEntries(slaves),
+      frameworks: new JsonEntries(frameworkParts),
+    }),
+  );
+}
+
+function countsText(states: Int32Array): string {
+  let text = '';
+  for (const [index, key] of KEYS.entries()) text += key + states[index];
+  return text;
+}
+
+/** Strips the leading comma and the closing brace. */
+function withoutEnds(entry: string): string {
+  return entry.slice(1, -1);
+}

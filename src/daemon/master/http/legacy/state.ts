@@ -1,0 +1,174 @@
+/**
+ * JSON representations of agents, frameworks and the master for the legacy endpoints. Long-established tools parse
+ * them, so the names, types and presence of keys match Mesos exactly. See docs/protocol.md#older-endpoints.
+ */
+import type * as mesos from '../../../../wire/gen/mesos.js';
+import * as mesosMessages from '../../../../wire/gen/mesos.js';
+import * as scheduler from '../../../../wire/gen/scheduler.js';
+import { embedMessage, integer, type JsonObject } from '../../../http/legacy-json.js';
+import { describeAttributes, describeReservations, describeResources } from '../../../http/legacy-resources.js';
+import { describeExecutor, describeLabels, describeTask } from '../../../http/legacy-task.js';
+import { versionInfo } from '../../../http/version.js';
+import { PerPageCache } from '../../core/model/per-page-cache.js';
+import type { AgentAllocationView, AgentView, FrameworkView, OfferView, TaskView } from '../../core/model/view.js';
+import { JsonEntrySerializer, JsonObjectList, JsonObjectSerializer, JsonPages } from '../../state-cache/json-parts.js';
+import type { MasterHandlerContext } from '../handler-context.js';
+
+const ACTIVE_SLAVES = new PerPageCache((agents: readonly AgentView[]) => agents.filter(({ active }) => active).length);
+export const SLAVES = new JsonEntrySerializer((agent: AgentView) => [describeSlave(agent)]);
+export const TASKS = new JsonEntrySerializer(({ message, resources }: TaskView, role) => [
+  describeTask(message, role, resources),
+]);
+const OFFERS = new JsonEntrySerializer((offer: OfferView) => [describeOffer(offer)]);
+const EXECUTORS = new JsonEntrySerializer(({ executors }: AgentAllocationView) =>
+  Array.from(executors.values(), ({ info, frameworkId, agentId }) => ({
+    ...describeExecutor(info, frameworkId),
+    slave_id: agentId,
+  })),
+);
+export const FRAMEWORKS = new JsonObjectSerializer(describeFramework, (framework) => framework.sums());
+export const RECOVERED_SLAVES = new JsonObjectSerializer(describeRecoveredSlave);
+
+export function describeState(context: MasterHandlerContext): JsonObject {
+  const view = context.view();
+  const { masterInfo, config } = context;
+  let active = 0;
+  for (const count of ACTIVE_SLAVES.of(view.agents.pages)) active += count;
+  return {
+    ...versionInfo(context.productVersion),
+    start_time: view.startedAtUnixMs / 1000,
+    ...(view.electedAtUnixMs === undefined ? {} : { elected_time: view.electedAtUnixMs / 1000 }),
+    id: masterInfo.id,
+    pid: masterInfo.pid,
+    hostname: masterInfo.hostname,
+    capabilities: capabilityNames(masterInfo.capabilities),
+    activated_slaves: active,
+    deactivated_slaves: view.agents.size - active,
+    unreachable_slaves: view.unreachableAgents.size,
+    ...describeDomain(masterInfo.domain),
+    leader: masterInfo.pid,
+    leader_info: {
+      id: masterInfo.id,
+      pid: masterInfo.pid,
+      port: integer(masterInfo.port),
+      hostname: masterInfo.hostname,
+      ...describeDomain(masterInfo.domain),
+    },
+    ...(config.cluster === undefined ? {} : { cluster: config.cluster }),
+    ...(config.externalLogFile === undefined ? {} : { external_log_file: config.externalLogFile }),
+    flags: config.flags,
+    slaves: new JsonPages(view.agents.pages, SLAVES),
+    recovered_slaves: new JsonObjectList([...view.recoveredAgents.values()], RECOVERED_SLAVES),
+    frameworks: new JsonObjectList([...view.frameworks.values()], FRAMEWORKS),
+    completed_frameworks: new JsonObjectList([...view.completedFrameworks.values()], FRAMEWORKS),
+    orphan_tasks: [],
+    unregistered_frameworks: [],
+  };
+}
+
+export function describeSlave(agent: AgentView): JsonObject {
+  const { info, total } = agent;
+  return {
+    id: agent.id,
+    hostname: info.hostname,
+    port: integer(info.port ?? 5051),
+    attributes: describeAttributes(info.attributes ?? []),
+    ...describeDomain(info.domain),
+    pid: agent.pid,
+    registered_time: agent.registeredAtUnixMs / 1000,
+    ...(agent.reregisteredAtUnixMs === undefined ? {} : { reregistered_time: agent.reregisteredAtUnixMs / 1000 }),
+    resources: describeResources(total),
+    used_resources: describeResources(agent.allocated()),
+    offered_resources: describeResources(agent.offered()),
+    reserved_resources: describeReservations(total),
+    unreserved_resources: describeResources(total.unreserved()),
+    active: agent.active,
+    deactivated: agent.deactivation !== undefined,
+    version: agent.version,
+    capabilities: capabilityNames(agent.capabilities),
+    ...describeDrain(agent),
+  };
+}
+
+function describeDrain({ deactivation, drainStartUnixMs }: AgentView): JsonObject {
+  const drain = deactivation?.drain;
+  return {
+    ...(drain === undefined ? {} : { drain_info: embedMessage(mesosMessages.DrainInfo, drain) }),
+    ...(drainStartUnixMs === undefined ? {} : { estimated_drain_start_time_seconds: drainStartUnixMs / 1000 }),
+  };
+}
+
+function describeRecoveredSlave(info: mesos.AgentInfo): JsonObject {
+  return {
+    id: info.id?.value ?? '',
+    hostname: info.hostname,
+    port: integer(info.port ?? 5051),
+    attributes: describeAttributes(info.attributes ?? []),
+    ...describeDomain(info.domain),
+  };
+}
+
+/** The keys that /frameworks, /state and /state-summary share. */
+export function describeFrameworkSummary(framework: FrameworkView): JsonObject {
+  const { info } = framework;
+  return {
+    id: framework.id,
+    name: info.name,
+    ...(framework.pid === undefined ? {} : { pid: framework.pid }),
+    used_resources: describeResources(framework.allocated()),
+    offered_resources: describeResources(framework.offered()),
+    capabilities: capabilityNames(info.capabilities),
+    hostname: info.hostname ?? '',
+    webui_url: info.webui_url ?? '',
+    active: framework.active,
+    connected: framework.connected,
+    recovered: framework.recovered,
+  };
+}
+
+function describeFramework(framework: FrameworkView): JsonObject {
+  const { info } = framework;
+  const role = framework.roles[0] ?? '*';
+  const isMultiRole = (info.capabilities ?? []).some(({ type }) => type === 'MULTI_ROLE');
+  return {
+    ...describeFrameworkSummary(framework),
+    user: info.user,
+    failover_timeout: info.failover_timeout ?? 0,
+    checkpoint: info.checkpoint ?? false,
+    registered_time: framework.registeredAtUnixMs / 1000,
+    unregistered_time: (framework.unregisteredAtUnixMs ?? 0) / 1000,
+    ...(info.principal === undefined ? {} : { principal: info.principal }),
+    resources: describeResources(framework.allocated().add(framework.offered())),
+    ...(framework.reregisteredAtUnixMs === undefined
+      ? {}
+      : { reregistered_time: framework.reregisteredAtUnixMs / 1000 }),
+    ...(isMultiRole ? { roles: framework.roles } : { role }),
+    tasks: new JsonPages(framework.tasks.pages, TASKS, role),
+    unreachable_tasks: new JsonPages(framework.unreachableTasks.pages, TASKS, role),
+    completed_tasks: new JsonPages(framework.completedTasks.pages, TASKS, role),
+    offers: new JsonPages(framework.offers.pages, OFFERS),
+    executors: new JsonPages(framework.holdings.pages, EXECUTORS),
+    ...(info.labels === undefined ? {} : { labels: describeLabels(info.labels) }),
+    offer_constraints: embedMessage(scheduler.OfferConstraints, framework.offerConstraints ?? {}),
+  };
+}
+
+function describeOffer(offer: OfferView): JsonObject {
+  return {
+    id: offer.id,
+    framework_id: offer.frameworkId,
+    allocation_info: { role: offer.role },
+    slave_id: offer.agentId,
+    resources: describeResources(offer.resources),
+  };
+}
+
+export function describeDomain(domain: mesos.DomainInfo | undefined): JsonObject {
+  return domain === undefined ? {} : { domain: embedMessage(mesosMessages.DomainInfo, domain) };
+}
+
+function capabilityNames(
+  capabilities: readonly { readonly type?: string | undefined }[] | undefined,
+): readonly string[] {
+  return (capabilities ?? []).flatMap(({ type }) => type ?? []);
+}

@@ -1,0 +1,39 @@
+/**
+ * `/weights`: GET shows the weights of roles, PUT changes those it names; the body of both is a list of role and weight. The
+ * same as GET_WEIGHTS and UPDATE_WEIGHTS, for clients from before the v1 API. See docs/protocol.md#older-endpoints.
+ */
+import { isRejection } from '../../../../base/rejection.js';
+import type { Exchange } from '../../../../http/exchange.js';
+import * as mesos from '../../../../wire/gen/mesos.js';
+import { encodeJson } from '../../../../wire/json.js';
+import { withTrimmedRoles } from '../../../../wire/validation/weights.js';
+import type { MasterHandlerContext } from '../handler-context.js';
+import { awaitReadBarrier } from '../leader-only.js';
+import { weightInfos } from '../weight-infos.js';
+import { postCall, readList } from './legacy-call.js';
+
+export function handleWeights(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
+  return exchange.method === 'PUT' ? putWeights(context, exchange) : sendWeights(context, exchange);
+}
+
+async function sendWeights(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
+  if (!(await awaitReadBarrier(context, exchange))) return;
+  exchange.sendJson(
+    `[${weightInfos(context)
+      .map((info) => encodeJson(mesos.WeightInfo, info))
+      .join(',')}]`,
+  );
+}
+
+function putWeights(context: MasterHandlerContext, exchange: Exchange): Promise<void> {
+  return postCall(context, exchange, (body) => {
+    const given = readList(
+      mesos.WeightInfo,
+      body,
+      'objects with role and weight',
+      'Failed to parse update weights request JSON',
+    );
+    if (isRejection(given)) return given;
+    return { type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: withTrimmedRoles(given) } };
+  });
+}

@@ -1,0 +1,79 @@
+/**
+ * Renders GET_OPERATIONS and GET_ROLES. Each captures its data in one tick and serializes it incrementally. core/read
+ * defines their content.
+ */
+import { type BodyPart, toLatin1Bytes } from '../../../../http/body-parts.js';
+import * as master from '../../../../wire/gen/master.js';
+import type * as mesos from '../../../../wire/gen/mesos.js';
+import type { MessageFormat } from '../../../../wire/media-type.js';
+import type { MasterView } from '../../core/model/view.js';
+import { type RoleReport, reportRoles } from '../../core/read/role-reports.js';
+import { describeRole, operationsOf } from '../../core/read/v1.js';
+import {
+  EntrySerializer,
+  MessagePart,
+  messageTemplateOf,
+  SerializedEntries,
+  wholeMessage,
+} from '../../state-cache/message-parts.js';
+import type { ResponseBuilder } from '../../state-cache/response-builder.js';
+import type { IncrementalRender } from '../../state-cache/response-cache.js';
+import { writeEach } from '../../state-cache/write-each.js';
+import { collectRoleReportInput } from '../role-report-input.js';
+
+/** The response field for each call. */
+const FIELDS = { GET_OPERATIONS: 'get_operations', GET_ROLES: 'get_roles' } as const;
+export type ListedRead = keyof typeof FIELDS;
+
+export function isListedRead(type: master.Call_Type): type is ListedRead {
+  return type in FIELDS;
+}
+
+export interface ListRequest {
+  readonly type: ListedRead;
+  readonly format: MessageFormat;
+  /** The value of `--roles`. */
+  readonly roles: readonly string[] | undefined;
+}
+
+export function writeListed(view: MasterView, request: ListRequest, builder: ResponseBuilder): IncrementalRender {
+  return request.type === 'GET_ROLES' ? writeRoles(view, request, builder) : writeOperations(view, request, builder);
+}
+
+function* writeOperations(
+  view: MasterView,
+  { format, type }: ListRequest,
+  builder: ResponseBuilder,
+): IncrementalRender {
+  const operations = operationsOf(view);
+  yield;
+  const field = { format, type: master.Response_GetOperations, name: 'operations' };
+  return buildResponse(
+    type,
+    yield* listOf(new EntrySerializer(field, (operation: mesos.Operation) => [operation]), operations),
+    builder,
+  );
+}
+
+function* writeRoles(
+  view: MasterView,
+  { format, type, roles }: ListRequest,
+  builder: ResponseBuilder,
+): IncrementalRender {
+  const input = collectRoleReportInput(view, roles, builder);
+  yield;
+  const field = { format, type: master.Response_GetRoles, name: 'roles' };
+  const form = new EntrySerializer(field, (role: RoleReport) => [describeRole(role)]);
+  return buildResponse(type, yield* listOf(form, yield* reportRoles(input)), builder);
+}
+
+function* listOf<Item>(form: EntrySerializer<Item>, items: readonly Item[]): Generator<void, SerializedEntries, void> {
+  return new SerializedEntries(form.field, yield* writeEach(items, (item) => toLatin1Bytes(form.write(item))));
+}
+
+function buildResponse(type: ListedRead, list: SerializedEntries, builder: ResponseBuilder): readonly BodyPart[] {
+  const { format, type: message, name } = list.field;
+  const field = { format, type: master.Response, name: FIELDS[type] };
+  const answer = new MessagePart(field, messageTemplateOf(format, message, { [name]: list }));
+  return wholeMessage(format, builder.fill(messageTemplateOf(format, master.Response, { type, [field.name]: answer })));
+}

@@ -1,0 +1,38 @@
+/**
+ * The `RecordStore` backed by the replicated log. It receives updates from the log worker and proposes changes as
+ * registry operations.
+ */
+import { MesoError } from '../../../base/error.js';
+import { isRejection } from '../../../base/rejection.js';
+import { decodeProtobuf } from '../../../wire/codec.js';
+import * as registry from '../../../wire/gen/mesoctl-registry.js';
+import type { RegistryResult } from '../core/protocol.js';
+import { RecordCache, type RecordKind, type RecordStore, type RecordValue } from './record-store.js';
+import type { Registry } from './registry.js';
+
+export class ReplicatedRecords extends RecordCache implements RecordStore {
+  readonly #propose: Registry['propose'];
+
+  constructor(propose: Registry['propose']) {
+    super();
+    this.#propose = propose;
+  }
+
+  /** Applies a record update from this process's log worker. A decoding failure is a bug. */
+  onShared(data: Uint8Array): void {
+    const decoded = decodeProtobuf(registry.Records, data);
+    if (isRejection(decoded)) throw new MesoError('INTERNAL', `records of the registry: ${decoded.message}`);
+    const { records = [], is_all: isAll = false } = decoded;
+    this.put(
+      // A later version may add kinds. They are stored here but never read.
+      records.map(({ kind, id, value }) => ({ kind: kind as RecordKind, id, value })),
+      isAll,
+    );
+  }
+
+  async change(changes: readonly RecordValue[], expected: readonly RecordValue[] = []): Promise<RegistryResult> {
+    const [result] = await this.#propose([{ change_records: { changes: [...changes], expected: [...expected] } }]);
+    if (result === undefined) throw new MesoError('INTERNAL', 'an operation of the registry has no result');
+    return result;
+  }
+}

@@ -1,0 +1,101 @@
+/**
+ * LRU cache of serialized response chunks, keyed by serializer. Entries expire when unused and are evicted above a size
+ * limit. In the worst case, every request is rendered from scratch.
+ */
+import { getHeapStatistics } from 'node:v8';
+import type { Revisioned } from '../core/model/paged.js';
+import type { CachedComputation } from './response-builder.js';
+import { type ItemSerializer, SerializedPages } from './serialized-pages.js';
+
+export interface ChunkCacheLimits {
+  /** How long an unused entry is retained, in ms. It should exceed the scrape interval of exporters. */
+  readonly keepMs: number;
+  /** Size limit of the whole cache. */
+  readonly maxBytes: number;
+}
+
+/**
+ * The cache may use a quarter of the V8 heap limit. The cluster state takes several times more than any serialization
+ * of it.
+ */
+const DEFAULT_LIMITS: ChunkCacheLimits = { keepMs: 300_000, maxBytes: getHeapStatistics().heap_size_limit / 4 };
+
+export type ComputedValues<Fact> = WeakMap<
+  object,
+  { readonly revision: number | undefined; readonly context: string; readonly fact: Fact }
+>;
+
+interface CacheEntry {
+  /** `SerializedPages` or `ComputedValues`, depending on the kind of serializer. */
+  readonly pieces: unknown;
+  /** The bytes that this entry contributed to the last document. */
+  bytes: number;
+  usedAtMs: number;
+}
+
+export class ChunkCache {
+  readonly #limits: ChunkCacheLimits;
+  /** The least recently used form first. */
+  readonly #entries = new Map<object, CacheEntry>();
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(limits: ChunkCacheLimits = DEFAULT_LIMITS) {
+    this.#limits = limits;
+  }
+
+  get bytes(): number {
+    let bytes = 0;
+    for (const entry of this.#entries.values()) bytes += entry.bytes;
+    return bytes;
+  }
+
+  pagesOf<Item extends Revisioned>(form: ItemSerializer<Item>): SerializedPages<Item> {
+    return this.#piecesOf(form, () => new SerializedPages(form)) as SerializedPages<Item>;
+  }
+
+  valuesOf<Item, Fact>(form: CachedComputation<Item, Fact>): ComputedValues<Fact> {
+    return this.#piecesOf(form, () => new WeakMap()) as ComputedValues<Fact>;
+  }
+
+  /** Records the bytes per serializer of a finished document, and evicts entries above the size limit. */
+  noteUse(used: ReadonlyMap<object, number>): void {
+    const usedAtMs = performance.now();
+    for (const [form, bytes] of used) {
+      const entry = this.#entries.get(form);
+      if (entry === undefined) continue;
+      this.#entries.delete(form);
+      this.#entries.set(form, { ...entry, bytes, usedAtMs });
+    }
+    let { bytes } = this;
+    for (const [form, entry] of this.#entries) {
+      if (bytes <= this.#limits.maxBytes) break;
+      this.#entries.delete(form);
+      bytes -= entry.bytes;
+    }
+    this.#scheduleExpiry();
+  }
+
+  /** Clears the cache and stops its expiry timer. */
+  close(): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+    this.#entries.clear();
+  }
+
+  #piecesOf(form: object, make: () => unknown): unknown {
+    const known = this.#entries.get(form);
+    if (known !== undefined) return known.pieces;
+    const pieces = make();
+    this.#entries.set(form, { pieces, bytes: 0, usedAtMs: performance.now() });
+    return pieces;
+  }
+
+  #scheduleExpiry(): void {
+    this.#timer ??= setTimeout(() => {
+      this.#timer = undefined;
+      const oldestMs = performance.now() - this.#limits.keepMs;
+      for (const [form, { usedAtMs }] of this.#entries) if (usedAtMs <= oldestMs) this.#entries.delete(form);
+      if (this.#entries.size > 0) this.#scheduleExpiry();
+    }, this.#limits.keepMs).unref();
+  }
+}

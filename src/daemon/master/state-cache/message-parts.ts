@@ -1,0 +1,163 @@
+/**
+ * Building blocks for v1 API messages with long lists, in JSON and protobuf. Assembling one from cached chunks gives
+ * the same bytes as `encodeMessage`. Every JSON chunk starts with a comma, and the code that adds the enclosing
+ * brackets drops the first.
+ */
+import { present } from '../../../base/assert.js';
+import { BodyPart, byteLengthOfParts, toLatin1Bytes } from '../../../http/body-parts.js';
+import { encodeJson } from '../../../wire/json.js';
+import { isWrittenWhenEmpty, jsonFieldOf } from '../../../wire/json-state-fields.js';
+import type { MessageFormat } from '../../../wire/media-type.js';
+import { encodeField, encodeSubmessagePrefix } from '../../../wire/message-fields.js';
+import type { MessageType } from '../../../wire/schema.js';
+import type { PageView, Revisioned } from '../core/model/paged.js';
+import type { ResponseBuilder, ResponseTemplate, TemplatePlaceholder, TemplateSerializer } from './response-builder.js';
+import type { ItemSerializer } from './serialized-pages.js';
+
+/** Identifies a field of a message type and the output format. */
+export interface ListField {
+  readonly format: MessageFormat;
+  // biome-ignore lint/suspicious/noExplicitAny: of messages of every shape.
+  readonly type: MessageType<any>;
+  readonly name: string;
+}
+
+/** Serializes an item as entries of a repeated field. `describe` returns the item's entries. */
+export class EntrySerializer<Item> implements ItemSerializer<Item> {
+  constructor(
+    readonly field: ListField,
+    readonly describe: (item: Item) => readonly object[],
+  ) {}
+
+  write(item: Item): string | Uint8Array {
+    return encodeEntries(this.field, this.describe(item));
+  }
+}
+
+function encodeEntries(list: ListField, entries: readonly object[]): string | Uint8Array {
+  if (list.format === 'protobuf') return encodeField(list.format, list.type, list.name, entries);
+  const type = entryTypeOf(list);
+  return entries.map((entry) => `,${encodeJson(type, entry)}`).join('');
+}
+
+/** Returns the message type by which the entries of a list are written. */
+export function entryTypeOf({ type, name }: ListField): MessageType<object> {
+  const field = jsonFieldOf(type, present(type.byName.get(name), 'a list has a name of its message'));
+  return present(field.kind === 'message' ? field.message : undefined, 'a list holds messages');
+}
+
+/** A repeated field that concatenates the items of several paged collections. */
+export class EntriesPart<Item extends Revisioned> implements TemplatePlaceholder {
+  constructor(
+    readonly books: readonly Iterable<PageView<Item>>[],
+    readonly form: EntrySerializer<Item>,
+  ) {}
+
+  pieces(builder: ResponseBuilder): readonly BodyPart[] {
+    return framedList(
+      this.form.field,
+      this.books.flatMap((pages) => builder.entries(pages, this.form)),
+    );
+  }
+}
+
+/** A repeated field whose entries an `EntrySerializer` has already serialized. */
+export class SerializedEntries implements TemplatePlaceholder {
+  constructor(
+    readonly field: ListField,
+    readonly entries: readonly BodyPart[],
+  ) {}
+
+  pieces(): readonly BodyPart[] {
+    return framedList(this.field, this.entries);
+  }
+}
+
+/** Builds message templates for items that contain lists or are not in a paged collection. */
+export class MessageSerializer<Item> implements TemplateSerializer<Item> {
+  constructor(
+    readonly field: ListField,
+    /** Returns the template of the item's fields. */
+    readonly write: (item: Item) => ResponseTemplate,
+    readonly prepare?: TemplateSerializer<Item>['prepare'],
+  ) {}
+}
+
+export class MessagesPart<Item extends object> implements TemplatePlaceholder {
+  constructor(
+    readonly items: readonly Item[],
+    readonly form: MessageSerializer<Item>,
+  ) {}
+
+  pieces(builder: ResponseBuilder): readonly BodyPart[] {
+    const { field } = this.form;
+    return framedList(
+      field,
+      this.items.flatMap((item) => framedMessage(field, ',', builder.renderItem(item, this.form))),
+    );
+  }
+}
+
+/** A nested message field. */
+export class MessagePart implements TemplatePlaceholder {
+  constructor(
+    readonly field: ListField,
+    readonly skeleton: ResponseTemplate,
+  ) {}
+
+  pieces(builder: ResponseBuilder): readonly BodyPart[] {
+    return framedMessage(this.field, `,"${this.field.name}":`, builder.fill(this.skeleton));
+  }
+}
+
+/** Builds the template of a message's fields in schema order. List and message fields may be placeholders. */
+export function messageTemplateOf<T extends object>(
+  format: MessageFormat,
+  type: MessageType<T>,
+  message: { readonly [Name in keyof T]?: T[Name] | TemplatePlaceholder },
+): ResponseTemplate {
+  const skeleton: (BodyPart | TemplatePlaceholder)[] = [];
+  let plain = '';
+  for (const field of type.fields) {
+    const name = field.name as keyof T & string;
+    const value = message[name];
+    if (isPart(value)) {
+      skeleton.push(new BodyPart([plain], plain.length), value);
+      plain = '';
+    } else plain += toLatin1Bytes(encodeField(format, type, name, value));
+  }
+  return [...skeleton, new BodyPart([plain], plain.length)].filter((part) => isPart(part) || part.length > 0);
+}
+
+/** Turns serialized fields into a complete response body. */
+export function wholeMessage(format: MessageFormat, pieces: readonly BodyPart[]): readonly BodyPart[] {
+  return format === 'json' ? inBraces('', pieces) : pieces;
+}
+
+function isPart(value: unknown): value is TemplatePlaceholder {
+  return [EntriesPart, SerializedEntries, MessagesPart, MessagePart].some((part) => value instanceof part);
+}
+
+function framedMessage(
+  { format, type, name }: ListField,
+  lead: string,
+  pieces: readonly BodyPart[],
+): readonly BodyPart[] {
+  return format === 'json'
+    ? inBraces(lead, pieces)
+    : [BodyPart.of(encodeSubmessagePrefix(type, name, byteLengthOfParts(pieces))), ...pieces];
+}
+
+function framedList({ format, name, type }: ListField, entries: readonly BodyPart[]): readonly BodyPart[] {
+  if (format === 'protobuf') return entries;
+  const [first, ...others] = entries;
+  if (first === undefined) return isWrittenWhenEmpty(type, name) ? [BodyPart.of(`,"${name}":[]`)] : [];
+  return [BodyPart.of(`,"${name}":[`), first.withoutFirstByte(), ...others, BodyPart.of(']')];
+}
+
+function inBraces(lead: string, pieces: readonly BodyPart[]): readonly BodyPart[] {
+  const [first, ...others] = pieces;
+  return first === undefined
+    ? [BodyPart.of(`${lead}{}`)]
+    : [BodyPart.of(`${lead}{`), first.withoutFirstByte(), ...others, BodyPart.of('}')];
+}

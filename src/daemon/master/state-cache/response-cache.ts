@@ -1,0 +1,141 @@
+/**
+ * Renders responses whose size grows with the cluster, in short time slices that do not block the event loop.
+ * Concurrent requests for the same document share one result, which reflects a single instant after the last of them
+ * arrived.
+ */
+import type { BodyPart } from '../../../http/body-parts.js';
+import { ChunkCache, type ChunkCacheLimits } from './chunk-cache.js';
+import { ResponseBuilder } from './response-builder.js';
+import { TimeSlice } from './time-slice.js';
+
+/** Time budget per event-loop tick, in ms. */
+const TIME_SLICE_MS = 4;
+
+/**
+ * An incremental renderer. Before its first `yield` it captures what it needs from the cluster, within one tick. The
+ * rest runs over many ticks while the cluster changes, so it must use only the captured immutable values. It yields
+ * wherever it can pause.
+ */
+export type IncrementalRender = Generator<void, readonly BodyPart[], void>;
+export type RenderFunction = (draft: ResponseBuilder) => readonly BodyPart[] | IncrementalRender;
+
+/** Grants event-loop ticks in FIFO order to all concurrent renders, across caches. */
+class TickQueue {
+  #last: Promise<void> = Promise.resolve();
+
+  nextTick(): Promise<void> {
+    this.#last = this.#last.then(() => new Promise((resolve) => setImmediate(resolve)));
+    return this.#last;
+  }
+}
+
+export class ResponseCache {
+  readonly #store: ChunkCache;
+  readonly #ticks: TickQueue;
+  /** Renders that have not captured the state yet, by name. New requests can still share them. */
+  readonly #awaited = new Map<string, Promise<readonly BodyPart[]>>();
+  /** The latest unfinished render for each name. */
+  readonly #inProgress = new Map<string, Promise<unknown>>();
+
+  constructor(limits?: ChunkCacheLimits, line = new TickQueue()) {
+    this.#store = new ChunkCache(limits);
+    this.#ticks = line;
+  }
+
+  /** Creates an instance with its own cache that shares this one's tick queue. */
+  createSibling(limits: ChunkCacheLimits): ResponseCache {
+    return new ResponseCache(limits, this.#ticks);
+  }
+
+  /**
+   * Renders a document, sharing the result among requests with the same `name`. `write` is retried until an attempt
+   * completes.
+   */
+  ask(name: string, write: RenderFunction): Promise<readonly BodyPart[]> {
+    const shared = this.#awaited.get(name);
+    if (shared !== undefined) return shared;
+    const made = this.#write(name, write, this.#inProgress.get(name));
+    this.#awaited.set(name, made);
+    this.#inProgress.set(name, made);
+    const forget = () => {
+      if (this.#inProgress.get(name) === made) this.#inProgress.delete(name);
+    };
+    made.then(forget, forget);
+    return made;
+  }
+
+  /**
+   * Renders the current state synchronously, with no time limit. Use it only right after a render has warmed the cache.
+   */
+  renderNow(write: (draft: ResponseBuilder) => readonly BodyPart[]): readonly BodyPart[] {
+    return write(new ResponseBuilder(this.#store, new TimeSlice(Number.POSITIVE_INFINITY)));
+  }
+
+  /** The size of the cache in bytes. */
+  get keptBytes(): number {
+    return this.#store.bytes;
+  }
+
+  close(): void {
+    this.#store.close();
+  }
+
+  /**
+   * Renders after `before`, the previous render of this name, has finished. All requests that arrive until then share
+   * the result.
+   */
+  async #write(
+    name: string,
+    write: RenderFunction,
+    before: Promise<unknown> | undefined,
+  ): Promise<readonly BodyPart[]> {
+    let writing: readonly BodyPart[] | IncrementalRender;
+    try {
+      await before?.catch(() => undefined);
+      writing = await this.#begin(write);
+    } finally {
+      // Requests that arrive from now on need newer state.
+      this.#awaited.delete(name);
+    }
+    return 'next' in writing ? await this.#finish(writing) : writing;
+  }
+
+  /** Fills the cache and retries until one attempt completes within a single tick. */
+  async #begin(write: RenderFunction): Promise<readonly BodyPart[] | IncrementalRender> {
+    const passing = new ChunkCache();
+    // Each attempt renders only what changed since the last. The budget grows so that this also converges on a busy
+    // cluster.
+    for (let budgetMs = TIME_SLICE_MS; ; budgetMs += TIME_SLICE_MS) {
+      await this.#ticks.nextTick();
+      const draft = new ResponseBuilder(this.#store, new TimeSlice(budgetMs), passing);
+      const writing = write(draft);
+      const first = 'next' in writing ? writing.next() : undefined;
+      if (draft.missing.length === 0) {
+        this.#store.noteUse(draft.used);
+        return first?.done === true ? first.value : writing;
+      }
+      await this.#writeMissing(draft);
+    }
+  }
+
+  async #finish(writing: IncrementalRender): Promise<readonly BodyPart[]> {
+    let slice = new TimeSlice(0);
+    for (;;) {
+      if (!slice.hasTime()) {
+        await this.#ticks.nextTick();
+        slice = new TimeSlice(TIME_SLICE_MS);
+      }
+      const step = writing.next();
+      if (step.done === true) return step.value;
+    }
+  }
+
+  async #writeMissing({ missing }: ResponseBuilder): Promise<void> {
+    let slice = new TimeSlice(0);
+    for (const write of missing)
+      while (!slice.hasTime() || !write(slice)) {
+        await this.#ticks.nextTick();
+        slice = new TimeSlice(TIME_SLICE_MS);
+      }
+  }
+}

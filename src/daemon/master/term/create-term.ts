@@ -1,0 +1,101 @@
+/** Creates a leadership term with a new master id, allocator and core. */
+import type { Instant } from '../../../base/clock.js';
+import { systemClock } from '../../../base/system/clock.js';
+import type { Logger } from '../../../base/system/logger.js';
+import { createBufferedRandom, randomUuid } from '../../../base/system/random.js';
+import type { Endpoint } from '../../../net/address.js';
+import { masterListOf } from '../../../net/learned-masters.js';
+import type { AllocatorOptions } from '../../../offers/allocator/allocator.js';
+import type { RaftMembersView } from '../../../raft/node/protocol.js';
+import type { Approver } from '../../../security/rules/approver.js';
+import type { MasterConfig } from '../../config/master-config.js';
+import { advertisedAddress } from '../../lifecycle/own-address.js';
+import type { MasterAuthenticator } from '../auth/master-authenticator.js';
+import type { SecuredMaster } from '../ca/secured-master.js';
+import { createMasterCore, type MasterCore } from '../core/master-core.js';
+import { DriverAuthentication } from '../drivers/authentication.js';
+import type { DriverDeps } from '../drivers/drivers.js';
+import type { VisibilityFilters } from '../http/auth/visibility-filters.js';
+import type { MasterStartOptions } from '../master-handle.js';
+import type { MasterMetrics } from '../metrics/master-metrics.js';
+import type { ClusterLineage } from '../registry/lineage.js';
+import type { Registry } from '../registry/registry.js';
+import type { ResponseCache } from '../state-cache/response-cache.js';
+import { createMasterInfo } from './identity.js';
+import type { MasterShell } from './master-shell.js';
+import { MasterTerm } from './master-term.js';
+
+/** The dependencies shared by all terms of a master. */
+export interface TermDeps {
+  readonly config: MasterConfig;
+  readonly logger: Logger;
+  readonly options: MasterStartOptions;
+  readonly startedAt: Instant;
+  readonly bound: Endpoint;
+  readonly allocatorOptions: AllocatorOptions;
+  readonly approver: Approver;
+  readonly doorman: MasterAuthenticator;
+  readonly documents: ResponseCache;
+  readonly sights: VisibilityFilters;
+  readonly secured: SecuredMaster | undefined;
+  readonly metrics: MasterMetrics;
+  readonly registry: Pick<Registry, 'propose'>;
+  readonly lineage: ClusterLineage;
+  /** Undefined with --no-v0-drivers. */
+  readonly drivers: DriverDeps | undefined;
+  members(): Promise<RaftMembersView>;
+  acceptedCount(): number;
+  onFatal(error: unknown): void;
+}
+
+export function createTerm(owner: MasterShell, deps: TermDeps): MasterTerm {
+  const { config, logger, options } = deps;
+  const owners = deps.secured?.owners;
+  // A new id each time: ids of frameworks, agents and offers begin with it and count from 0 in each term.
+  const masterInfo = createMasterInfo({
+    id: randomUuid(),
+    address: advertisedAddress(config, deps.bound),
+    domain: config.domain,
+  });
+  const allocator = deps.metrics.createAllocator(deps.allocatorOptions, () => core.view.allocationDueMs);
+  const core: MasterCore = createMasterCore({
+    config,
+    masterInfo,
+    allocator,
+    approver: deps.approver,
+    random: createBufferedRandom(),
+    startedAt: deps.startedAt,
+    ownerOf: owners && ((agentId) => owners.ownerOf(agentId)),
+  });
+  return new MasterTerm({
+    config,
+    logger,
+    clock: systemClock,
+    masterInfo,
+    core,
+    allocator,
+    registry: deps.registry,
+    lineage: deps.lineage,
+    documents: deps.documents,
+    sights: deps.sights,
+    nextConnectionId: () => owner.nextConnectionId(),
+    acceptedCount: () => deps.acceptedCount(),
+    leaderElsewhere: () => owner.leaderElsewhere(),
+    streamLimits: options.streamLimits,
+    linkLimits: options.linkLimits,
+    owners,
+    line: deps.secured?.line,
+    keysNoticeFor: (nodeId) => deps.secured?.keysNoticeFor(nodeId),
+    readMasters: async () => masterListOf((await deps.members()).members.map(({ apiAddress }) => apiAddress)),
+    drivers: deps.drivers && {
+      ...deps.drivers,
+      authentication: new DriverAuthentication({
+        doorman: deps.doorman,
+        postOffice: deps.drivers.postOffice,
+        masterPid: masterInfo.pid ?? '',
+        logger,
+      }),
+    },
+    onFatal: (error) => deps.onFatal(error),
+  });
+}

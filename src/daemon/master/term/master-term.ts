@@ -1,0 +1,277 @@
+/**
+ * One leadership term: the core, allocator, event streams, drivers, agent links and pending requests, and the routing
+ * of events and effects between them. It makes no decisions. A term is elected at most once and closed once. The next
+ * starts from scratch, so no state of a deposed leader survives.
+ */
+import { unreachable } from '../../../base/assert.js';
+import type { Clock } from '../../../base/clock.js';
+import type { Logger } from '../../../base/system/logger.js';
+import { TEXT_PLAIN } from '../../../http/exchange.js';
+import type { Allocator } from '../../../offers/allocator/allocator.js';
+import * as master from '../../../wire/gen/master.js';
+import * as extension from '../../../wire/gen/mesoctl-api.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { MasterConfig } from '../../config/master-config.js';
+import { sendMessage } from '../../http/send-message.js';
+import { LinkAcceptor, type LinkAcceptorOptions, type LinkLeadership } from '../../link/link-acceptor.js';
+import type { LinkLimits } from '../../link/link-protocol.js';
+import type { AgentOwners } from '../ca/agent-owners.js';
+import type { ClusterIdHistory } from '../ca/cluster-id-history.js';
+import type { MasterCore } from '../core/master-core.js';
+import type { HttpOutcome, MasterEvent, RequestId } from '../core/protocol.js';
+import { type DriverDeps, DriverManager, type DriverManagerOptions } from '../drivers/drivers.js';
+import type { VisibilityFilters } from '../http/auth/visibility-filters.js';
+import type { LeaderState } from '../http/handler-context.js';
+import { snapshotEvent } from '../http/v1/large-reads.js';
+import type { ClusterLineage } from '../registry/lineage.js';
+import type { Registry } from '../registry/registry.js';
+import { wholeMessage } from '../state-cache/message-parts.js';
+import type { ResponseCache } from '../state-cache/response-cache.js';
+import { EventLoop, MAX_STEP_EVENTS, type ShellEffect } from './event-loop.js';
+import { EventStreams, type StreamLimitOverrides } from './event-streams.js';
+import { PendingExchanges } from './pending-exchanges.js';
+
+/** Approximate cost of receiving and queueing one registration, in ms. It scales the agents' re-registration jitter. */
+const REREGISTER_COST_MS = 0.02;
+/** Reconnection jitter per agent, in ms. A TLS handshake costs 1 to 2 ms, and the rest is left for other work. */
+const HANDSHAKE_SHARE_MS = 3;
+
+export interface MasterTermOptions {
+  readonly config: MasterConfig;
+  readonly logger: Logger;
+  readonly clock: Clock;
+  readonly masterInfo: mesos.MasterInfo;
+  readonly core: MasterCore;
+  readonly allocator: Allocator;
+  readonly registry: Pick<Registry, 'propose'>;
+  /** The clusters that this one was restored from. If undefined, no agent is accepted on that basis. */
+  readonly lineage?: Pick<ClusterLineage, 'clusterId' | 'includes'> | undefined;
+  readonly documents: ResponseCache;
+  readonly sights: VisibilityFilters;
+  /** Unique in the process, over all its terms. */
+  nextConnectionId(): number;
+  /** Returns the number of connections that the HTTP server has accepted. */
+  acceptedCount(): number;
+  /** Returns the leadership state to report while this term is not elected. */
+  leaderElsewhere(): LeaderState;
+  readonly streamLimits?: StreamLimitOverrides | undefined;
+  readonly linkLimits?: Partial<LinkLimits> | undefined;
+  /** Agent ownership records. Set only in a secured cluster. */
+  readonly owners?: AgentOwners | undefined;
+  readonly line?: Pick<ClusterIdHistory, 'has'> | undefined;
+  /** See `LinkAcceptorOptions`. */
+  readonly keysNoticeFor?: LinkAcceptorOptions['keysNoticeFor'] | undefined;
+  readonly readMasters?: LinkAcceptorOptions['readMasters'];
+  /** Undefined if legacy scheduler drivers are disabled. */
+  readonly drivers?: (DriverDeps & Pick<DriverManagerOptions, 'authentication'>) | undefined;
+  onFatal(error: unknown): void;
+}
+
+export class MasterTerm {
+  readonly #options: MasterTermOptions;
+  readonly loop: EventLoop;
+  readonly pending = new PendingExchanges();
+  readonly streams: EventStreams;
+  readonly links: LinkAcceptor;
+  readonly drivers: DriverManager | undefined;
+  #clusterId: string | undefined;
+  #closing: string | undefined;
+
+  constructor(options: MasterTermOptions) {
+    const { config, clock, core, registry } = options;
+    this.#options = options;
+    const hasAccepted = this.#watchAccepting();
+    this.loop = new EventLoop({
+      core,
+      clock,
+      registry,
+      // Do not yield to new connections before the first step as leader, because connected clients are waiting for it.
+      isAccepting: () => hasAccepted() && this.leader().kind === 'leading',
+      perform: (effect) => this.#perform(effect),
+      onFatal: options.onFatal,
+    });
+    const post = (event: MasterEvent) => this.loop.post(event);
+    this.streams = new EventStreams(
+      {
+        onSchedulerBacklog: (connectionId, high) => post({ kind: 'scheduler-backlog', connectionId, high }),
+        onSchedulerClosed: (connectionId, reason) =>
+          post({ kind: 'scheduler-closed', connectionId, overflow: reason === 'queue-full' || reason === 'stalled' }),
+        onOperatorClosed: (connectionId) => post({ kind: 'operator-closed', connectionId }),
+        onWatchBacklog: (connectionId, high) => post({ kind: 'watch-backlog', connectionId, high }),
+        onWatchClosed: (connectionId) => post({ kind: 'watch-closed', connectionId }),
+      },
+      options.streamLimits,
+    );
+    this.drivers =
+      options.drivers &&
+      new DriverManager({
+        ...options.drivers,
+        clock,
+        post,
+        logger: options.logger,
+        masterInfo: options.masterInfo,
+        view: core.view,
+        leader: () => this.leader(),
+        nextRequestId: () => this.pending.nextId(),
+        nextConnectionId: () => options.nextConnectionId(),
+      });
+    const isAccepting = this.#watchAccepting();
+    this.links = new LinkAcceptor({
+      clock,
+      logger: options.logger,
+      limits: options.linkLimits,
+      totalPingTimeoutMs: config.agentPingTimeoutMs * config.maxAgentPingTimeouts,
+      leadership: () => this.#linkLeadership(),
+      nextConnectionId: () => options.nextConnectionId(),
+      keysNoticeFor: (nodeId) => options.keysNoticeFor?.(nodeId),
+      readMasters: options.readMasters,
+      isBusy: () => isAccepting() || this.loop.queueLength > MAX_STEP_EVENTS,
+      observer: {
+        onFrame: (received) => post({ kind: 'agent-frame', ...received }),
+        onClosed: (connectionId) => post({ kind: 'agent-link-closed', connectionId }),
+      },
+    });
+  }
+
+  /** Starts leading. Called once the registry has been read. */
+  elect(clusterId: string, events: readonly MasterEvent[]): void {
+    this.#clusterId = clusterId;
+    for (const event of events) this.loop.post(event);
+    // Run after the core has processed these events.
+    setImmediate(() => {
+      this.links.answerHellos();
+      this.drivers?.begin();
+    });
+  }
+
+  /** The term's core. Its state must be read synchronously. */
+  get core(): MasterCore {
+    return this.#options.core;
+  }
+
+  get allocator(): Allocator {
+    return this.#options.allocator;
+  }
+
+  get masterInfo(): mesos.MasterInfo {
+    return this.#options.masterInfo;
+  }
+
+  /** Stops the core and disconnects every client. Streams are cut after what is queued, and waiting requests are rejected with `why`. */
+  close(why: string): void {
+    this.#closing = why;
+    this.loop.stop();
+    this.streams.interruptAll();
+    this.drivers?.close();
+    this.pending.rejectAll(why);
+    this.links.close();
+  }
+
+  leader(): LeaderState {
+    if (this.#closing !== undefined) return { kind: 'no-leader' };
+    if (this.#clusterId === undefined) return this.#options.leaderElsewhere();
+    const { term, electedAtUnixMs } = this.#options.core.view;
+    if (electedAtUnixMs === undefined) return { kind: 'recovering' };
+    return { kind: 'leading', term, clusterId: this.#clusterId };
+  }
+
+  /**
+   * Returns a function that reports whether a connection was accepted since its last call. Node accepts one connection
+   * per tick, so ticks must be short while clients connect. Otherwise schedulers wait for seconds behind agents, and a
+   * busy master accepts each connection only after its client has given up.
+   */
+  #watchAccepting(): () => boolean {
+    let count = 0;
+    return () => {
+      const before = count;
+      count = this.#options.acceptedCount();
+      return count !== before;
+    };
+  }
+
+  #linkLeadership(): LinkLeadership {
+    const state = this.leader();
+    const { lineage } = this.#options;
+    if (state.kind === 'following') {
+      const { hostname, port } = state.leader;
+      const leader = { hostname, port };
+      return { leading: false, message: 'This master does not lead', leader, clusterId: lineage?.clusterId };
+    }
+    if (state.kind !== 'leading') {
+      const isElected = state.kind === 'recovering';
+      return { leading: false, message: 'No master leads yet', isElected, clusterId: lineage?.clusterId };
+    }
+    const { agents, recoveredAgents } = this.#options.core.view;
+    const known = agents.size + recoveredAgents.size;
+    return {
+      leading: true,
+      term: state.term,
+      clusterId: state.clusterId,
+      isSuccessorOf: (clusterId) => this.#options.line?.has(clusterId) === true,
+      succeeds: (clusterId) => this.#options.line === undefined && lineage?.includes(clusterId) === true,
+      masterInfo: this.#options.masterInfo,
+      reregisterJitterMs: known * REREGISTER_COST_MS,
+      reconnectJitterMs: known * HANDSHAKE_SHARE_MS,
+    };
+  }
+
+  #perform(effect: ShellEffect): void {
+    if (this.drivers?.perform(effect) === true) return;
+    switch (effect.kind) {
+      case 'respond':
+        this.#respond(effect.requestId, effect.outcome);
+        return;
+      case 'accept-stream':
+        this.streams.open(effect.connectionId, this.pending.take(effect.requestId));
+        return;
+      case 'scheduler-event':
+        this.streams.sendToScheduler(effect.connectionId, effect.event);
+        return;
+      case 'operator-event':
+        this.streams.sendToOperators(effect.connectionIds, effect.event);
+        return;
+      case 'operator-snapshot': {
+        const { caller, connectionId, event } = effect;
+        const visibility = this.#options.sights.of(caller);
+        const documents = visibility?.documents ?? this.#options.documents;
+        const view = visibility?.of(this.core.view) ?? this.core.view;
+        this.streams.sendSnapshot(connectionId, (format) =>
+          documents.renderNow((builder) => wholeMessage(format, builder.fill(snapshotEvent(view, event, format)))),
+        );
+        return;
+      }
+      case 'watch-event':
+        this.streams.sendToWatchers(effect.connectionIds, effect.event);
+        return;
+      case 'close-stream':
+        this.streams.end(effect.connectionId);
+        return;
+      case 'agent-message':
+        this.#noteOwner(effect);
+        this.links.send(effect.connectionId, effect.channel, effect.message);
+        return;
+      case 'close-channel':
+        this.links.closeChannel(effect.connectionId, effect.channel);
+        return;
+      case 'log':
+        this.#options.logger[effect.level](effect.fields, effect.message);
+        return;
+      default:
+        unreachable(effect);
+    }
+  }
+
+  #noteOwner({ connectionId, message }: Extract<ShellEffect, { readonly kind: 'agent-message' }>): void {
+    const nodeId = message.registered && this.links.nodeOf(connectionId);
+    if (nodeId !== undefined) this.#options.owners?.claim(message.registered?.agent_id.value ?? '', nodeId);
+  }
+
+  #respond(requestId: RequestId, outcome: HttpOutcome): void {
+    const { exchange, format } = this.pending.take(requestId);
+    if ('rejection' in outcome)
+      exchange.send({ status: outcome.status, contentType: TEXT_PLAIN, body: outcome.rejection.message });
+    else if ('extension' in outcome) sendMessage(exchange, format, extension.Response, outcome.extension);
+    else if (outcome.response !== undefined) sendMessage(exchange, format, master.Response, outcome.response);
+    else exchange.send({ status: outcome.status });
+  }
+}

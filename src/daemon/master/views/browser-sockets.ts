@@ -1,0 +1,58 @@
+/** The WebSockets of browser tabs. Host and Origin were checked by the server before (http/csrf-guard.ts). Their number and sizes are bounded. */
+import type { IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
+import { type WebSocket, WebSocketServer } from 'ws';
+import type { UpgradeRejection } from '../../../http/server.js';
+import type { Caller } from '../../../security/caller.js';
+import { SOCKET_PATH } from '../../../views/web/protocol.js';
+import { TOO_MANY_TABS, type ViewsThread } from './views-thread.js';
+
+/** Size limit of a client message. The largest expected one is the maintenance schedule of a large cluster. */
+const MAX_MESSAGE_BYTES = 1024 * 1024;
+/** Ping interval. A client that has not responded by the next ping, such as a sleeping laptop, is disconnected. */
+const PING_MS = 20_000;
+/** The WebSocket close code that asks the client to reconnect, to this master or another. */
+const GOING_AWAY = 1001;
+
+export class BrowserSockets {
+  readonly #views: ViewsThread;
+  readonly #server = new WebSocketServer({ noServer: true, maxPayload: MAX_MESSAGE_BYTES, clientTracking: false });
+
+  constructor(views: ViewsThread) {
+    this.#views = views;
+  }
+
+  /** An `UpgradeHandler` for `websocket`. */
+  upgrade(request: IncomingMessage, socket: Socket, head: Buffer, caller: Caller): UpgradeRejection | undefined {
+    if (request.url?.split('?')[0] !== SOCKET_PATH)
+      return { status: 404, message: `The only WebSocket is ${SOCKET_PATH}` };
+    if (this.#views.isFull) return { status: 503, message: TOO_MANY_TABS };
+    this.#server.handleUpgrade(request, socket, head, (webSocket) => this.#open(webSocket, caller));
+    return undefined;
+  }
+
+  #open(socket: WebSocket, caller: Caller): void {
+    let isAlive = true;
+    const line = {
+      send: (text: string, onSent: () => void) => socket.send(text, () => onSent()),
+      end: () => socket.close(GOING_AWAY),
+    };
+    const tab = this.#views.open(line, caller);
+    const ping = setInterval(() => {
+      if (!isAlive) socket.terminate();
+      isAlive = false;
+      socket.ping();
+    }, PING_MS).unref();
+    socket.on('pong', () => {
+      isAlive = true;
+    });
+    socket.on('message', (data, isBinary) => {
+      if (!isBinary) this.#views.take(tab, String(data));
+    });
+    socket.on('error', () => socket.terminate());
+    socket.once('close', () => {
+      clearInterval(ping);
+      this.#views.closeTab(tab);
+    });
+  }
+}

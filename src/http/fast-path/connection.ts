@@ -1,0 +1,196 @@
+/**
+ * A fast-path connection. It parses simple requests (src/http/fast-path/simple-head.ts) itself and sends all responses of an event-loop
+ * tick in one write. At the first other request, it hands the connection to `node:http` permanently.
+ *
+ * Invariants: responses are sent in request order. The handover happens after all responses are written and includes
+ * every unconsumed byte.
+ */
+import type { Socket } from 'node:net';
+import type { Rejection } from '../../base/rejection.js';
+import { type BodyBudget, tooLarge } from '../body.js';
+import type { HttpLimits } from '../http-limits.js';
+import type { HttpResponseHeaders, HttpTransport, RequestHead } from '../transport.js';
+import { FastPathReader } from './reader.js';
+import type { ResponseSerializer } from './response-serializer.js';
+import type { FastPathRule, SimpleRequestHead } from './simple-head.js';
+
+export interface FastPathOptions {
+  readonly rule: FastPathRule;
+  readonly limits: HttpLimits;
+  /** Memory budget, charged from a request's first byte until its response is written. */
+  readonly budget: BodyBudget;
+  readonly texts: ResponseSerializer;
+  onRequest(transport: HttpTransport): void;
+  onTooSlow(socket: Socket): void;
+  /** Returns whether an idle connection may stay open past its timeout. */
+  tryExempt(socket: Socket): boolean;
+  /** Hands the socket to `node:http`. */
+  serve(socket: Socket): void;
+  /** Called when the connection has closed or been handed over. */
+  onEnd(connection: FastPathConnection): void;
+}
+
+const MAX_HEAD_BYTES = 4096;
+/** Reading pauses at this many pending requests. */
+const MAX_UNANSWERED = 1024;
+
+class FastPathRequest implements HttpTransport {
+  readonly request: RequestHead;
+  /** The serialized response as a Latin-1 string, once it is ready. */
+  answer: string | undefined;
+
+  constructor(
+    private readonly lane: FastPathConnection,
+    { headers, url }: SimpleRequestHead,
+    private readonly body: Buffer,
+    /** Length of head and body in bytes. */
+    readonly size: number,
+  ) {
+    this.request = { headers, method: 'POST', socket: lane.socket, url };
+  }
+
+  get isClosed(): boolean {
+    return !this.request.socket.writable;
+  }
+
+  readBody(maxBytes: number): Buffer | Rejection {
+    return this.body.length > maxBytes ? tooLarge(maxBytes) : this.body;
+  }
+
+  send(status: number, headers: HttpResponseHeaders, body: Buffer | undefined): void {
+    this.answer = this.lane.texts.of(status, headers, body);
+    this.lane.writeSoon();
+  }
+}
+
+export class FastPathConnection {
+  readonly socket: Socket;
+  readonly #options: FastPathOptions;
+  readonly #reader: FastPathReader;
+  /** Requests whose response has not been written, oldest first. */
+  readonly #unanswered: FastPathRequest[] = [];
+  #unansweredBytes = 0;
+  #budgetBytes = 0;
+  #willWrite = false;
+  /** Start of the current wait: for the next request, the rest of a request, or the client to read. */
+  #sinceMs = performance.now();
+
+  constructor(socket: Socket, options: FastPathOptions) {
+    const { limits, rule } = options;
+    this.socket = socket;
+    this.#options = options;
+    const maxHeadBytes = Math.min(MAX_HEAD_BYTES, limits.maxHeaderBytes);
+    this.#reader = new FastPathReader({ rule, maxHeadBytes, maxBodyBytes: limits.maxBodyBytes });
+    for (const [event, listener] of this.#listeners) socket.on(event, listener);
+  }
+
+  get texts(): ResponseSerializer {
+    return this.#options.texts;
+  }
+
+  writeSoon(): void {
+    if (this.#willWrite) return;
+    this.#willWrite = true;
+    process.nextTick(() => this.#write());
+  }
+
+  closeIfIdle(isExempt: (socket: Socket) => boolean): void {
+    if (this.#unanswered.length > 0 || this.#reader.held !== 'nothing' || isExempt(this.socket)) return;
+    // Pause first, because flushing may take long and later requests could not get a response.
+    this.socket.pause().destroySoon();
+  }
+
+  /** Enforces the same timeouts as `node:http` and body.ts do for other connections. */
+  closeIfOverdue(nowMs: number): void {
+    const { limits, onTooSlow, tryExempt } = this.#options;
+    const { socket } = this;
+    const { held } = this.#reader;
+    const waitedMs = nowMs - this.#sinceMs;
+    if (socket.writableLength > 0 || !socket.writable) {
+      if (waitedMs > limits.responseStallMs) socket.destroy();
+    } else if (this.#unanswered.length > 0) this.#sinceMs = nowMs;
+    else if (held === 'nothing') {
+      if (waitedMs > limits.keepAliveTimeoutMs && !tryExempt(socket)) socket.destroy();
+    } else if (waitedMs > (held === 'part-of-body' ? limits.bodyTimeoutMs : limits.headersTimeoutMs)) {
+      socket.off('data', this.#onData);
+      onTooSlow(socket);
+    }
+  }
+
+  readonly #onData = (chunk: Buffer): void => {
+    const reader = this.#reader;
+    const { held } = reader;
+    const count = this.#unanswered.length;
+    reader.push(chunk, this.#onRequest);
+    if (reader.held !== held || this.#unanswered.length > count) this.#sinceMs = performance.now();
+    this.#updateFlow();
+  };
+
+  readonly #onRequest = (head: SimpleRequestHead, body: Buffer, size: number): void => {
+    const request = new FastPathRequest(this, head, body, size);
+    this.#unanswered.push(request);
+    this.#unansweredBytes += size;
+    this.#options.onRequest(request);
+  };
+
+  readonly #listeners: readonly (readonly [string, (chunk: Buffer) => void])[] = [
+    ['data', this.#onData],
+    ['drain', () => this.#onProgress()],
+    // A half-close is treated as a disconnect.
+    ['end', () => this.socket.destroySoon()],
+    ['error', () => this.socket.destroy()],
+    ['close', () => this.#end()],
+  ];
+
+  #write(): void {
+    this.#willWrite = false;
+    const waiting = this.#unanswered.findIndex(({ answer }) => answer === undefined);
+    const ready = this.#unanswered.splice(0, waiting < 0 ? this.#unanswered.length : waiting);
+    for (const { size } of ready) this.#unansweredBytes -= size;
+    if (ready.length === 0 || !this.socket.writable) return;
+    this.socket.write(ready.map(({ answer }) => answer).join(''), 'latin1');
+    this.#onProgress();
+  }
+
+  #onProgress(): void {
+    this.#sinceMs = performance.now();
+    this.#updateFlow();
+  }
+
+  #updateFlow(): void {
+    const { socket } = this;
+    const { length } = this.#unanswered;
+    if (!socket.writable) return;
+    // Pending responses may free budget, so fall back to `node:http` only when none are left.
+    const canRead = this.#count(this.#unansweredBytes + this.#reader.neededBytes) && this.#reader.held !== 'other';
+    if (socket.writableNeedDrain || length >= (canRead ? MAX_UNANSWERED : 1)) socket.pause();
+    else if (canRead) socket.resume();
+    else this.#handOver();
+  }
+
+  #handOver(): void {
+    const { socket } = this;
+    for (const [event, listener] of this.#listeners) socket.off(event, listener);
+    // Push back a single buffer, because Node's parser takes over the socket and may stall between two.
+    const unread = socket.pause().read() as Buffer | null;
+    socket.unshift(Buffer.concat([this.#reader.takeHeld(), ...(unread === null ? [] : [unread])]));
+    this.#end();
+    this.#options.serve(socket);
+    socket.resume();
+  }
+
+  #end(): void {
+    this.#count(0);
+    this.#options.onEnd(this);
+  }
+
+  /** Sets this connection's share of the budget to `bytes`. Returns false and changes nothing if that does not fit. */
+  #count(bytes: number): boolean {
+    const { budget } = this.#options;
+    const more = bytes - this.#budgetBytes;
+    if (more <= 0) budget.give(-more);
+    else if (!budget.tryReserve(more)) return false;
+    this.#budgetBytes = bytes;
+    return true;
+  }
+}

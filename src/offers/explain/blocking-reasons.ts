@@ -1,0 +1,181 @@
+/**
+ * Finds the reasons that block an agent from being offered to a client, in the order of the allocation run
+ * (docs/protocol.md#allocation-runs). It calls the run's own functions (eligibility.ts, quota-run.ts, shrink.ts), so
+ * the two cannot disagree. Unlike the run, it continues after the first reason, to show how far the agent is from an
+ * offer. The fair-share order is not considered here.
+ */
+import { DEMANDS_GPU, DEMANDS_REGION } from '../allocator/allocator-state.js';
+import { isResourceVisible, visibleTo } from '../allocator/eligibility.js';
+import { isAllocatable } from '../allocator/min-allocatable.js';
+import { limitToOfferFraction } from '../allocator/offer-fraction.js';
+import type { QuotaRun } from '../allocator/quota-run.js';
+import type { RoleNode } from '../allocator/role-tree.js';
+import { ANY_ORDER, shrinkQuotaResources } from '../allocator/shrink.js';
+import { Resources } from '../resources/resources.js';
+import { isAllocatableToRole } from '../resources/roles.js';
+import type { AgentClientPair, ExplainQueryContext } from './context.js';
+import { isRequestMet, type ResourceRequest } from './resource-request.js';
+import type { ExplainCode } from './types.js';
+
+/**
+ * Returns all blocking reasons, starting with the one at which the allocator stops. The cost does not depend on the
+ * cluster size.
+ */
+export function blockingReasonsOf(
+  query: ExplainQueryContext,
+  pair: AgentClientPair,
+  request: ResourceRequest,
+): readonly ExplainCode[] {
+  const codes: ExplainCode[] = [];
+  addAgentReasons(codes, query, pair);
+  addPairReasons(codes, query, pair);
+  addAmountReasons(codes, query, pair, request);
+  return codes;
+}
+
+function addAgentReasons(codes: ExplainCode[], { facts }: ExplainQueryContext, { agent }: AgentClientPair): void {
+  if (!agent.active) codes.push(facts.findAgentTrouble(agent.id)?.code ?? 'INACTIVE');
+  if (!agent.whitelisted) codes.push('WHITELIST');
+}
+
+function addPairReasons(codes: ExplainCode[], query: ExplainQueryContext, { agent, client }: AgentClientPair): void {
+  const missing = agent.demands & ~client.can;
+  if (missingCapability(query, { agent, client }) !== undefined) codes.push('CAPABILITY');
+  if ((missing & DEMANDS_REGION) !== 0) codes.push('REGION');
+  const accepts = query.constraints?.matches(agent.info) ?? client.accepts(agent);
+  if (!accepts) codes.push('CONSTRAINT');
+}
+
+/** Returns a capability that the agent or the framework is missing, regardless of free resources. */
+export function missingCapability(
+  { question, facts }: ExplainQueryContext,
+  { agent, client }: AgentClientPair,
+): { readonly capability: string; readonly lackedBy: 'framework' | 'agent' } | undefined {
+  const unable = client.needs & ~agent.can;
+  if (unable !== 0) return { capability: AGENT_CAPABILITIES[unable] ?? 'HIERARCHICAL_ROLE', lackedBy: 'agent' };
+  if ((agent.demands & ~client.can & DEMANDS_GPU) !== 0) return { capability: 'GPU_RESOURCES', lackedBy: 'framework' };
+  if (question.hasLimits === true && !facts.canHoldLimits(agent.id))
+    return { capability: 'TASK_RESOURCE_LIMITS', lackedBy: 'agent' };
+  return undefined;
+}
+
+/** Capability names, indexed by the missing NEEDS_MULTI_ROLE and NEEDS_HIERARCHICAL_ROLE bits. */
+const AGENT_CAPABILITIES: readonly (string | undefined)[] = [
+  undefined,
+  'MULTI_ROLE',
+  'HIERARCHICAL_ROLE',
+  'MULTI_ROLE',
+];
+
+function addAmountReasons(
+  codes: ExplainCode[],
+  query: ExplainQueryContext,
+  pair: AgentClientPair,
+  request: ResourceRequest,
+): void {
+  const { agent, client } = pair;
+  const visible = visibleFreeResources(query, pair);
+  const held = availabilityReason(query, pair, visible, request);
+  const isByOthers = held === 'OFFERED' || held === 'IN_USE';
+  // The limit comes first if it would still block the request after the resources have been released.
+  if (isByOthers && isBeyondLimits(query, pair, request, held)) codes.push('QUOTA_LIMIT');
+  if (held !== undefined) codes.push(held);
+  // Check quota against the resources that could become free, so that it is also reported for a busy agent.
+  const free = held === undefined ? visible : agent.total.filter((entry) => isResourceVisible(client, entry));
+  const isByAgent = held === 'TOO_SMALL' || held === 'RESERVED' || held === 'OFFER_FRACTION';
+  const byQuota = isByAgent ? undefined : quotaReason(query, pair, free, request);
+  if (byQuota !== undefined && !codes.includes(byQuota)) codes.push(byQuota);
+  if (held !== undefined || byQuota !== undefined) return;
+  const offer = offerableResources(query, pair, visible);
+  if (!isAllocatable(offer, client.minAllocatable ?? query.minimum)) codes.push('BELOW_MINIMUM');
+  const { filters } = query.ledger;
+  if (filters.findBlocking(client.slot, agent.slot, offer, query.now.monotonicMs) !== undefined) codes.push('FILTERED');
+}
+
+/** Returns the agent's free resources that are visible to the client. */
+export function visibleFreeResources({ minimum }: ExplainQueryContext, { agent, client }: AgentClientPair): Resources {
+  return visibleTo(agent, client, agent.traits(minimum), undefined);
+}
+
+function availabilityReason(
+  query: ExplainQueryContext,
+  pair: AgentClientPair,
+  visible: Resources,
+  request: ResourceRequest,
+): ExplainCode | undefined {
+  const { agent, client } = pair;
+  if (isRequestMet(request, visible))
+    return isRequestMet(request, applyOfferFraction(query, pair, visible)) ? undefined : 'OFFER_FRACTION';
+  if (!isRequestMet(request, agent.total)) return 'TOO_SMALL';
+  if (
+    !isRequestMet(
+      request,
+      agent.total.filter((entry) => isResourceVisible(client, entry)),
+    )
+  ) {
+    const role = client.role.path;
+    const isOfRole = isRequestMet(
+      request,
+      agent.total.filter(({ kind }) => isAllocatableToRole(kind.reservationRole, role)),
+    );
+    return isOfRole ? 'CAPABILITY' : 'RESERVED';
+  }
+  const whole = agent.total.filter((entry) => isResourceVisible(client, entry));
+  if (!isRequestMet(request, applyOfferFraction(query, pair, whole))) return 'OFFER_FRACTION';
+  const offered = query.ledger.chargedOn(agent).subtract(agent.allocated).unallocated().nonShared();
+  const withOffered = agent.available.add(offered).filter((entry) => isResourceVisible(client, entry));
+  return isRequestMet(request, withOffered) ? 'OFFERED' : 'IN_USE';
+}
+
+/** Whether the limits forbid the request even after all offers are declined (OFFERED), or all tasks have exited too (IN_USE). */
+function isBeyondLimits(
+  { quota, ledger }: ExplainQueryContext,
+  { agent, client }: AgentClientPair,
+  request: ResourceRequest,
+  held: 'OFFERED' | 'IN_USE',
+): boolean {
+  if (quota === undefined) return false;
+  const limits = held === 'OFFERED' ? quota.remainingLimitsWithoutOffers(client.role) : quota.limitsOf(client.role);
+  const whole = agent.total.filter((entry) => isResourceVisible(client, entry));
+  return !isRequestMet(request, shrinkQuotaResources(whole, limits, ledger.names));
+}
+
+function quotaReason(
+  { quota, ledger }: ExplainQueryContext,
+  { client }: AgentClientPair,
+  free: Resources,
+  request: ResourceRequest,
+): 'QUOTA_LIMIT' | 'HEADROOM' | undefined {
+  if (quota === undefined || !isRequestMet(request, free)) return undefined;
+  const shrunk = (target: Float64Array) => shrinkQuotaResources(free, target, ledger.names);
+  if (!isRequestMet(request, shrunk(quota.remainingLimits(client.role)))) return 'QUOTA_LIMIT';
+  return isRequestMet(request, shrunk(quotaAllowance(quota, client.role))) ? undefined : 'HEADROOM';
+}
+
+/** Returns the part of `visible` that would be offered after applying the offer fraction and quota. */
+export function offerableResources(query: ExplainQueryContext, pair: AgentClientPair, visible: Resources): Resources {
+  const { quota, ledger } = query;
+  const part = applyOfferFraction(query, pair, visible);
+  return quota === undefined ? part : shrinkQuotaResources(part, quotaAllowance(quota, pair.client.role), ledger.names);
+}
+
+/** Returns the part of `visible` that `maxOfferFraction` allows in one offer. */
+export function applyOfferFraction(
+  { maxOfferFraction, minimum, ledger }: ExplainQueryContext,
+  pair: AgentClientPair,
+  visible: Resources,
+): Resources {
+  const context = { maxOfferFraction, minimum, names: ledger.names, random: ANY_ORDER };
+  return limitToOfferFraction(context, pair, visible, Resources.empty);
+}
+
+/**
+ * Returns how much quota allows the role to receive, by name index: its unmet guarantee plus the spare headroom, capped
+ * by its limits.
+ */
+export function quotaAllowance(quota: QuotaRun, role: RoleNode): Float64Array {
+  const limits = quota.remainingLimits(role);
+  const spare = quota.boundByHeadroom(limits.slice());
+  const missing = quota.findMissing(role);
+  return spare.map((milli, index) => Math.min(limits[index] ?? 0, milli + (missing?.[index] ?? 0)));
+}

@@ -1,0 +1,101 @@
+/**
+ * Detects compression by magic bytes, because file names and media types are unreliable, and decompresses. Formats that
+ * Node lacks are piped through an external program, which sees only the byte stream.
+ */
+import { pipeline } from 'node:stream';
+import { pipeline as feed } from 'node:stream/promises';
+import * as zlib from 'node:zlib';
+import { startProcess } from '../process/start-process.js';
+import { describeSystemError } from '../util/system-error.js';
+import { ArchiveFailure } from './archive-failure.js';
+import type { Bytes } from './byte-reader.js';
+import { splitZstdFrames } from './zstd-frames.js';
+
+export type Compression = 'gzip' | 'bzip2' | 'xz' | 'zstd';
+
+/** Number of leading bytes needed to detect the compression format. */
+export const HEAD_BYTES = 10;
+const MAGIC: readonly (readonly [hex: RegExp, packing: Compression])[] = [
+  [/^1f8b/, 'gzip'],
+  // "BZh" alone could be the first file name of a tar archive, so the magic number of the first block is included.
+  [/^425a683[1-9](314159265359|177245385090)/, 'bzip2'],
+  [/^fd377a585a00/, 'xz'],
+  // The second form is a skippable frame.
+  [/^(28b52ffd|5.2a4d18)/, 'zstd'],
+];
+const CHUNK_BYTES = 256 * 1024;
+/** xz would take as much memory as an archive asks for. */
+const XZ_DEFAULTS = '--memlimit-decompress=256MiB';
+
+/** Thrown when the required decompression program is not installed. */
+export class MissingProgram extends ArchiveFailure {}
+
+/** Returns the compression format, or undefined for uncompressed data. */
+export function detectCompression(head: Buffer): Compression | undefined {
+  const hex = head.toString('hex', 0, HEAD_BYTES);
+  return MAGIC.find(([magic]) => magic.test(hex))?.[1];
+}
+
+/**
+ * Decompresses `source`. Throws MissingProgram before the first byte, ArchiveFailure for invalid data, and any error of
+ * `source`.
+ */
+export function decompress(source: Bytes, compression: Compression | undefined): Bytes {
+  if (compression === undefined) return source;
+  const unpacker =
+    compression === 'gzip'
+      ? zlib.createGunzip({ chunkSize: CHUNK_BYTES })
+      : compression === 'zstd'
+        ? createZstd()
+        : undefined;
+  if (unpacker === undefined) return decompressWith(compression, source);
+  // Pipeline errors surface through the returned stream.
+  return pipeline(compression === 'zstd' ? splitZstdFrames(source) : source, unpacker, () => undefined);
+}
+
+/** Returns a zstd decompressor, or undefined before Node 22.15. */
+function createZstd(): zlib.Gunzip | undefined {
+  const { createZstdDecompress } = zlib as {
+    readonly createZstdDecompress?: (options: { readonly chunkSize: number }) => zlib.Gunzip;
+  };
+  return createZstdDecompress?.({ chunkSize: CHUNK_BYTES });
+}
+
+async function* decompressWith(program: string, source: Bytes): AsyncGenerator<Buffer> {
+  const environment = { PATH: process.env.PATH ?? '/usr/bin:/bin', XZ_DEFAULTS };
+  const child = startProcess(program, ['-dc'], { stdio: ['pipe', 'pipe', 'ignore'], environment });
+  const ended = new Promise<ArchiveFailure | undefined>((resolve) => {
+    child.once('error', (error: NodeJS.ErrnoException) => {
+      const Failure = error.code === 'ENOENT' ? MissingProgram : ArchiveFailure;
+      resolve(new Failure(`this machine cannot run ${program}: ${describeSystemError(error)}`));
+    });
+    child.once('close', (status) =>
+      resolve(status === 0 ? undefined : new ArchiveFailure(`${program} cannot unpack it`)),
+    );
+  });
+  if (child.stdin === null || child.stdout === null) return;
+  let broken: Error | undefined;
+  const fed = feed(
+    watched(source, (error) => (broken = error)),
+    child.stdin,
+  ).catch(() => child.kill('SIGKILL'));
+  try {
+    yield* child.stdout as Bytes;
+    await fed;
+    if (broken !== undefined) throw broken;
+    const failure = await ended;
+    if (failure !== undefined) throw failure;
+  } finally {
+    child.kill('SIGKILL');
+  }
+}
+
+/** Reports errors of the source itself, to distinguish them from a pipe that broke because its reader exited. */
+async function* watched(source: Bytes, onFailure: (error: Error) => void): AsyncGenerator<Buffer> {
+  try {
+    yield* source;
+  } catch (error) {
+    onFailure(error as Error);
+    throw error;
+  }
+}

@@ -1,0 +1,43 @@
+/**
+ * Allocates GPUs to containers. Invariants: a GPU has at most one owner; an allocation is persisted before use and
+ * survives restarts and reboots until released.
+ */
+import { MesoError } from '../../base/error.js';
+import type { ContainerStateSection } from '../state/container-state-store.js';
+import type { Gpu } from './nvidia.js';
+
+export class GpuAllocator {
+  constructor(
+    private readonly gpus: readonly Gpu[],
+    /** Persisted GPU UUIDs of each container. */
+    private readonly memory: ContainerStateSection<readonly string[]>,
+  ) {}
+
+  /** Allocates `count` GPUs. Throws LAUNCH_FAILED if too few are free. */
+  async take(containerId: string, count: number): Promise<readonly Gpu[]> {
+    const others = [...this.memory.all()].filter(([owner]) => owner !== containerId);
+    const taken = new Set(others.flatMap(([, uuids]) => uuids));
+    const free = this.gpus.filter(({ uuid }) => !taken.has(uuid));
+    const chosen = free.slice(0, count);
+    if (chosen.length < count)
+      throw new MesoError('LAUNCH_FAILED', `the task asks for ${count} GPUs, and ${free.length} are free`);
+    await this.memory.keep(
+      containerId,
+      chosen.map(({ uuid }) => uuid),
+    );
+    return chosen;
+  }
+
+  find(containerId: string): readonly Gpu[] {
+    const uuids = this.memory.find(containerId) ?? [];
+    return this.gpus.filter(({ uuid }) => uuids.includes(uuid));
+  }
+
+  giveBack(containerId: string): Promise<void> {
+    return this.memory.drop(containerId);
+  }
+}
+
+export function parseUuids(kept: unknown): readonly string[] | undefined {
+  return Array.isArray(kept) && kept.every((uuid) => typeof uuid === 'string') ? kept : undefined;
+}

@@ -1,0 +1,40 @@
+/**
+ * Tracks a container's init process on the host, the only sign of life while Docker is unavailable. It is persisted
+ * because Docker may also be down when the agent restarts.
+ */
+import { readFile, writeFile } from 'node:fs/promises';
+import { findProcess, isSameProcess } from '../process/process-tree.js';
+import type { EngineContainer } from './engine/engine.js';
+
+export interface InitProcess {
+  readonly pid: number;
+  readonly startTicks: number;
+  readonly bootId: string;
+}
+
+/** Returns the init process, or undefined if it has exited or Docker uses another pid namespace. */
+export async function findInitProcess(
+  { Id, State: { Pid: pid } }: EngineContainer,
+  bootId: string,
+): Promise<InitProcess | undefined> {
+  const cgroups = await readFile(`/proc/${pid}/cgroup`, 'utf8').catch(() => '');
+  const stat = cgroups.includes(Id) ? await findProcess(pid) : undefined;
+  return stat && { pid, startTicks: stat.startTicks, bootId };
+}
+
+/** Persists the init process. Errors are ignored: the record only matters if both the agent and Docker go down. */
+export async function saveInitProcess(path: string, process: InitProcess): Promise<void> {
+  await writeFile(path, JSON.stringify(process), { mode: 0o600 }).catch(() => undefined);
+}
+
+export async function loadInitProcess(path: string): Promise<InitProcess | undefined> {
+  try {
+    return JSON.parse(await readFile(path, 'utf8')) as InitProcess;
+  } catch {
+    return undefined;
+  }
+}
+
+export async function isRunning({ bootId, pid, startTicks }: InitProcess, currentBootId: string): Promise<boolean> {
+  return bootId === currentBootId && (await isSameProcess(pid, startTicks));
+}

@@ -1,0 +1,241 @@
+/**
+ * Evaluates host information into report rows. Pure.
+ *
+ * Isolators are evaluated by the agent's own code (`isolators/requirements.ts`), so the doctor never approves what the
+ * agent would reject. A row that is not ok has a remedy if one exists.
+ */
+import { describeLimits } from '../fingerprint/capacity.js';
+import { evaluateIsolators, type IsolatorCheckResult, strongestIsolation } from '../isolators/requirements.js';
+import type { DoctorReport, DoctorRow } from './doctor-report.js';
+import type { DoctorHostInfo } from './host-info.js';
+
+/** cgroup.kill came with 5.14. */
+const OLDEST_KERNEL = [5, 14] as const;
+const OLDEST_NODE = [20, 19] as const;
+const CAP_SYS_ADMIN = 21n;
+const CAP_SYS_RESOURCE = 24n;
+/** A master with ten thousand agents holds about that many connections. */
+const ENOUGH_OPEN_FILES = 16_384;
+
+type MachineRow = Omit<DoctorRow, 'group'>;
+
+export function evaluateHost(facts: DoctorHostInfo): DoctorReport {
+  const machineRows = [
+    platformRow(facts),
+    kernelRow(facts),
+    nodeRow(facts),
+    privilegesRow(facts),
+    supervisorRow(facts),
+    cgroupRow(facts),
+    delegationRow(facts),
+    userNamespaceRow(facts),
+    openFilesRow(facts),
+    pressureRow(facts),
+    imagesRow(facts),
+    facts.engine && { name: 'docker', ...facts.engine },
+    lxcRow(facts),
+    bridgeRow(facts),
+    ...pluginNetworkRows(facts),
+    swapRow(facts),
+    capacityRow(facts),
+  ].filter((row) => row !== undefined);
+  const strongest = facts.isolation === undefined ? undefined : strongestIsolation(facts.isolation);
+  return {
+    hostname: facts.hostname,
+    operatingSystem: facts.operatingSystem,
+    kernel: facts.kernelRelease,
+    rows: [...machineRows.map((row): DoctorRow => ({ group: 'machine', ...row })), ...isolatorRows(facts)],
+    isolation: strongest?.isolation ?? [],
+    reduced: strongest?.reduced ?? [],
+  };
+}
+
+function platformRow({ platform, operatingSystem }: DoctorHostInfo): MachineRow {
+  if (platform === 'linux') return { name: 'system', state: 'ok', found: operatingSystem };
+  const remedy = 'run agents on Linux; masters and the command line work here';
+  return { name: 'system', state: 'missing', found: `${platform} has no containers`, remedy };
+}
+
+function kernelRow({ kernelRelease }: DoctorHostInfo): MachineRow {
+  if (isAtLeast(kernelRelease, OLDEST_KERNEL)) return { name: 'kernel', state: 'ok', found: kernelRelease };
+  const remedy = `Linux ${OLDEST_KERNEL.join('.')} or later: older ones cannot kill a cgroup as a whole`;
+  return { name: 'kernel', state: 'missing', found: kernelRelease, remedy };
+}
+
+function nodeRow({ nodeVersion }: DoctorHostInfo): MachineRow {
+  if (isAtLeast(nodeVersion, OLDEST_NODE)) return { name: 'node', state: 'ok', found: nodeVersion };
+  return { name: 'node', state: 'warning', found: nodeVersion, remedy: `Node ${OLDEST_NODE.join('.')} or later` };
+}
+
+function privilegesRow({ isRoot, capabilities }: DoctorHostInfo): MachineRow {
+  const name = 'privileges';
+  if (!isRoot) {
+    const remedy = 'run the agent as root for limits and for tasks of other users; without it, tasks run as this user';
+    return { name, state: 'warning', found: 'not root', remedy };
+  }
+  if (!hasCapability(capabilities, CAP_SYS_ADMIN)) {
+    const remedy = 'give the agent CAP_SYS_ADMIN (in a container: --privileged or --cap-add SYS_ADMIN)';
+    return { name, state: 'missing', found: 'root without CAP_SYS_ADMIN', remedy };
+  }
+  if (!hasCapability(capabilities, CAP_SYS_RESOURCE)) {
+    const remedy = 'give the agent CAP_SYS_RESOURCE if tasks ask for rlimits above the hard limits of this machine';
+    return { name, state: 'warning', found: 'root without CAP_SYS_RESOURCE', remedy };
+  }
+  return { name, state: 'ok', found: 'root' };
+}
+
+/** If the capabilities are unknown, root is assumed to have all of them. */
+function hasCapability(capabilities: bigint | undefined, bit: bigint): boolean {
+  return capabilities === undefined || ((capabilities >> bit) & 1n) === 1n;
+}
+
+function supervisorRow({ supervisorFound, supervisorTrouble, compiler }: DoctorHostInfo): MachineRow {
+  if (supervisorFound) return { name: 'supervisor', state: 'ok', found: 'compiled' };
+  if (supervisorTrouble !== undefined) return { name: 'supervisor', state: 'missing', ...supervisorTrouble };
+  const build = 'npm run build';
+  const remedy = compiler === undefined ? `apt-get install gcc libc6-dev, then ${build}` : build;
+  const found = compiler === undefined ? 'not compiled, and there is no C compiler' : 'not compiled';
+  return { name: 'supervisor', state: 'missing', found, remedy };
+}
+
+function cgroupRow({ cgroups }: DoctorHostInfo): MachineRow {
+  const name = 'cgroups';
+  const pureV2 = 'boot with systemd.unified_cgroup_hierarchy=1 (cgroup v2 only)';
+  switch (cgroups.layout) {
+    case 'unified':
+      return { name, state: 'ok', found: `v2 at ${cgroups.v2Mount}: ${cgroups.v2Controllers.join(' ')}` };
+    case 'hybrid':
+      return {
+        name,
+        state: 'warning',
+        found: `v2 at ${cgroups.v2Mount} beside v1, which holds ${cgroups.v1Controllers.join(' ')}`,
+        remedy: `${pureV2}; until then tasks run without limits`,
+      };
+    case 'legacy':
+      return { name, state: 'missing', found: 'v1 only', remedy: pureV2 };
+    case 'none':
+      return { name, state: 'missing', found: 'not mounted', remedy: 'mount -t cgroup2 none /sys/fs/cgroup' };
+  }
+}
+
+/** Root needs no delegation; without a v2 tree there is nothing to delegate. */
+function delegationRow({ cgroups, isRoot, ownCgroupWritable }: DoctorHostInfo): MachineRow | undefined {
+  if (isRoot || cgroups.v2Mount === undefined) return undefined;
+  const name = 'delegation';
+  const own = cgroups.ownV2Path ?? '/';
+  if (ownCgroupWritable) return { name, state: 'ok', found: `${own} may be divided; pass it as --cgroups-root` };
+  const remedy = 'start the agent with: systemd-run --user --scope -p Delegate=yes mesoctl agent join ...';
+  return { name, state: 'warning', found: `${own} may not be divided by this user`, remedy };
+}
+
+/** Reports only sysctls that block user namespaces. The isolator's row reports whether they work. */
+function userNamespaceRow({ userNamespaceSysctls, isRoot }: DoctorHostInfo): MachineRow | undefined {
+  if (isRoot) return undefined;
+  const wanted: Readonly<Record<string, (text: string) => boolean>> = {
+    'user.max_user_namespaces': (text) => Number(text) > 0,
+    'kernel.unprivileged_userns_clone': (text) => text === '1',
+    'kernel.apparmor_restrict_unprivileged_userns': (text) => text === '0',
+  };
+  const against = Object.entries(userNamespaceSysctls).filter(([name, text]) => wanted[name]?.(text) === false);
+  if (against.length === 0) return undefined;
+  const found = against.map(([name, text]) => `${name}=${text}`).join(', ');
+  const values: Readonly<Record<string, string>> = {
+    'user.max_user_namespaces': '10000',
+    'kernel.unprivileged_userns_clone': '1',
+  };
+  const remedy = against.map(([name]) => `sysctl -w ${name}=${values[name] ?? '0'}`).join('; ');
+  return { name: 'user namespaces', state: 'warning', found, remedy };
+}
+
+function openFilesRow({ openFilesLimit }: DoctorHostInfo): MachineRow | undefined {
+  if (openFilesLimit === undefined) return undefined;
+  const found = openFilesLimit === Number.POSITIVE_INFINITY ? 'no limit' : `${openFilesLimit} per process`;
+  if (openFilesLimit >= ENOUGH_OPEN_FILES) return { name: 'open files', state: 'ok', found };
+  const remedy = 'raise the hard limit (ulimit -Hn, LimitNOFILE= of the service): each agent and framework takes one';
+  return { name: 'open files', state: 'warning', found, remedy };
+}
+
+function pressureRow({ hasPressure }: DoctorHostInfo): MachineRow {
+  if (hasPressure) return { name: 'pressure stall information', state: 'ok', found: '/proc/pressure' };
+  const remedy = 'boot with psi=1, or do without pressure figures and --resource-estimator=pressure';
+  return { name: 'pressure stall information', state: 'warning', found: 'not there', remedy };
+}
+
+function imagesRow({ hasOverlay }: DoctorHostInfo): MachineRow {
+  if (hasOverlay) return { name: 'images', state: 'ok', found: 'containers share layers (overlay)' };
+  const remedy = 'modprobe overlay, or each container gets a copy of its image';
+  return { name: 'images', state: 'warning', found: 'the kernel has no overlay', remedy };
+}
+
+/** LXC is optional, so its absence is reported as ok. */
+function lxcRow({ isRoot, missingForLxc: missing, platform }: DoctorHostInfo): MachineRow | undefined {
+  if (!isRoot || platform !== 'linux') return undefined;
+  const found =
+    missing === undefined
+      ? 'tasks can be whole systems'
+      : `no ${missing}: apt-get install lxc, if tasks are to be whole systems`;
+  return { name: 'lxc', state: 'ok', found };
+}
+
+function bridgeRow({ networks }: DoctorHostInfo): MachineRow | undefined {
+  if (networks === undefined) return undefined;
+  const name = 'network bridge';
+  const [first] = networks.bridge;
+  if (first === undefined) return { name, state: 'ok', found: 'tasks can have addresses of their own' };
+  const texts = (member: keyof typeof first) => networks.bridge.map((finding) => finding[member]).join('; ');
+  return { name, state: 'warning', found: texts('found'), remedy: texts('remedy') };
+}
+
+/** CNI plugins are optional, so their absence adds no row. */
+function pluginNetworkRows({ networks }: DoctorHostInfo): readonly MachineRow[] {
+  const { faults = [], ofPlugins = [] } = networks ?? {};
+  const name = 'networks of plugins';
+  return [
+    ...(ofPlugins.length === 0 ? [] : [{ name, state: 'ok' as const, found: ofPlugins.join(', ') }]),
+    ...faults.map(({ message, path }): MachineRow => {
+      return { name, state: 'warning', found: `${path}: ${message}`, remedy: 'mend that file, or remove it' };
+    }),
+  ];
+}
+
+function swapRow({ swapTotalKb }: DoctorHostInfo): MachineRow | undefined {
+  if (swapTotalKb === undefined) return undefined;
+  if (swapTotalKb === 0) return { name: 'swap', state: 'ok', found: 'none' };
+  const remedy = 'swapoff -a, if memory limits are to be hard: a task at its limit goes on in swap';
+  return { name: 'swap', state: 'warning', found: `${Math.round(swapTotalKb / 1024)} MB`, remedy };
+}
+
+/** Limits below the host's capacity are deliberate, so this row is always ok. */
+function capacityRow({ capacity }: DoctorHostInfo): MachineRow {
+  return { name: 'for tasks', state: 'ok', found: describeLimits(capacity) ?? 'all cpus and memory' };
+}
+
+function isolatorRows(facts: DoctorHostInfo): readonly DoctorRow[] {
+  if (facts.isolation === undefined)
+    return [
+      { group: 'isolator', name: 'all', state: 'unknown', found: 'nothing could be tried without the supervisor' },
+    ];
+  return evaluateIsolators(facts.isolation).map(isolatorRow);
+}
+
+function isolatorRow(finding: IsolatorCheckResult): DoctorRow {
+  if (finding.ok) return { group: 'isolator', name: finding.isolator, state: 'ok', found: 'works' };
+  // The host has nothing for this isolator to manage, which is not a problem.
+  if (finding.isIdle === true)
+    return { group: 'isolator', name: finding.isolator, state: 'ok', found: finding.missing ?? 'nothing to do' };
+  return {
+    group: 'isolator',
+    name: finding.isolator,
+    state: 'missing',
+    found: finding.missing ?? 'does not work',
+    remedy: finding.remedy,
+  };
+}
+
+/** Compares the leading "major.minor". */
+function isAtLeast(version: string, [major, minor]: readonly [number, number]): boolean {
+  const match = /^(\d+)\.(\d+)/.exec(version);
+  if (match === null) return false;
+  const found = [Number(match[1]), Number(match[2])] as const;
+  return found[0] > major || (found[0] === major && found[1] >= minor);
+}

@@ -1,0 +1,55 @@
+/** The doctor's input as plain data, so that it can be evaluated without the host. */
+
+import type { DockerCheckResult } from '../docker/engine-check.js';
+import type { MachineCapacity } from '../fingerprint/capacity.js';
+import type { CgroupLayout } from '../fingerprint/cgroup-layout.js';
+import type { IsolationProbeResults as IsolationFacts } from '../isolators/requirements.js';
+import type { BridgeProblem } from '../network/bridge/firewalls.js';
+import type { CniConfigError } from '../network/cni/read-configurations.js';
+
+/** The state of container networking. */
+export interface DoctorNetworkInfo {
+  /** Missing prerequisites of the `bridge` network. */
+  readonly bridge: readonly BridgeProblem[];
+  /** Names of the CNI networks in the default directory. Undefined if that does not exist. */
+  readonly ofPlugins?: readonly string[] | undefined;
+  readonly faults: readonly CniConfigError[];
+}
+
+export interface DoctorHostInfo {
+  readonly hostname: string;
+  readonly platform: string;
+  readonly operatingSystem: string;
+  /** "6.1.0-25-amd64" */
+  readonly kernelRelease: string;
+  readonly nodeVersion: string;
+  readonly isRoot: boolean;
+  /** Effective capability bits, if the kernel reports them. */
+  readonly capabilities?: bigint | undefined;
+  readonly supervisorFound: boolean;
+  /** Why the supervisor is unavailable, if compiling it would not help. */
+  readonly supervisorTrouble?: { readonly found: string; readonly remedy: string } | undefined;
+  /** Name of a C compiler on the PATH. */
+  readonly compiler?: string | undefined;
+  readonly cgroups: CgroupLayout;
+  /** Whether this user may make cgroups below the agent's own one. */
+  readonly ownCgroupWritable: boolean;
+  /** Texts of the sysctls that govern user namespaces, by name; those that exist. */
+  readonly userNamespaceSysctls: Readonly<Record<string, string>>;
+  /** Hard limit; Infinity: none. */
+  readonly openFilesLimit?: number | undefined;
+  readonly hasPressure: boolean;
+  /** Whether the kernel supports overlayfs. */
+  readonly hasOverlay: boolean;
+  /** Result of the Docker Engine check, if requested. */
+  readonly engine?: DockerCheckResult | undefined;
+  /** A program that LXC needs and that is not installed, if any. */
+  readonly missingForLxc?: string | undefined;
+  /** Undefined without root, which these networks require. */
+  readonly networks?: DoctorNetworkInfo | undefined;
+  readonly swapTotalKb?: number | undefined;
+  /** Cpus and memory, and what tasks may use of them. */
+  readonly capacity: MachineCapacity;
+  /** undefined: the isolators could not be probed. */
+  readonly isolation?: IsolationFacts | undefined;
+}

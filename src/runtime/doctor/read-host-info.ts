@@ -1,0 +1,149 @@
+/** Inspects the host for the doctor, without lasting changes. Unreadable values are omitted. */
+import { constants } from 'node:fs';
+import { access, readFile } from 'node:fs/promises';
+import { hostname, release } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { MesoError } from '../../base/error.js';
+import { parseSocketEndpointOrPath } from '../../net/socket-endpoint.js';
+import { DockerEngineClient } from '../docker/engine/engine-client.js';
+import { checkDockerEngine, type DockerCheckResult } from '../docker/engine-check.js';
+import { type CgroupLayout, readCgroupLayout } from '../fingerprint/cgroup-layout.js';
+import { readHostDescription, readTaskLimits } from '../fingerprint/machine.js';
+import { probeIsolationSupport as readIsolationFacts } from '../isolators/requirements.js';
+import { parseOpenFilesLimit } from '../linux/open-files.js';
+import { findMissingProgram } from '../lxc/programs.js';
+import { diagnoseBridge, diagnoseBridgeDns } from '../network/bridge/diagnose-bridge.js';
+import { cniNetworks } from '../network/cni/cni-networks.js';
+import { CNI_CONFIG_DIR, CNI_PLUGIN_DIRS } from '../network/cni-defaults.js';
+import { getSupervisorPath } from '../supervisor-path.js';
+import type { DoctorHostInfo, DoctorNetworkInfo } from './host-info.js';
+
+/** Short timeouts, because the command is interactive. */
+const DOCKER_TIMEOUTS = { answerMs: 5_000, pullMs: 5_000 };
+const COMPILERS = ['cc', 'gcc', 'clang'];
+/** Default of --cgroups-root. */
+const CGROUPS_ROOT = 'mesos';
+/** Default of --work-dir. */
+const WORK_DIR = '/var/lib/mesoctl/agent';
+const SYSCTLS: Readonly<Record<string, string>> = {
+  'user.max_user_namespaces': '/proc/sys/user/max_user_namespaces',
+  'kernel.unprivileged_userns_clone': '/proc/sys/kernel/unprivileged_userns_clone',
+  'kernel.apparmor_restrict_unprivileged_userns': '/proc/sys/kernel/apparmor_restrict_unprivileged_userns',
+};
+
+export interface DoctorOptions {
+  /** The Docker Engine to check, in the format of --docker-socket. Undefined skips the check. */
+  readonly dockerSocket?: string | undefined;
+}
+
+export async function readDoctorHostInfo({ dockerSocket }: DoctorOptions): Promise<DoctorHostInfo> {
+  const [machine, taskLimits, cgroups, status, limits, meminfo, sysctls, compiler, hasPressure] = await Promise.all([
+    readHostDescription(),
+    readTaskLimits(CGROUPS_ROOT),
+    readCgroupLayout(),
+    readOrEmpty('/proc/self/status'),
+    readOrEmpty('/proc/self/limits'),
+    readOrEmpty('/proc/meminfo'),
+    readSysctls(),
+    findCompiler(process.env.PATH ?? ''),
+    canAccess('/proc/pressure/memory', constants.R_OK),
+  ]);
+  const { supervisorFound, supervisorTrouble } = findSupervisor();
+  return {
+    hostname: hostname(),
+    platform: process.platform,
+    operatingSystem: machine.operatingSystem ?? process.platform,
+    kernelRelease: release(),
+    nodeVersion: process.versions.node,
+    isRoot: process.geteuid?.() === 0,
+    capabilities: parseCapabilities(status),
+    supervisorFound,
+    supervisorTrouble,
+    compiler,
+    cgroups,
+    ownCgroupWritable: await isOwnCgroupWritable(cgroups),
+    userNamespaceSysctls: sysctls,
+    openFilesLimit: parseOpenFilesLimit(limits),
+    hasPressure,
+    hasOverlay: await hasOverlay(),
+    engine: dockerSocket === undefined ? undefined : await findEngine(dockerSocket),
+    missingForLxc: findMissingProgram(),
+    networks: process.geteuid?.() === 0 && process.platform === 'linux' ? await readNetworkFacts() : undefined,
+    swapTotalKb: parseSwapTotalKb(meminfo),
+    capacity: { onlineCpus: machine.onlineCpus, memTotalBytes: machine.memTotalBytes, limits: taskLimits },
+    isolation: supervisorFound ? await readIsolationFacts({ workDir: WORK_DIR }).catch(() => undefined) : undefined,
+  };
+}
+
+async function findEngine(socket: string): Promise<DockerCheckResult> {
+  const place = parseSocketEndpointOrPath(socket);
+  if (place !== undefined) return checkDockerEngine(new DockerEngineClient(place, DOCKER_TIMEOUTS));
+  const remedy = 'give an absolute path, unix:///PATH or tcp://HOST:PORT';
+  return { state: 'missing', found: `an engine cannot listen at ${JSON.stringify(socket)}`, remedy };
+}
+
+async function readNetworkFacts(): Promise<DoctorNetworkInfo> {
+  const bridge = [...(await diagnoseBridge()), ...(await diagnoseBridgeDns())];
+  if (!(await canAccess(CNI_CONFIG_DIR, constants.R_OK))) return { bridge, faults: [] };
+  const networks = cniNetworks({ configDir: CNI_CONFIG_DIR, pluginDirs: CNI_PLUGIN_DIRS });
+  return { bridge, ofPlugins: await networks.names(), faults: await networks.faults() };
+}
+
+/** Whether overlayfs is built in or available as a module. */
+async function hasOverlay(): Promise<boolean> {
+  if (/\boverlay$/m.test(await readOrEmpty('/proc/filesystems'))) return true;
+  return canAccess(`/lib/modules/${release()}/kernel/fs/overlayfs`, constants.R_OK);
+}
+
+/** The line CapEff of /proc/self/status. */
+export function parseCapabilities(status: string): bigint | undefined {
+  const hex = /^CapEff:\s*([0-9a-f]+)$/m.exec(status)?.[1];
+  return hex === undefined ? undefined : BigInt(`0x${hex}`);
+}
+
+export function parseSwapTotalKb(meminfo: string): number | undefined {
+  const total = /^SwapTotal:\s*(\d+) kB$/m.exec(meminfo)?.[1];
+  return total === undefined ? undefined : Number(total);
+}
+
+function findSupervisor(): Pick<DoctorHostInfo, 'supervisorFound' | 'supervisorTrouble'> {
+  try {
+    getSupervisorPath();
+    return { supervisorFound: true };
+  } catch (error) {
+    if (!(error instanceof MesoError) || error.suggestions.includes('npm run build')) return { supervisorFound: false };
+    return {
+      supervisorFound: false,
+      supervisorTrouble: { found: error.message, remedy: error.suggestions.join('; ') },
+    };
+  }
+}
+
+async function findCompiler(path: string): Promise<string | undefined> {
+  for (const name of COMPILERS)
+    for (const dir of path.split(delimiter)) if (await canAccess(join(dir, name), constants.X_OK)) return name;
+  return undefined;
+}
+
+async function isOwnCgroupWritable({ v2Mount, ownV2Path }: CgroupLayout): Promise<boolean> {
+  if (v2Mount === undefined || ownV2Path === undefined) return false;
+  return canAccess(join(v2Mount, ownV2Path), constants.W_OK);
+}
+
+async function readSysctls(): Promise<Readonly<Record<string, string>>> {
+  const entries = await Promise.all(
+    Object.entries(SYSCTLS).map(async ([name, path]) => [name, (await readOrEmpty(path)).trim()] as const),
+  );
+  return Object.fromEntries(entries.filter(([, text]) => text !== ''));
+}
+
+async function canAccess(path: string, mode: number): Promise<boolean> {
+  return access(path, mode).then(
+    () => true,
+    () => false,
+  );
+}
+
+async function readOrEmpty(path: string): Promise<string> {
+  return readFile(path, 'utf8').catch(() => '');
+}

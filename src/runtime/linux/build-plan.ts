@@ -1,0 +1,180 @@
+/** Builds a container's launch plan from its spec, its user and the isolators' contributions. */
+import { posix } from 'node:path';
+import { MesoError } from '../../base/error.js';
+import type { Controller } from '../cgroups/hierarchy.js';
+import { type ContainerSpec, SANDBOX_IN_ROOT } from '../containerizer.js';
+import { compileDeviceRules } from '../devices/device-program.js';
+import type { ImageProcess } from '../docker-semantics/docker-launches.js';
+import { CLONE_NEWUSER, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID } from '../isolators/clone-flags.js';
+import type { LaunchContribution } from '../isolators/isolator.js';
+import type { LaunchPlan, MountStep, OuterCgroup, Rlimit, RootPlan } from '../launcher/launch-plan.js';
+import { ALL_CAPABILITIES, capabilitySet, DEFAULT_IMAGE_CAPABILITIES } from '../users/capability-sets.js';
+import { toHostIds, type UserMap } from '../users/user-map.js';
+import type { UserIds } from '../users/users.js';
+import { privilegesOf } from './privileges.js';
+
+export interface PlanSettings {
+  readonly bootId: string;
+  readonly recordDir: string;
+  readonly topDir?: string | undefined;
+  readonly cgroup?: string | undefined;
+  /** The parent cgroup, if it belongs to another container. */
+  readonly outerCgroup?: string | undefined;
+  /** The cgroup controllers that the isolators use. */
+  readonly controllers?: readonly Controller[] | undefined;
+  /** Settings inherited from the container that this one joins. */
+  readonly joined?: Pick<LaunchPlan, 'join' | 'workingDir' | 'privileges'> | undefined;
+  readonly maxLogSizeBytes: number;
+  readonly maxLogFiles: number;
+  /** The agent's own ids. */
+  readonly agent: { readonly uid: number; readonly gid: number };
+  /** The user to run as. Undefined means the agent's user. */
+  readonly user?: UserIds | undefined;
+  /** Set for Docker semantics, where its user replaces `user`. */
+  readonly image?: ImageProcess | undefined;
+  /** Id map of the user namespace that the container creates or joins, if any. */
+  readonly userMap?: UserMap | undefined;
+  /** Default rlimits. An isolator's limit for the same resource overrides them. */
+  readonly rlimits: readonly Rlimit[];
+}
+
+/**
+ * Returns the user to switch to, or undefined for the agent's own user. Throws LAUNCH_FAILED if the agent cannot
+ * switch.
+ */
+export function userOf(ids: UserIds | undefined, agent: PlanSettings['agent']): UserIds | undefined {
+  if (ids === undefined || ids.uid === agent.uid) return undefined;
+  if (agent.uid === 0) return ids;
+  throw new MesoError(
+    'LAUNCH_FAILED',
+    `the agent runs as user ${agent.uid}, not as root, and so cannot run a task as user ${ids.uid}`,
+    { suggestions: ['run the agent as root', 'mesoctl agent join --no-switch-user'] },
+  );
+}
+
+/**
+ * False inside a running container: a cgroup with processes cannot delegate controllers, so only the parent's limits
+ * apply.
+ */
+function hasControllers({ within }: ContainerSpec): boolean {
+  return within === undefined || within.size !== undefined;
+}
+
+function outerCgroupOf(
+  { within }: ContainerSpec,
+  contributions: readonly LaunchContribution[],
+  { controllers = [], outerCgroup: path }: PlanSettings,
+): OuterCgroup | undefined {
+  if (path === undefined || within?.size === undefined) return path === undefined ? undefined : { path };
+  const enabled = controllers.map((name) => `+${name}`).join(' ');
+  const setup = contributions.flatMap(({ outerCgroupWrites }) => outerCgroupWrites ?? []);
+  return { path, setup: enabled === '' ? setup : [{ file: 'cgroup.subtree_control', value: enabled }, ...setup] };
+}
+
+function deviceProgramOf(contributions: readonly LaunchContribution[]): Buffer | undefined {
+  const rules = contributions.flatMap(({ deviceRules }) => deviceRules ?? []);
+  return rules.length === 0 ? undefined : compileDeviceRules(rules);
+}
+
+/** Merges the isolators' environment variables, which also apply to exec processes. */
+export function variablesOf(contributions: readonly LaunchContribution[]): LaunchPlan['environment'] {
+  return Object.assign({}, ...contributions.map(({ environment }) => environment));
+}
+
+/** The variables that Docker sets unless the image or the task does. */
+function imageDefaults({ streams }: ContainerSpec, image: ImageProcess | undefined): LaunchPlan['environment'] {
+  if (image === undefined) return {};
+  return { HOME: image.user.home, HOSTNAME: image.hostname, ...(streams?.terminal && { TERM: 'xterm' }) };
+}
+
+function deviceMount(path: string): MountStep {
+  return { source: path, target: path, type: '', flags: MS_BIND | MS_NOSUID | MS_NOEXEC, data: '' };
+}
+
+/** Plans the root file system. Returns undefined if the container uses the host's. */
+function rootOf(
+  { docker, root }: ContainerSpec,
+  contributions: readonly LaunchContribution[],
+  allowsSetuid: boolean,
+): RootPlan | undefined {
+  if (root === undefined) return undefined;
+  const all = <T>(part: (one: LaunchContribution) => readonly T[] | undefined) =>
+    contributions.flatMap((one) => part(one) ?? []);
+  return {
+    ...root,
+    // An image can contain arbitrary device nodes and setuid programs.
+    flags: allowsSetuid ? MS_NODEV : MS_NODEV | MS_NOSUID,
+    mounts: [
+      ...all(({ mounts }) => mounts),
+      ...all(({ devices }) => devices?.map(deviceMount)),
+      ...all((one) => one.root?.protections),
+    ],
+    directories: docker?.volumePaths,
+    links: all((one) => one.root?.links),
+    files: [...new Map(all(({ files }) => files))],
+  };
+}
+
+/** Returns the settings that apply if the container, or the one it joins, has its own root file system. */
+function inRootOf({ joins, root, workingDir }: ContainerSpec): LaunchPlan['inRoot'] {
+  if (root === undefined && joins === undefined) return undefined;
+  return {
+    workingDir: workingDir === undefined ? SANDBOX_IN_ROOT : posix.resolve('/', workingDir),
+    capabilities: DEFAULT_IMAGE_CAPABILITIES,
+  };
+}
+
+/** Joins contributions in the order in which the isolators gave them. */
+export function buildPlan(
+  spec: ContainerSpec,
+  contributions: readonly LaunchContribution[],
+  settings: PlanSettings,
+): LaunchPlan {
+  const { agent, image } = settings;
+  // A rootless agent is already the image's user, by its user map.
+  const user = image !== undefined && agent.uid === 0 ? image.user : userOf(settings.user, agent);
+  const root = rootOf(spec, contributions, image !== undefined || (user ?? agent).uid === 0);
+  const cloneFlags = contributions.reduce((flags, { cloneFlags: more }) => flags | (more ?? 0), 0);
+  return {
+    containerId: spec.containerId,
+    bootId: settings.bootId,
+    recordDir: settings.recordDir,
+    sandboxDir: spec.sandboxDir,
+    topDir: settings.topDir,
+    argv: spec.argv,
+    program: spec.program,
+    process: spec.docker?.process,
+    environment: { ...imageDefaults(spec, image), ...spec.environment, ...variablesOf(contributions) },
+    cgroup: settings.cgroup,
+    cgroupWrites: hasControllers(spec) ? contributions.flatMap(({ cgroupWrites }) => cgroupWrites ?? []) : [],
+    devices: deviceProgramOf(contributions),
+    outerCgroup: outerCgroupOf(spec, contributions, settings),
+    cloneFlags,
+    privileges: privilegesOf(
+      contributions,
+      root === undefined ? ALL_CAPABILITIES : capabilitySet(DEFAULT_IMAGE_CAPABILITIES),
+    ),
+    ...settings.joined,
+    network: contributions.find(({ network }) => network !== undefined)?.network,
+    user,
+    unmounts: contributions.flatMap(({ unmounts }) => unmounts ?? []),
+    mounts: [
+      ...contributions.flatMap(({ sandboxMounts }) => sandboxMounts ?? []),
+      ...(root === undefined ? contributions.flatMap(({ mounts }) => mounts ?? []) : []),
+    ],
+    root,
+    inRoot: inRootOf(spec),
+    rlimits: [
+      ...settings.rlimits,
+      ...contributions.flatMap(({ rlimits }) => rlimits ?? []),
+      ...(spec.docker?.rlimits ?? []),
+    ],
+    hostname: contributions.find(({ hostname }) => hostname !== undefined)?.hostname,
+    maxLogSizeBytes: settings.maxLogSizeBytes,
+    maxLogFiles: settings.maxLogFiles,
+    owner: settings.userMap && toHostIds(image?.user ?? user ?? { ...agent, groups: [] }, settings.userMap),
+    userMap: (cloneFlags & CLONE_NEWUSER) === 0 ? undefined : settings.userMap,
+    streams: spec.streams,
+    isExpendable: spec.requests.lent?.includes('mem'),
+  };
+}

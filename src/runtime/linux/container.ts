@@ -1,0 +1,144 @@
+/**
+ * A running container: finds, signals and kills its processes. Invariant: a pid is signalled only after it is verified
+ * to belong to the container.
+ */
+
+import type { Duplex } from 'node:stream';
+import type { Address } from '../../net/address.js';
+import { dial } from '../../net/dial.js';
+import type { Cgroup } from '../cgroups/cgroup.js';
+import type { ContainerProcess, ContainerSpec } from '../containerizer.js';
+import type { ContainerExitInfo, ContainerResources, Limitation, RunningContainer } from '../isolators/isolator.js';
+import { PortConnection } from '../network/port-connection.js';
+import {
+  findDescendants,
+  findNamespacePids,
+  findProcess,
+  isNamespaceInit,
+  isSameProcess,
+} from '../process/process-tree.js';
+import { sendSignal, sendSignalToAll } from '../process/send-signal.js';
+import { deferred } from '../util/deferred.js';
+import { SerialQueue } from '../util/serial-queue.js';
+
+const SIGKILL = 9;
+const SIGTERM = 15;
+const SIGCONT = 18;
+const SIGSTOP = 19;
+/** See supervisor/descendants.h. */
+const KILL_DESCENDANTS_SIGNAL = 64;
+
+/** An init with neither a cgroup nor a pid namespace of its own must kill its descendants before it exits. */
+export async function killInitProcess(pid: number, hasCgroup: boolean): Promise<void> {
+  const killsDescendants = !hasCgroup && ((await findNamespacePids(pid)).at(-1) ?? 1) !== 1;
+  const signals = killsDescendants ? [KILL_DESCENDANTS_SIGNAL, SIGCONT] : [SIGKILL];
+  for (const signal of signals) sendSignal(pid, signal);
+}
+
+/** Identifies init by pid and start time, because pids are reused. */
+export interface InitProcessId {
+  readonly pid: number;
+  readonly startTicks: number;
+}
+
+export class Container implements RunningContainer {
+  readonly #ended = deferred<ContainerExitInfo>();
+  /** The limitation for which an isolator killed the container. */
+  limitation: Limitation | undefined;
+  /** Resolves once every isolator has reported whether the container hit a limit. */
+  watches: Promise<readonly (Limitation | undefined)[]> = Promise.resolve([]);
+  /** Serializes resource changes, so that an older one cannot overwrite a newer one. */
+  readonly changes = new SerialQueue();
+
+  constructor(
+    readonly process: ContainerProcess,
+    readonly cgroup: Cgroup | undefined,
+    /** Undefined for a recovered container whose resources are unknown. */
+    public resources: ContainerResources | undefined,
+    readonly within: ContainerSpec['within'],
+    private readonly hasOwnNetwork: boolean,
+    readonly sharesLimits: boolean,
+  ) {}
+
+  get containerId(): string {
+    return this.process.containerId;
+  }
+
+  get initPid(): number {
+    return this.process.pid;
+  }
+
+  get initPids(): readonly number[] {
+    return [this.initPid];
+  }
+
+  get sandboxDir(): string {
+    return this.process.checkpoint.sandboxDir;
+  }
+
+  get recordDir(): string {
+    return this.process.checkpoint.runtimeDir;
+  }
+
+  get ended(): Promise<ContainerExitInfo> {
+    return this.#ended.promise;
+  }
+
+  dial(address: Address): Duplex {
+    return this.hasOwnNetwork ? new PortConnection(this.recordDir, address) : dial(address);
+  }
+
+  end(facts: ContainerExitInfo): void {
+    this.#ended.resolve(facts);
+  }
+
+  /**
+   * Kills every process, by the cgroup and by the death of init: a task that is root can have left its cgroup, init
+   * included. Init is known by its parent, the supervisor.
+   */
+  async kill(): Promise<void> {
+    try {
+      await this.cgroup?.kill();
+    } finally {
+      if (await this.#isInitAlive()) await killInitProcess(this.initPid, this.cgroup !== undefined);
+    }
+  }
+
+  /**
+   * Signals every process of the task. Init also gets SIGTERM, which makes it wait for all processes instead of only
+   * the first.
+   */
+  async signal(signalNumber: number): Promise<void> {
+    if (signalNumber === SIGKILL) return this.kill();
+    if (!(await this.#isInitAlive())) return;
+    // Init forwards signals to all processes atomically, but cannot catch SIGKILL or SIGSTOP.
+    if (signalNumber !== SIGSTOP && (await isNamespaceInit(this.initPid))) {
+      sendSignal(this.initPid, signalNumber);
+      return;
+    }
+    // Signal init first, before any process can exit from the signal.
+    if (signalNumber === SIGTERM) sendSignal(this.initPid, signalNumber);
+    const pids = this.cgroup === undefined ? (await findDescendants(this.initPid)).keys() : await this.cgroup.pids();
+    sendSignalToAll(
+      [...pids].filter((pid) => pid !== this.initPid),
+      signalNumber,
+    );
+  }
+
+  async #isInitAlive(): Promise<boolean> {
+    return (await this.findInit()) !== undefined;
+  }
+
+  /** Returns the init whose namespaces the task runs in, if it is running. */
+  findInnerInit(): Promise<InitProcessId | undefined> {
+    return this.findInit();
+  }
+
+  /** Returns the init process, or undefined if it has exited. */
+  async findInit(): Promise<InitProcessId | undefined> {
+    const { supervisorPid, supervisorStartTicks } = this.process.checkpoint;
+    const init = await findProcess(this.initPid);
+    const isOurs = init?.parentPid === supervisorPid && (await isSameProcess(supervisorPid, supervisorStartTicks));
+    return isOurs ? { pid: this.initPid, startTicks: init.startTicks } : undefined;
+  }
+}

@@ -1,0 +1,304 @@
+/**
+ * Turns a container spec into a launch plan: creates the sandbox and mount points, chooses the cgroups and runs the
+ * isolators. The supervisor creates everything else.
+ */
+import { lstatSync, mkdirSync, readFileSync, readlinkSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { MesoError, messageOf } from '../../base/error.js';
+import { isSystemContainer } from '../../wire/system-container.js';
+import type { Cgroup } from '../cgroups/cgroup.js';
+import { isExecSession } from '../cgroups/oom-groups.js';
+import type { ContainerSpec } from '../containerizer.js';
+import { DockerLaunches, type ImageIdentity, isDockerSpec } from '../docker-semantics/docker-launches.js';
+import type { CgroupPaths, LaunchContribution } from '../isolators/isolator.js';
+import type { LaunchPlan } from '../launcher/launch-plan.js';
+import { prepareLxcContainer } from '../lxc/prepare-system.js';
+import type { ContainerStateSection } from '../state/container-state-store.js';
+import { findPrivileges } from '../state/records.js';
+import { getSupervisorPath } from '../supervisor-path.js';
+import { IDENTITY_USER_MAP, toHostIds, type UserMap, userMapOf } from '../users/user-map.js';
+import { type UserIds, Users } from '../users/users.js';
+import { isBelow } from '../util/path-below.js';
+import { prepareContainerVolumes } from '../volumes/container-volumes.js';
+import { allowVolumeAccess, probeIdMappedMounts, restrictVolumeAccess } from '../volumes/id-mapped-mounts.js';
+import { LiveVolumes } from '../volumes/live-volumes.js';
+import { requestedVolumes } from '../volumes/requested-volumes.js';
+import { buildPlan, userOf, variablesOf } from './build-plan.js';
+import type { Container } from './container.js';
+import type { HostRuntime } from './host-runtime.js';
+import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
+
+const SANDBOX_MODE = 0o750;
+
+/** The running container that a new one joins or is nested in. Its limits and its termination apply to both. */
+interface RunningParent {
+  readonly cgroup: Cgroup | undefined;
+  readonly init: NonNullable<LaunchPlan['join']>;
+  readonly sandboxDir: string;
+  /** The outermost sandbox, which is the only one whose path tasks cannot alter. */
+  readonly topDir: string;
+}
+
+interface MappedUser {
+  readonly userMap: UserMap | undefined;
+  readonly owner: UserIds;
+  readonly seenAs: UserIds;
+  readonly hasOtherIds: boolean;
+}
+
+export class LaunchPreparation {
+  readonly #options: LinuxContainerizerOptions;
+  readonly #machine: HostRuntime;
+  readonly #running: ReadonlyMap<string, Container>;
+  readonly #users: Users;
+  readonly #environments: ContainerStateSection<Readonly<Record<string, string>>>;
+  readonly liveVolumes: LiveVolumes;
+  readonly docker: DockerLaunches;
+
+  constructor(options: LinuxContainerizerOptions, machine: HostRuntime, running: ReadonlyMap<string, Container>) {
+    this.#options = options;
+    this.#machine = machine;
+    this.#running = running;
+    this.#users = new Users(options.clock);
+    this.#environments = machine.memory.part('environment', parseVariables);
+    this.docker = new DockerLaunches(machine, options.supervisorPath ?? getSupervisorPath());
+    this.liveVolumes = new LiveVolumes({
+      memory: machine.memory,
+      logger: options.logger,
+      isAgentRoot: machine.agent.uid === 0,
+      supervisorPath: options.supervisorPath,
+      hasLinks: () => this.hasLinks(),
+    });
+  }
+
+  /** Builds the launch plan. `signal` cancels the launch. Throws LAUNCH_FAILED. */
+  async prepare(spec: ContainerSpec, signal: AbortSignal): Promise<LaunchPlan> {
+    const user = await this.#findHostUser(spec);
+    const host = await this.#findParent(spec);
+    makeSandbox(spec.sandboxDir, host?.topDir);
+    const settings = {
+      bootId: this.#machine.bootId,
+      recordDir: this.#machine.records.path(spec.containerId),
+      topDir: host?.topDir,
+      maxLogSizeBytes: this.#options.maxLogSizeBytes,
+      maxLogFiles: this.#options.maxLogFiles,
+      agent: this.#machine.agent,
+      user,
+      rlimits: this.#machine.rlimits,
+    };
+    const cgroups = this.#findCgroups(spec, host);
+    if (spec.joins !== undefined && host !== undefined) {
+      const joined = {
+        join: host.init,
+        workingDir: host.sandboxDir,
+        privileges: findPrivileges(this.#machine.records.path(spec.joins)),
+      };
+      const environment = this.#environments.find(spec.joins);
+      const userMap = this.#machine.agent.uid === 0 ? readUserMap(host.init.pid) : undefined;
+      const image = await this.docker.forExec(spec, host.init.pid);
+      // With the outer cgroup, the supervisor reports that a session was killed at the task's memory limit.
+      const place = { cgroup: cgroups?.own, outerCgroup: isExecSession(spec) ? cgroups?.outer : undefined };
+      return buildPlan(spec, [{ environment }], { ...settings, ...place, joined, userMap, image });
+    }
+    const volumes = requestedVolumes(spec);
+    const identity = isDockerSpec(spec) ? await this.docker.identify(spec, user) : undefined;
+    const contributions: LaunchContribution[] = identity === undefined ? [] : [identity.contribution];
+    const { userMap, ...ids } = await this.#mapUser(spec, user, identity);
+    const { owner } = ids;
+    for (const isolator of this.#machine.isolators)
+      contributions.push(await isolator.prepare(spec, cgroups, { owner, signal }));
+    contributions.push(
+      await prepareContainerVolumes(spec, volumes, contributions, {
+        topDir: host?.topDir,
+        ...ids,
+        hostUser: user,
+        imageDirs: this.#options.imageDirs ?? [],
+        mounts: this.#machine.isolation.includes('namespaces/mnt'),
+        isAgentRoot: this.#machine.agent.uid === 0,
+        creationDirs: this.#options.volumeCreationDirs ?? [],
+      }),
+    );
+    await this.liveVolumes.adopt(spec, !this.#machine.isolation.includes('namespaces/mnt'));
+    await this.#persistEnvironment(spec.containerId, contributions);
+    const { controllers } = this.#machine;
+    const plan = buildPlan(spec, contributions, {
+      ...settings,
+      cgroup: cgroups?.own,
+      outerCgroup: cgroups?.outer,
+      controllers,
+      userMap,
+      image: identity && isDockerSpec(spec) ? await this.docker.record(spec, identity.user, contributions) : undefined,
+    });
+    return isSystemContainer(spec.containerInfo) ? prepareLxcContainer(plan, contributions) : plan;
+  }
+
+  /** Returns undefined for the agent's own user. Throws LAUNCH_FAILED. */
+  async #findHostUser({ docker, execUser, joins, user: own }: ContainerSpec): Promise<UserIds | undefined> {
+    const wanted = execUser ?? own;
+    if (!this.#options.switchUser || wanted === undefined || (joins !== undefined && this.docker.has(joins)))
+      return undefined;
+    const user = await this.#users.resolve(wanted);
+    // The host user of an image is an upper limit, which a rootless agent stays below.
+    if (docker !== undefined && user.uid === 0) return undefined;
+    const kept = await this.#options.findKept?.(user);
+    if (kept !== undefined) throw new MesoError('LAUNCH_FAILED', `the user ${wanted} keeps ${kept}`);
+    return userOf(user, this.#machine.agent);
+  }
+
+  /** Returns the container's user map, and the ids of its user on the host (`owner`) and in persistent volumes (`seenAs`). */
+  async #mapUser(
+    spec: ContainerSpec,
+    hostUser: UserIds | undefined,
+    identity: ImageIdentity | undefined,
+  ): Promise<MappedUser> {
+    const { agent } = this.#machine;
+    const user = identity?.user ?? hostUser ?? { ...agent, groups: [] };
+    // The mode that a volume takes from an image may let any user in.
+    if (identity !== undefined) await restrictVolumeAccess(persistentDirectories(spec), () => this.hasLinks());
+    const userMap = identity?.userMap ?? (await this.#findUserMap(spec, user));
+    const owner = userMap === undefined ? user : toHostIds(user, userMap);
+    // Through an idmapped mount, an ordinary host user could leave setuid programs of the real root on the disk.
+    if (identity?.userMap !== undefined) return { userMap, owner, seenAs: owner, hasOtherIds: false };
+    return {
+      userMap,
+      owner,
+      seenAs: user,
+      hasOtherIds: agent.uid === 0 && userMap !== undefined && userMap !== IDENTITY_USER_MAP,
+    };
+  }
+
+  /** Returns the host ids that own the user's files. Undefined stands for the agent's user. */
+  userOutside(user: UserIds | undefined): UserIds | undefined {
+    const { agent } = this.#machine;
+    if (agent.uid !== 0) return user;
+    const seenAs = user ?? { ...agent, groups: [] };
+    const userMap = this.#userMapOf(seenAs);
+    return userMap === undefined ? user : toHostIds(seenAs, userMap);
+  }
+
+  /** Returns the user map, or the identity map if the persistent volumes cannot be idmapped. */
+  async #findUserMap(spec: ContainerSpec, user: UserIds): Promise<UserMap | undefined> {
+    const userMap = this.#userMapOf(user);
+    const directories = persistentDirectories(spec);
+    if (this.#machine.agent.uid !== 0 || directories.length === 0) return userMap;
+    const mounts = this.#machine.isolation.includes('namespaces/mnt');
+    if (!mounts) await allowVolumeAccess(directories);
+    if (userMap === undefined) return undefined;
+    if (mounts) await restrictVolumeAccess(directories, () => this.hasLinks());
+    const { logger, supervisorPath = getSupervisorPath() } = this.#options;
+    const reason = mounts
+      ? await probeIdMappedMounts(directories, supervisorPath)
+      : 'they are links without namespaces/mnt';
+    if (reason === undefined) return userMap;
+    logger.warn(
+      { containerId: spec.containerId, reason },
+      'for its persistent volumes, root in this container has the files of root on the machine, without its privileges',
+    );
+    return IDENTITY_USER_MAP;
+  }
+
+  /** Whether a running container lacks a mount namespace, and so may reach its volumes through symbolic links. */
+  hasLinks(): boolean {
+    const own = readlinkSync('/proc/self/ns/mnt');
+    return [...this.#running.values()].some(({ initPid }) => {
+      try {
+        return readlinkSync(`/proc/${initPid}/ns/mnt`) === own;
+      } catch {
+        return false;
+      }
+    });
+  }
+
+  #userMapOf(user: UserIds): UserMap | undefined {
+    if (!this.#machine.isolation.includes('namespaces/user')) return undefined;
+    return userMapOf(user, this.#machine.agent, this.#options.userNamespaceFirstId);
+  }
+
+  /** Persists the isolators' environment variables for later exec processes. */
+  async #persistEnvironment(containerId: string, contributions: readonly LaunchContribution[]): Promise<void> {
+    const parts = contributions.filter(({ environment }) => environment !== undefined);
+    if (parts.length > 0) await this.#environments.keep(containerId, variablesOf(parts));
+  }
+
+  /** Deletes the records of a container that has terminated. */
+  async forget(containerId: string): Promise<void> {
+    await Promise.all([
+      this.#environments.drop(containerId),
+      this.liveVolumes.forget(containerId),
+      this.docker.forget(containerId),
+    ]);
+  }
+
+  /**
+   * Throws LAUNCH_FAILED if the parent has terminated. Call it once the container exists: only from then on does the
+   * parent's termination kill it.
+   */
+  async confirmParentRunning(spec: ContainerSpec): Promise<void> {
+    await this.#findParent(spec);
+  }
+
+  #findCgroups({ containerId, within }: ContainerSpec, host: RunningParent | undefined): CgroupPaths | undefined {
+    const { cgroupRoot } = this.#machine;
+    const outer = host?.cgroup ?? (within && cgroupRoot?.container(within.containerId));
+    if (outer !== undefined) return { own: `${outer.path}/${containerId}`, outer: outer.path };
+    return cgroupRoot && { own: cgroupRoot.container(containerId).path };
+  }
+
+  /** Returns the running container to join or nest in, or undefined if the spec names none. */
+  async #findParent({ containerId, joins, within }: ContainerSpec): Promise<RunningParent | undefined> {
+    const hostId = joins ?? (within?.size === undefined ? within?.containerId : undefined);
+    if (hostId === undefined) return undefined;
+    const host = this.#running.get(hostId);
+    const init = await host?.findInnerInit();
+    const refuse = (why: string) => new MesoError('LAUNCH_FAILED', why, { details: { containerId, hostId } });
+    if (host === undefined || init === undefined) throw refuse(`the container ${hostId} does not run`);
+    // A nested container has a pid namespace of its own, so only a cgroup kills it together with its parent.
+    if (host.cgroup === undefined && joins === undefined)
+      throw refuse('nested containers need an agent with a writable cgroup v2 tree');
+    return { cgroup: host.cgroup, init, sandboxDir: host.process.checkpoint.sandboxDir, topDir: this.#topOf(host) };
+  }
+
+  /** Returns the sandbox of the outermost running ancestor, which controls the sandboxes inside it. */
+  #topOf({ process, within }: Container): string {
+    const around =
+      within?.size === undefined && within !== undefined ? this.#running.get(within.containerId) : undefined;
+    return around === undefined ? process.checkpoint.sandboxDir : this.#topOf(around);
+  }
+}
+
+function persistentDirectories({ volumes = [], within }: ContainerSpec): readonly string[] {
+  return [...volumes, ...(within?.volumes ?? [])].map(({ source }) => source);
+}
+
+function parseVariables(kept: unknown): Readonly<Record<string, string>> | undefined {
+  const isText = typeof kept === 'object' && kept !== null && Object.values(kept).every((it) => typeof it === 'string');
+  return isText ? (kept as Readonly<Record<string, string>>) : undefined;
+}
+
+/** Reads a process's id maps. Returns undefined if it has exited, so the join will fail anyway. */
+function readUserMap(pid: number): UserMap | undefined {
+  try {
+    const [uidMap = '', gidMap = ''] = ['uid_map', 'gid_map'].map((name) =>
+      readFileSync(`/proc/${pid}/${name}`, 'utf8'),
+    );
+    return { uidMap, gidMap, denySetgroups: false };
+  } catch {
+    return undefined;
+  }
+}
+
+/**
+ * Creates the sandbox if the agent has not; the supervisor chowns it. One inside another container's sandbox must
+ * already exist, because that container could redirect the path.
+ */
+function makeSandbox(path: string, topDir: string | undefined): void {
+  if (topDir !== undefined && isBelow(path, topDir)) return;
+  try {
+    // Unlike recursive mkdir, this takes one call in the common case and does not hide a file at the path.
+    if (lstatSync(path, { throwIfNoEntry: false })?.isDirectory() === true) return;
+    mkdirSync(dirname(path), { recursive: true });
+    mkdirSync(path, { mode: SANDBOX_MODE });
+  } catch (error) {
+    throw new MesoError('LAUNCH_FAILED', `cannot make the sandbox ${path}: ${messageOf(error)}`, { cause: error });
+  }
+}

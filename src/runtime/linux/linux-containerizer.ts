@@ -1,0 +1,591 @@
+/**
+ * The Linux containerizer. Isolators define a container, the launcher starts a supervisor that creates it, and the
+ * supervisor's exit marks its termination. Invariants: a container is in exactly one of `#launching` and `#running`; a
+ * failed launch leaves nothing; `onTerminated` is called once, after the cgroup is removed and before the record is.
+ */
+import { cpus, totalmem } from 'node:os';
+import { Duplex } from 'node:stream';
+import { setTimeout as delay } from 'node:timers/promises';
+import { MesoError, messageOf } from '../../base/error.js';
+import type { Address } from '../../net/address.js';
+import type { LabelledCause } from '../../wire/failure-cause.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { isSystemContainer } from '../../wire/system-container.js';
+import { Cgroup } from '../cgroups/cgroup.js';
+import { OomGroups } from '../cgroups/oom-groups.js';
+import { hasRefusedFork } from '../cgroups/pids.js';
+import { findMemoryRecord } from '../cgroups/read-memory.js';
+import { isContainerId } from '../cgroups/root.js';
+import type {
+  Confinement,
+  ContainerCheckpoint,
+  ContainerFeatures,
+  Containerizer,
+  ContainerProcess,
+  ContainerResize,
+  ContainerSpec,
+  ContainerTermination,
+  KnownContainer,
+  RecoveredContainer,
+  UserScope,
+  VolumeFailures,
+  VolumeUpdate,
+} from '../containerizer.js';
+import type { ProjectCounts } from '../disk/projects.js';
+import { CLONE_NEWNET } from '../isolators/clone-flags.js';
+import type { ContainerResources, Isolator } from '../isolators/isolator.js';
+import { launchError } from '../launcher/failure.js';
+import { encodeLaunchPlan, type LaunchPlan } from '../launcher/launch-plan.js';
+import type { Launch, Launcher } from '../launcher/launcher.js';
+import type { StartedProcesses } from '../launcher/protocol.js';
+import { SystemContainer } from '../lxc/system-container.js';
+import { innerLimitStatistics, type LimitContext, limitStatistics } from '../monitoring/limit-statistics.js';
+import { closeResourceMonitors } from '../monitoring/monitors.js';
+import { hasOwnNetwork } from '../network/port-connection.js';
+import { isSameProcess } from '../process/process-tree.js';
+import type { RecordStore } from '../state/record-store.js';
+import type { ContainerStreams } from '../streams/container-streams.js';
+import { SupervisorStreams } from '../streams/supervisor-streams.js';
+import { deferred } from '../util/deferred.js';
+import { findUnsupported, hasOwnLimits } from '../validation/support.js';
+import { confine } from './confinement.js';
+import { Container } from './container.js';
+import { type HostRuntime, openHostRuntime } from './host-runtime.js';
+import { LaunchPreparation } from './launch-preparation.js';
+import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
+import { type OuterContainer, OuterContainers } from './outer-containers.js';
+import { destroyOrphans, killInit, recoverTermination } from './recovery.js';
+import { resizeContainers } from './resize.js';
+import { killedTermination, terminationOf } from './termination.js';
+
+/** A launch fails after the launcher has died this many times during it. */
+const MAX_LOST_LAUNCHES = 3;
+/** How long a supervisor that lost its launcher may take to undo a launch. */
+const UNDO_TIMEOUT_MS = 5000;
+const UNDO_POLL_MS = 20;
+/** After this long a process that the kernel cannot kill is reported, and waited for no more. */
+const EMPTY_TIMEOUT_MS = 60_000;
+
+/** How long `close` waits for pending launches and terminations. */
+const CLOSE_TIMEOUT_MS = 5000;
+/** How long to wait for the last supervisor, which reports just before it exits. */
+const REMOVE_TIMEOUT_MS = 1000;
+
+interface Launching {
+  /** Aborted when the container is destroyed during its launch. */
+  readonly cancel: AbortController;
+  container?: Container | undefined;
+}
+
+export interface LinuxContainerizer extends Containerizer {
+  /** Names of the isolators in force, as in --isolation. */
+  readonly isolation: readonly string[];
+  /** Pid of the launcher process; undefined while it is being started again. */
+  readonly launcherPid: number | undefined;
+  /** Whether tasks may reach their persistent volumes through symlinks, which needs `volumes/roles` to be open. */
+  usesVolumeLinks(): boolean;
+}
+
+/**
+ * Checks that the machine can isolate as asked, takes the runtime directory and the cgroup root for this agent alone,
+ * and starts the launcher. Throws MesoError ISOLATION_MISSING, BAD_INPUT, SUPERVISOR_MISSING or WORK_DIR_LOCKED.
+ * Call `recover` before the first launch.
+ */
+export async function createLinuxContainerizer(options: LinuxContainerizerOptions): Promise<LinuxContainerizer> {
+  return new RunningContainerizer(options, await openHostRuntime(options));
+}
+
+class RunningContainerizer implements LinuxContainerizer {
+  readonly #launching = new Map<string, Launching>();
+  readonly #running = new Map<string, Container>();
+  readonly #oomGroups = new OomGroups(this.#running);
+  /** Pending launches and terminations, which `close` waits for. */
+  readonly #work = new Set<Promise<unknown>>();
+  readonly #isolators: readonly Isolator[];
+  readonly #launcher: Launcher;
+  readonly #records: RecordStore;
+  readonly #preparation: LaunchPreparation;
+  readonly #limitContext: LimitContext;
+  readonly #outers: OuterContainers;
+
+  constructor(
+    private readonly options: LinuxContainerizerOptions,
+    private readonly machine: HostRuntime,
+  ) {
+    this.#isolators = machine.isolators;
+    this.#launcher = machine.launcher;
+    this.#records = machine.records;
+    this.#preparation = new LaunchPreparation(options, machine, this.#running);
+    this.#outers = new OuterContainers(machine.isolators, machine.cgroupRoot);
+    this.#limitContext = {
+      isCpuRequestHard: options.enableCfs && machine.isolation.includes('cgroups/cpu'),
+      machine: { cpus: cpus().length, memBytes: totalmem() },
+    };
+  }
+
+  get isolation(): readonly string[] {
+    return this.machine.isolation;
+  }
+
+  usesVolumeLinks(): boolean {
+    return !this.isolation.includes('namespaces/mnt') || this.#preparation.hasLinks();
+  }
+
+  get projects(): ProjectCounts | undefined {
+    return this.machine.watches.projects?.projects.counts;
+  }
+
+  abilitiesFor(): ContainerFeatures {
+    return {
+      isolation: this.isolation,
+      userOutside: (user) => this.#preparation.userOutside(user),
+    };
+  }
+
+  get launcherPid(): number | undefined {
+    return this.#launcher.pid;
+  }
+
+  launch(spec: ContainerSpec, starting: (checkpoint: ContainerCheckpoint) => Promise<void>): Promise<ContainerProcess> {
+    return this.#track(this.#launch(spec, starting));
+  }
+
+  async #launch(
+    spec: ContainerSpec,
+    starting: (checkpoint: ContainerCheckpoint) => Promise<void>,
+  ): Promise<ContainerProcess> {
+    const { containerId } = spec;
+    this.#validateSpec(spec);
+    const launching: Launching = { cancel: new AbortController() };
+    this.#launching.set(containerId, launching);
+    this.#outers.enter(spec);
+    try {
+      const plan = await this.#preparation.prepare(spec, launching.cancel.signal);
+      await this.#oomGroups.enter(spec);
+      if (launching.cancel.signal.aborted) throw cancelled(containerId);
+      return await this.#start(spec, plan, launching, async (checkpoint) => {
+        await this.#preparation.confirmParentRunning(spec);
+        await starting(checkpoint);
+      });
+    } catch (thrown) {
+      const error = launching.cancel.signal.aborted ? cancelled(containerId) : thrown;
+      await this.#cleanUp(spec);
+      if (error instanceof MesoError && error.code === 'LAUNCH_FAILED') throw error;
+      throw new MesoError('LAUNCH_FAILED', messageOf(error), { cause: error, details: { containerId } });
+    } finally {
+      this.#launching.delete(containerId);
+    }
+  }
+
+  async recover(
+    checkpoints: readonly KnownContainer[],
+  ): Promise<readonly (RecoveredContainer & { readonly containerId: string })[]> {
+    const recovered = await Promise.all(
+      checkpoints.map(async (checkpoint) => ({
+        containerId: checkpoint.containerId,
+        ...(await this.#recoverOne(checkpoint)),
+      })),
+    );
+    const known = new Set([
+      ...this.#running.keys(),
+      ...this.#launching.keys(),
+      ...checkpoints.map((c) => c.containerId),
+    ]);
+    await destroyOrphans(known, this.machine, this.options);
+    await this.#releaseOrphanedResources();
+    return recovered;
+  }
+
+  async signal(containerId: string, signalNumber: number): Promise<void> {
+    await Promise.all(
+      this.#programsOf(containerId).map(async (id) =>
+        this.#running.get(id)?.signal(this.#preparation.docker.translateSignal(id, signalNumber)),
+      ),
+    );
+  }
+
+  async destroy(containerId: string): Promise<void> {
+    await Promise.all(this.#programsOf(containerId).map((id) => this.#destroy(id)));
+  }
+
+  /** Returns the children of a task group container, or else the container itself. */
+  #programsOf(containerId: string): readonly string[] {
+    return this.#outers.find(containerId)?.inside ?? [containerId];
+  }
+
+  async #destroy(containerId: string): Promise<void> {
+    this.#launching.get(containerId)?.cancel.abort();
+    await this.#find(containerId)?.kill();
+  }
+
+  async attach(containerId: string): Promise<ContainerStreams> {
+    const container = this.#find(containerId);
+    if (container === undefined) throw notRunning(containerId);
+    return SupervisorStreams.open(container.recordDir);
+  }
+
+  userScopeOf(containerId: string): UserScope {
+    return this.#preparation.docker.has(containerId) ? 'image' : 'host';
+  }
+
+  dial(containerId: string, address: Address): Duplex {
+    const container = this.#find(containerId);
+    return container === undefined ? new Duplex().destroy(notRunning(containerId)) : container.dial(address);
+  }
+
+  /** Finds a container that is running or has reached its `starting` callback. */
+  #find(containerId: string): Container | undefined {
+    return this.#running.get(containerId) ?? this.#launching.get(containerId)?.container;
+  }
+
+  async confine(pid: number, resources: ContainerResources): Promise<Confinement | undefined> {
+    const { cgroupRoot, isolators } = this.machine;
+    if (cgroupRoot === undefined) return undefined;
+    const { end } = await confine(pid, resources, { cgroupRoot, isolators, clock: this.options.clock });
+    const over = deferred<void>();
+    void this.#track(over.promise);
+    return { end: () => end().finally(over.resolve) };
+  }
+
+  async update(containerId: string, resources: ContainerResources): Promise<void> {
+    const outer = this.#outers.find(containerId);
+    if (outer !== undefined) return this.#outers.resize(outer, resources);
+    const container = this.#running.get(containerId);
+    if (container === undefined || container.within !== undefined) return;
+    await container.changes.run(async () => {
+      for (const isolator of this.#isolators) await isolator.update(container, resources);
+      container.resources = resources;
+    });
+  }
+
+  updateVolumes(containerId: string, update: VolumeUpdate): Promise<VolumeFailures> {
+    return this.#track(this.#preparation.liveVolumes.update(this.#running.get(containerId), update));
+  }
+
+  async resize(containerId: string, { isTrial = false, outerSize, size }: ContainerResize): Promise<void> {
+    const container = this.#running.get(containerId);
+    if (container === undefined) throw notRunning(containerId);
+    const outer = outerSize === undefined ? undefined : this.#outers.findParent(container);
+    const around = outer === undefined || outerSize === undefined ? [] : [{ container: outer, size: outerSize }];
+    await (outer ?? container).changes.run(() =>
+      resizeContainers(this.#isolators, [{ container, size }, ...around], isTrial),
+    );
+  }
+
+  async usage(containerId: string): Promise<mesos.ResourceStatistics | undefined> {
+    const container = this.#running.get(containerId) ?? this.#outers.find(containerId);
+    if (container === undefined) return undefined;
+    const parts = await Promise.all(this.#isolators.map((isolator) => isolator.usage(container).catch(() => ({}))));
+    const measured: Partial<mesos.ResourceStatistics> = Object.assign({}, ...parts.map(withoutUndefined));
+    const allowed = this.#limitsOf(container, measured);
+    const timestamp = this.options.clock.now().unixMs / 1000;
+    return { timestamp, ...measured, ...withoutUndefined(allowed) };
+  }
+
+  #limitsOf(
+    container: Container | OuterContainer,
+    measured: Partial<mesos.ResourceStatistics>,
+  ): Partial<mesos.ResourceStatistics> {
+    const limitsOf = (resources: ContainerResources | undefined) =>
+      resources === undefined ? {} : limitStatistics(resources, this.#limitContext);
+    const own = limitsOf(container.resources);
+    if (!('within' in container) || container.within === undefined) return own;
+    const { containerId } = container.within;
+    const around = this.#outers.find(containerId) ?? this.#running.get(containerId);
+    return innerLimitStatistics(own, measured, limitsOf(around?.resources));
+  }
+
+  async diagnose(containerId: string): Promise<LabelledCause | undefined> {
+    return hasRefusedFork(await this.#find(containerId)?.cgroup?.find('pids.events')) ? 'pids-limit' : undefined;
+  }
+
+  async status(containerId: string): Promise<mesos.ContainerStatus | undefined> {
+    const running = this.#find(containerId);
+    const container = running ?? this.#outers.find(containerId);
+    if (container === undefined) return undefined;
+    const parts = await Promise.all(this.#isolators.map((isolator) => isolator.status(container).catch(() => ({}))));
+    const own: mesos.ContainerStatus = { container_id: this.#idOf(containerId), executor_pid: running?.initPid };
+    return Object.assign(own, ...parts.map(withoutUndefined)) as mesos.ContainerStatus;
+  }
+
+  /** Returns the ContainerID with its chain of parents. */
+  #idOf(containerId: string): mesos.ContainerID {
+    const within = this.#running.get(containerId)?.within;
+    return within === undefined
+      ? { value: containerId }
+      : { value: containerId, parent: this.#idOf(within.containerId) };
+  }
+
+  async close(): Promise<void> {
+    await this.#drainWork();
+    await this.#launcher.close();
+    await this.machine.ownNetworks?.close();
+    await closeResourceMonitors(this.machine.watches);
+    this.machine.volumeDrivers.close();
+    this.#records.close();
+    await this.#drainWork();
+    if (this.#running.size === 0) await this.machine.cgroupRoot?.removeWhenEmpty(this.options.clock, REMOVE_TIMEOUT_MS);
+  }
+
+  async #drainWork(): Promise<void> {
+    await Promise.race([Promise.allSettled([...this.#work]), delay(CLOSE_TIMEOUT_MS, undefined, { ref: false })]);
+  }
+
+  #track<T>(work: Promise<T>): Promise<T> {
+    const forget = () => this.#work.delete(work);
+    this.#work.add(work);
+    work.then(forget, forget);
+    return work;
+  }
+
+  #hasProgram(containerId: string): boolean {
+    return this.#launching.has(containerId) || this.#running.has(containerId);
+  }
+
+  #validateSpec(spec: ContainerSpec): void {
+    const { containerId, within } = spec;
+    const refuse = (why: string): never => {
+      throw new MesoError('LAUNCH_FAILED', why, { details: { containerId } });
+    };
+    for (const id of within === undefined ? [containerId] : [containerId, within.containerId])
+      if (!isContainerId(id)) refuse(`"${id}" is no container id: it must be a UUID`);
+    if (this.#hasProgram(containerId) || this.#outers.find(containerId) !== undefined)
+      refuse(`the container ${containerId} exists already`);
+    if (within?.size !== undefined && this.#hasProgram(within.containerId))
+      refuse(`the container ${within.containerId} exists already, with a program of its own`);
+    if (spec.argv.length === 0) refuse('there is no program to run');
+    const unsupported = findUnsupported(spec, this.machine.isolation);
+    if (unsupported !== undefined) refuse(`${unsupported} is not supported by this agent`);
+  }
+
+  /** Starts the container, and retries if the launcher dies before the program could start. */
+  async #start(
+    spec: ContainerSpec,
+    plan: LaunchPlan,
+    launching: Launching,
+    starting: (checkpoint: ContainerCheckpoint) => Promise<void>,
+  ): Promise<ContainerProcess> {
+    for (let lost = 1; ; lost++) {
+      const launch = this.#launcher.launch(encodeLaunchPlan(plan));
+      const outcome = await launch.starting;
+      if (outcome.kind === 'failed') throw launchError(spec.containerId, outcome.failure);
+      if (outcome.kind === 'starting') {
+        const container = this.#containerOf(spec, plan, outcome.processes);
+        launching.container = container;
+        return this.#runProgram(launch, { plan, spec }, container, () =>
+          this.#release(launch, container, launching, starting),
+        );
+      }
+      await this.#undo(plan);
+      if (launching.cancel.signal.aborted) throw cancelled(spec.containerId);
+      if (lost === MAX_LOST_LAUNCHES) throw launcherLost(spec.containerId);
+    }
+  }
+
+  #containerOf(spec: ContainerSpec, plan: LaunchPlan, processes: StartedProcesses): Container {
+    const { containerId, sandboxDir } = spec;
+    const { cgroup, bootId, recordDir: runtimeDir } = plan;
+    const containerizer = isSystemContainer(spec.containerInfo) ? ('lxc' as const) : undefined;
+    const checkpoint = { containerId, ...processes, bootId, cgroup, runtimeDir, sandboxDir, containerizer };
+    const process = { containerId, pid: processes.initPid, cgroup, checkpoint };
+    const ownCgroup = cgroup === undefined ? undefined : new Cgroup(cgroup);
+    const Kind = kindOf(checkpoint);
+    const ownNetwork = plan.network !== undefined || (plan.cloneFlags & CLONE_NEWNET) !== 0;
+    return new Kind(process, ownCgroup, spec, spec.within, ownNetwork, !hasOwnLimits(spec));
+  }
+
+  async #runProgram(
+    launch: Launch,
+    { plan, spec }: { readonly plan: LaunchPlan; readonly spec: ContainerSpec },
+    container: Container,
+    release: () => Promise<void>,
+  ): Promise<ContainerProcess> {
+    await release();
+    const started = await launch.started;
+    if (started.kind === 'failed') throw launchError(container.containerId, started.failure);
+    if (started.kind !== 'lost') this.#adopt(container, launch.gone);
+    else if (spec.joins === undefined && spec.mustBegin !== true) this.#adoptLost(container);
+    else {
+      // Fail the launch: the waiting client could not otherwise learn that the program never started.
+      await container.kill();
+      await launch.gone;
+      await this.#undo(plan);
+      throw launcherLost(container.containerId);
+    }
+    return container.process;
+  }
+
+  /**
+   * Watches a container whose launcher died around "go". If "go" arrived, the program runs. Otherwise the supervisor
+   * exits at once and records that nothing ran.
+   */
+  #adoptLost(container: Container): void {
+    const { supervisorPid, supervisorStartTicks } = container.process.checkpoint;
+    this.#adopt(container, this.#launcher.watch(supervisorPid, supervisorStartTicks));
+  }
+
+  /** Isolates and checkpoints the container, then lets it exec. */
+  async #release(
+    launch: Launch,
+    container: Container,
+    launching: Launching,
+    starting: (checkpoint: ContainerCheckpoint) => Promise<void>,
+  ): Promise<void> {
+    try {
+      if (container.within !== undefined) await this.#outers.adopt(container);
+      await Promise.all(this.#isolators.map((isolator) => isolator.isolate(container)));
+      await starting(container.process.checkpoint);
+      if (launching.cancel.signal.aborted) throw cancelled(container.containerId);
+    } catch (error) {
+      launch.cancel();
+      await launch.gone;
+      await this.#records.remove(container.containerId);
+      throw error;
+    }
+    launch.go();
+  }
+
+  /** The launcher died during the launch: its supervisor undoes it, and this waits for that. */
+  async #undo(plan: LaunchPlan): Promise<void> {
+    const { clock } = this.options;
+    const deadlineMs = clock.now().monotonicMs + UNDO_TIMEOUT_MS;
+    for (let quiet = 0; quiet < 5 && clock.now().monotonicMs < deadlineMs; await delay(UNDO_POLL_MS)) {
+      const record = this.#records.findContainer(plan.containerId);
+      const alive = record !== undefined && (await isSameProcess(record.supervisorPid, record.supervisorStartTicks));
+      quiet = alive ? 0 : quiet + 1;
+    }
+    if (plan.cgroup !== undefined) {
+      const cgroup = new Cgroup(plan.cgroup);
+      await cgroup.empty(clock, UNDO_TIMEOUT_MS);
+      await cgroup.remove();
+    }
+    await this.#records.remove(plan.containerId);
+  }
+
+  #adopt(container: Container, gone: Promise<void>): void {
+    this.#running.set(container.containerId, container);
+    container.watches = Promise.all(
+      this.#isolators.map(async (isolator) => {
+        const limitation = await isolator.watch(container);
+        if (limitation === undefined) return undefined;
+        container.limitation ??= limitation;
+        await container.kill().catch((error) => this.#warn(container, 'cannot kill a limited container', error));
+        return limitation;
+      }),
+    );
+    void gone.then(() =>
+      this.#track(this.#onGone(container)).catch((error) => {
+        this.#warn(container, 'the end of a container was not handled', error);
+      }),
+    );
+  }
+
+  /** Handles a supervisor's exit, with or without a status file. */
+  async #onGone(container: Container): Promise<void> {
+    const { containerId } = container;
+    const record = this.#records.findStatus(containerId);
+    if (record === undefined) await killInit(containerId, this.machine);
+    // The supervisor normally removes the cgroup before it exits.
+    const left = container.cgroup?.exists() === true ? container.cgroup : undefined;
+    if (record === undefined && left !== undefined) {
+      const isEmpty = await left.empty(this.options.clock, EMPTY_TIMEOUT_MS);
+      if (!isEmpty) this.options.logger.error({ containerId }, 'processes of a container cannot be killed');
+    }
+    const memory = record?.memory ?? (left === undefined ? undefined : await findMemoryRecord(left));
+    container.end({ memory });
+    await container.watches;
+    await left?.remove().catch((error) => this.#warn(container, 'cannot remove a cgroup', error));
+    await this.#cleanUp(container);
+    const termination =
+      record === undefined
+        ? killedTermination(containerId, memory, container.limitation)
+        : terminationOf(containerId, record, container.limitation);
+    this.#running.delete(containerId);
+    await this.#report(termination);
+  }
+
+  async #report(termination: ContainerTermination): Promise<void> {
+    await this.options.events.onTerminated(termination);
+    this.#records.expire(termination.containerId);
+  }
+
+  async #recoverOne({ containerInfo, resources, within, ...checkpoint }: KnownContainer): Promise<RecoveredContainer> {
+    const { containerId, supervisorPid, supervisorStartTicks } = checkpoint;
+    const cgroup = checkpoint.cgroup === undefined ? undefined : new Cgroup(checkpoint.cgroup);
+    const isThisBoot = checkpoint.bootId === this.machine.bootId;
+    const initPid = checkpoint.initPid ?? this.#records.findContainer(containerId)?.initPid;
+    if (isThisBoot && initPid !== undefined && (await isSameProcess(supervisorPid, supervisorStartTicks))) {
+      const process = { containerId, pid: initPid, cgroup: checkpoint.cgroup, checkpoint };
+      const Kind = kindOf(checkpoint);
+      const sharesLimits = !hasOwnLimits({ containerInfo, within });
+      const ownNetwork = hasOwnNetwork(checkpoint.runtimeDir);
+      const container = new Kind(process, cgroup, resources, within, ownNetwork, sharesLimits);
+      await this.#outers
+        .takeOver(container)
+        .catch((error) => this.#warn(container, 'what is around a container does not get its size', error));
+      for (const isolator of this.#isolators) await isolator.recover(this.#outers.findParent(container) ?? container);
+      await this.#oomGroups.reconcile(container);
+      this.#adopt(container, this.#launcher.watch(supervisorPid, supervisorStartTicks));
+      return { state: 'running', process };
+    }
+    const termination = await recoverTermination(checkpoint, isThisBoot, this.machine, this.options);
+    await this.#cleanUp({ containerId, within });
+    this.#records.expire(containerId);
+    return { state: 'ended', termination };
+  }
+
+  /** Cleans up a container, and its task group container if it was the last child. */
+  async #cleanUp(container: Pick<ContainerSpec, 'containerId' | 'within'>): Promise<void> {
+    await this.#oomGroups.leave(container.containerId);
+    await this.#cleanupIsolators(container.containerId);
+    const outer = this.#outers.leave(container);
+    if (outer === undefined) return;
+    await this.#cleanupIsolators(outer.containerId);
+    // The last supervisor has already removed the cgroup, unless it was killed.
+    await outer.cgroup?.removeIfEmpty();
+  }
+
+  /** Releases the resources of containers lost in an agent or host crash. */
+  async #releaseOrphanedResources(): Promise<void> {
+    const isKnown = (id: string) => this.#hasProgram(id) || this.#outers.find(id) !== undefined;
+    const left = this.machine.memory.containers().filter((containerId) => !isKnown(containerId));
+    await Promise.all(left.map((containerId) => this.#cleanupIsolators(containerId)));
+  }
+
+  /** Runs `cleanup` in reverse order and continues after failures. */
+  async #cleanupIsolators(containerId: string): Promise<void> {
+    for (const isolator of [...this.#isolators].reverse())
+      await isolator.cleanup(containerId).catch((error) => {
+        this.options.logger.warn({ containerId, isolator: isolator.name, reason: messageOf(error) }, 'cleanup failed');
+      });
+    await this.#preparation.forget(containerId).catch((error) => {
+      this.options.logger.warn({ containerId, reason: messageOf(error) }, 'cannot delete the records of a container');
+    });
+  }
+
+  #warn(container: Container, message: string, error: unknown): void {
+    this.options.logger.warn({ containerId: container.containerId, reason: messageOf(error) }, message);
+  }
+}
+
+function kindOf({ containerizer }: ContainerCheckpoint): typeof Container {
+  return containerizer === 'lxc' ? SystemContainer : Container;
+}
+
+function notRunning(containerId: string): MesoError {
+  return new MesoError('NOT_FOUND', `the container ${containerId} does not run`);
+}
+
+function launcherLost(containerId: string): MesoError {
+  return new MesoError('LAUNCH_FAILED', 'the launcher process ended during the launch', { details: { containerId } });
+}
+
+function cancelled(containerId: string): MesoError {
+  return new MesoError('LAUNCH_FAILED', 'the container was destroyed while it was being started', {
+    details: { containerId },
+  });
+}
+
+function withoutUndefined(part: object): object {
+  return Object.fromEntries(Object.entries(part).filter(([, value]) => value !== undefined));
+}

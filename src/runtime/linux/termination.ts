@@ -1,0 +1,48 @@
+/** Converts a supervisor's status record to a `ContainerTermination`. Pure. */
+import type { ContainerTermination } from '../containerizer.js';
+import { describeOutsideOom, memoryLimitation } from '../isolators/cgroups-mem.js';
+import type { Limitation } from '../isolators/isolator.js';
+import type { ContainerStatusRecord, MemoryRecord } from '../state/records.js';
+
+const SIGKILL = 9;
+const PIDS_LIMIT = {
+  cause: "it had reached the limit of processes and threads (the agent's --pids-limit)",
+  failureCause: 'pids-limit',
+} as const;
+
+/** Converts a complete status record, which may show that the program never started. */
+export function terminationOf(
+  containerId: string,
+  record: ContainerStatusRecord,
+  limitation: Limitation | undefined = memoryLimitation(record.memory),
+): ContainerTermination {
+  if (!record.launched) return { containerId, finishedAtMs: record.finishedAtMs };
+  const cause = record.waitStatus === SIGKILL ? describeOutsideOom(record.memory) : undefined;
+  const isUnexplained = record.waitStatus !== 0 && limitation === undefined && cause === undefined;
+  return {
+    containerId,
+    waitStatus: record.waitStatus,
+    limitation,
+    ...(isUnexplained && record.hasRefusedFork === true ? PIDS_LIMIT : { cause }),
+    startedAtMs: record.startedAtMs,
+    finishedAtMs: record.finishedAtMs,
+    maxRssKb: record.maxRssKb,
+    cpuTimeMs: record.cpuTimeMs,
+  };
+}
+
+/**
+ * Reports SIGKILL for a supervisor that died without a status, because all its container's processes are then killed.
+ */
+export function killedTermination(
+  containerId: string,
+  memory: MemoryRecord | undefined,
+  limitation: Limitation | undefined = memoryLimitation(memory),
+): ContainerTermination {
+  return { containerId, waitStatus: SIGKILL, limitation, cause: describeOutsideOom(memory) };
+}
+
+/** Reports a termination with an unknown exit status, as after a reboot. */
+export function unknownTermination(containerId: string): ContainerTermination {
+  return { containerId };
+}

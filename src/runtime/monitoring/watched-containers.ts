@@ -1,0 +1,91 @@
+/**
+ * Tracks the containers that a monitor polls, and notifies their watchers when they exceed their allocation. Nested
+ * containers are charged to the top-level one, whose resources cover both.
+ */
+
+import type { ContainerResources, RunningContainer } from '../isolators/isolator.js';
+import { deferred } from '../util/deferred.js';
+
+type Member = Pick<RunningContainer, 'containerId' | 'cgroup' | 'within'>;
+
+interface TopLevelContainer {
+  readonly sandboxDir: string;
+  /** The allocated resources, if known. */
+  readonly resources: ContainerResources | undefined;
+}
+
+/** A top-level container and its running members. */
+export interface WatchedGroup extends TopLevelContainer {
+  readonly containerId: string;
+  readonly members: readonly Member[];
+}
+
+export class WatchedContainers<Excess> {
+  /** Top-level containers by id. */
+  readonly #tops = new Map<string, TopLevelContainer>();
+  readonly #running = new Map<string, { readonly member: Member; readonly tell: (excess: Excess) => void }>();
+
+  /** `begin` starts polling. It is called on every `enter`, so it must be idempotent. */
+  constructor(private readonly begin: () => void) {}
+
+  get isEmpty(): boolean {
+    return this.#tops.size === 0;
+  }
+
+  /** Registers a top-level container. Idempotent. */
+  enter(containerId: string, top: TopLevelContainer): void {
+    if (!this.#tops.has(containerId)) this.#tops.set(containerId, top);
+    this.begin();
+  }
+
+  resize(containerId: string, resources: ContainerResources): void {
+    const top = this.#tops.get(containerId);
+    if (top !== undefined) this.#tops.set(containerId, { ...top, resources });
+  }
+
+  leave(containerId: string): void {
+    this.#tops.delete(containerId);
+  }
+
+  find(containerId: string): TopLevelContainer | undefined {
+    return this.#tops.get(containerId);
+  }
+
+  /** Resolves with a reported excess, or with undefined when the container terminates. */
+  watch(container: RunningContainer): Promise<Excess | undefined> {
+    const { containerId } = container;
+    const excess = deferred<Excess | undefined>();
+    this.#running.set(containerId, { member: container, tell: excess.resolve });
+    void container.ended.then(() => {
+      this.#running.delete(containerId);
+      excess.resolve(undefined);
+    });
+    return excess.promise;
+  }
+
+  groups(): readonly WatchedGroup[] {
+    const inside = new Map<string, Member[]>();
+    for (const { member } of this.#running.values()) {
+      const top = this.#topOf(member);
+      const others = inside.get(top);
+      if (others === undefined) inside.set(top, [member]);
+      else others.push(member);
+    }
+    return [...this.#tops].map(([containerId, top]) => ({
+      containerId,
+      ...top,
+      members: inside.get(containerId) ?? [],
+    }));
+  }
+
+  /** Reports the excess to every member of the group. */
+  tell({ members }: WatchedGroup, excess: Excess): void {
+    for (const { containerId } of members) this.#running.get(containerId)?.tell(excess);
+  }
+
+  #topOf({ containerId, within }: Member): string {
+    if (within === undefined) return containerId;
+    const around = this.#running.get(within.containerId);
+    return around === undefined ? within.containerId : this.#topOf(around.member);
+  }
+}

@@ -1,0 +1,74 @@
+/** Converts error responses of a registry to errors. Callers prefix the messages with the image name. */
+import type { IncomingMessage } from 'node:http';
+import { ImageFailure } from '../image-source.js';
+import { type Credentials, isUsable } from './docker-config.js';
+import { type RequestLimits, readWhole } from './transport.js';
+
+const MAX_ANSWER_BYTES = 64 << 10;
+const MAX_REASON_CHARS = 200;
+/** 499 is nginx's, and 520 to 524 are Cloudflare's. */
+const RETRYABLE_STATUSES: readonly number[] = [408, 429, 499, 500, 502, 503, 504, 520, 521, 522, 523, 524];
+
+export class RetryableStatus extends Error {
+  /** The delay that Retry-After asks for, or 0. */
+  readonly retryAfterMs: number;
+
+  constructor(message: string, { headers }: IncomingMessage) {
+    super(message);
+    const value = headers['retry-after'] ?? '';
+    // A date is compared with the server's own clock.
+    const nowMs = Date.parse(headers.date ?? '') || Date.now();
+    this.retryAfterMs = Math.max(0, (/^[\d.]+$/.test(value) ? Number(value) * 1000 : Date.parse(value) - nowMs) || 0);
+  }
+}
+
+export function isRetryable({ statusCode = 0 }: IncomingMessage): boolean {
+  return RETRYABLE_STATUSES.includes(statusCode);
+}
+
+/** A registry and the credentials that are used for it. */
+export interface RegistryIdentity {
+  /** The registry's `host` or `host:port`. */
+  readonly name: string;
+  readonly credentials: Credentials;
+}
+
+/** Consumes an error response. Returns an ImageFailure, or another error if a retry may succeed. */
+export async function registryErrorOf(
+  response: IncomingMessage,
+  identity: RegistryIdentity,
+  limits: RequestLimits,
+): Promise<Error> {
+  const { statusCode: status = 0 } = response;
+  const said = await readReason(response, limits);
+  const { credentials, name } = identity;
+  if (status === 404) return new ImageFailure(`has a part that is not there (404) in ${name}`);
+  if (isRetryable(response)) return new RetryableStatus(`it answered ${status}${said}`, response);
+  if (status !== 401 && status !== 403) return new ImageFailure(`cannot be had: ${name} answered ${status}${said}`);
+  const reason = isUsable(credentials) ? said : ': it is private, or does not exist';
+  return new ImageFailure(`refused by ${name} (${status})${reason}`, credentialsAdvice(identity));
+}
+
+/** Returns advice for an authentication failure. */
+export function credentialsAdvice({ credentials, name }: RegistryIdentity): string {
+  if (credentials.helperError !== undefined) return `fix the credential helper for ${name}: ${credentials.helperError}`;
+  if (isUsable(credentials)) return `check the credentials for ${name}, and what they allow`;
+  const { keeper } = credentials;
+  return keeper === undefined
+    ? `give credentials for ${name}: with the image, or to the agent by --docker-config`
+    : `give the Docker configuration an "auth" for ${name}: docker-credential-${keeper} runs only for the agent's own --docker-config, with --docker-credential-helpers`;
+}
+
+/** Returns the registry's error message prefixed with `: `, or the empty string. */
+async function readReason(response: IncomingMessage, limits: RequestLimits): Promise<string> {
+  try {
+    const answer = JSON.parse((await readWhole(response, MAX_ANSWER_BYTES, limits)).toString('utf8')) as {
+      readonly errors?: readonly { readonly message?: unknown }[];
+    };
+    const message = answer.errors?.[0]?.message;
+    if (typeof message !== 'string' || message === '') return '';
+    return `: ${message.replaceAll(/\p{C}+/gu, ' ').slice(0, MAX_REASON_CHARS)}`;
+  } catch {
+    return '';
+  }
+}

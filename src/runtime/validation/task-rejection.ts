@@ -1,0 +1,56 @@
+/** All checks of a task that need neither the machine nor its isolators. The agent and `migrate check` both call them. Pure. */
+import { isRejection, type Rejection } from '../../base/rejection.js';
+import { upgradeResource } from '../../offers/resources/validation.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { validateRunOptions } from '../docker-semantics/run-options.js';
+import { taskVolumeUses } from '../volumes/task-volume-uses.js';
+import { volumeUsesOf } from '../volumes/volume.js';
+import { effectiveTask } from './effective-task.js';
+import { findUnsupportedExecutorField, findUnsupportedTaskField, hasProgram } from './support.js';
+import { validateContainerConfig } from './validate-container.js';
+
+/** The tasks of one launch command from the master, and their executor. */
+export interface TaskLaunchCommand {
+  readonly executor?: mesos.ExecutorInfo | undefined;
+  readonly tasks?: readonly mesos.TaskInfo[] | undefined;
+  readonly group: boolean;
+  readonly launch_executor: boolean;
+}
+
+/** Returns why no agent can launch `requested`, which is one of the order's tasks, or undefined. */
+export function findTaskRejection(order: TaskLaunchCommand, requested: mesos.TaskInfo): string | undefined {
+  const { executor, task } = effectiveTask(requested, order.executor);
+  if (order.group && executor === undefined) return 'a task group needs an executor';
+  const field =
+    executor === undefined ? findUnsupportedTaskField(task) : findUnsupportedExecutorField(executor, task, order.group);
+  if (field !== undefined) return `this agent does not support ${field}`;
+  // The built-in executor has no command.
+  const { command, container, resources = [] } = executor?.command === undefined ? task : executor;
+  const volumes = volumeUsesOf(resources.map(upgradeResource));
+  if (isRejection(volumes)) return volumes.message;
+  const added = executor?.command === undefined ? [] : taskVolumeUses(executor, task);
+  if (isRejection(added)) return added.message;
+  const ofTask =
+    executor?.command === undefined
+      ? (validateContainerConfig(task.container, task.resources ?? []) ?? validateRunOptions(task))
+      : undefined;
+  const fault = ofTask ?? validateExecutorContainer({ ...order, executor });
+  if (fault !== undefined) return fault.message;
+  if (command === undefined) return 'the task has no command';
+  return hasProgram(command, container) ? undefined : 'command.value is missing';
+}
+
+/**
+ * Validates a new executor's container. Its shared network is created with the first tasks, which may supply the ports.
+ */
+function validateExecutorContainer({
+  executor,
+  launch_executor,
+  tasks = [],
+}: TaskLaunchCommand): Rejection | undefined {
+  if (executor === undefined || !launch_executor) return undefined;
+  return validateContainerConfig(
+    executor.container,
+    [executor, ...tasks].flatMap(({ resources }) => resources ?? []),
+  );
+}

@@ -1,0 +1,113 @@
+/**
+ * Creates the mount points of volumes, or symbolic links if the container has no mount namespace, and missing source
+ * directories in sandboxes. A task may modify the sandbox concurrently, so every step is relative to an open directory
+ * and follows no link. The supervisor mounts by the same rule.
+ */
+import { constants } from 'node:fs';
+import { type FileHandle, lstat, open, readlink, stat, symlink, unlink } from 'node:fs/promises';
+import { dirname, join, relative } from 'node:path';
+import { MesoError, messageOf } from '../../base/error.js';
+import { isRejection } from '../../base/rejection.js';
+import type { ContainerVolume } from '../containerizer.js';
+import { makeBelow, type Owner } from '../sandbox/make-below.js';
+import { openBelow, pathOfHandle } from '../sandbox/opened-node.js';
+import { isBelow } from '../util/path-below.js';
+import type { ResolvedVolume } from './volume-mounts.js';
+
+const DIRECTORY = constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW;
+
+export interface MountPointOptions {
+  readonly sandboxDir: string;
+  /**
+   * The directory below which tasks control the path to the sandbox. Undefined if the agent controls the whole path.
+   */
+  readonly topDir?: string | undefined;
+  readonly volumes: readonly ResolvedVolume[];
+  /** Whether the container has a mount namespace. Without one, volumes are symbolic links. */
+  readonly mounts: boolean;
+  /** The task's user, who owns the created entries. */
+  readonly owner: Owner;
+  /** The owner of entries created in persistent volumes. Defaults to `owner`. */
+  readonly ownerInVolumes?: Owner | undefined;
+}
+
+/** Throws MesoError LAUNCH_FAILED. */
+export async function createMountPoints(places: MountPointOptions): Promise<void> {
+  const { mounts, owner, ownerInVolumes = owner, sandboxDir, topDir, volumes } = places;
+  for (const volume of volumes) {
+    const { containerPath, inside, isPersistent = false, source } = volume;
+    const field =
+      volume.ofMachine === undefined && inside === undefined ? 'disk.volume.container_path' : 'container.volumes';
+    try {
+      const isDirectory =
+        inside === undefined
+          ? (await stat(source)).isDirectory()
+          : await makeSource(await openTop(source, topDir), inside.split('/'), isPersistent ? ownerInVolumes : owner);
+      // Absolute mount points are created along with the container's root file system.
+      if (containerPath.startsWith('/')) continue;
+      const components = containerPath.split('/');
+      const last = mounts && isDirectory ? undefined : components.pop();
+      const directory = await makeBelow(await openTop(sandboxDir, topDir), components, owner);
+      try {
+        const place = `${pathOfHandle(directory)}/${last}`;
+        if (!mounts) await link(targetOf(volume, sandboxDir), place);
+        else if (!isDirectory) await makeFile(place, owner);
+      } finally {
+        await directory.close();
+      }
+    } catch (error) {
+      throw new MesoError('LAUNCH_FAILED', `cannot make ${field} '${containerPath}': ${messageOf(error)}`, {
+        cause: error,
+      });
+    }
+  }
+}
+
+/** Creates a missing source as a directory. Returns false if the source is an existing file. */
+async function makeSource(top: FileHandle, components: readonly string[], owner: Owner): Promise<boolean> {
+  const above = await makeBelow(top, components.slice(0, -1), owner);
+  const last = components.at(-1) ?? '';
+  const found = await lstat(`${pathOfHandle(above)}/${last}`).catch(() => undefined);
+  const isFile = found?.isFile() === true;
+  await (isFile ? above : await makeBelow(above, [last], owner)).close();
+  return !isFile;
+}
+
+/** Creates a file as a mount point. Any existing entry is accepted, because the supervisor follows no links. */
+async function makeFile(path: string, owner: Owner): Promise<void> {
+  const made = await open(path, 'wx', 0o644).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'EEXIST') throw error;
+  });
+  if (made === undefined) return;
+  try {
+    if ((await made.stat()).uid !== owner.uid) await made.chown(owner.uid, owner.gid);
+  } finally {
+    await made.close();
+  }
+}
+
+/** Creates a symbolic link, replacing one from an earlier container in the same sandbox. */
+async function link(target: string, path: string): Promise<void> {
+  const isLinked = await readlink(path).then(
+    () => true,
+    () => false,
+  );
+  if (isLinked) await unlink(path);
+  await symlink(target, path);
+}
+
+/**
+ * Returns a link's target. It is relative within the same or a parent sandbox, because the task's user may not traverse
+ * the directories above.
+ */
+function targetOf({ containerPath, inside, source }: ContainerVolume, sandboxDir: string): string {
+  const target = join(source, inside ?? '');
+  return isBelow(sandboxDir, source) ? relative(dirname(join(sandboxDir, containerPath)), target) : target;
+}
+
+async function openTop(path: string, topDir: string | undefined): Promise<FileHandle> {
+  if (topDir === undefined || path === topDir || !isBelow(path, topDir)) return open(path, DIRECTORY);
+  const found = await openBelow(topDir, path.slice(topDir.length + 1).split('/'));
+  if (isRejection(found)) throw new Error(found.message);
+  return found;
+}

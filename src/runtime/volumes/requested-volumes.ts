@@ -1,0 +1,111 @@
+/**
+ * Interprets `ContainerInfo.volumes`: the mount point of each volume, and whether its source is in the container's
+ * sandbox or in the parent's, which sibling containers can share. Pure. See docs/protocol.md#volumes-of-containers.
+ */
+import { basename, dirname, relative } from 'node:path';
+import { MesoError } from '../../base/error.js';
+import { isRejection, type Rejection, reject } from '../../base/rejection.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { type ContainerSpec, SANDBOX_IN_ROOT } from '../containerizer.js';
+import { isBelow } from '../util/path-below.js';
+import { checkHostPath, hostPathOf } from './host-path.js';
+import { containerPathOf, findOverlap, pathInside } from './volume.js';
+import type { ResolvedVolume } from './volume-mounts.js';
+
+const FIELD = 'container.volumes';
+/** The directory of a sandbox in which volumes are mounted before they cover a path of the host (host-mount-points.ts). */
+export const STAGING_DIR = '.mesoctl-volumes';
+
+export interface RequestedVolume {
+  readonly asked: mesos.Volume;
+  readonly containerPath: string;
+  readonly readOnly: boolean;
+}
+
+/** Throws MesoError LAUNCH_FAILED. */
+export function requestedVolumes(spec: ContainerSpec): readonly RequestedVolume[] {
+  const all = (spec.containerInfo?.volumes ?? []).map((asked) => {
+    return { asked, containerPath: accept(mountPointOf(spec, asked)), readOnly: asked.mode === 'RO' };
+  });
+  // A secret is mounted first, so a volume around it would hide it.
+  const secrets = all
+    .filter(({ asked }) => asked.source?.secret !== undefined)
+    .map(({ containerPath }) => containerPath);
+  const mayNest = (path: string) => spec.docker !== undefined && path.startsWith('/') && !secrets.includes(path);
+  if (all.length > 0) accept(findOverlap([...(spec.volumes ?? []), ...all], `${FIELD}.container_path`, mayNest));
+  const usesStaging = all.find(({ containerPath }) => isBelow(containerPath, STAGING_DIR));
+  if (usesStaging !== undefined)
+    throw new MesoError('LAUNCH_FAILED', `${FIELD}.container_path '${usesStaging.containerPath}' is reserved`);
+  return all;
+}
+
+/** Runs every check of a container's volumes that needs no file system. Throws MesoError LAUNCH_FAILED. */
+export function checkVolumes(spec: ContainerSpec): void {
+  for (const volume of requestedVolumes(spec)) {
+    const hostPath = hostPathOf(volume.asked);
+    if (hostPath === undefined) findInSandbox(spec, volume);
+    else checkHostPath(hostPath);
+  }
+}
+
+/** Whether the path belongs to a file system of the kernel. /dev/shm holds ordinary files. */
+export function isKernelPath(path: string): boolean {
+  return ['/proc', '/sys', '/dev'].some((directory) => isBelow(path, directory)) && !isBelow(path, '/dev/shm');
+}
+
+/** Returns the path if a container without an image may cover it. */
+export function checkHostMountPoint(path: string): string | Rejection {
+  return isKernelPath(path)
+    ? reject('invalid', `${FIELD}.container_path '${path}' is in /proc, /sys or /dev, which only an image can change`)
+    : path;
+}
+
+/** Resolves a volume whose source is in a sandbox. Returns undefined for other volumes. Throws LAUNCH_FAILED. */
+export function findInSandbox(
+  spec: ContainerSpec,
+  { asked: { host_path, source }, ...seen }: RequestedVolume,
+): ResolvedVolume | undefined {
+  if (host_path !== undefined && !host_path.startsWith('/'))
+    return { ...seen, ...directoryOf(spec, accept(pathInside(host_path, `${FIELD}.host_path`)), seen.readOnly) };
+  if (source?.sandbox_path === undefined) return undefined;
+  const field = `${FIELD}.source.sandbox_path`;
+  const inside = accept(pathInside(source.sandbox_path.path, `${field}.path`));
+  if (source.sandbox_path.type !== 'PARENT') return { ...seen, ...directoryOf(spec, inside, seen.readOnly) };
+  // Sandboxes are nested like their containers.
+  const above = dirname(spec.sandboxDir);
+  if (spec.within === undefined || basename(above) !== 'containers')
+    throw new MesoError('LAUNCH_FAILED', `${field}.type PARENT: there is no container around this one`);
+  const outer = { sandboxDir: dirname(above), volumes: spec.within.volumes };
+  return { ...seen, ...directoryOf(outer, inside, seen.readOnly) };
+}
+
+/** An absolute path lies in the container's image, or on the host if it has none. */
+function mountPointOf({ root }: ContainerSpec, volume: mesos.Volume): string | Rejection {
+  const given = volume.container_path;
+  const field = `${FIELD}.container_path`;
+  if (!given.startsWith('/')) return containerPathOf(given, field);
+  const path = pathInside(given.slice(1), field);
+  if (isRejection(path)) return path;
+  if (path === '') return reject('invalid', `${field} '${given}' names the whole root file system`);
+  if (root === undefined) return hostPathOf(volume) === given ? `/${path}` : checkHostMountPoint(`/${path}`);
+  const inSandbox = relative(SANDBOX_IN_ROOT, `/${path}`);
+  return inSandbox.startsWith('..') ? `/${path}` : containerPathOf(inSandbox, field);
+}
+
+/** Resolves a sandbox path, or its location in the persistent volume that is mounted there. */
+function directoryOf(
+  { sandboxDir, volumes = [] }: Pick<ContainerSpec, 'sandboxDir' | 'volumes'>,
+  inside: string,
+  readOnly: boolean,
+): Omit<ResolvedVolume, 'containerPath'> {
+  const volume = volumes.find(({ containerPath }) => `${inside}/`.startsWith(`${containerPath}/`));
+  if (volume === undefined) return { source: sandboxDir, inside, readOnly };
+  const rest = inside.slice(volume.containerPath.length + 1);
+  // The trailing `/.` follows a link that the operator configured as the disk root.
+  return { source: `${volume.source}/.`, inside: rest, readOnly: readOnly || volume.readOnly, isPersistent: true };
+}
+
+function accept<T>(value: T | Rejection): T {
+  if (isRejection(value)) throw new MesoError('LAUNCH_FAILED', value.message);
+  return value;
+}

@@ -1,0 +1,22 @@
+/** Creates a client of the active scheduler for the UIs, which do not treat a missing scheduler as an error. */
+import type { Access } from '../../client/access.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import { lookUpSchedulerAddress } from './find-services.js';
+import { ServicesClient } from './services-client.js';
+
+export interface ServicesLookupOptions {
+  /** Client of the masters, used to look up the scheduler's address. */
+  readonly client: Pick<OperatorClient, 'callExtension'>;
+  readonly access: Access | undefined;
+}
+
+/** Returns a client of the active scheduler, or undefined if the cluster has none. */
+export async function findServicesClient(
+  { access, client }: ServicesLookupOptions,
+  signal: AbortSignal,
+): Promise<ServicesClient | undefined> {
+  const address = await lookUpSchedulerAddress(client, signal);
+  return (
+    address && new ServicesClient({ address, access, lookAgain: (again) => lookUpSchedulerAddress(client, again) })
+  );
+}

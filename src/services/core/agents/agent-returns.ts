@@ -1,0 +1,34 @@
+/**
+ * Resends the calls that a master drops while an agent is disconnected. A new leader knows an agent's tasks only after
+ * the agent has re-registered. Until then it drops KILLs for them and omits them from reconciliation, and afterwards it
+ * reports them only on request.
+ */
+import type { ServicesContext } from '../context.js';
+import type { ServicesEvent } from '../protocol.js';
+
+/** How long a new leader waits for agents by default. It reports the tasks of agents that return later. */
+const REREGISTRATION_MS = 10 * 60_000;
+/** Agents return in a burst. One reconciliation follows this long after the last of them. */
+const RECONCILE_DELAY_MS = 5_000;
+
+/** Must run before the event is applied to `books.agents`. */
+export function handleAgentReturns(
+  context: ServicesContext,
+  event: Extract<ServicesEvent, { readonly kind: 'agents' }>,
+): void {
+  const { agents } = context.books;
+  const flipped = event.changed.filter(({ id, isAway }) => (agents.get(id)?.isAway === true) !== (isAway === true));
+  // A snapshot follows a gap in the event stream, in which any agent may have left and returned.
+  if (event.isWhole) context.kills.restart(context);
+  else if (flipped.length > 0) context.kills.restartFor(context, new Set(flipped.map(({ id }) => id)));
+  if (flipped.some(({ isAway }) => isAway !== true) && context.connectedForMs < REREGISTRATION_MS)
+    reconcileSoon(context);
+}
+
+/** Finds tasks that have no record here, such as those of a job that was deleted just before a takeover. */
+function reconcileSoon(context: ServicesContext): void {
+  context.timers.cancel(context.lateReconciliation);
+  context.lateReconciliation = context.after(RECONCILE_DELAY_MS, () => {
+    if (context.books.framework.isConnected) context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });
+  });
+}

@@ -1,0 +1,105 @@
+/**
+ * What the rollback of a group needs besides the histories of its apps: deleted apps, and the earlier settings of groups.
+ *
+ * Invariant: the archive has a limited size, and whatever it evicts leaves a gap, so that a rollback can refuse instead of restoring too little.
+ */
+import { parentOf } from '../../spec/app-id.js';
+import type { ServicesContext } from '../context.js';
+import type { App, ArchiveEntry, Group } from '../model.js';
+import { groupsAbove } from './dependencies.js';
+import { MAX_PREVIOUS_VERSIONS } from './history.js';
+
+const MAX_ENTRIES = 1_000;
+const DEFAULT_MAX_BYTES = 2 * 1024 * 1024;
+const MAX_VERSIONS = 10;
+const START_KEY = '/@start';
+
+const sizes = new WeakMap<ArchiveEntry, number>();
+
+export function isGap({ group, versions }: ArchiveEntry): boolean {
+  return group === undefined && versions.length === 0;
+}
+
+/**
+ * Archives a deleted app. `history` is newest first and includes the current version. `until` is the version of the
+ * delete request.
+ */
+export function archiveApp(context: ServicesContext, history: readonly App[], until: string): void {
+  const [last, ...older] = history;
+  if (last === undefined) return;
+  // An earlier release did not store when an app was created. A history that is not full begins then.
+  const createdAt = last.createdAt ?? (older.length < MAX_PREVIOUS_VERSIONS ? history.at(-1)?.version : '');
+  const versions = [{ ...last, createdAt }, ...older.slice(0, MAX_VERSIONS - 1)];
+  put(context, `${last.spec.id}@app-${until}`, { id: last.spec.id, until, versions });
+}
+
+/** Archives a group's settings. `until` is the version of the request that replaces or deletes them. */
+export function archiveGroup(context: ServicesContext, group: Group, until: string): void {
+  put(context, `${group.id}@group-${until}`, { id: group.id, until, versions: [], group });
+}
+
+export function loadArchiveEntry(context: ServicesContext, key: string, entry: ArchiveEntry): void {
+  if (key === START_KEY) context.books.archiveStart = entry.until;
+  else context.books.archive.set(key, entry);
+  context.observeVersion(entry.until);
+}
+
+/** Earlier releases archived nothing. After loading records of such a release, this stores the version at which the archive begins. */
+export function markArchiveStart(context: ServicesContext): void {
+  const { books, newestLegacyVersion, outbox } = context;
+  const isNeeded =
+    books.archiveStart === undefined
+      ? newestLegacyVersion !== '' || [...books.groups.values()].some(({ createdAt }) => createdAt === undefined)
+      : newestLegacyVersion >= books.archiveStart;
+  if (!isNeeded) return;
+  const until = context.newVersion();
+  books.archiveStart = until;
+  outbox.put({ kind: 'versions', appId: START_KEY, versions: [], archived: { id: '/', until } });
+}
+
+/** Evicts the oldest entries that exceed the limits. Call it once per request. */
+export function trimArchive(context: ServicesContext): void {
+  const { books, options, outbox } = context;
+  const entries = [...books.archive].filter(([, entry]) => !isGap(entry));
+  let bytesLeft = options.archiveBytes?.() ?? DEFAULT_MAX_BYTES;
+  const kept = new Set<ArchiveEntry>();
+  for (const [, entry] of entries.sort(([a, x], [b, y]) => (`${x.until}${a}` < `${y.until}${b}` ? 1 : -1))) {
+    if (kept.size === MAX_ENTRIES || sizeOf(entry) > bytesLeft) continue;
+    bytesLeft -= sizeOf(entry);
+    kept.add(entry);
+  }
+  if (kept.size === entries.length) return;
+
+  // A gap belongs to the nearest group that has any history left, so gaps cannot outnumber groups.
+  const groupIds = new Set(['/', ...[...books.apps.keys()].flatMap(groupsAbove)]);
+  for (const { id } of [...books.groups.values(), ...kept]) for (const it of [id, ...groupsAbove(id)]) groupIds.add(it);
+  const gaps = new Map<string, string>();
+  for (const [key, entry] of [...books.archive]) {
+    if (kept.has(entry)) continue;
+    let id = entry.id;
+    while (!groupIds.has(id)) id = parentOf(id);
+    if (entry.until > (gaps.get(id) ?? '')) gaps.set(id, entry.until);
+    if (key === gapKeyOf(id)) continue;
+    books.archive.delete(key);
+    outbox.remove({ kind: 'versions', id: key });
+  }
+  for (const [id, until] of gaps)
+    if (books.archive.get(gapKeyOf(id))?.until !== until) put(context, gapKeyOf(id), { id, until, versions: [] });
+}
+
+function gapKeyOf(groupId: string): string {
+  return `${groupId}@gap`;
+}
+
+/** An entry is stored as the history of an app id that cannot exist, which earlier releases ignore. */
+function put({ books, outbox }: ServicesContext, key: string, entry: ArchiveEntry): void {
+  const { versions, ...archived } = entry;
+  books.archive.set(key, entry);
+  outbox.put({ kind: 'versions', appId: key, versions, archived });
+}
+
+function sizeOf(entry: ArchiveEntry): number {
+  const size = sizes.get(entry) ?? JSON.stringify(entry).length;
+  sizes.set(entry, size);
+  return size;
+}

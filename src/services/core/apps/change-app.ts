@@ -1,0 +1,176 @@
+/** Applies a request to one app: creates, reconfigures, scales or deletes it. */
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { ServicesContext } from '../context.js';
+import type { App, ChangeNote, DeploymentAction, Rollout } from '../model.js';
+import { hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { archiveApp } from './archive.js';
+import { isDeepEqual, needsNewTasks } from './configuration.js';
+import { putApp, storeApp } from './history.js';
+import { lastHealthyOf } from './releases.js';
+
+export interface AppChangeOutcome {
+  readonly appId: string;
+  readonly isNew: boolean;
+  /** Undefined if the app is updated in place, without affecting tasks. */
+  readonly action?: Exclude<DeploymentAction, 'StartApplication'> | undefined;
+}
+
+export interface AppChangeRequest {
+  readonly appId: string;
+  readonly spec: AppSpec | null;
+  readonly restarts: boolean;
+  readonly restores: string | undefined;
+  readonly version: string;
+  readonly by: ChangeNote;
+  readonly deploymentId: string;
+  /** The app's rollout before this request cancelled any deployment. */
+  readonly previous: Rollout | undefined;
+}
+
+type PlannedApp = Omit<AppChangeRequest, 'by' | 'deploymentId'>;
+
+/** Applies the change. Returns undefined if the app already matches the request. */
+export function changeApp(context: ServicesContext, wanted: AppChangeRequest): AppChangeOutcome | undefined {
+  const { appId, spec } = wanted;
+  const before = context.books.book(appId);
+  if (spec === null) return before && deleteApp(context, before, wanted.version);
+  if (before === undefined) return createApp(context, wanted, spec);
+  const isSettled = before.rollout === undefined || before.rollout.state === 'returned';
+  const isUntouched = isSettled && !before.app.isDeleting && !wanted.restarts;
+  if (isUntouched && isDeepEqual(before.app.spec, spec)) return undefined;
+  return updateApp(context, before, wanted, spec);
+}
+
+/** Returns what `changeApp` would return for an app that the request changes, without changing it. */
+export function predictOutcome(book: AppEntry | undefined, wanted: PlannedApp): AppChangeOutcome {
+  const { appId, spec } = wanted;
+  if (spec === null) return { appId, isNew: false, action: 'StopApplication' };
+  if (book === undefined) return { appId, isNew: true, action: 'ScaleApplication' };
+  return { appId, isNew: false, action: planUpdate(book, wanted, spec).action };
+}
+
+function deleteApp(context: ServicesContext, book: AppEntry, version: string): AppChangeOutcome {
+  if (!book.app.isDeleting) archiveApp(context, [book.app, ...book.older], version);
+  const app = { ...book.app, isDeleting: true };
+  book.rollout = undefined;
+  context.books.setApp(app);
+  context.changed.add(app.spec.id);
+  storeApp(context, book);
+  return { appId: app.spec.id, isNew: false, action: 'StopApplication' };
+}
+
+function createApp(
+  context: ServicesContext,
+  { appId, version, by, deploymentId }: AppChangeRequest,
+  spec: AppSpec,
+): AppChangeOutcome {
+  const app = { spec, version, lastScalingAt: version, lastConfigChangeAt: version, isDeleting: false, by };
+  const book = putApp(context, { ...app, createdAt: version, isUnproven: true });
+  setRollout(context, book, {
+    appId,
+    deploymentId,
+    to: version,
+    instancesBefore: 0,
+    state: 'blocked',
+    progressAt: context.now.unixMs,
+  });
+  return { appId, isNew: true, action: 'ScaleApplication' };
+}
+
+function planUpdate(book: AppEntry, wanted: PlannedApp, spec: AppSpec) {
+  const { app: before } = book;
+  const unfinished = wanted.previous?.state === 'returned' ? undefined : wanted.previous;
+  const configuration = wanted.restarts ? wanted.version : configurationOf(book, spec, wanted);
+  const isScaled = before.spec.instances !== spec.instances || before.isDeleting;
+  const isReconfigured = configuration !== before.lastConfigChangeAt;
+  const replacesTasks = isReconfigured || unfinished !== undefined;
+  let action: AppChangeOutcome['action'];
+  if (replacesTasks && spec.instances > 0) action = 'RestartApplication';
+  else if (replacesTasks || isScaled) action = 'ScaleApplication';
+  return { action, configuration, isReconfigured, isScaled, unfinished };
+}
+
+function updateApp(
+  context: ServicesContext,
+  book: AppEntry,
+  wanted: AppChangeRequest,
+  spec: AppSpec,
+): AppChangeOutcome {
+  const { appId, version, by, deploymentId } = wanted;
+  const { app: before } = book;
+  const { action, configuration, isReconfigured, isScaled, unfinished } = planUpdate(book, wanted, spec);
+  const healthy = lastHealthyOf([before, ...book.older])?.lastConfigChangeAt;
+  const after: App = {
+    spec,
+    version,
+    createdAt: before.isDeleting ? version : before.createdAt,
+    lastScalingAt: isScaled ? version : before.lastScalingAt,
+    lastConfigChangeAt: configuration,
+    isDeleting: false,
+    isUnproven: configuration !== healthy,
+    by,
+  };
+  putApp(context, after);
+  if (action === undefined) {
+    book.rollout = undefined;
+    storeApp(context, book);
+    return { appId, isNew: false };
+  }
+  const from = healthy ?? servingConfigurationOf(book, configuration) ?? before.lastConfigChangeAt;
+  // A change that keeps the configuration, such as scaling, neither promotes nor resumes the update that it interrupts.
+  const continued = isReconfigured || spec.instances === 0 ? undefined : unfinished;
+  setRollout(context, book, {
+    appId,
+    deploymentId,
+    from,
+    to: configuration,
+    instancesBefore: oldInstancesOf(before, after, unfinished),
+    state: 'blocked',
+    isPromoted: needsCanary(book, after, from) ? (continued === undefined ? false : continued.isPromoted) : undefined,
+    pausedFrom: continued?.state === 'paused' ? 'rolling' : undefined,
+    progressAt: context.now.unixMs,
+  });
+  return { appId, isNew: false, action };
+}
+
+/**
+ * Returns the configuration version for `spec`. An existing configuration is reused if it matches, so that a rollback
+ * keeps the tasks that still run it.
+ */
+function configurationOf(book: AppEntry, spec: AppSpec, { restores, version }: PlannedApp): string {
+  const known = [restores ?? book.app.lastConfigChangeAt, book.app.lastConfigChangeAt, ...book.census.versions()];
+  const isIt = (candidate: string): boolean => {
+    const app = book.appOf(candidate);
+    return app !== undefined && !needsNewTasks(app.spec, spec);
+  };
+  return known.find(isIt) ?? version;
+}
+
+/** The configuration other than `target` with the most ready instances. An app can serve requests without ever having been complete. */
+function servingConfigurationOf({ census }: AppEntry, target: string): string | undefined {
+  const readyIn = (version: string): number => census.of(version).ready.size;
+  const serving = [...census.versions()].filter((version) => version !== target && readyIn(version) > 0);
+  return serving.sort((a, b) => readyIn(b) - readyIn(a) || (a < b ? 1 : -1))[0];
+}
+
+/**
+ * Whether the rollout has a canary phase. That requires instances of another configuration, and a rollback to the
+ * healthy configuration skips it.
+ */
+function needsCanary({ census }: AppEntry, { spec, lastConfigChangeAt }: App, from: string): boolean {
+  if ((spec.rollout?.canary ?? 0) === 0 || spec.instances === 0 || lastConfigChangeAt === from) return false;
+  return [...census.versions()].some((version) => version !== lastConfigChangeAt);
+}
+
+/** How many old instances run while the rollout is held. A count that comes with a new configuration applies only to that configuration. */
+function oldInstancesOf(before: App, after: App, unfinished: Rollout | undefined): number {
+  if (before.isDeleting) return 0;
+  if (unfinished === undefined) return before.spec.instances;
+  const isCanary = unfinished.isPromoted === false;
+  const isOnlyScaled =
+    after.lastConfigChangeAt === before.lastConfigChangeAt && after.spec.instances !== before.spec.instances;
+  if (isOnlyScaled && (isCanary || unfinished.state === 'paused')) return after.spec.instances;
+  const isHeld = unfinished.state === 'blocked' || (isCanary && !hasRolloutEnded(unfinished));
+  return isHeld ? unfinished.instancesBefore : before.spec.instances;
+}

@@ -1,0 +1,274 @@
+/**
+ * Handles requests that change the desired state. Each request becomes one deployment atomically: all validation
+ * happens before the first record is modified.
+ */
+
+import { isRejection } from '../../../base/rejection.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { ServicesContext } from '../context.js';
+import { publishEvent } from '../events/publish.js';
+import type { App, ChangeNote, Deployment, Group, OriginalGroup, Rollout } from '../model.js';
+import type { AppChange, AppChangeResult, ServicesChange } from '../protocol.js';
+import { beginDeployment, cancelDeployment, deploymentStepsOf } from '../rollouts/deployments.js';
+import { ServicePorts } from '../state/service-ports.js';
+import { reservationClash } from '../volumes/residents.js';
+import { archiveGroup, trimArchive } from './archive.js';
+import { type AppChangeOutcome, changeApp, predictOutcome } from './change-app.js';
+import { isDeepEqual } from './configuration.js';
+import { DependencyResolver } from './dependencies.js';
+import { findIdClash } from './id-clashes.js';
+
+type AppsChange = Extract<ServicesChange, { readonly type: 'apps' }>;
+
+/** Clients match this text of Marathon. */
+export const LOCKED_MESSAGE =
+  "App is locked by one or more deployments. Override with the option '?force=true'. View details at '/v2/deployments/<DEPLOYMENT_ID>'.";
+
+interface Plan {
+  /** Desired spec by app id; null deletes the app. */
+  readonly specs: ReadonlyMap<string, AppSpec | null>;
+  readonly groups: ReadonlyMap<string, Group | null>;
+  readonly depths: ReadonlyMap<string, number>;
+  /** A deployment that is already making one of the requested changes. */
+  readonly running: Deployment | undefined;
+  /** Rollouts by app id, as they were before the conflicting deployments were cancelled. */
+  readonly rollouts: ReadonlyMap<string, Rollout | undefined>;
+}
+
+/**
+ * Applies a change of apps and groups. `cancels` is a deployment to cancel even if the request changes none of its
+ * apps.
+ */
+export function changeApps(
+  context: ServicesContext,
+  request: AppsChange,
+  by: ChangeNote,
+  cancels?: string,
+): AppChangeResult {
+  const answer = tryChange(context, request, by, cancels);
+  if (request.isDryRun !== true && (answer.type === 'locked' || answer.type === 'refused'))
+    publishEvent(context, 'group_change_failed', {
+      groupId: groupOf(request),
+      version: new Date(context.now.unixMs).toISOString(),
+      reason: answer.type === 'locked' ? LOCKED_MESSAGE : answer.message,
+    });
+  return answer;
+}
+
+function tryChange(
+  context: ServicesContext,
+  request: AppsChange,
+  by: ChangeNote,
+  cancels: string | undefined,
+): AppChangeResult {
+  const { books } = context;
+  if (request.apps.some(({ id, basedOn }) => (books.apps.get(id)?.version ?? null) !== basedOn))
+    return { type: 'stale' };
+  const clash = request.apps
+    .map((app) => clashOf(context, app) ?? reservationClash(books, app))
+    .find((why) => why !== undefined);
+  if (clash !== undefined) return refuse(409, clash);
+  const locks = conflictsOf(context, request);
+  if (cancels !== undefined) locks.add(cancels);
+  const passesLocks = request.force || (request.isDryRun === true && request.ignoresLocks === true);
+  if (locks.size > 0 && !passesLocks) return { type: 'locked', deployments: [...locks] };
+  // An unchanged app stays in its deployment. If that deployment is cancelled, the app continues in the new one.
+  const continuing = ({ id }: AppChange): Deployment | undefined => {
+    const lock = books.lockOf(id);
+    return lock === undefined || locks.has(lock) ? undefined : books.deployments.get(lock);
+  };
+  const change = { ...request, apps: request.apps.filter((app) => continuing(app) === undefined) };
+  const running = request.apps.map(continuing).find((deployment) => deployment !== undefined);
+
+  const groups = changedGroups(context, change);
+  const idClash = findIdClash(books, change.apps, groups);
+  if (idClash !== undefined) return refuse(422, idClash);
+  const depths = depthsOf(context, change, groups);
+  if (typeof depths === 'string') return refuse(422, depths);
+  // Assigning service ports takes them, so a dry run ends here.
+  if (request.isDryRun === true)
+    return { type: 'planned', steps: deploymentStepsOf(predictOutcomes(context, change), depths) };
+  const specs = allocateServicePorts(context, change);
+  if (typeof specs === 'string') return refuse(422, specs);
+
+  const rollouts = new Map(change.apps.map(({ id }) => [id, books.rolloutOf(id)]));
+  for (const id of locks) {
+    const deployment = books.deployments.get(id);
+    if (deployment !== undefined) cancelDeployment(context, deployment);
+  }
+  return applyPlan(context, change, by, { specs, groups, depths, running, rollouts });
+}
+
+/** The deployments that hold an app which the request changes. */
+function conflictsOf(context: ServicesContext, { apps }: AppsChange): Set<string> {
+  const { books } = context;
+  const changed = apps.filter((app) => books.lockOf(app.id) !== undefined && !isUnchanged(context, app));
+  return new Set(changed.flatMap(({ id }) => books.lockOf(id) ?? []));
+}
+
+function isUnchanged({ books, options }: ServicesContext, { id, spec, restarts }: AppChange): boolean {
+  const before = books.apps.get(id);
+  if (before === undefined || before.isDeleting) return spec === null;
+  if (spec === null || restarts === true) return false;
+  // A service port that the request leaves open keeps its number.
+  return isDeepEqual(before.spec, options.giveServicePorts(spec, before.spec, new Set(), options.random));
+}
+
+function predictOutcomes(context: ServicesContext, { apps }: AppsChange): readonly AppChangeOutcome[] {
+  const { books, options } = context;
+  // No stored configuration has this name, which is all that the prediction needs of a new version.
+  const version = 'dry-run';
+  return apps
+    .filter((app) => !isUnchanged(context, app))
+    .map(({ id: appId, spec: requested, restarts = false, restores }) => {
+      const appEntry = books.book(appId);
+      const withPorts = requested && options.giveServicePorts(requested, appEntry?.app.spec, new Set(), options.random);
+      const spec = isRejection(withPorts) ? requested : withPorts;
+      return predictOutcome(appEntry, { appId, spec, restarts, restores, version, previous: appEntry?.rollout });
+    });
+}
+
+/**
+ * Returns an error if the change would turn an app into a pod or vice versa. They share one id space, and clients of
+ * one kind could not read the other's history.
+ */
+function clashOf({ books }: ServicesContext, { id, spec }: AppChange): string | undefined {
+  const before = books.apps.get(id);
+  if (before === undefined || spec === null || (before.spec.pod === undefined) === (spec.pod === undefined))
+    return undefined;
+  const kind = before.spec.pod === undefined ? 'an app' : 'a pod';
+  return `${id} is ${kind}: ${before.isDeleting ? 'wait until it is gone' : 'delete it first'}, or take another id`;
+}
+
+function refuse(status: 409 | 422, message: string): AppChangeResult {
+  return { type: 'refused', status, message };
+}
+
+function applyPlan(context: ServicesContext, change: AppsChange, by: ChangeNote, plan: Plan): AppChangeResult {
+  const { specs, groups, depths, running, rollouts } = plan;
+  const version = context.newVersion();
+  const id = context.options.uuid();
+  const originalGroups = putGroups(context, groups, version);
+  const original: Record<string, App | null> = {};
+  const outcomes: AppChangeOutcome[] = [];
+  for (const { id: appId, restarts = false, restores } of change.apps) {
+    const before = context.books.apps.get(appId);
+    const spec = specs.get(appId) ?? null;
+    const previous = rollouts.get(appId);
+    const outcome = changeApp(context, { appId, spec, restarts, restores, version, by, deploymentId: id, previous });
+    if (outcome === undefined) continue;
+    original[appId] = before ?? null;
+    outcomes.push(outcome);
+  }
+  if (groups.size > 0 || change.apps.some(({ spec }) => spec === null)) trimArchive(context);
+  // The client of a repeated request waits for the deployment in its answer, so that must not be an empty one.
+  if (outcomes.length === 0 && running !== undefined)
+    return { type: 'deployed', deploymentId: running.id, version: running.version };
+  const steps = deploymentStepsOf(outcomes, depths);
+  const affectedApps = outcomes.map(({ appId }) => appId);
+  publishEvent(context, 'group_change_success', { groupId: groupOf(change), version });
+  beginDeployment(context, { id, version, affectedApps, steps, step: 0, original, originalGroups });
+  return { type: 'deployed', deploymentId: id, version };
+}
+
+/** Returns the deepest group that contains every app and group of the request. */
+function groupOf({ apps, groups = [] }: AppsChange): string {
+  const [first = '/', ...others] = [...apps, ...groups].map(({ id }) => id.split('/').slice(0, -1));
+  if (typeof first === 'string') return first;
+  const length = first.findIndex((part, i) => others.some((other) => other[i] !== part));
+  return (length === -1 ? first : first.slice(0, length)).join('/') || '/';
+}
+
+/* ---------------------------------------------------------------- groups, dependencies, ports */
+
+function changedGroups({ books }: ServicesContext, change: AppsChange): ReadonlyMap<string, Group | null> {
+  return new Map(
+    (change.groups ?? []).map((group) => {
+      const version = books.groups.get(group.id)?.version ?? '';
+      return [group.id, 'isGone' in group ? null : { ...group, version }] as const;
+    }),
+  );
+}
+
+/** Applies the group changes and returns the previous settings. */
+function putGroups(
+  context: ServicesContext,
+  groups: ReadonlyMap<string, Group | null>,
+  version: string,
+): Deployment['originalGroups'] {
+  const { books, outbox } = context;
+  const replaced: Record<string, OriginalGroup> = {};
+  for (const [id, wanted] of groups) {
+    const before = books.groups.get(id);
+    const group = wanted && { ...wanted, version, createdAt: before === undefined ? version : before.createdAt };
+    if (before !== undefined && isDeepEqual(group, { ...before, version })) continue;
+    if (before !== undefined) archiveGroup(context, before, version);
+    if (before !== undefined || group !== null) replaced[id] = { before, isDeleted: group === null };
+    if (group === null) {
+      books.groups.delete(id);
+      outbox.remove({ kind: 'group', id });
+    } else {
+      books.groups.set(id, group);
+      outbox.put({ kind: 'group', group });
+    }
+  }
+  return Object.keys(replaced).length > 0 ? replaced : undefined;
+}
+
+/** Returns each app's dependency depth, or an error message. */
+function depthsOf(
+  { books }: ServicesContext,
+  { apps }: AppsChange,
+  groups: ReadonlyMap<string, Group | null>,
+): ReadonlyMap<string, number> | string {
+  const changed = new Map(apps.map(({ id, spec }) => [id, spec]));
+  const needs = new DependencyResolver({
+    spec: (id) => (changed.has(id) ? (changed.get(id) ?? undefined) : books.apps.get(id)?.spec),
+    appIds: () => new Set([...books.apps.keys(), ...changed.keys()]),
+    group: (id) => (groups.has(id) ? (groups.get(id) ?? undefined) : books.groups.get(id)),
+  });
+  const depths = new Map<string, number>();
+  for (const { id } of apps) {
+    const depth = needs.depthOf(id);
+    if (typeof depth === 'string') return depth;
+    depths.set(id, depth);
+  }
+  return depths;
+}
+
+/** Returns each app's spec with service ports assigned. On failure, allocates no port and returns an error message. */
+function allocateServicePorts(
+  { books, options }: ServicesContext,
+  { apps }: AppsChange,
+): ReadonlyMap<string, AppSpec | null> | string {
+  const specs = new Map<string, AppSpec | null>();
+  const { servicePorts } = books;
+  // The ports of an app that is being deleted have already been released.
+  const owned = apps.flatMap(({ id }) => books.apps.get(id) ?? []).filter(({ isDeleting }) => !isDeleting);
+  for (const { spec } of owned) servicePorts.remove(spec);
+  // An app must not draw a port that a later app of the request has or names.
+  const claimsOf = ({ id, spec }: AppChange) => (spec === null ? [] : [spec, books.apps.get(id)?.spec ?? []].flat());
+  const claimed = new ServicePorts();
+  for (const claim of apps.flatMap(claimsOf)) claimed.add(claim);
+  const taken = { has: (port: number) => servicePorts.taken.has(port) || claimed.taken.has(port) };
+  let problem: string | undefined;
+  for (const app of apps) {
+    const { id, spec } = app;
+    for (const claim of claimsOf(app)) claimed.remove(claim);
+    const given = spec && options.giveServicePorts(spec, books.apps.get(id)?.spec, taken, options.random);
+    if (isRejection(given)) {
+      problem = given.message;
+      break;
+    }
+    specs.set(id, given);
+    withSpec(given, (it) => servicePorts.add(it));
+  }
+  if (problem === undefined) return specs;
+  for (const spec of specs.values()) withSpec(spec, (it) => servicePorts.remove(it));
+  for (const { spec } of owned) servicePorts.add(spec);
+  return problem;
+}
+
+function withSpec(spec: AppSpec | null | undefined, run: (spec: AppSpec) => void): void {
+  if (spec !== null && spec !== undefined) run(spec);
+}

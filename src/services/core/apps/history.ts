@@ -1,0 +1,47 @@
+/** Version history of apps: the 50 newest previous versions, plus any that tasks still use. */
+
+import type { ServicesContext } from '../context.js';
+import type { App } from '../model.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { lastHealthyOf } from './releases.js';
+
+export const MAX_PREVIOUS_VERSIONS = 50;
+
+/**
+ * Creates an app or replaces its current version, which moves into the history. The caller stores the app with its
+ * rollout.
+ */
+export function putApp(context: ServicesContext, app: App): AppEntry {
+  const { books, outbox } = context;
+  const before = books.book(app.spec.id);
+  if (before !== undefined && before.app.version !== app.version) {
+    before.older = withoutOldest([before.app, ...before.older], before);
+    outbox.put({ kind: 'versions', appId: app.spec.id, versions: before.older });
+  }
+  context.changed.add(app.spec.id);
+  return books.setApp(app);
+}
+
+/** Records that the current configuration has been healthy, in every version that has it. */
+export function markHealthy(context: ServicesContext, appEntry: AppEntry): void {
+  const { lastConfigChangeAt, spec } = appEntry.app;
+  const needsMark = (app: App): boolean => app.isUnproven === true && app.lastConfigChangeAt === lastConfigChangeAt;
+  if (appEntry.older.some(needsMark)) {
+    appEntry.older = appEntry.older.map((app) => (needsMark(app) ? { ...app, isUnproven: false } : app));
+    context.outbox.put({ kind: 'versions', appId: spec.id, versions: appEntry.older });
+  }
+  storeApp(context, context.books.setApp({ ...appEntry.app, isUnproven: false }));
+}
+
+/** Stores the app with everything about it that a successor needs. */
+export function storeApp(context: ServicesContext, { app, endedTasks, lastFailure, rollout }: AppEntry): void {
+  context.outbox.put({ kind: 'app', app, rollout, endedTasks, lastFailure });
+}
+
+/** Trims the history, but keeps the last version of each configuration that has tasks or is a rollback target. */
+function withoutOldest(versions: readonly App[], { census, rollout }: AppEntry): readonly App[] {
+  const needed = new Set([...census.versions(), rollout?.from, lastHealthyOf(versions)?.lastConfigChangeAt]);
+  return versions.filter(
+    ({ lastConfigChangeAt }, at) => needed.delete(lastConfigChangeAt) || at < MAX_PREVIOUS_VERSIONS,
+  );
+}

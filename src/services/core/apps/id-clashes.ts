@@ -1,0 +1,63 @@
+/**
+ * Ids that cannot exist together. An id is that of an app or that of a group, as in Marathon, because dependencies and paths could not tell the two
+ * apart. Two apps cannot have the same DNS name, because the clients of one would reach the other.
+ */
+import { parentOf } from '../../spec/app-id.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { dnsLabelOf } from '../../spec/dns-label.js';
+import type { App, Group } from '../model.js';
+import type { AppChange } from '../protocol.js';
+import type { ServicesState } from '../state/services-state.js';
+import { groupsAbove } from './dependencies.js';
+
+/**
+ * Returns an error if a new app or group id conflicts with another. `groups` holds the changed groups; null means
+ * deleted. Conflicts that are already stored are ignored, so those apps can still be changed.
+ */
+export function findIdClash(
+  books: Pick<ServicesState, 'apps' | 'groups'>,
+  apps: readonly AppChange[],
+  groups: ReadonlyMap<string, Group | null>,
+): string | undefined {
+  const specs = new Map(apps.map(({ id, spec }) => [id, spec]));
+  const wasApp = (id: string) => books.apps.get(id)?.isDeleting === false;
+  const isApp = (id: string) => (specs.has(id) ? specs.get(id) !== null : wasApp(id));
+  const newApps = new Set([...specs.keys()].filter((id) => isApp(id) && !wasApp(id)));
+  const newGroups = [...groups.keys()].filter((id) => groups.get(id) !== null && !books.groups.has(id));
+
+  for (const id of [...newApps, ...newGroups]) {
+    const app = groupsAbove(newApps.has(id) ? id : `${id}/`).find(isApp);
+    if (app !== undefined) return `${app} is an app or a pod, which no group can be: take another id for ${id}`;
+  }
+  if (newApps.size === 0) return undefined;
+
+  const newAppAt = (id: string): string | undefined => {
+    for (let at = id; at !== '/'; at = parentOf(at)) if (newApps.has(at)) return at;
+    return undefined;
+  };
+  let taken: string | undefined;
+  for (const id of books.apps.keys()) if (isApp(id)) taken ??= newAppAt(parentOf(id));
+  for (const id of books.groups.keys()) if (groups.get(id) !== null) taken ??= newAppAt(id);
+  if (taken !== undefined)
+    return `${taken} is a group, which no app or pod can be: take another id, or delete the group first`;
+
+  const created = [...newApps].flatMap((id) => specs.get(id) ?? []);
+  return findDnsClash(created, books.apps.values(), isApp);
+}
+
+/** The message names the other app only if it has the same role, because the caller may not be allowed to see it. */
+function findDnsClash(
+  created: readonly AppSpec[],
+  stored: Iterable<App>,
+  isApp: (id: string) => boolean,
+): string | undefined {
+  const byLabel = new Map(created.map((spec) => [dnsLabelOf(spec), spec]));
+  for (const other of [...created, ...Array.from(stored, ({ spec }) => spec)]) {
+    const label = dnsLabelOf(other);
+    const spec = byLabel.get(label);
+    if (spec === undefined || spec.id === other.id || !isApp(other.id)) continue;
+    const owner = other.role === spec.role ? other.id : 'an app of another role';
+    return `cannot create ${spec.id}: its DNS name ${label}.marathon.mesos belongs to ${owner}. Choose another id`;
+  }
+  return undefined;
+}

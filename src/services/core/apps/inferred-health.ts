@@ -1,0 +1,37 @@
+/** Earlier releases did not store which versions of an app had been healthy. This module infers it from the history and the rollout. */
+
+import type { ServicesContext } from '../context.js';
+import { hasRolloutEnded } from '../rollouts/rollouts.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { storeApp } from './history.js';
+import { lastHealthyOf, withInferredHealth } from './releases.js';
+
+/** Call it once all records are loaded. */
+export function inferHealth(context: ServicesContext): void {
+  for (const appId of context.books.apps.keys()) {
+    const appEntry = context.books.book(appId);
+    if (appEntry !== undefined) inferHealthOf(context, appEntry);
+  }
+}
+
+function inferHealthOf(context: ServicesContext, appEntry: AppEntry): void {
+  const stored = [appEntry.app, ...appEntry.older];
+  if (stored.every(({ isUnproven }) => isUnproven !== undefined)) return;
+  const versions = withInferredHealth(stored, appEntry.rollout);
+  const [app = appEntry.app, ...older] = versions;
+  context.books.setApp(app);
+  const hasNewMarks = older.some(
+    ({ isUnproven }, at) => isUnproven === true && appEntry.older[at]?.isUnproven !== true,
+  );
+  appEntry.older = older;
+  // The rollout is part of the evidence, and it is deleted when it completes.
+  if (hasNewMarks) context.outbox.put({ kind: 'versions', appId: app.spec.id, versions: older });
+
+  // Earlier releases could make a version that had been rolled back the target of the next rollback.
+  const { rollout } = appEntry;
+  if (rollout?.from === undefined || rollout.state === 'returning' || hasRolloutEnded(rollout)) return;
+  const healthy = lastHealthyOf(versions);
+  if (healthy === undefined || appEntry.appOf(rollout.from)?.isUnproven !== true) return;
+  appEntry.rollout = { ...rollout, from: healthy.lastConfigChangeAt };
+  storeApp(context, appEntry);
+}

@@ -1,0 +1,42 @@
+/** Chooses the version that a rollback restores. `versions` are those of one app, newest first, including the current one. Pure. */
+import { validateApp } from '../../spec/app-rules.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { App, Rollout } from '../model.js';
+import { isDeepEqual } from './configuration.js';
+
+/**
+ * Sets `isUnproven` in the versions that an earlier release stored. A configuration is unproven if it is newer than the one that the rollout replaces,
+ * or if the app later returned to an older configuration, which was possible only while the update was incomplete.
+ */
+export function withInferredHealth(versions: readonly App[], rollout: Rollout | undefined): readonly App[] {
+  // Configurations are named by their time. Without a rollout, the current one is the newest that can have been healthy.
+  let limit = rollout === undefined ? undefined : (rollout.from ?? '');
+  const unproven = new Set<string>();
+  for (const { lastConfigChangeAt } of versions)
+    if (limit !== undefined && lastConfigChangeAt > limit) unproven.add(lastConfigChangeAt);
+    else limit = lastConfigChangeAt;
+  return versions.map((app) =>
+    app.isUnproven === undefined ? { ...app, isUnproven: unproven.has(app.lastConfigChangeAt) } : app,
+  );
+}
+
+export function lastHealthyOf(versions: readonly App[]): App | undefined {
+  return versions.find(({ isUnproven }) => isUnproven !== true);
+}
+
+/**
+ * The newest healthy version that differs from the current one in more than its instance count. An app that stays without instances has no
+ * healthy versions, so any earlier release will do for it.
+ */
+export function previousReleaseOf([current, ...older]: readonly App[]): App | undefined {
+  const releases = older.filter(
+    ({ spec }) => !isDeepEqual({ ...spec, instances: 0 }, { ...current?.spec, instances: 0 }),
+  );
+  return lastHealthyOf(releases) ?? (current?.spec.instances === 0 ? releases[0] : undefined);
+}
+
+/** An older definition with the current instance count. It keeps its own count if it does not allow that many, as a single-instance app does not. */
+export function withInstances(spec: AppSpec, instances: number): AppSpec {
+  const scaled = { ...spec, instances };
+  return validateApp(scaled, [spec.role]).some(({ at }) => at[0] === 'instances') ? spec : scaled;
+}

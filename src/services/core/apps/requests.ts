@@ -1,0 +1,148 @@
+/** Handles one change request. The response is sent after the change is stored. */
+
+import { unreachable } from '../../../base/assert.js';
+import type { ServicesContext } from '../context.js';
+import { stopInstance } from '../instances/instances.js';
+import type { ChangeNote, Instance, Reservation } from '../model.js';
+import type { AppChange, AppChangeResult, ServicesChange } from '../protocol.js';
+import { cancelDeployment } from '../rollouts/deployments.js';
+import { beginRollback, isRolloutHalted, setRollout } from '../rollouts/rollouts.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { isReservationRetained } from '../state/reservation-index.js';
+import { releaseReservation } from '../volumes/reservations.js';
+import { changeApps } from './changes.js';
+import { lastHealthyOf, withInstances } from './releases.js';
+import { revertedAppsOf, revertedGroupsOf } from './revert.js';
+
+export function handleChangeRequest(context: ServicesContext, change: ServicesChange, by: ChangeNote): AppChangeResult {
+  switch (change.type) {
+    case 'apps':
+      return changeApps(context, change, by);
+    case 'kill':
+      return killInstances(context, change, by);
+    case 'cancel':
+      return cancel(context, change.deploymentId, change.force, by);
+    case 'reset-delay':
+      return resetDelay(context, change.appId);
+    case 'rollout':
+      return controlRollout(context, change.appId, change.action, by);
+    default:
+      return unreachable(change);
+  }
+}
+
+function killInstances(
+  context: ServicesContext,
+  change: Extract<ServicesChange, { readonly type: 'kill' }>,
+  by: ChangeNote,
+): AppChangeResult {
+  const { books } = context;
+  const instances: Instance[] = [];
+  const wiped: Reservation[] = [];
+  for (const id of new Set(change.instances)) {
+    const instance = books.instance(id);
+    const reservation = change.wipe ? books.reservations.get(id) : undefined;
+    if (instance === undefined && reservation === undefined) return { type: 'unknown', what: id };
+    if (instance !== undefined) instances.push(instance);
+    if (reservation !== undefined) wiped.push(reservation);
+  }
+  let answer: AppChangeResult = { type: 'done' };
+  if (change.scale) {
+    answer = changeApps(context, { type: 'apps', apps: scaleDownChanges(context, instances), force: change.force }, by);
+    if (answer.type !== 'deployed') return answer;
+  }
+  for (const reservation of wiped) releaseReservation(context, reservation);
+  for (const { id, appId } of instances) {
+    const [appEntry, instance] = [books.book(appId), books.instance(id)];
+    if (appEntry !== undefined && instance !== undefined) stopInstance(context, appEntry, instance, 0);
+  }
+  return answer;
+}
+
+function scaleDownChanges({ books }: ServicesContext, instances: readonly Instance[]): readonly AppChange[] {
+  const fewer = new Map<string, number>();
+  for (const { appId, phase } of instances) if (phase !== 'stopping') fewer.set(appId, (fewer.get(appId) ?? 0) + 1);
+  return [...fewer].flatMap(([id, count]) => {
+    const app = books.apps.get(id);
+    if (app === undefined) return [];
+    const spec = { ...app.spec, instances: Math.max(0, app.spec.instances - count) };
+    return [{ id, spec, basedOn: app.version }];
+  });
+}
+
+function cancel(context: ServicesContext, deploymentId: string, force: boolean, by: ChangeNote): AppChangeResult {
+  const { books } = context;
+  const deployment = books.deployments.get(deploymentId);
+  if (deployment === undefined) return { type: 'unknown', what: deploymentId };
+  if (force) {
+    cancelDeployment(context, deployment);
+    return { type: 'done' };
+  }
+  const apps = revertedAppsOf(books, deployment);
+  // Rolling back would delete a new app whose first instances may already have written data.
+  const withData = apps.find(({ id, spec }) => spec === null && books.reservations.of(id).some(isReservationRetained));
+  if (withData !== undefined) {
+    const message = `going back would delete ${withData.id} with the data in its persistent volumes: delete the app, or end the deployment with force=true`;
+    return { type: 'refused', status: 409, message };
+  }
+  const groups = revertedGroupsOf(books, deployment);
+  return changeApps(context, { type: 'apps', apps, groups, force: true }, by, deploymentId);
+}
+
+function resetDelay(context: ServicesContext, appId: string): AppChangeResult {
+  const appEntry = context.books.book(appId);
+  if (appEntry === undefined) return { type: 'unknown', what: appId };
+  appEntry.delays.reset();
+  appEntry.revision++;
+  context.changed.add(appId);
+  return { type: 'done' };
+}
+
+type Action = Extract<ServicesChange, { readonly type: 'rollout' }>['action'];
+
+function controlRollout(context: ServicesContext, appId: string, action: Action, by: ChangeNote): AppChangeResult {
+  const appEntry = context.books.book(appId);
+  if (appEntry === undefined) return { type: 'unknown', what: appId };
+  const { rollout } = appEntry;
+  const state = rollout?.state;
+  const refusal = { type: 'refused', status: 409, message: `${appId} has no rollout to ${action}` } as const;
+  if (rollout === undefined) return refusal;
+  if (isRolloutHalted(rollout) && (action === 'resume' || action === 'abort'))
+    return redeploy(context, appEntry, action, by);
+  const progressAt = context.now.unixMs;
+  if (action === 'promote' && state === 'awaiting')
+    setRollout(context, appEntry, { ...rollout, state: 'rolling', isPromoted: true, progressAt });
+  else if (action === 'pause' && (state === 'rolling' || state === 'awaiting'))
+    setRollout(context, appEntry, { ...rollout, state: 'paused', pausedFrom: state });
+  else if (action === 'resume' && state === 'paused') {
+    const { pausedFrom = 'rolling', reason: _, ...rest } = rollout;
+    appEntry.delays.reset();
+    setRollout(context, appEntry, { ...rest, state: pausedFrom, progressAt });
+  } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
+  else if (!beginRollback(context, appEntry, rollout, 'aborted', by.principal)) return refuseAbort(appId);
+  return { type: 'done' };
+}
+
+/** A halted rollout has no deployment any more, so a new one finishes it or takes it back. */
+function redeploy(
+  context: ServicesContext,
+  { app, older }: AppEntry,
+  action: 'resume' | 'abort',
+  by: ChangeNote,
+): AppChangeResult {
+  const { id, instances } = app.spec;
+  const target = action === 'resume' ? app : lastHealthyOf([app, ...older]);
+  if (target === undefined || (action === 'abort' && target === app)) return refuseAbort(id);
+  const change = {
+    id,
+    spec: withInstances(target.spec, instances),
+    basedOn: app.version,
+    restores: target.lastConfigChangeAt,
+  };
+  return changeApps(context, { type: 'apps', apps: [change], force: false }, by);
+}
+
+function refuseAbort(appId: string): AppChangeResult {
+  const message = `cannot abort the change of ${appId}: it replaces no healthy version. Scale the app, deploy another version or delete it`;
+  return { type: 'refused', status: 409, message };
+}

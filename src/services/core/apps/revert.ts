@@ -1,0 +1,24 @@
+/**
+ * Computes the change that rolls back a running deployment. The HTTP layer authorizes it, and the core applies it.
+ * Pure.
+ */
+import type { Deployment } from '../model.js';
+import type { AppChange, GroupChange } from '../protocol.js';
+import type { ServicesView } from '../view.js';
+
+export function revertedAppsOf({ apps }: Pick<ServicesView, 'apps'>, { original }: Deployment): readonly AppChange[] {
+  return Object.entries(original).map(([id, before]) => {
+    const spec = before === null || before.isDeleting ? null : before.spec;
+    return { id, spec, basedOn: apps.get(id)?.version ?? null, restores: before?.lastConfigChangeAt };
+  });
+}
+
+/** A deployment does not lock groups, so a group that a later request has changed keeps its settings. */
+export function revertedGroupsOf(
+  { groups }: Pick<ServicesView, 'groups'>,
+  { originalGroups = {}, version }: Deployment,
+): readonly GroupChange[] {
+  return Object.entries(originalGroups)
+    .filter(([id, { isDeleted }]) => groups.get(id)?.version === (isDeleted ? undefined : version))
+    .map(([id, { before }]) => before ?? { id, isGone: true });
+}

@@ -1,0 +1,29 @@
+/** Applies settings that change in place to the timers that are already running. Otherwise a corrected value would affect only later events. */
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { ServicesContext } from '../context.js';
+import { updateReadiness } from '../health/health.js';
+import { watchUnreachable } from '../instances/status-updates.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { isDeepEqual } from './configuration.js';
+
+export function applyTimerSettings(context: ServicesContext, appEntry: AppEntry): void {
+  const { spec, lastConfigChangeAt } = appEntry.app;
+  const before = appEntry.timerSettings;
+  if (before === spec) return;
+  appEntry.timerSettings = spec;
+  if (!isDeepEqual(backOffOf(before), backOffOf(spec))) appEntry.delays.reset();
+  if (!isDeepEqual(before.unreachableStrategy, spec.unreachableStrategy))
+    for (const instance of [...appEntry.instances.values()])
+      if (instance.phase === 'unreachable' || instance.phase === 'replaced')
+        watchUnreachable(context, appEntry, instance);
+  if (before.rollout?.minHealthySeconds === spec.rollout?.minHealthySeconds) return;
+  for (const instance of [...appEntry.census.of(lastConfigChangeAt).up.values()]) {
+    if (!context.hasInstanceTimer(instance.id)) continue;
+    context.cancelInstanceTimer(instance.id);
+    updateReadiness(context, appEntry, instance);
+  }
+}
+
+function backOffOf({ backoffSeconds, backoffFactor, maxLaunchDelaySeconds }: AppSpec): readonly number[] {
+  return [backoffSeconds, backoffFactor, maxLaunchDelaySeconds];
+}

@@ -1,0 +1,42 @@
+/** Marathon's events about individual health checks. Marathon publishes none of them for pods. */
+import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
+import { writeHealthCheck } from '../../spec/write-app.js';
+import { isDeepEqual } from '../apps/configuration.js';
+import type { ServicesContext } from '../context.js';
+import type { App } from '../model.js';
+import { publishEvent } from './publish.js';
+
+/** Marathon registers the checks again for each version of an app, so unchanged checks are published as added, too. */
+export function publishCheckChanges(context: ServicesContext, before: App | undefined, after: App): void {
+  if (after.spec.pod !== undefined) return;
+  const appId = after.spec.id;
+  const checks = activeChecksOf(after);
+  for (const old of activeChecksOf(before))
+    if (!checks.some((check) => isDeepEqual(check, old))) publishEvent(context, 'remove_health_check_event', { appId });
+  for (const check of checks)
+    publishEvent(context, 'add_health_check_event', {
+      appId,
+      version: after.version,
+      healthCheck: writeHealthCheck(check),
+    });
+}
+
+export function publishFailedCheck(
+  context: ServicesContext,
+  spec: AppSpec,
+  instanceId: string,
+  check: HealthCheck,
+): void {
+  // The settings of an image's HEALTHCHECK are known only to the agent.
+  if (spec.pod !== undefined || !spec.healthChecks.includes(check)) return;
+  // In this event, Marathon's `taskId` holds the instance id.
+  publishEvent(context, 'failed_health_check_event', {
+    appId: spec.id,
+    taskId: instanceId,
+    healthCheck: writeHealthCheck(check),
+  });
+}
+
+function activeChecksOf(app: App | undefined): readonly HealthCheck[] {
+  return app === undefined || app.isDeleting ? [] : app.spec.healthChecks;
+}

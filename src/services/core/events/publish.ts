@@ -1,0 +1,75 @@
+/** Publishes events to the event streams, with Marathon's names and fields. Rollout events are a mesoctl extension. */
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { ServicesContext } from '../context.js';
+import type { Deployment, Instance, Rollout } from '../model.js';
+import type { PublishedEvent } from '../protocol.js';
+import { marathonConditionOf } from './condition.js';
+import { isPodIn, writeStep } from './pod-actions.js';
+
+type Body = Readonly<Record<string, unknown>>;
+
+/** An event whose body names an app in `appId` or `runSpecId` goes to the readers who may see that app. */
+export function publishEvent(context: ServicesContext, type: string, body: Body, isOurs = false): void {
+  const spec = context.books.apps.get(String(body.appId ?? body.runSpecId))?.spec;
+  publish(context, { isOurs, type, body, subjects: spec && [spec] });
+}
+
+function publish(context: ServicesContext, event: Omit<PublishedEvent, 'at'>): void {
+  context.outbox.push({ type: 'afterPersist', kind: 'tell', event: { ...event, at: context.now.unixMs } });
+}
+
+/** Publishes `instance_changed_event`. Pass `condition` for a terminal condition, which no phase represents. */
+export function publishInstanceChange(
+  context: ServicesContext,
+  instance: Instance,
+  condition: string = marathonConditionOf(instance),
+): void {
+  const { id, appId, version, place } = instance;
+  publishEvent(context, 'instance_changed_event', {
+    instanceId: id,
+    condition,
+    runSpecId: appId,
+    agentId: place?.agentId ?? null,
+    host: place?.host ?? null,
+    runSpecVersion: version,
+  });
+}
+
+export function publishStatusUpdate(context: ServicesContext, instance: Instance, status: mesos.TaskStatus): void {
+  const { appId, version, place } = instance;
+  publishEvent(context, 'status_update_event', {
+    slaveId: status.agent_id?.value ?? place?.agentId ?? '',
+    taskId: status.task_id.value,
+    taskStatus: status.state,
+    message: status.message ?? '',
+    appId,
+    host: place?.host ?? '',
+    ipAddresses: instance.task?.addresses ?? [],
+    ports: (place?.ports ?? []).filter((port) => port !== null),
+    version,
+  });
+}
+
+interface AboutDeployment {
+  readonly step?: Deployment['steps'][number];
+  readonly reason?: string;
+}
+
+export function publishDeploymentEvent(
+  context: ServicesContext,
+  type: string,
+  deployment: Deployment,
+  { step, ...more }: AboutDeployment = {},
+): void {
+  const { id, version, steps } = deployment;
+  const isPod = isPodIn(context.books, deployment);
+  const plan = { id, steps: steps.map((one) => writeStep(one, isPod)), version, original: {}, target: {} };
+  const body = { id, plan, ...(step === undefined ? {} : { currentStep: writeStep(step, isPod) }), ...more };
+  const specs = deployment.affectedApps.map((app) => (context.books.apps.get(app) ?? deployment.original[app])?.spec);
+  const subjects = specs.filter((spec) => spec !== undefined);
+  publish(context, { isOurs: false, type, body, subjects: subjects.length === specs.length ? subjects : undefined });
+}
+
+export function publishRolloutChange(context: ServicesContext, rollout: Rollout): void {
+  publishEvent(context, 'rollout_changed_event', { ...rollout }, true);
+}

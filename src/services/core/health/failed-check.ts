@@ -1,0 +1,21 @@
+/** Says which check keeps a running instance from being ready. The problem list, `why` and the app pages all use it. Pure. */
+import type { Instance } from '../model.js';
+
+export interface FailedCheck {
+  readonly kind: 'health' | 'readiness';
+  /** The last result, such as `status 404`. */
+  readonly cause: string;
+}
+
+/** Undefined if no check has reported a failure, or if each has passed since. */
+export function failedCheckOf({ health, readiness }: Pick<Instance, 'health' | 'readiness'>): FailedCheck | undefined {
+  const cause = health.find(({ isAlive, lastFailureCause }) => !isAlive && lastFailureCause)?.lastFailureCause;
+  if (cause !== undefined) return { kind: 'health', cause };
+  return readiness?.cause === undefined ? undefined : { kind: 'readiness', cause: readiness.cause };
+}
+
+/** Formats the cause of a failing check, such as `status 404` or `status 404 (readiness check)`. */
+export function failedCheckCauseOf(instance: Pick<Instance, 'health' | 'readiness'>): string | undefined {
+  const failed = failedCheckOf(instance);
+  return failed?.kind === 'readiness' ? `${failed.cause} (readiness check)` : failed?.cause;
+}

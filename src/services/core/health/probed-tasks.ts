@@ -1,0 +1,147 @@
+/**
+ * Tracks the instances that the scheduler probes, and guards against mass kills: when most instances that were healthy fail at once, the likely
+ * cause is the scheduler's own network.
+ *
+ * In a large cluster every failure counts. In a small one only probes without an HTTP response count, because a response proves that the task
+ * is reachable. The tasks may really be hung, so the guard lets one of them restart as a trial, and the next one when a new task has passed.
+ *
+ * After a takeover the first results come from the apps with the shortest intervals. A kill waits while the missing results could trip the guard.
+ */
+import { appIdOf } from '../instances/instance-id.js';
+import type { Instance } from '../model.js';
+
+const LARGE_INSTANCES = 20;
+const LARGE_APPS = 3;
+const FIRST_TRIAL_AFTER_MS = 5 * 60_000;
+/** The app of the trial may be broken or deleted, so that no new task ever passes. */
+const NEXT_TRIAL_AFTER_MS = 30 * 60_000;
+/** Enough for agents to re-register and for a first probe to time out. */
+const MAX_WAIT_FOR_RESULTS_MS = 60_000;
+
+export type ProbeOutcome = 'passed' | 'failed' | 'unanswered';
+
+export class ProbedTasks {
+  readonly #probed = new Set<string>();
+  /** Probed instances that are or were healthy. The next four sets are subsets of it. */
+  readonly #wasGood = new Set<string>();
+  /** The value is the id of the instance's agent. */
+  readonly #failing = new Map<string, string>();
+  readonly #unanswered = new Set<string>();
+  /** Instances that were ready before a takeover and have never answered this process. */
+  readonly #neverReached = new Set<string>();
+  /** Instances that were ready before a takeover and have no result yet. */
+  readonly #pending = new Set<string>();
+  #waitUntilMs: number | undefined;
+  /** The size of `#wasGood`, by app. */
+  readonly #apps = new Map<string, number>();
+  /** The size of `#failing`, by agent. */
+  readonly #failingAgents = new Map<string, number>();
+  #nextTrialAtMs: number | undefined;
+  /** The app whose restarted instance has not passed yet. */
+  #trialAppId: string | undefined;
+
+  /** Counts an instance that was ready before a takeover, before its first probe. */
+  inherit(instanceId: string): void {
+    this.#wasGood.add(instanceId);
+    this.#pending.add(instanceId);
+    count(this.#apps, appIdOf(instanceId), 1);
+  }
+
+  begin(instanceId: string): void {
+    this.#probed.add(instanceId);
+  }
+
+  /** Stops tracking an instance. Returns whether it was being probed. */
+  end(instanceId: string): boolean {
+    this.#clearFailure(instanceId);
+    for (const set of [this.#unanswered, this.#neverReached, this.#pending]) set.delete(instanceId);
+    if (this.#wasGood.delete(instanceId)) count(this.#apps, appIdOf(instanceId), -1);
+    this.#resetIfRecovered();
+    return this.#probed.delete(instanceId);
+  }
+
+  record({ id, hasBeenReady, place }: Instance, outcome: ProbeOutcome): void {
+    if (this.#pending.delete(id)) this.#neverReached.add(id);
+    if (!this.#wasGood.has(id)) {
+      if (outcome !== 'passed' && hasBeenReady !== true) return;
+      this.#wasGood.add(id);
+      this.#neverReached.add(id);
+      count(this.#apps, appIdOf(id), 1);
+      if (outcome === 'passed' && hasBeenReady !== true && this.#trialAppId !== undefined) {
+        this.#trialAppId = undefined;
+        this.#nextTrialAtMs = 0;
+      }
+    }
+    if (outcome === 'passed') this.#clearFailure(id);
+    else this.#addFailure(id, place?.agentId ?? '');
+    if (outcome === 'unanswered') this.#unanswered.add(id);
+    else for (const set of [this.#unanswered, this.#neverReached]) set.delete(id);
+    this.#resetIfRecovered();
+  }
+
+  get isCutOff(): boolean {
+    const passing = this.#passing;
+    if (this.#isLarge) return this.#failing.size > passing;
+    if (this.#unanswered.size <= passing) return false;
+    // A single task that stops answering is an ordinary failure.
+    return this.#unanswered.size > 1 || this.#neverReached.size > 0 || this.#trialAppId !== undefined;
+  }
+
+  /** True if all failures are on one agent while other instances pass. That points to the agent rather than to the scheduler's network. */
+  get isConfinedToOneAgent(): boolean {
+    return this.#failingAgents.size === 1 && this.#passing > 0;
+  }
+
+  /** Decides whether an instance that has failed too often may be killed. A true result may begin a trial. `nowMs` is monotonic. */
+  allowKill(instanceId: string, outcome: ProbeOutcome, nowMs: number): boolean {
+    if (outcome === 'failed' && !this.#isLarge) return true;
+    if (!this.isCutOff) return !this.#awaitsResults(nowMs);
+    const appId = appIdOf(instanceId);
+    if (!this.#wasGood.has(instanceId)) return appId === this.#trialAppId;
+    this.#nextTrialAtMs ??= nowMs + FIRST_TRIAL_AFTER_MS;
+    if (nowMs < this.#nextTrialAtMs) return false;
+    this.#trialAppId = appId;
+    this.#nextTrialAtMs = nowMs + NEXT_TRIAL_AFTER_MS;
+    return true;
+  }
+
+  #awaitsResults(nowMs: number): boolean {
+    const failing = this.#isLarge ? this.#failing : this.#unanswered;
+    if (this.#pending.size === 0 || failing.size + this.#pending.size <= this.#passing) return false;
+    this.#waitUntilMs ??= nowMs + MAX_WAIT_FOR_RESULTS_MS;
+    return nowMs < this.#waitUntilMs;
+  }
+
+  get #passing(): number {
+    return this.#wasGood.size - this.#failing.size - this.#pending.size;
+  }
+
+  get #isLarge(): boolean {
+    return this.#wasGood.size >= LARGE_INSTANCES && this.#apps.size >= LARGE_APPS;
+  }
+
+  #resetIfRecovered(): void {
+    if (this.isCutOff) return;
+    this.#nextTrialAtMs = undefined;
+    this.#trialAppId = undefined;
+  }
+
+  #addFailure(instanceId: string, agentId: string): void {
+    if (this.#failing.has(instanceId)) return;
+    this.#failing.set(instanceId, agentId);
+    count(this.#failingAgents, agentId, 1);
+  }
+
+  #clearFailure(instanceId: string): void {
+    const agentId = this.#failing.get(instanceId);
+    if (agentId === undefined) return;
+    this.#failing.delete(instanceId);
+    count(this.#failingAgents, agentId, -1);
+  }
+}
+
+function count(counts: Map<string, number>, key: string, change: number): void {
+  const left = (counts.get(key) ?? 0) + change;
+  if (left === 0) counts.delete(key);
+  else counts.set(key, left);
+}

@@ -1,0 +1,46 @@
+/**
+ * The most recently ended tasks of an app or of a job run. Masters keep ended tasks in memory only, so these records are what locates a task's
+ * sandbox and gives its outcome after a leader change. Pure.
+ */
+import type { TaskState, TaskStatus, TaskStatus_Reason } from '../../../wire/gen/mesos.js';
+import { noticesIn } from '../../../wire/task-notices.js';
+import type { Instance } from '../model.js';
+import { containerTaskIdOf } from './instance-id.js';
+
+export interface EndedTask {
+  readonly taskId: string;
+  readonly agentId: string;
+  readonly state: TaskState;
+  readonly reason?: TaskStatus_Reason | undefined;
+  readonly message?: string | undefined;
+  /** The grace period that expired before the agent sent SIGKILL. */
+  readonly killedAfterGraceSeconds?: number | undefined;
+  /** Time of termination, in Unix ms. */
+  readonly at: number;
+}
+
+/** Together, these limits keep the list at a few kilobytes in the store. */
+const MAX_ENDED_TASKS = 20;
+const MAX_MESSAGE_CHARS = 200;
+
+/** Returns the list with `ended` added, newest first. */
+export function withEndedTasks(known: readonly EndedTask[], ended: readonly EndedTask[]): readonly EndedTask[] {
+  const added = ended.map((task) => ({ ...task, message: task.message?.slice(0, MAX_MESSAGE_CHARS) }));
+  return [...added, ...known].slice(0, MAX_ENDED_TASKS);
+}
+
+/** The tasks of an instance that has ended with `status`: one for an app, one for each container of a pod. */
+export function endedTasksOf(instance: Instance, status: TaskStatus, at: number): readonly EndedTask[] {
+  const { ends, id: instanceId, incarnation, place } = instance;
+  if (place === undefined) return [];
+  const { agentId } = place;
+  const { message, reason, state, task_id } = status;
+  const { killedAfterGraceSeconds } = noticesIn(status.labels);
+  if (ends === undefined)
+    return [{ taskId: task_id.value, agentId, state, reason, message, killedAfterGraceSeconds, at }];
+  return ends.map(({ name, ...end }) => ({
+    ...end,
+    taskId: containerTaskIdOf({ instanceId, incarnation }, name),
+    agentId,
+  }));
+}

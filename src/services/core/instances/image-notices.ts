@@ -1,0 +1,45 @@
+/** Records what only the agent knows about the image of a task. It is stored, because reconciliation does not repeat status labels. Pure. */
+import type { TaskStatus } from '../../../wire/gen/mesos.js';
+import { noticesIn } from '../../../wire/task-notices.js';
+import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
+import type { InstancePlacement } from '../model.js';
+
+/** An image can declare any number of volumes, and each instance stores them. */
+const MAX_VOLUMES = 5;
+const MAX_PATH_LENGTH = 200;
+
+/** Stands for the image's HEALTHCHECK. The agent applies the real command and timing; these values are Docker's defaults. */
+export const IMAGE_CHECK: HealthCheck = {
+  protocol: 'COMMAND',
+  gracePeriodSeconds: 0,
+  intervalSeconds: 30,
+  timeoutSeconds: 30,
+  maxConsecutiveFailures: 3,
+  delaySeconds: 0,
+  ipProtocol: 'IPv4',
+  ignoreHttp1xx: false,
+};
+
+/** Returns the checks whose results an instance has, in order. */
+export function healthChecksOf(
+  spec: AppSpec | undefined,
+  place: InstancePlacement | undefined,
+): readonly HealthCheck[] {
+  const defined = spec?.healthChecks ?? [];
+  return defined.length === 0 && place?.hasImageCheck === true ? [IMAGE_CHECK] : defined;
+}
+
+/** Returns `place` itself if the status adds nothing to it. */
+export function withImageNotices(
+  place: InstancePlacement | undefined,
+  { labels }: TaskStatus,
+): InstancePlacement | undefined {
+  if (place === undefined || place.unbackedVolumes !== undefined) return place;
+  const { unbackedVolumes, usesImageHealthCheck } = noticesIn(labels);
+  if (!usesImageHealthCheck && unbackedVolumes.length === 0) return place;
+  return {
+    ...place,
+    hasImageCheck: usesImageHealthCheck || undefined,
+    unbackedVolumes: unbackedVolumes.slice(0, MAX_VOLUMES).map((path) => path.slice(0, MAX_PATH_LENGTH)),
+  };
+}

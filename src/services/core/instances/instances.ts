@@ -1,0 +1,249 @@
+/**
+ * Instance transitions that the scheduler initiates: queue, place, stop, requeue and remove. Transitions caused by the
+ * agent are in `instances/status-updates.ts`.
+ *
+ * Invariants: an instance is stored before its ACCEPT is sent, and stored as "stopping" before its KILL. Readiness is
+ * stored too. The record is deleted when the last task has terminated.
+ */
+
+import type { AppSpec } from '../../spec/app-spec.js';
+import { graceSecondsOf } from '../../spec/app-traits.js';
+import type { ServicesContext } from '../context.js';
+import { marathonConditionOf } from '../events/condition.js';
+import { publishEvent, publishInstanceChange, publishStatusUpdate } from '../events/publish.js';
+import { delegatedCheckOf } from '../health/check-targets.js';
+import { endProbes } from '../health/probes.js';
+import { type Instance, type InstancePlacement, type Reservation, taskIdOf, taskIdsOf } from '../model.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { instanceStatusOf } from '../state/instance-index.js';
+import { drainSecondsOf } from './draining.js';
+import { instanceIdOf } from './instance-id.js';
+import { launchTimeoutMessage } from './launch-timeout.js';
+
+/** Replaces an instance record, publishes the resulting events, and marks the app for reconciliation if needed. */
+export function put(context: ServicesContext, appEntry: AppEntry, instance: Instance): Instance {
+  const before = appEntry.instances.get(instance.id);
+  context.books.underWay += launchingCount(instance) - launchingCount(before);
+  appEntry.replace(instance);
+  if (
+    before === undefined ||
+    before.version !== instance.version ||
+    instanceStatusOf(before) !== instanceStatusOf(instance)
+  )
+    context.changed.add(instance.appId);
+  if (before === undefined || marathonConditionOf(before) !== marathonConditionOf(instance))
+    publishInstanceChange(context, instance);
+  // Store readiness. Otherwise load balancers would have no backends after a takeover until all were checked again.
+  if (before !== undefined && before.isReady !== instance.isReady) {
+    context.outbox.put({ kind: 'instance', instance });
+    const { appId, id: instanceId, isReady } = instance;
+    publishEvent(context, 'instance_ready_changed_event', { appId, instanceId, isReady }, true);
+  }
+  return instance;
+}
+
+/** Returns 1 if the instance is launching (between ACCEPT and TASK_RUNNING), otherwise 0. */
+function launchingCount(instance: Instance | undefined): number {
+  return instance?.phase === 'placed' || instance?.phase === 'starting' ? 1 : 0;
+}
+
+/** Queues a new instance. With `home`, it reuses that reservation's instance id and volumes. */
+export function queueInstance(context: ServicesContext, appEntry: AppEntry, version: string, home?: Reservation): void {
+  const { id: appId } = appEntry.app.spec;
+  const isReplacement = appEntry.losses > 0 || undefined;
+  if (appEntry.losses > 0) appEntry.losses--;
+  appEntry.waits++;
+  put(context, appEntry, {
+    id: home?.instanceId ?? instanceIdOf(appId, context.options.uuid()),
+    appId,
+    incarnation: (home?.incarnation ?? 0) + 1,
+    version,
+    phase: 'waiting',
+    phaseSince: context.now.unixMs,
+    isReplacement,
+    health: [],
+    isReady: false,
+  });
+}
+
+/** Marks an instance as placed on an agent, stores it, and starts its launch timeout. */
+export function markInstancePlaced(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  waiting: Instance,
+  place: InstancePlacement,
+): void {
+  const { id, appId, incarnation, version } = waiting;
+  const phaseSince = context.now.unixMs;
+  const spec = appEntry.appOf(version)?.spec;
+  const hasDelegatedCheck = spec !== undefined && delegatedCheckOf(spec, place.ports) !== undefined;
+  const placed = put(context, appEntry, {
+    id,
+    appId,
+    incarnation,
+    version,
+    phase: 'placed',
+    phaseSince,
+    place: hasDelegatedCheck ? { ...place, hasDelegatedCheck } : place,
+    health: [],
+    isReady: false,
+  });
+  context.outbox.put({ kind: 'instance', instance: placed });
+  startLaunchTimeout(context, appEntry, placed);
+}
+
+/** Starts or restarts the launch timeout. It also restarts with each connection to the master, because no update can arrive without one. */
+export function startLaunchTimeout(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  { id }: Instance,
+  waitMs = context.launchTimeoutMs,
+): void {
+  context.setInstanceTimer(id, waitMs, () => {
+    const instance = appEntry.instances.get(id);
+    if (instance === undefined) return;
+    const leftMs = context.launchTimeoutMs - context.connectedForMs;
+    if (leftMs >= 1) startLaunchTimeout(context, appEntry, instance, leftMs);
+    else abandonLaunch(context, appEntry, instance);
+  });
+}
+
+function abandonLaunch(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
+  const { appId, place, task, version } = instance;
+  const taskId = taskIdOf(instance);
+  context.outbox.log('warn', 'a task did not start in time', { task_id: taskId });
+  appEntry.delays.killedAsUnready(version);
+  appEntry.lastFailure = {
+    appId,
+    taskId,
+    agentId: place?.agentId,
+    host: place?.host ?? '',
+    state: 'TASK_KILLED',
+    message: launchTimeoutMessage(context.launchTimeoutMs, task?.message),
+    version,
+    at: context.now.unixMs,
+  };
+  stopInstance(context, appEntry, instance, 0);
+}
+
+/**
+ * Stops an instance: marks it as not ready immediately and kills it after `drainMs`. A waiting or unreachable instance
+ * is removed without a KILL.
+ */
+export function stopInstance(context: ServicesContext, appEntry: AppEntry, instance: Instance, drainMs: number): void {
+  if (instance.phase === 'stopping') return;
+  if (instance.phase === 'waiting' || instance.phase === 'unreachable' || instance.phase === 'replaced') {
+    removeInstance(context, appEntry, instance, 'Killed');
+    return;
+  }
+  endProbes(context, instance);
+  const isDraining = drainMs > 0 && instance.phase === 'running';
+  const phaseSince = context.now.unixMs;
+  // Clear the health results, because many load balancers consider nothing else.
+  const out = { isReady: false, health: [], isHealthy: undefined } as const;
+  const stopping = put(context, appEntry, { ...instance, ...out, phase: 'stopping', phaseSince });
+  context.outbox.put({ kind: 'instance', instance: stopping });
+  // marathon-lb and Traefik reload after a status update, and the agent sends none until the task has terminated.
+  for (const value of taskIdsOf(stopping))
+    publishStatusUpdate(context, stopping, { task_id: { value }, state: 'TASK_KILLING' });
+  if (isDraining) killAfterDrain(context, appEntry, stopping, drainMs);
+  else killInstanceNow(context, appEntry, stopping);
+}
+
+/**
+ * Kills the instance after `drainMs`. Also used after a takeover, because load balancers may not have learned that it
+ * is stopping.
+ */
+export function killAfterDrain(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  stopping: Instance,
+  drainMs: number,
+): void {
+  context.setInstanceTimer(stopping.id, drainMs, () => killInstanceNow(context, appEntry, stopping));
+}
+
+export function drainMsOf({ app }: AppEntry): number {
+  return app.isDeleting ? 0 : drainSecondsOf(app.spec) * 1000;
+}
+
+export function killInstanceNow(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
+  context.cancelInstanceTimer(instance.id);
+  // Use the latest record: some containers of a pod may have exited while it drained.
+  queueKills(context, appEntry, appEntry.instances.get(instance.id) ?? instance);
+}
+
+/** Queues a KILL for each live task of the instance. For pods, the agent applies each container's own grace period. */
+export function queueKills(context: ServicesContext, appEntry: AppEntry, instance: Instance): void {
+  const { spec } = appEntry.appOf(instance.version) ?? appEntry.app;
+  const own = spec.pod === undefined ? graceSecondsOf(spec) : undefined;
+  // A deployment that raises the grace period must not kill the old tasks after the one that was too short.
+  const graceSeconds = own === undefined ? undefined : Math.max(own, appEntry.app.spec.taskKillGracePeriodSeconds ?? 0);
+  for (const taskId of taskIdsOf(instance))
+    context.kills.order({ taskId, agentId: instance.place?.agentId, graceSeconds });
+}
+
+/** Removes an instance from memory and from the store. `condition` is its final Marathon condition. */
+export function removeInstance(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  instance: Instance,
+  condition: string,
+): void {
+  cleanUpTask(context, instance);
+  context.books.underWay -= launchingCount(appEntry.instances.get(instance.id));
+  appEntry.remove(instance);
+  context.changed.add(instance.appId);
+  if (wasStored(instance)) context.outbox.remove({ kind: 'instance', appId: instance.appId, id: instance.id });
+  publishInstanceChange(context, instance, condition);
+}
+
+/** Requeues an instance with the next incarnation after its task has terminated. */
+export function requeueInstance(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  instance: Instance,
+  notBefore: number | undefined,
+): void {
+  const { id, appId, incarnation, version } = instance;
+  cleanUpTask(context, instance);
+  appEntry.waits++;
+  const waiting = put(context, appEntry, {
+    id,
+    appId,
+    incarnation: incarnation + 1,
+    version,
+    phase: 'waiting',
+    phaseSince: context.now.unixMs,
+    notBefore,
+    isReplacement: notBefore === undefined || undefined,
+    health: [],
+    isReady: false,
+  });
+  context.outbox.put({ kind: 'instance', instance: waiting });
+}
+
+/** Requeues a failed instance with a launch backoff, because an immediate retry would probably fail too. */
+export function requeueWithBackoff(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  instance: Instance,
+  spec: AppSpec,
+): void {
+  const { unixMs } = context.now;
+  const waitMs = appEntry.delays.failed(instance.version, spec, instance.place?.launchedAt ?? unixMs, context.now);
+  requeueInstance(context, appEntry, instance, unixMs + waitMs);
+  context.after(waitMs, () => context.changed.add(instance.appId));
+}
+
+function cleanUpTask(context: ServicesContext, instance: Instance): void {
+  context.cancelInstanceTimer(instance.id);
+  for (const taskId of taskIdsOf(instance)) context.kills.ended(context, taskId);
+  if (instance.place !== undefined)
+    context.restingPorts.add(instance.place.agentId, instance.place.ports, context.now.monotonicMs);
+  endProbes(context, instance);
+}
+
+function wasStored({ place, incarnation }: Instance): boolean {
+  return place !== undefined || incarnation > 1;
+}

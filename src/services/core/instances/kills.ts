@@ -1,0 +1,86 @@
+/**
+ * Tasks that have to be killed. A KILL is repeated every 30 s until its task has ended, and at once when the connection to the master or the task's
+ * agent comes back: a new leader drops KILLs for agents that have not re-registered with it.
+ *
+ * At most 100 KILLs are in flight for connected agents, and another 100 for disconnected ones, so a lost agent does not delay kills elsewhere.
+ */
+import type { TimerHandle } from '../../../base/timers.js';
+import type { ServicesContext } from '../context.js';
+
+const MAX_IN_FLIGHT = 100;
+const RETRY_MS = 30_000;
+
+export interface KillRequest {
+  readonly taskId: string;
+  readonly agentId?: string | undefined;
+  readonly graceSeconds?: number | undefined;
+}
+
+/** Both maps are keyed by task id. */
+class KillQueue {
+  readonly waiting = new Map<string, KillRequest>();
+  readonly inFlight = new Map<string, { readonly kill: KillRequest; readonly retry: TimerHandle }>();
+}
+
+export class KillTracker {
+  readonly #connected = new KillQueue();
+  readonly #disconnected = new KillQueue();
+  readonly #queues = [this.#connected, this.#disconnected];
+
+  order(kill: KillRequest): void {
+    if (this.#queues.some(({ inFlight }) => inFlight.has(kill.taskId))) return;
+    this.#disconnected.waiting.delete(kill.taskId);
+    this.#connected.waiting.set(kill.taskId, kill);
+  }
+
+  ended(context: ServicesContext, taskId: string): void {
+    for (const { inFlight, waiting } of this.#queues) {
+      waiting.delete(taskId);
+      context.timers.cancel(inFlight.get(taskId)?.retry);
+      inFlight.delete(taskId);
+    }
+  }
+
+  /** Queues all KILLs again, because it is unknown which of those in flight have arrived. */
+  restart(context: ServicesContext): void {
+    for (const kill of this.#sentOrDeferred()) this.#requeue(context, kill);
+  }
+
+  /** Queues the KILLs of agents that have connected or disconnected again. */
+  restartFor(context: ServicesContext, agentIds: ReadonlySet<string>): void {
+    for (const kill of this.#sentOrDeferred()) if (agentIds.has(kill.agentId ?? '')) this.#requeue(context, kill);
+  }
+
+  /** Called once in each step. */
+  send(context: ServicesContext): void {
+    const { agents, framework } = context.books;
+    if (!framework.isConnected) return;
+    for (const kill of this.#connected.waiting.values()) {
+      if (agents.get(kill.agentId ?? '')?.isAway === true) {
+        this.#connected.waiting.delete(kill.taskId);
+        this.#disconnected.waiting.set(kill.taskId, kill);
+      } else if (!this.#sendOne(context, this.#connected, kill)) break;
+    }
+    for (const kill of this.#disconnected.waiting.values())
+      if (!this.#sendOne(context, this.#disconnected, kill)) break;
+  }
+
+  /** Returns false if the queue already has its maximum in flight. */
+  #sendOne(context: ServicesContext, { inFlight, waiting }: KillQueue, kill: KillRequest): boolean {
+    if (inFlight.size >= MAX_IN_FLIGHT) return false;
+    waiting.delete(kill.taskId);
+    inFlight.set(kill.taskId, { kill, retry: context.after(RETRY_MS, () => this.#requeue(context, kill)) });
+    context.outbox.push({ type: 'afterPersist', kind: 'kill', ...kill });
+    return true;
+  }
+
+  #sentOrDeferred(): readonly KillRequest[] {
+    const sent = this.#queues.flatMap(({ inFlight }) => Array.from(inFlight.values(), ({ kill }) => kill));
+    return [...sent, ...this.#disconnected.waiting.values()];
+  }
+
+  #requeue(context: ServicesContext, kill: KillRequest): void {
+    this.ended(context, kill.taskId);
+    this.#connected.waiting.set(kill.taskId, kill);
+  }
+}

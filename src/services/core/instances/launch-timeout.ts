@@ -1,0 +1,20 @@
+/**
+ * The launch timeout of apps and jobs: how long a task may take to start without any status update. An agent sends updates while it downloads a
+ * task's image or files, so a slow download does not time out and a stalled one does.
+ */
+import { formatSpan } from '../../../base/text/format.js';
+import { isDownloadMessage } from '../../../wire/download-progress.js';
+
+/** The default of Marathon's --task_launch_timeout. */
+export const DEFAULT_LAUNCH_TIMEOUT_MS = 300_000;
+const MESSAGE_PREFIX = 'The task was killed because its launch made no progress for ';
+
+/** `lastMessage` is that of the task's last status update. */
+export function launchTimeoutMessage(timeoutMs: number, lastMessage: string | undefined): string {
+  const progress = isDownloadMessage(lastMessage) ? ` (${lastMessage})` : '';
+  return `${MESSAGE_PREFIX}${formatSpan(timeoutMs)}${progress}. Check its agent, or raise --task-launch-timeout`;
+}
+
+export function isLaunchTimeoutMessage(message: string): boolean {
+  return message.startsWith(MESSAGE_PREFIX);
+}

@@ -1,0 +1,346 @@
+/**
+ * Holds offers and runs placement passes. Each offer is matched against all waiting instances once, and again only when
+ * new demand appears. Unused offers are declined.
+ *
+ * Invariant: an offer is accepted or declined once, and never after a reconnection.
+ */
+
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { fitIntoAccept } from '../../placement/accept-size.js';
+import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
+import type { ServicesContext } from '../context.js';
+import { appIdOf, parseTaskId } from '../instances/instance-id.js';
+import { markInstancePlaced } from '../instances/instances.js';
+import { taskIdOf } from '../model.js';
+import { recordReservation } from '../volumes/reservations.js';
+import { appDemandsOf, roleDemandOf } from './demand.js';
+import { type OfferDemand, RoleDemandTracker } from './role-demand.js';
+import { SpreadWaits } from './spread-waits.js';
+
+/** Maximum number of placement slices, and of accepted tasks, per core step. */
+const SLICES_PER_STEP = 50;
+const TASKS_PER_STEP = 100;
+/** Maximum number of concurrent launches (between ACCEPT and TASK_RUNNING). */
+const MAX_CONCURRENT_LAUNCHES = 1_000;
+/** Throttled matching resumes when the launches in flight have dropped to this fraction. */
+const RESUME_FRACTION = 0.75;
+/**
+ * Lower limit of the per-app cap on waiting instances in one pass. The cap exists because the launch limit would hold
+ * back the rest anyway.
+ */
+const MIN_INSTANCES_PER_APP = 10;
+const REFUSE_SECONDS = 120;
+/** How long an offer that was neither accepted nor declined is held for new demand. */
+const OFFER_HOLD_MS = 5_000;
+/** Maximum number of unused offers held while REVIVE is rate-limited. */
+const MAX_SPARE_OFFERS = 200;
+/** Keys under which jobs and volume cleanup register their demand, next to app ids. */
+const JOBS = 'jobs';
+const VOLUMES = 'volumes';
+
+const NO_DEMAND: OfferDemand = { roles: [], key: '' };
+
+interface HeldOffer {
+  readonly offer: mesos.Offer;
+  /** When the offer is declined, in monotonic ms. */
+  readonly until: number;
+}
+
+interface Pass {
+  readonly work: Iterator<undefined, PlacementResult>;
+  readonly demands: readonly PlacementDemand[];
+  /** Number of offers in the pass. */
+  readonly compared: number;
+  /** Offers that remain to be accepted. Set once matching has finished. */
+  accepting?: readonly (readonly [offerId: string, tasks: readonly PlacedTask[]])[];
+  /** True if a launch limit left offers undecided although instances are waiting. */
+  isHeldBack?: boolean;
+}
+
+export class OfferManager {
+  /** Outstanding offers by id, in order of arrival. */
+  readonly #held = new Map<string, HeldOffer>();
+  /** Ids of held offers that have not been matched against the current demand. */
+  #fresh = new Set<string>();
+  readonly #demand = new RoleDemandTracker();
+  readonly #appSpreads = new SpreadWaits();
+  readonly #runSpreads = new SpreadWaits();
+  #pass: Pass | undefined;
+  /** Number of launches in flight when matching was throttled; 0 if it is not throttled. */
+  #throttledAt = 0;
+  #demandSequence = 0;
+  /** True if all held offers must be matched again. */
+  #hasNewDemand = false;
+
+  offered(context: ServicesContext, offers: readonly mesos.Offer[]): void {
+    for (const offer of offers) {
+      this.#held.set(offer.id.value, { offer, until: context.now.monotonicMs + OFFER_HOLD_MS });
+      this.#fresh.add(offer.id.value);
+    }
+  }
+
+  rescinded(offerId: string): void {
+    this.#held.delete(offerId);
+    this.#fresh.delete(offerId);
+  }
+
+  restart(): void {
+    this.#pass = undefined;
+    this.#held.clear();
+    this.#fresh.clear();
+    this.#demand.restart();
+  }
+
+  /**
+   * Updates an app's demand after its instances or definition changed. New demand is matched against all held offers.
+   */
+  appChanged(context: ServicesContext, appId: string): void {
+    const appEntry = context.books.book(appId);
+    const roleDemand = appEntry === undefined ? NO_DEMAND : roleDemandOf(appEntry, context.now.monotonicMs);
+    if (roleDemand.roles.length === 0) this.#appSpreads.reset(context, appId);
+    this.#changed(appId, roleDemand);
+  }
+
+  /** Compares the held offers again and requests those that were declined, because the reason for declining them may be gone. */
+  reconsiderOffers(roles: Iterable<string> = this.#demand.roles): void {
+    this.#hasNewDemand = true;
+    this.#demand.requestRevive(roles);
+  }
+
+  jobsChanged(context: ServicesContext): void {
+    const demands = context.options.jobs?.demands(context.now) ?? [];
+    const roles = new Set(demands.map(({ spec }) => spec.role));
+    this.#runSpreads.retain(context, demands);
+    this.#changed(JOBS, { roles: [...roles], key: String(++this.#demandSequence) });
+  }
+
+  /** Requests offers for the roles of reservations that must be freed or located. */
+  volumesChanged(roles: readonly string[]): void {
+    this.#changed(VOLUMES, { roles, key: String(++this.#demandSequence) });
+  }
+
+  #changed(requester: string, roleDemand: OfferDemand): void {
+    if (this.#demand.setDemand(requester, roleDemand)) this.#hasNewDemand = true;
+  }
+
+  /** Runs one slice of a placement pass. Returns whether more work remains. */
+  run(context: ServicesContext): boolean {
+    if (!context.books.framework.isConnected) return false;
+    this.#updateThrottle(countLaunching(context));
+    if (this.#hasNewDemand) this.#fresh = new Set(this.#held.keys());
+    this.#hasNewDemand = false;
+    if (this.#pass === undefined && this.#demand.isEmpty) this.#spareOrDecline(context, [...this.#held.keys()]);
+    else if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) this.#compare(context);
+    if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) return true;
+    this.#declineOld(context);
+    if (this.#isFull) return false;
+    this.#demand.tell(context, context.books.roles);
+    return false;
+  }
+
+  /** Resumes throttled matching once many launches have completed, rather than after each one. */
+  #updateThrottle(underWay: number): void {
+    if (underWay >= MAX_CONCURRENT_LAUNCHES) this.#throttledAt = underWay;
+    if (this.#throttledAt === 0 || underWay > this.#throttledAt * RESUME_FRACTION) return;
+    this.#throttledAt = 0;
+    this.reconsiderOffers();
+  }
+
+  get #isFull(): boolean {
+    return this.#throttledAt >= MAX_CONCURRENT_LAUNCHES;
+  }
+
+  #compare(context: ServicesContext): void {
+    const pass = this.#pass ?? this.#begin(context);
+    this.#pass = pass;
+    for (let units = 0; pass.accepting === undefined && units < SLICES_PER_STEP; units++) {
+      const { done, value } = pass.work.next();
+      if (done === true) this.#finish(context, pass, value);
+    }
+    if (pass.accepting !== undefined) this.#acceptSome(context, pass, pass.accepting);
+  }
+
+  #begin(context: ServicesContext): Pass {
+    const { books, options, now, restingPorts } = context;
+    const demands = this.#demands(context);
+    const offers = Array.from(this.#fresh).flatMap((id) => this.#held.get(id)?.offer ?? []);
+    this.#fresh = new Set();
+    const work = options.match({
+      offers,
+      demands,
+      agents: books.agents,
+      random: options.random,
+      at: now.unixMs,
+      isRestingPort: (agentId, port) => restingPorts.has(agentId, port),
+      underWay: countLaunching(context),
+      mostUnderWay: MAX_CONCURRENT_LAUNCHES,
+      region: books.region,
+      reserver: { frameworkId: books.framework.id ?? '', principal: books.principal },
+    });
+    return { work, demands, compared: offers.length };
+  }
+
+  #finish(context: ServicesContext, pass: Pass, result: PlacementResult): void {
+    pass.accepting = [...groupBy(result.placed, ({ offerId }) => offerId)];
+    pass.isHeldBack = new Set(result.placed.map(({ offerId }) => offerId)).size + result.unused.length < pass.compared;
+    if (result.placed.length === 0) this.#decline(context, result.unused);
+    else {
+      this.#spareOrDecline(context, result.unused);
+      // The remainders of accepted offers return to the master, and waiting instances may still fit them.
+      this.#demand.requestRevive(pass.demands.map(({ spec }) => spec.role));
+    }
+    countOffers(context, pass, result);
+    for (const { id, spec } of pass.demands) {
+      const agents = result.skippedForSpread?.get(id);
+      if (agents === undefined) continue;
+      const waits = context.books.book(id) === undefined ? this.#runSpreads : this.#appSpreads;
+      waits.skipped(context, id, agents, () => this.reconsiderOffers([spec.role]));
+    }
+  }
+
+  /**
+   * Accepts the next batch of offers. Skips offers that were rescinded and tasks that were cancelled during the pass.
+   */
+  #acceptSome(context: ServicesContext, pass: Pass, accepting: NonNullable<Pass['accepting']>): void {
+    let tasks = 0;
+    let offers = 0;
+    for (const [offerId, placed] of accepting) {
+      if (tasks >= TASKS_PER_STEP) break;
+      const wanted = this.#held.has(offerId) ? placed.filter((task) => isStillWanted(context, task)) : [];
+      if (wanted.length > 0) this.#accept(context, offerId, fitIntoAccept(wanted));
+      tasks += placed.length;
+      offers++;
+    }
+    pass.accepting = accepting.slice(offers);
+    if (pass.accepting.length > 0) return;
+    this.#pass = undefined;
+    if (pass.isHeldBack === true) this.#throttledAt = countLaunching(context);
+  }
+
+  #demands({ books, options, now }: ServicesContext): readonly PlacementDemand[] {
+    const demands: PlacementDemand[] = [];
+    const most = Math.max(MIN_INSTANCES_PER_APP, Math.ceil((2 * MAX_CONCURRENT_LAUNCHES) / this.#demand.count));
+    const wanted = { books, monotonicMs: now.monotonicMs, most };
+    for (const requester of this.#demand.waiting) {
+      const appEntry = books.book(requester);
+      const spreadOver = this.#appSpreads.candidatesOf(requester);
+      if (appEntry !== undefined) demands.push(...appDemandsOf(appEntry, { ...wanted, spreadOver }));
+    }
+    for (const demand of options.jobs?.demands(now) ?? []) {
+      const spreadOver = this.#runSpreads.candidatesOf(demand.id);
+      demands.push(spreadOver === undefined ? demand : { ...demand, spreadOver });
+    }
+    return demands;
+  }
+
+  #accept(context: ServicesContext, offerId: string, tasks: readonly PlacedTask[]): void {
+    const { books, options, outbox } = context;
+    this.#held.delete(offerId);
+    const ofJobs: PlacedTask[] = [];
+    for (const placed of tasks) {
+      const appEntry = books.book(appIdOf(placed.instanceId));
+      const instance = appEntry?.instances.get(placed.instanceId);
+      if (appEntry === undefined || instance === undefined) ofJobs.push(placed);
+      else markInstancePlaced(context, appEntry, instance, placed.place);
+      if (instance !== undefined && placed.place.volumes !== undefined)
+        recordReservation(context, instance, placed.place);
+    }
+    if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);
+    const taskIds = tasks.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
+    outbox.push({ type: 'afterPersist', kind: 'accept', offerIds: [offerId], operations: launchesOf(tasks), taskIds });
+  }
+
+  /**
+   * Holds unused offers until the next REVIVE is allowed, and declines the rest. Otherwise a rolling update would wait
+   * a second for each instance.
+   */
+  #spareOrDecline(context: ServicesContext, offerIds: readonly string[]): void {
+    const others: string[] = [];
+    let spare = 0;
+    for (const id of offerIds) {
+      const held = this.#held.get(id);
+      if (held === undefined) continue;
+      const until = Math.min(held.until, this.#demand.nextReviveMs(context, held.offer.allocation_info?.role ?? '*'));
+      if (until <= context.now.monotonicMs || spare++ >= MAX_SPARE_OFFERS) others.push(id);
+      else {
+        this.#held.set(id, { ...held, until });
+        this.#fresh.delete(id);
+      }
+    }
+    this.#decline(context, others);
+  }
+
+  #declineOld(context: ServicesContext): void {
+    const old: string[] = [];
+    for (const [id, { until }] of this.#held) {
+      if (until > context.now.monotonicMs) {
+        context.stepAt(until);
+        break;
+      }
+      old.push(id);
+    }
+    this.#decline(context, old);
+    if (old.length > 0) this.#demand.requestRevive(this.#demand.roles);
+  }
+
+  #decline(context: ServicesContext, offerIds: readonly string[]): void {
+    const left = offerIds.filter((id) => this.#held.delete(id));
+    for (const id of left) this.#fresh.delete(id);
+    if (left.length > 0)
+      context.outbox.push({ type: 'now', kind: 'decline', offerIds: left, refuseSeconds: REFUSE_SECONDS });
+  }
+}
+
+/**
+ * Builds the operations of an ACCEPT: volume operations first, then one LAUNCH for all app and job tasks, and one
+ * LAUNCH_GROUP per pod instance.
+ */
+function launchesOf(tasks: readonly PlacedTask[]): mesos.Offer_Operation[] {
+  const task_infos = tasks.flatMap(({ group, task }) => (group === undefined ? [task] : []));
+  const groups = tasks.flatMap(({ group }) => group ?? []);
+  return [
+    ...tasks.flatMap(({ operations = [] }) => operations),
+    ...(task_infos.length === 0 ? [] : [{ type: 'LAUNCH', launch: { task_infos } } as const]),
+    ...groups.map((launch_group) => ({ type: 'LAUNCH_GROUP', launch_group }) as const),
+  ];
+}
+
+function countLaunching({ books, options }: ServicesContext): number {
+  return books.underWay + (options.jobs?.underWay ?? 0);
+}
+
+function isStillWanted({ books, options }: ServicesContext, { instanceId, taskId, version }: PlacedTask): boolean {
+  if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;
+  const instance = books.instance(instanceId);
+  return (
+    instance?.phase === 'waiting' && taskIdOf(instance) === taskId && (version ?? instance.version) === instance.version
+  );
+}
+
+function countOffers(
+  { books, options, now }: ServicesContext,
+  { demands, compared }: Pass,
+  result: PlacementResult,
+): void {
+  const used = new Map<string, Set<string>>();
+  for (const [id, tasks] of groupBy(result.placed, ({ demandId }) => demandId))
+    used.set(id, new Set(tasks.map(({ offerId }) => offerId)));
+  for (const { id } of demands) {
+    const counts = books.book(id)?.offers;
+    if (counts === undefined) continue;
+    counts.recordPass(compared, used.get(id)?.size ?? 0, result.rejects.get(id) ?? [], now.unixMs);
+    counts.lastUnused = result.examples?.get(id) ?? [];
+  }
+  options.jobs?.rejected(result.rejects);
+}
+
+function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMap<string, readonly T[]> {
+  const groups = new Map<string, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, [item]);
+    else group.push(item);
+  }
+  return groups;
+}

@@ -1,0 +1,60 @@
+/**
+ * Limits how long GROUP_BY without a number waits for the agents with the fewest instances. A full agent sends no offer, so only a timeout can
+ * show that it has no capacity. After the timeout, the app spreads over the agents that made a sufficient offer in the meantime.
+ */
+import type { TimerHandle } from '../../../base/timers.js';
+import type { ConstraintValues } from '../../placement/counted-constraints.js';
+import type { ServicesContext } from '../context.js';
+
+/** Long enough for a rate-limited REVIVE and the allocation that follows it. */
+const SPREAD_WAIT_MS = 3_000;
+
+interface OpenWait {
+  readonly timer: TimerHandle;
+  /** The values of the agents that were skipped so far, by agent id. */
+  readonly skipped: Map<string, ConstraintValues>;
+}
+
+export class SpreadWaits {
+  /** Both maps are by demand id, which is the id of an app or of a job's run. */
+  readonly #open = new Map<string, OpenWait>();
+  readonly #narrowed = new Map<string, readonly ConstraintValues[]>();
+
+  /** Returns the values of the agents to spread over, or undefined for all usable agents. */
+  candidatesOf(id: string): readonly ConstraintValues[] | undefined {
+    return this.#narrowed.get(id);
+  }
+
+  /** Records agents that a pass skipped, and starts the timeout unless it is running. `retry` is called when it expires. */
+  skipped(
+    context: ServicesContext,
+    id: string,
+    agents: ReadonlyMap<string, ConstraintValues>,
+    retry: () => void,
+  ): void {
+    const wait: OpenWait = this.#open.get(id) ?? {
+      skipped: new Map(),
+      timer: context.after(SPREAD_WAIT_MS, () => {
+        this.#open.delete(id);
+        this.#narrowed.set(id, [...wait.skipped.values()]);
+        retry();
+      }),
+    };
+    this.#open.set(id, wait);
+    for (const [agentId, values] of agents) wait.skipped.set(agentId, values);
+  }
+
+  /** Called when no instance of the app waits any more. The next one considers all agents again. */
+  reset(context: ServicesContext, id: string): void {
+    context.timers.cancel(this.#open.get(id)?.timer);
+    this.#open.delete(id);
+    this.#narrowed.delete(id);
+  }
+
+  /** Resets every demand except the given ones. */
+  retain(context: ServicesContext, demands: readonly { readonly id: string }[]): void {
+    if (this.#open.size + this.#narrowed.size === 0) return;
+    const waiting = new Set(demands.map(({ id }) => id));
+    for (const id of [...this.#open.keys(), ...this.#narrowed.keys()]) if (!waiting.has(id)) this.reset(context, id);
+  }
+}

@@ -1,0 +1,150 @@
+/**
+ * Runs deployments in Marathon's steps: deleted apps stop first, then new and changed apps follow in dependency order.
+ * The actions of a step run concurrently, and the next step begins when all are done.
+ *
+ * Invariant: an app belongs to at most one deployment.
+ */
+
+import type { AppChangeOutcome } from '../apps/change-app.js';
+import type { ServicesContext } from '../context.js';
+import { publishCheckChanges } from '../events/health-check-events.js';
+import { publishDeploymentEvent, publishEvent } from '../events/publish.js';
+import type { Deployment, DeploymentAction } from '../model.js';
+import { releaseReservation } from '../volumes/reservations.js';
+import { beginRollout, hasRolloutEnded, setRollout } from './rollouts.js';
+
+type Step = Deployment['steps'][number];
+
+export function deploymentStepsOf(
+  outcomes: readonly AppChangeOutcome[],
+  depths: ReadonlyMap<string, number>,
+): readonly Step[] {
+  const actions = outcomes.flatMap(({ appId: app, action }) => (action === undefined ? [] : [{ action, app }]));
+  const stopped = actions.filter(({ action }) => action === 'StopApplication');
+  const started = outcomes.flatMap(({ appId: app, isNew }) =>
+    isNew ? [{ action: 'StartApplication' as const, app }] : [],
+  );
+  const byDepth = new Map<number, Step[number][]>();
+  for (const it of actions) {
+    if (it.action === 'StopApplication') continue;
+    const depth = depths.get(it.app) ?? 0;
+    const step = byDepth.get(depth);
+    if (step === undefined) byDepth.set(depth, [it]);
+    else step.push(it);
+  }
+  const others = [...byDepth].sort(([a], [b]) => a - b).map(([, step]) => step);
+  return [stopped, started, ...others].filter(({ length }) => length > 0);
+}
+
+export function beginDeployment(context: ServicesContext, deployment: Deployment): void {
+  context.books.addDeployment(deployment);
+  publishStep(context, 'deployment_info', deployment);
+  for (const id of deployment.affectedApps) {
+    const app = context.books.apps.get(id);
+    if (app !== undefined) publishCheckChanges(context, deployment.original[id] ?? undefined, app);
+  }
+  runStep(context, deployment);
+}
+
+/** Publishes an event about the current step. A deployment that affects no task has no steps. */
+function publishStep(context: ServicesContext, type: string, deployment: Deployment): void {
+  const step = deployment.steps[deployment.step];
+  if (step !== undefined) publishDeploymentEvent(context, type, deployment, { step });
+}
+
+/** Starts the actions of the current step, and advances immediately if there is nothing to wait for. */
+function runStep(context: ServicesContext, deployment: Deployment): void {
+  for (const { app } of deployment.steps[deployment.step] ?? []) {
+    const appEntry = context.books.book(app);
+    const rollout = appEntry?.rollout;
+    if (
+      appEntry !== undefined &&
+      rollout?.state === 'blocked' &&
+      rollout.deploymentId === deployment.id &&
+      !isStart(deployment)
+    )
+      beginRollout(context, appEntry, rollout);
+  }
+  context.outbox.put({ kind: 'deployment', deployment });
+  checkDeployment(context, deployment.id);
+}
+
+function isStart({ steps, step }: Deployment): boolean {
+  return steps[step]?.[0]?.action === 'StartApplication';
+}
+
+/** Advances, completes or fails a deployment. Called whenever one of its apps finishes its rollout or is removed. */
+export function checkDeployment(context: ServicesContext, id: string): void {
+  const deployment = context.books.deployments.get(id);
+  if (deployment === undefined) return;
+  const actions = deployment.steps[deployment.step] ?? [];
+  // A rollout that is done has no record, so one that has ended did not reach its goal.
+  const failed = actions
+    .map(({ app }) => context.books.rolloutOf(app))
+    .find((rollout) => rollout?.deploymentId === id && hasRolloutEnded(rollout));
+  if (failed !== undefined) {
+    failDeployment(context, deployment, `${failed.appId}: ${failed.reason ?? failed.state}`);
+    return;
+  }
+  if (!actions.every(({ app, action }) => isDone(context, deployment, app, action))) return;
+  publishStep(context, 'deployment_step_success', deployment);
+  if (deployment.step + 1 < deployment.steps.length) {
+    const next = { ...deployment, step: deployment.step + 1 };
+    context.books.deployments.set(id, next);
+    publishStep(context, 'deployment_info', next);
+    runStep(context, next);
+    return;
+  }
+  endDeployment(context, deployment);
+  publishDeploymentEvent(context, 'deployment_success', deployment);
+}
+
+function isDone(context: ServicesContext, { id }: Deployment, app: string, action: DeploymentAction): boolean {
+  if (action === 'StartApplication') return true;
+  const appEntry = context.books.book(app);
+  if (appEntry === undefined) return true;
+  if (action === 'StopApplication') return false;
+  return appEntry.rollout?.deploymentId !== id;
+}
+
+/** Fails a deployment after one of its rollouts has failed. Rollouts that have not started stay blocked. */
+function failDeployment(context: ServicesContext, deployment: Deployment, reason: string): void {
+  endDeployment(context, deployment);
+  for (const app of deployment.affectedApps) {
+    const appEntry = context.books.book(app);
+    if (appEntry?.rollout?.deploymentId === deployment.id && appEntry.rollout.state === 'blocked')
+      setRollout(context, appEntry, { ...appEntry.rollout, reason });
+  }
+  publishStep(context, 'deployment_step_failure', deployment);
+  publishDeploymentEvent(context, 'deployment_failed', deployment, { reason });
+}
+
+/** Cancels a deployment without rolling back, and unlocks its apps. */
+export function cancelDeployment(context: ServicesContext, deployment: Deployment): void {
+  endDeployment(context, deployment);
+  for (const app of deployment.affectedApps) {
+    const appEntry = context.books.book(app);
+    const rollout = appEntry?.rollout;
+    if (appEntry !== undefined && rollout?.deploymentId === deployment.id && !hasRolloutEnded(rollout))
+      setRollout(context, appEntry, { ...rollout, state: 'cancelled' });
+  }
+  publishDeploymentEvent(context, 'deployment_failed', deployment, { reason: 'cancelled' });
+}
+
+function endDeployment(context: ServicesContext, deployment: Deployment): void {
+  context.books.removeDeployment(deployment);
+  context.outbox.remove({ kind: 'deployment', id: deployment.id });
+}
+
+/** Removes a deleted app after its last instance has terminated. */
+export function removeApp(context: ServicesContext, appId: string): void {
+  const { books, outbox } = context;
+  for (const reservation of books.reservations.of(appId)) releaseReservation(context, reservation);
+  // The event takes its role from the app, so it is created before the app is removed.
+  publishEvent(context, 'app_terminated_event', { appId });
+  books.removeApp(appId);
+  outbox.remove({ kind: 'app', id: appId });
+  outbox.remove({ kind: 'versions', id: appId });
+  const deploymentId = books.lockOf(appId);
+  if (deploymentId !== undefined) checkDeployment(context, deploymentId);
+}

@@ -1,0 +1,69 @@
+/**
+ * Reconciles every changed app and applies the decisions, then advances rollouts and deployments. Stops when nothing is
+ * left or the step's budget is used up.
+ */
+import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { applyTimerSettings } from '../apps/timer-settings.js';
+import type { ServicesContext } from '../context.js';
+import { drainMsOf, queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { queueResidentInstances, syncResidentInstances } from '../volumes/residents.js';
+import { checkDeployment, removeApp } from './deployments.js';
+import { type ReconcileDecision, reconcileApp } from './reconcile-app.js';
+import { advanceRollout } from './rollouts.js';
+
+/** Maximum number of launches, and of kills, in one reconciliation of an app. */
+const MAX_ACTIONS_PER_APP = 500;
+
+/** Reconciles changed apps within `budget`. Returns whether any remain. */
+export function reconcileChangedApps(context: ServicesContext, budget: number): boolean {
+  let left = budget;
+  do {
+    for (const appId of context.changed) {
+      if (left <= 0) return true;
+      context.changed.delete(appId);
+      left -= 1 + reconcileOne(context, appId);
+    }
+    checkDeployments(context);
+  } while (context.changed.size > 0);
+  return false;
+}
+
+/**
+ * Reconciles one app and returns the number of instances queued or stopped. The app is reconciled again if more remain.
+ */
+function reconcileOne(context: ServicesContext, appId: string): number {
+  const appEntry = context.books.book(appId);
+  if (appEntry === undefined) {
+    context.placing.appChanged(context, appId);
+    return 0;
+  }
+  applyTimerSettings(context, appEntry);
+  const isResident = hasPersistentVolumes(appEntry.app.spec);
+  if (isResident) syncResidentInstances(context, appEntry);
+  const { launch, end } = reconcileApp(appEntry, MAX_ACTIONS_PER_APP);
+  for (const { instance, why } of end) {
+    if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
+    else stopInstance(context, appEntry, { ...instance, isRetired: true }, why === 'deleted' ? 0 : drainMsOf(appEntry));
+  }
+  const added = isResident ? queueResidentInstances(context, appEntry, launch) : addAll(context, appEntry, launch);
+  if (appEntry.app.isDeleting && appEntry.instances.size === 0) removeApp(context, appId);
+  else advanceRollout(context, appEntry);
+  const done = end.length + added;
+  if (done === 0) appEntry.losses = 0;
+  context.placing.appChanged(context, appId);
+  return done;
+}
+
+function addAll(context: ServicesContext, appEntry: AppEntry, launch: ReconcileDecision['launch']): number {
+  for (const { version, count } of launch) for (let i = 0; i < count; i++) queueInstance(context, appEntry, version);
+  return launch.reduce((sum, { count }) => sum + count, 0);
+}
+
+function checkDeployments(context: ServicesContext): void {
+  for (const { deploymentId } of context.endedRollouts.splice(0)) context.checked.add(deploymentId);
+  for (const id of context.checked) {
+    context.checked.delete(id);
+    checkDeployment(context, id);
+  }
+}

@@ -1,0 +1,67 @@
+/**
+ * In-memory state of one app. Its maps are mutable, but the records in them are immutable. Every change increments
+ * `revision`.
+ */
+import type { TimerHandle } from '../../../base/timers.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import type { EndedTask } from '../instances/ended-tasks.js';
+import { LaunchBackoff } from '../instances/launch-backoff.js';
+import type { App, Instance, Rollout, TaskFailure } from '../model.js';
+import { OfferCounts } from '../offers/offer-counts.js';
+import { ProgressClock } from '../rollouts/progress-clock.js';
+import { InstanceIndex } from './instance-index.js';
+
+export class AppEntry {
+  readonly instances = new Map<string, Instance>();
+  readonly census = new InstanceIndex();
+  readonly delays = new LaunchBackoff();
+  readonly offers = new OfferCounts();
+  readonly progress = new ProgressClock();
+  /** Ids of agents that recently failed to create this app's volumes and are temporarily avoided. */
+  readonly shunned = new Set<string>();
+  /** By instance: the monotonic time at which this process saw its task running. The grace period of its checks begins then. */
+  readonly runningSinceMs = new Map<string, number>();
+  /** Instances that were stored as unreachable and have not been reported alive since the takeover. They are loaded as running. */
+  readonly storedAsUnreachable = new Set<string>();
+  app: App;
+  /** The definition from which the running timers of its instances were set. */
+  timerSettings: AppSpec;
+  /** Previous versions of the app, newest first. */
+  older: readonly App[] = [];
+  rollout: Rollout | undefined;
+  lastFailure: TaskFailure | undefined;
+  /** Recently terminated tasks, newest first. */
+  endedTasks: readonly EndedTask[] = [];
+  /** Number of tasks lost to external causes for which no replacement is queued yet. */
+  losses = 0;
+  /** Number of times that an instance has entered the `waiting` phase. */
+  waits = 0;
+  /** Timer that re-evaluates the rollout even if no event arrives. */
+  look: TimerHandle | undefined;
+  revision = 1;
+
+  constructor(app: App) {
+    this.app = app;
+    this.timerSettings = app.spec;
+  }
+
+  /** Returns the newest app version whose `lastConfigChangeAt` equals `version`. */
+  appOf(version: string): App | undefined {
+    if (this.app.lastConfigChangeAt === version) return this.app;
+    return this.older.find(({ lastConfigChangeAt }) => lastConfigChangeAt === version);
+  }
+
+  replace(instance: Instance): void {
+    this.census.replace(this.instances.get(instance.id), instance);
+    this.instances.set(instance.id, instance);
+    this.revision++;
+  }
+
+  remove(instance: Instance): void {
+    this.census.replace(this.instances.get(instance.id), undefined);
+    this.instances.delete(instance.id);
+    this.runningSinceMs.delete(instance.id);
+    this.storedAsUnreachable.delete(instance.id);
+    this.revision++;
+  }
+}

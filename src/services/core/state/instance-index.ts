@@ -1,0 +1,108 @@
+/**
+ * Indexes the instances of one app by configuration, then by status. The index is updated incrementally, so the cost of
+ * a reconciler decision does not grow with the number of instances.
+ */
+import type { Instance } from '../model.js';
+
+export type InstanceStatus =
+  /** No task yet. */
+  | 'waiting'
+  /** The task is being launched or is starting. */
+  | 'coming'
+  /** The task is running but not ready. */
+  | 'up'
+  | 'ready'
+  /**
+   * Loaded after a takeover, with no status update yet. It is assumed to be running, but never justifies killing
+   * another instance.
+   */
+  | 'unheard'
+  /** Its agent is unreachable. */
+  | 'silent'
+  /** Its agent is about to enter maintenance. It runs until a replacement is ready. */
+  | 'leaving'
+  /** Unreachable, and a replacement has been started. */
+  | 'replaced'
+  | 'stopping';
+
+export type InstancesByStatus = Readonly<Record<InstanceStatus, ReadonlyMap<string, Instance>>>;
+
+/** The statuses that count towards the desired number of instances. */
+export const LIVE_STATUSES: readonly InstanceStatus[] = ['waiting', 'coming', 'up', 'ready', 'unheard', 'silent'];
+
+export function instanceStatusOf(instance: Instance): InstanceStatus {
+  switch (instance.phase) {
+    case 'waiting':
+    case 'replaced':
+    case 'stopping':
+      return instance.phase;
+    case 'unreachable':
+      return 'silent';
+    case 'placed':
+    case 'starting':
+      return instance.leavingAt === undefined ? 'coming' : 'leaving';
+    case 'running':
+      if (instance.leavingAt !== undefined) return 'leaving';
+      if (instance.task === undefined) return 'unheard';
+      return instance.isReady ? 'ready' : 'up';
+  }
+}
+
+type Groups = Record<InstanceStatus, Map<string, Instance>>;
+
+const noGroups = (): Groups => ({
+  waiting: new Map(),
+  coming: new Map(),
+  up: new Map(),
+  ready: new Map(),
+  unheard: new Map(),
+  silent: new Map(),
+  leaving: new Map(),
+  replaced: new Map(),
+  stopping: new Map(),
+});
+
+const NO_INSTANCES: InstancesByStatus = noGroups();
+
+export class InstanceIndex {
+  readonly #byVersion = new Map<string, Groups>();
+
+  /** Updates the index for one instance. `before` is undefined for an addition, `after` for a removal. */
+  replace(before: Instance | undefined, after: Instance | undefined): void {
+    if (before !== undefined && !isSameBucket(before, after)) this.#remove(before);
+    if (after !== undefined) this.#groupsOf(after.version)[instanceStatusOf(after)].set(after.id, after);
+  }
+
+  of(version: string): InstancesByStatus {
+    return this.#byVersion.get(version) ?? NO_INSTANCES;
+  }
+
+  /** Returns the configuration versions that have at least one instance. */
+  versions(): Iterable<string> {
+    return this.#byVersion.keys();
+  }
+
+  #groupsOf(version: string): Groups {
+    const known = this.#byVersion.get(version);
+    if (known !== undefined) return known;
+    const groups = noGroups();
+    this.#byVersion.set(version, groups);
+    return groups;
+  }
+
+  #remove(instance: Instance): void {
+    const groups = this.#groupsOf(instance.version);
+    groups[instanceStatusOf(instance)].delete(instance.id);
+    if (Object.values(groups).every(({ size }) => size === 0)) this.#byVersion.delete(instance.version);
+  }
+}
+
+function isSameBucket(before: Instance, after: Instance | undefined): boolean {
+  return (
+    after !== undefined && before.version === after.version && instanceStatusOf(before) === instanceStatusOf(after)
+  );
+}
+
+export function countLive(standings: InstancesByStatus): number {
+  return LIVE_STATUSES.reduce((sum, standing) => sum + standings[standing].size, 0);
+}

@@ -1,0 +1,26 @@
+/** Derives the identity of a stored record. Writing a record replaces the one with the same name. */
+import type { RecordName, StoredRecord } from '../protocol.js';
+
+/** Every record kind except the singleton framework record and instances, which are stored in pages. */
+type NamedRecord = Exclude<StoredRecord, { readonly kind: 'framework' | 'instance' }>;
+
+export function recordNameOf(record: NamedRecord): Exclude<RecordName, { readonly kind: 'instance' }> {
+  switch (record.kind) {
+    case 'app':
+      return { kind: 'app', id: record.app.spec.id };
+    case 'versions':
+      return { kind: 'versions', id: record.appId };
+    case 'group':
+      return { kind: 'group', id: record.group.id };
+    case 'reservation':
+      return { kind: 'reservation', id: record.reservation.instanceId };
+    case 'deployment':
+      return { kind: 'deployment', id: record.deployment.id };
+    case 'job':
+      return { kind: 'job', id: record.job.spec.id };
+    case 'runs':
+      return { kind: 'runs', id: record.jobId };
+    case 'run':
+      return { kind: 'run', jobId: record.run.jobId, id: record.run.id };
+  }
+}

@@ -1,0 +1,69 @@
+/** Index of all reservations, including those of deleted apps. Records are immutable. */
+
+import { MAINTENANCE_LEAD_MS } from '../agents/maintenance-drain.js';
+import { uuidOf } from '../instances/instance-id.js';
+import type { Reservation } from '../model.js';
+import type { SchedulerAgent } from '../protocol.js';
+import type { ReservationStatus } from '../view.js';
+
+const NONE: ReadonlyMap<string, Reservation> = new Map();
+
+/** Whether the reservation still belongs to its app, for a current or future instance. */
+export function isReservationRetained({ state }: Reservation): boolean {
+  return state === 'creating' || state === 'created';
+}
+
+/** Whether the reservation must be unreserved, which requires an offer. */
+export function needsUnreserve({ state }: Reservation): boolean {
+  return state === 'failed' || state === 'released';
+}
+
+/** Returns why the agent cannot run tasks now, if anything. `agent` is undefined if the master does not list it. */
+export function agentBlockingReason(agent: SchedulerAgent | undefined, unixMs: number): ReservationStatus['obstacle'] {
+  if (agent === undefined) return 'absent';
+  if (agent.isAway === true) return 'away';
+  if (agent.isDraining) return 'draining';
+  return agent.unavailableAt !== undefined && agent.unavailableAt - MAINTENANCE_LEAD_MS <= unixMs
+    ? 'maintenance'
+    : undefined;
+}
+
+export class ReservationIndex {
+  /** Reservations by instance UUID, because operation ids are too short for the whole instance id. */
+  readonly #all = new Map<string, Reservation>();
+  readonly #byApp = new Map<string, Map<string, Reservation>>();
+
+  get size(): number {
+    return this.#all.size;
+  }
+
+  all(): Iterable<Reservation> {
+    return this.#all.values();
+  }
+
+  get(instanceId: string): Reservation | undefined {
+    const found = this.#all.get(uuidOf(instanceId));
+    return found?.instanceId === instanceId ? found : undefined;
+  }
+
+  byUuid(uuid: string): Reservation | undefined {
+    return this.#all.get(uuid);
+  }
+
+  of(appId: string): readonly Reservation[] {
+    return [...(this.#byApp.get(appId) ?? NONE).values()];
+  }
+
+  set(reservation: Reservation): void {
+    const { appId, instanceId } = reservation;
+    this.#all.set(uuidOf(instanceId), reservation);
+    this.#byApp.set(appId, (this.#byApp.get(appId) ?? new Map<string, Reservation>()).set(instanceId, reservation));
+  }
+
+  delete({ appId, instanceId }: Reservation): void {
+    this.#all.delete(uuidOf(instanceId));
+    const ofApp = this.#byApp.get(appId);
+    ofApp?.delete(instanceId);
+    if (ofApp?.size === 0) this.#byApp.delete(appId);
+  }
+}

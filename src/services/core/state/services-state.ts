@@ -1,0 +1,177 @@
+/** The complete in-memory state of the services core. Other modules read it through `ServicesView`. */
+
+import { ProbedTasks } from '../health/probed-tasks.js';
+import type { EndedTask } from '../instances/ended-tasks.js';
+import { appIdOf } from '../instances/instance-id.js';
+import type { App, ArchiveEntry, Deployment, Group, Instance, Rollout, TaskFailure } from '../model.js';
+import type { SchedulerAgent } from '../protocol.js';
+import type { LaunchQueueStatus, ReservationStatus, ServicesView, UnusedOffer } from '../view.js';
+import { AppEntry } from './app-entry.js';
+import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
+import { ServicePorts } from './service-ports.js';
+
+const NO_INSTANCES: ReadonlyMap<string, Instance> = new Map();
+
+export class ServicesState implements ServicesView {
+  isLoaded = false;
+  framework: { readonly id?: string | undefined; readonly isConnected: boolean } = { isConnected: false };
+  readonly apps = new Map<string, App>();
+  readonly groups = new Map<string, Group>();
+  readonly archive = new Map<string, ArchiveEntry>();
+  archiveStart: string | undefined;
+  readonly deployments = new Map<string, Deployment>();
+  readonly servicePorts = new ServicePorts();
+  readonly reservations = new ReservationIndex();
+  readonly probed = new ProbedTasks();
+  readonly agents = new Map<string, SchedulerAgent & { readonly awaySince?: number | undefined }>();
+  /** Fault-domain region of the leading master. */
+  region: string | undefined;
+  /** The framework's principal. */
+  principal: string | undefined;
+  /** Number of instances that are launching (between ACCEPT and TASK_RUNNING). */
+  underWay = 0;
+  /** Time of the current core step. */
+  monotonicMs = 0;
+  unixMs = 0;
+  readonly #entries = new Map<string, AppEntry>();
+  #areRolesNew = false;
+  readonly #roles = new Map<string, number>();
+  /** Maps an app id to the id of the deployment that locks it. */
+  readonly #locks = new Map<string, string>();
+
+  book(appId: string): AppEntry | undefined {
+    return this.#entries.get(appId);
+  }
+
+  /** Adds or updates an app. */
+  setApp(app: App): AppEntry {
+    const { id } = app.spec;
+    const before = this.apps.get(id);
+    if (before?.spec.role !== app.spec.role) {
+      if (before !== undefined) this.countRole(before.spec.role, -1);
+      this.countRole(app.spec.role, 1);
+    }
+    this.apps.set(id, app);
+    const known = this.#entries.get(id);
+    if (known === undefined) {
+      const appEntry = new AppEntry(app);
+      this.#entries.set(id, appEntry);
+      return appEntry;
+    }
+    known.app = app;
+    known.revision++;
+    return known;
+  }
+
+  removeApp(appId: string): void {
+    const app = this.apps.get(appId);
+    if (app !== undefined) this.countRole(app.spec.role, -1);
+    this.apps.delete(appId);
+    this.#entries.delete(appId);
+  }
+
+  get areHealthKillsHeld(): boolean {
+    return this.probed.isCutOff;
+  }
+
+  get isProberCutOff(): boolean {
+    return this.probed.isCutOff && !this.probed.isConfinedToOneAgent;
+  }
+
+  /** The roles in use by any app, job or reservation. */
+  get roles(): Iterable<string> {
+    return this.#roles.keys();
+  }
+
+  /** Returns whether the set of roles has changed since the previous call. */
+  haveRolesChanged(): boolean {
+    const have = this.#areRolesNew;
+    this.#areRolesNew = false;
+    return have;
+  }
+
+  addDeployment(deployment: Deployment): void {
+    this.deployments.set(deployment.id, deployment);
+    for (const app of deployment.affectedApps) this.#locks.set(app, deployment.id);
+  }
+
+  removeDeployment({ id, affectedApps }: Deployment): void {
+    this.deployments.delete(id);
+    for (const app of affectedApps) if (this.#locks.get(app) === id) this.#locks.delete(app);
+  }
+
+  lockOf(appId: string): string | undefined {
+    return this.#locks.get(appId);
+  }
+
+  instance(instanceId: string): Instance | undefined {
+    return this.#entries.get(appIdOf(instanceId))?.instances.get(instanceId);
+  }
+
+  instancesOf(appId: string): ReadonlyMap<string, Instance> {
+    return this.#entries.get(appId)?.instances ?? NO_INSTANCES;
+  }
+
+  hasReadyInstance(appId: string): boolean {
+    const census = this.#entries.get(appId)?.census;
+    return census !== undefined && [...census.versions()].some((version) => census.of(version).ready.size > 0);
+  }
+
+  awaySinceOf(agentId: string): number | undefined {
+    return this.agents.get(agentId)?.awaySince;
+  }
+
+  versionsOf(appId: string): readonly App[] {
+    const appEntry = this.#entries.get(appId);
+    return appEntry === undefined ? [] : [appEntry.app, ...appEntry.older];
+  }
+
+  rolloutOf(appId: string): Rollout | undefined {
+    return this.#entries.get(appId)?.rollout;
+  }
+
+  lastFailureOf(appId: string): TaskFailure | undefined {
+    return this.#entries.get(appId)?.lastFailure;
+  }
+
+  endedTasksOf(appId: string): readonly EndedTask[] {
+    return this.#entries.get(appId)?.endedTasks ?? [];
+  }
+
+  reservationsOf(appId: string): readonly ReservationStatus[] {
+    return this.reservations
+      .of(appId)
+      .map((one) => ({ ...one, obstacle: agentBlockingReason(this.agents.get(one.place.agentId), this.unixMs) }));
+  }
+
+  waitOf(appId: string): LaunchQueueStatus | undefined {
+    const appEntry = this.#entries.get(appId);
+    if (appEntry === undefined) return undefined;
+    let [count, since, delayLeftMs] = [0, Number.POSITIVE_INFINITY, 0];
+    for (const version of appEntry.census.versions())
+      for (const { phaseSince } of appEntry.census.of(version).waiting.values()) {
+        count++;
+        since = Math.min(since, phaseSince);
+        delayLeftMs = Math.max(delayLeftMs, appEntry.delays.leftMs(version, this.monotonicMs));
+      }
+    if (count === 0) return undefined;
+    return { count, since, delayLeftMs, offers: appEntry.offers.now };
+  }
+
+  unusedOffersOf(appId: string): readonly UnusedOffer[] {
+    return this.#entries.get(appId)?.offers.lastUnused ?? [];
+  }
+
+  revisionOf(appId: string): number {
+    return this.#entries.get(appId)?.revision ?? 0;
+  }
+
+  /** Adjusts the number of apps, jobs and reservations that use `role`. */
+  countRole(role: string, change: 1 | -1): void {
+    const before = this.#roles.get(role) ?? 0;
+    const count = before + change;
+    if (before === 0 || count === 0) this.#areRolesNew = true;
+    if (count === 0) this.#roles.delete(role);
+    else this.#roles.set(role, count);
+  }
+}

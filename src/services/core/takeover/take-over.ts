@@ -1,0 +1,223 @@
+/**
+ * Loads the stored state after a takeover, and reconciles tasks after each connection to the master.
+ *
+ * Every known task is reconciled explicitly, followed by an implicit reconciliation. Unanswered tasks are retried, and
+ * are assumed to be running meanwhile.
+ */
+
+import { loadArchiveEntry, markArchiveStart } from '../apps/archive.js';
+import { inferHealth } from '../apps/inferred-health.js';
+import type { ServicesContext } from '../context.js';
+import { publishEvent } from '../events/publish.js';
+import { hasSchedulerProtocol } from '../health/check-targets.js';
+import { healthChecksOf } from '../instances/image-notices.js';
+import { drainMsOf, killAfterDrain } from '../instances/instances.js';
+import { type HealthResult, type Instance, taskIdsOf } from '../model.js';
+import type { StoredRecord, TaskToReconcile } from '../protocol.js';
+import { beginRollout, hasRolloutEnded } from '../rollouts/rollouts.js';
+import { loadReservation } from '../volumes/reservations.js';
+import { reconcileRetryDelayMs } from './reconcile-retry.js';
+import { probeUnconfirmed } from './unconfirmed-tasks.js';
+
+/** Maximum number of tasks per RECONCILE call and per step. */
+const TASKS_PER_CALL = 1000;
+/** Health result assumed for an instance stored as ready. It has no success time, so the grace period applies again. */
+const ASSUMED_HEALTHY: HealthResult = { isAlive: true, consecutiveFailures: 0 };
+
+export function load(context: ServicesContext, records: readonly StoredRecord[], hasMore: boolean): void {
+  const { books, jobRecords } = context;
+  // Load apps before their histories, and both before instances.
+  for (const record of records) if (record.kind === 'app') loadApp(context, record);
+  for (const record of records) if (record.kind === 'versions') loadVersions(context, record);
+  for (const record of records) {
+    switch (record.kind) {
+      case 'framework':
+        books.framework = { id: record.id, isConnected: false };
+        break;
+      case 'app':
+      case 'versions':
+        break;
+      case 'group':
+        books.groups.set(record.group.id, record.group);
+        context.observeVersion(record.group.version);
+        break;
+      case 'instance':
+        loadInstance(context, record.instance);
+        break;
+      case 'reservation':
+        loadReservation(context, record.reservation);
+        break;
+      case 'deployment':
+        books.addDeployment(record.deployment);
+        context.checked.add(record.deployment.id);
+        break;
+      default:
+        jobRecords.push(record);
+    }
+  }
+  if (hasMore) return;
+  markArchiveStart(context);
+  inferHealth(context);
+  beginOrphans(context);
+  context.options.jobs?.load(jobRecords.splice(0), context.jobsHost);
+  books.isLoaded = true;
+}
+
+function loadApp(context: ServicesContext, record: Extract<StoredRecord, { readonly kind: 'app' }>): void {
+  const { app, endedTasks = [], lastFailure, rollout } = record;
+  const appEntry = context.books.setApp(app);
+  if (app.isUnproven === undefined && app.version > context.newestLegacyVersion)
+    context.newestLegacyVersion = app.version;
+  appEntry.endedTasks = endedTasks;
+  appEntry.lastFailure = lastFailure;
+  if (!app.isDeleting) context.books.servicePorts.add(app.spec);
+  context.observeVersion(app.version);
+  // An ended rollout keeps its time, which the problem list reports.
+  appEntry.rollout =
+    rollout === undefined || hasRolloutEnded(rollout) ? rollout : { ...rollout, progressAt: context.now.unixMs };
+  context.changed.add(app.spec.id);
+}
+
+/**
+ * Starts blocked rollouts whose deployment is missing, which a partly stored multi-write request can cause. Those of a
+ * failed deployment have a `reason` and stay blocked.
+ */
+function beginOrphans(context: ServicesContext): void {
+  for (const appId of context.books.apps.keys()) {
+    const appEntry = context.books.book(appId);
+    const rollout = appEntry?.rollout;
+    if (appEntry === undefined || rollout?.state !== 'blocked' || rollout.reason !== undefined) continue;
+    if (!context.books.deployments.has(rollout.deploymentId)) beginRollout(context, appEntry, rollout);
+  }
+}
+
+function loadVersions(
+  context: ServicesContext,
+  { appId, archived, versions }: Extract<StoredRecord, { readonly kind: 'versions' }>,
+): void {
+  const appEntry = context.books.book(appId);
+  if (appEntry !== undefined) appEntry.older = versions;
+  if (archived !== undefined) loadArchiveEntry(context, appId, { ...archived, versions });
+}
+
+/**
+ * Loads an instance. A placed one is assumed to be running until a status update arrives, and a ready one stays ready
+ * until a check fails.
+ */
+function loadInstance(context: ServicesContext, stored: Instance): void {
+  const { id, appId, incarnation, version, phase, phaseSince, place, ends, notBefore, isReady, isReplacement } = stored;
+  const appEntry = context.books.book(appId);
+  if (appEntry === undefined) {
+    // The app has been removed, so this instance record is a leftover.
+    context.outbox.remove({ kind: 'instance', appId, id });
+    return;
+  }
+  const keepsPhase = phase === 'waiting' || phase === 'stopping';
+  const checks = healthChecksOf(appEntry.appOf(version)?.spec, place);
+  const hasBeenReady = isReady || stored.hasBeenReady;
+  if (!keepsPhase && hasBeenReady === true && checks.some(hasSchedulerProtocol)) context.books.probed.inherit(id);
+  if (phase === 'unreachable' || phase === 'replaced') appEntry.storedAsUnreachable.add(id);
+  appEntry.replace({
+    id,
+    appId,
+    incarnation,
+    version,
+    phase: keepsPhase ? phase : 'running',
+    phaseSince,
+    place,
+    ends,
+    notBefore,
+    isReplacement,
+    isRetired: stored.isRetired,
+    health: isReady ? checks.map(() => ASSUMED_HEALTHY) : [],
+    isHealthy: isReady || undefined,
+    hasBeenReady,
+    isReady,
+  });
+  context.changed.add(appId);
+  if (phase === 'stopping') killAfterDrain(context, appEntry, stored, drainMsOf(appEntry));
+}
+
+/** Handles SUBSCRIBED: stores the framework id, and restarts placement, kills and reconciliation. */
+export function handleConnected(context: ServicesContext, frameworkId: string, region: string | undefined): void {
+  const { books, outbox } = context;
+  const isFirst = books.framework.id !== frameworkId;
+  if (isFirst) outbox.put({ kind: 'framework', id: frameworkId });
+  books.framework = { id: frameworkId, isConnected: true };
+  books.region = region;
+  publishEvent(context, isFirst ? 'scheduler_registered_event' : 'scheduler_reregistered_event', { frameworkId });
+  reviewRollouts(context);
+  context.placing.restart();
+  context.kills.restart(context);
+  // A pending retry would replace the full reconciliation that starts here.
+  context.timers.cancel(context.asksAgain);
+  context.works.begin('reconcile', reconcileAll(context));
+}
+
+export function handleDisconnected(context: ServicesContext): void {
+  const { books, placing } = context;
+  if (!books.framework.isConnected) return;
+  books.framework = { id: books.framework.id, isConnected: false };
+  placing.restart();
+  reviewRollouts(context);
+  publishEvent(context, 'scheduler_disconnected_event', {});
+}
+
+/** The deadline of a rollout runs only while the scheduler is connected. */
+function reviewRollouts({ books, changed }: ServicesContext): void {
+  for (const appId of books.apps.keys()) if (books.rolloutOf(appId) !== undefined) changed.add(appId);
+}
+
+function* reconcileAll(context: ServicesContext): Generator<void, void> {
+  context.unanswered.clear();
+  let seen = 0;
+  for (const appId of context.books.apps.keys())
+    for (const { id, place } of context.books.instancesOf(appId).values()) {
+      if (place !== undefined) context.unanswered.add(id);
+      if (++seen % TASKS_PER_CALL === 0) yield;
+    }
+  yield* reconcileTasks(context, context.options.jobs?.tasksToReconcile() ?? []);
+  yield* reconcileUnanswered(context);
+  context.outbox.push({ type: 'now', kind: 'reconcile', tasks: [] });
+  scheduleRetry(context, 0);
+}
+
+function* reconcileTasks(context: ServicesContext, tasks: readonly TaskToReconcile[]): Generator<void, void> {
+  for (let at = 0; at < tasks.length; at += TASKS_PER_CALL) {
+    context.outbox.push({ type: 'now', kind: 'reconcile', tasks: tasks.slice(at, at + TASKS_PER_CALL) });
+    yield;
+  }
+}
+
+function* reconcileUnanswered(context: ServicesContext): Generator<void, void> {
+  let tasks: TaskToReconcile[] = [];
+  for (const id of context.unanswered) {
+    const instance = context.books.instance(id);
+    if (instance?.place === undefined) context.unanswered.delete(id);
+    else for (const taskId of taskIdsOf(instance)) tasks.push({ taskId, agentId: instance.place.agentId });
+    if (tasks.length < TASKS_PER_CALL) continue;
+    yield* reconcileTasks(context, tasks);
+    tasks = [];
+  }
+  yield* reconcileTasks(context, tasks);
+}
+
+function* retryReconciliation(context: ServicesContext, nextRound: number): Generator<void, void> {
+  if (nextRound === 1) yield* probeUnconfirmed(context);
+  yield* reconcileUnanswered(context);
+  scheduleRetry(context, nextRound);
+}
+
+/**
+ * Schedules another reconciliation of unanswered tasks. The master does not answer for agents that may still
+ * re-register.
+ */
+function scheduleRetry(context: ServicesContext, round: number): void {
+  const { id } = context.books.framework;
+  context.timers.cancel(context.asksAgain);
+  context.asksAgain = context.after(reconcileRetryDelayMs(round), () => {
+    const { framework } = context.books;
+    if (!framework.isConnected || framework.id !== id || context.unanswered.size === 0) return;
+    context.works.begin('reconcile', retryReconciliation(context, round + 1));
+  });
+}

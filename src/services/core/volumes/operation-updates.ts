@@ -1,0 +1,125 @@
+/**
+ * Handles status updates for RESERVE, CREATE and UNRESERVE. An update is acknowledged only after its effects are
+ * stored. A CREATE that has no stored outcome and is unknown to its agent therefore never arrived.
+ */
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { type OperationStep, parseOperationId } from '../../placement/reserved-resources.js';
+import type { ServicesContext } from '../context.js';
+import { type Reservation, taskIdOf } from '../model.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { needsUnreserve } from '../state/reservation-index.js';
+import { abandonReservation, dropReservation, putReservation, requestNewOffers } from './reservations.js';
+
+/** How long a failed reservation is tracked, so that leftovers of its RESERVE can be unreserved. */
+const FAILED_MS = 600_000;
+/** How long an app avoids an agent that failed to create one of its volumes. */
+const AVOID_AGENT_MS = 60_000;
+
+const FAILURES: ReadonlySet<mesos.OperationState> = new Set<mesos.OperationState>([
+  'OPERATION_FAILED',
+  'OPERATION_ERROR',
+  'OPERATION_DROPPED',
+]);
+
+export function handleOperation(context: ServicesContext, status: mesos.OperationStatus): void {
+  const name = parseOperationId(status.operation_id?.value ?? '');
+  const reservation = name && context.books.reservations.byUuid(name.uuid);
+  if (name !== undefined && reservation !== undefined)
+    handleReservationOperation(context, reservation, name.step, status);
+  if (status.uuid !== undefined) context.outbox.push({ type: 'afterPersist', kind: 'acknowledge-operation', status });
+}
+
+function handleReservationOperation(
+  context: ServicesContext,
+  reservation: Reservation,
+  step: OperationStep,
+  status: mesos.OperationStatus,
+): void {
+  const { state, agent_id } = status;
+  if (state === 'OPERATION_GONE_BY_OPERATOR') {
+    if (agent_id?.value === reservation.place.agentId) handleGone(context, reservation);
+  } else if (step === 'unreserve') handleFreeing(context, reservation, status);
+  else if (reservation.state !== 'creating') return;
+  else if (FAILURES.has(state)) handleFailure(context, reservation, status);
+  else if (state === 'OPERATION_UNKNOWN') handleUnknown(context, reservation);
+  else if (state === 'OPERATION_FINISHED' && step === 'create')
+    putReservation(context, { ...reservation, state: 'created' });
+}
+
+/** Handles an agent that an operator has marked gone. Its disk may still return under another agent id. */
+function handleGone(context: ServicesContext, reservation: Reservation): void {
+  if (needsUnreserve(reservation)) dropReservation(context, reservation);
+  else if (reservation.state !== 'lost') markLost(context, reservation);
+}
+
+function markLost(context: ServicesContext, reservation: Reservation): void {
+  const { instanceId: instance, place } = reservation;
+  context.outbox.log('warn', 'the agent of persistent volumes is gone', { instance, host: place.host });
+  abandonReservation(context, { ...reservation, state: 'lost' });
+}
+
+function handleFreeing(
+  context: ServicesContext,
+  reservation: Reservation,
+  { message, state }: mesos.OperationStatus,
+): void {
+  if (reservation.state !== 'released') return;
+  if (state === 'OPERATION_FINISHED') dropReservation(context, reservation);
+  else if (FAILURES.has(state))
+    context.outbox.log('warn', 'a reservation was not freed', { instance: reservation.instanceId, reason: message });
+}
+
+/** Handles OPERATION_UNKNOWN. It does not prove failure while the ACCEPT may be in flight or the agent is absent. */
+function handleUnknown(context: ServicesContext, reservation: Reservation): void {
+  const { books, now } = context;
+  const instance = books.instance(reservation.instanceId);
+  if (instance?.task?.state === 'TASK_RUNNING') putReservation(context, { ...reservation, state: 'created' });
+  else if (instance?.place !== undefined) return;
+  else if (!books.agents.has(reservation.place.agentId)) markLost(context, reservation);
+  else abandonReservation(context, { ...reservation, state: 'failed', until: now.unixMs + FAILED_MS });
+}
+
+function handleFailure(context: ServicesContext, reservation: Reservation, status: mesos.OperationStatus): void {
+  const { books, now, outbox } = context;
+  const { appId, instanceId, place } = reservation;
+  const reason = status.message ?? status.state;
+  outbox.log('warn', 'persistent volumes were not made', { instance: instanceId, host: place.host, reason });
+  const appEntry = books.book(appId);
+  if (appEntry !== undefined) recordVolumeFailure(context, appEntry, reservation, reason);
+  if (appEntry !== undefined && status.state === 'OPERATION_FAILED') avoidAgent(context, appEntry, place.agentId);
+  abandonReservation(context, { ...reservation, state: 'failed', reason, until: now.unixMs + FAILED_MS });
+}
+
+/** Records a failed volume creation like a task failure, including the launch backoff. */
+function recordVolumeFailure(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  reservation: Reservation,
+  message: string,
+): void {
+  const { appId, incarnation, instanceId: id, place } = reservation;
+  const { agentId, host, launchedAt } = place;
+  const version = appEntry.instances.get(id)?.version ?? appEntry.app.lastConfigChangeAt;
+  const taskId = taskIdOf({ id, incarnation });
+  appEntry.lastFailure = {
+    appId,
+    taskId,
+    agentId,
+    host,
+    state: 'TASK_ERROR',
+    message,
+    version,
+    at: context.now.unixMs,
+  };
+  context.after(appEntry.delays.failed(version, appEntry.app.spec, launchedAt, context.now), () =>
+    context.changed.add(appId),
+  );
+}
+
+function avoidAgent(context: ServicesContext, appEntry: AppEntry, agentId: string): void {
+  appEntry.shunned.add(agentId);
+  context.after(AVOID_AGENT_MS, () => {
+    appEntry.shunned.delete(agentId);
+    requestNewOffers(context, appEntry.app.spec.id);
+  });
+}

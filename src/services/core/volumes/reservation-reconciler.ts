@@ -1,0 +1,225 @@
+/**
+ * Reconciles offered reservations with their records: frees unwanted ones, and queries the master about those in an
+ * uncertain state.
+ *
+ * Invariant: a volume is destroyed only if its record says "released", or if it belongs to this framework and has no
+ * record ten minutes after a takeover. A failed or lost volume that reappears is retained.
+ */
+import type { TimerHandle } from '../../../base/timers.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
+import {
+  buildUnreserveOperations,
+  type InstanceReservedResources,
+  isVolume,
+  operationIdOf,
+  reservedIn,
+} from '../../placement/reserved-resources.js';
+import type { ServicesContext } from '../context.js';
+import { requeueInstance } from '../instances/instances.js';
+import type { Reservation } from '../model.js';
+import type { ServicesEvent } from '../protocol.js';
+import { isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
+import { dropReservation, putReservation } from './reservations.js';
+
+const ORPHANS_AFTER_MS = 600_000;
+/** How long idle roles are revived to search offers for orphaned and lost reservations. */
+const SEARCH_MS = 60_000;
+/** Minimum interval between attempts to free a reservation, which is offered again immediately if freeing fails. */
+const RETRY_MS = 60_000;
+const RECONCILE_SOON_MS = 5_000;
+const RECONCILE_INTERVAL_MS = 60_000;
+const OPERATIONS_PER_CALL = 1_000;
+const MILLI = 1000;
+
+export class ReservationReconciler {
+  #takeover: TimerHandle | undefined;
+  #mayFreeOrphans = false;
+  #search: TimerHandle | undefined;
+  /** Keys of the reservations that had a free attempt within `RETRY_MS`. */
+  readonly #tried = new Set<string>();
+  #isDemandStale = false;
+  #nextReconciliation: { readonly timer: TimerHandle; readonly atMs: number } | undefined;
+
+  connected(context: ServicesContext): void {
+    if (context.books.reservations.size > 0) this.scheduleReconciliation(context);
+    this.#takeover ??= context.after(ORPHANS_AFTER_MS, () => {
+      this.#mayFreeOrphans = true;
+      this.#beginSearch(context);
+    });
+  }
+
+  #beginSearch(context: ServicesContext): void {
+    context.timers.cancel(this.#search);
+    this.#search = context.after(SEARCH_MS, () => {
+      this.#search = undefined;
+      this.invalidateDemand();
+    });
+    this.invalidateDemand();
+  }
+
+  /** Marks the set of roles that need offers as outdated. */
+  invalidateDemand(): void {
+    this.#isDemandStale = true;
+  }
+
+  /** Updates the roles that need offers. Called once per step, before placement. */
+  run(context: ServicesContext): void {
+    if (!this.#isDemandStale) return;
+    this.#isDemandStale = false;
+    const { books, placing } = context;
+    const sought = [...books.reservations.all()].filter((one) => needsUnreserve(one) || isOutOfReach(context, one));
+    const roles = new Set(sought.map(({ role }) => role));
+    if (this.#search !== undefined) for (const role of books.roles) if (role !== DEFAULT_ROLE) roles.add(role);
+    placing.volumesChanged([...roles]);
+  }
+
+  /* -------------------------------------------------------------- offers */
+
+  /** Accepts the offers that contain reservations to free, and returns the others. */
+  offered(context: ServicesContext, offers: readonly mesos.Offer[]): readonly mesos.Offer[] {
+    return offers.filter((offer) => {
+      const operations = [...reservedIn(offer)].flatMap(([id, reserved]) =>
+        this.#operationsFor(context, offer, id, reserved),
+      );
+      if (operations.length === 0) return true;
+      context.outbox.push({
+        type: 'afterPersist',
+        kind: 'accept',
+        offerIds: [offer.id.value],
+        operations,
+        taskIds: [],
+      });
+      return false;
+    });
+  }
+
+  #operationsFor(
+    context: ServicesContext,
+    offer: mesos.Offer,
+    id: string,
+    reserved: InstanceReservedResources,
+  ): readonly mesos.Offer_Operation[] {
+    const reservation = context.books.reservations.get(id);
+    const { frameworkId, resources } = reserved;
+    if (reservation === undefined) {
+      const isOrphan = this.#mayFreeOrphans && frameworkId === context.books.framework.id;
+      if (!isOrphan || !this.#claimAttempt(context, id, resources)) return [];
+      context.outbox.log('warn', 'a reservation that no app knows is freed', { instance: id, host: offer.hostname });
+      return buildUnreserveOperations(resources);
+    }
+    if (reservation.state !== 'released' && resources.some(isVolume)) {
+      handleOfferedVolumes(context, reservation, offer);
+      return [];
+    }
+    if (
+      !needsUnreserve(reservation) ||
+      isPartlyOffered(reservation, resources) ||
+      !this.#claimAttempt(context, id, resources)
+    )
+      return [];
+    // While a task that got no volumes is exiting, the disk is offered alone. The offer with the CPUs holds all the
+    // rest.
+    const isLast = reservation.state === 'released' && resources.some(({ name }) => name === 'cpus');
+    return buildUnreserveOperations(resources, isLast ? operationIdOf('unreserve', id) : undefined);
+  }
+
+  #claimAttempt(context: ServicesContext, id: string, resources: readonly mesos.Resource[]): boolean {
+    const key = [id, ...resources.map(({ name }) => name)].join(' ');
+    if (this.#tried.has(key)) return false;
+    this.#tried.add(key);
+    context.after(RETRY_MS, () => this.#tried.delete(key));
+    return true;
+  }
+
+  /* -------------------------------------------------------------- what is in doubt */
+
+  /** Reacts to added and removed agents. Must run before the event is applied to `books.agents`. */
+  agentsChange(context: ServicesContext, { changed, gone }: Extract<ServicesEvent, { readonly kind: 'agents' }>): void {
+    const { books } = context;
+    if (gone.length > 0) this.scheduleReconciliation(context, 0);
+    const hasNew = changed.some(({ id }) => !books.agents.has(id));
+    if (hasNew && [...books.reservations.all()].some(({ state }) => state === 'lost')) this.#beginSearch(context);
+  }
+
+  /** Schedules operation reconciliation, for example after agents were removed or a CREATE was sent. */
+  scheduleReconciliation(context: ServicesContext, delayMs = RECONCILE_SOON_MS): void {
+    const atMs = context.now.monotonicMs + delayMs;
+    if (
+      context.books.reservations.size === 0 ||
+      (this.#nextReconciliation !== undefined && this.#nextReconciliation.atMs <= atMs)
+    )
+      return;
+    context.timers.cancel(this.#nextReconciliation?.timer);
+    this.#nextReconciliation = { atMs, timer: context.after(delayMs, () => this.#reconcile(context)) };
+  }
+
+  /**
+   * Expires old records and reconciles uncertain CREATE operations. For an unlisted agent, the response also shows
+   * whether it was marked gone.
+   */
+  #reconcile(context: ServicesContext): void {
+    const { books, now, outbox } = context;
+    this.#nextReconciliation = undefined;
+    this.invalidateDemand();
+    const all = [...books.reservations.all()];
+    for (const one of all) if (one.until !== undefined && one.until <= now.unixMs) dropReservation(context, one);
+    const asked = all
+      .filter(({ place, state }) => state === 'creating' || (state !== 'lost' && !books.agents.has(place.agentId)))
+      .map(({ instanceId, place }) => ({ id: operationIdOf('create', instanceId), agentId: place.agentId }));
+    for (let at = 0; books.framework.isConnected && at < asked.length; at += OPERATIONS_PER_CALL)
+      outbox.push({
+        type: 'now',
+        kind: 'reconcile-operations',
+        operations: asked.slice(at, at + OPERATIONS_PER_CALL),
+      });
+    this.scheduleReconciliation(
+      context,
+      all.some(({ state }) => state === 'creating') ? RECONCILE_SOON_MS : RECONCILE_INTERVAL_MS,
+    );
+  }
+}
+
+/**
+ * Whether only part of a pod's reservation is offered, because some tasks or the executor still run. Partial frees are
+ * not tracked, so the caller waits for the whole.
+ */
+function isPartlyOffered({ cpus = 0 }: Reservation, resources: readonly mesos.Resource[]): boolean {
+  const offered = resources.reduce((sum, { name, scalar }) => sum + (name === 'cpus' ? (scalar?.value ?? 0) : 0), 0);
+  return offered > 0 && Math.round(offered * MILLI) < Math.round(cpus * MILLI);
+}
+
+/**
+ * Whether the instance is unreachable. If its agent returns under another id, no status update arrives; only an offer
+ * of its volumes reveals that.
+ */
+function isOutOfReach({ books }: ServicesContext, { instanceId }: Reservation): boolean {
+  return books.instance(instanceId)?.phase === 'unreachable';
+}
+
+/**
+ * Handles an offer of a reservation's volumes, which proves that no task uses them. Volumes survive a change of agent
+ * id.
+ */
+function handleOfferedVolumes(
+  context: ServicesContext,
+  reservation: Reservation,
+  { agent_id, hostname: host }: mesos.Offer,
+): void {
+  const { books, outbox, volumes } = context;
+  const place = { ...reservation.place, agentId: agent_id.value, host };
+  const hasMoved = place.agentId !== reservation.place.agentId;
+  const before = books.agents.get(reservation.place.agentId);
+  // The original agent is still connected, so this is a copy of its disk.
+  if (hasMoved && before !== undefined && before.isAway !== true) return;
+  if (!isReservationRetained(reservation)) {
+    const { reason: _, until: __, ...rest } = reservation;
+    outbox.log('info', 'persistent volumes that were given up are there', { instance: rest.instanceId, host });
+    putReservation(context, { ...rest, place, state: 'created', isSpare: true });
+    volumes.invalidateDemand();
+    return;
+  }
+  if (hasMoved) putReservation(context, { ...reservation, place });
+  const [book, instance] = [books.book(reservation.appId), books.instance(reservation.instanceId)];
+  if (book !== undefined && instance?.phase === 'unreachable') requeueInstance(context, book, instance, undefined);
+}

@@ -1,0 +1,84 @@
+/**
+ * Lifecycle of a reservation: it is created with its instance's first task, survives task restarts, and is released
+ * only at a user's request.
+ *
+ * Invariants: it is stored before its RESERVE is sent, and stored as "released" before its DESTROY. Only `wipe` or the
+ * deletion of its app releases it.
+ */
+import { present } from '../../../base/assert.js';
+import type { ServicesContext } from '../context.js';
+import { stopInstance } from '../instances/instances.js';
+import type { Instance, InstancePlacement, Reservation } from '../model.js';
+import { needsUnreserve } from '../state/reservation-index.js';
+
+/** How long a released reservation waits for its agent. If it is offered later, it is treated as an orphan. */
+const RELEASED_MS = 7 * 24 * 3_600_000;
+
+export function loadReservation(context: ServicesContext, reservation: Reservation): void {
+  const { books, volumes } = context;
+  books.reservations.set(reservation);
+  books.countRole(reservation.role, 1);
+  if (needsUnreserve(reservation)) volumes.invalidateDemand();
+  // The app was removed in a multi-write step that was only partly stored.
+  if (!books.apps.has(reservation.appId)) releaseReservation(context, reservation);
+}
+
+export function putReservation(context: ServicesContext, reservation: Reservation): void {
+  const { books, outbox, volumes } = context;
+  if (books.reservations.get(reservation.instanceId) === undefined) books.countRole(reservation.role, 1);
+  books.reservations.set(reservation);
+  outbox.put({ kind: 'reservation', reservation });
+  if (needsUnreserve(reservation)) volumes.invalidateDemand();
+  touch(context, reservation);
+}
+
+export function dropReservation(context: ServicesContext, reservation: Reservation): void {
+  const { books, outbox, volumes } = context;
+  books.reservations.delete(reservation);
+  books.countRole(reservation.role, -1);
+  outbox.remove({ kind: 'reservation', id: reservation.instanceId });
+  volumes.invalidateDemand();
+  touch(context, reservation);
+}
+
+function touch({ books, changed }: ServicesContext, { appId }: Reservation): void {
+  const appEntry = books.book(appId);
+  if (appEntry === undefined) return;
+  appEntry.revision++;
+  changed.add(appId);
+}
+
+/** Requests new offers for the app, because offers that it declined may match now. */
+export function requestNewOffers({ books, changed }: ServicesContext, appId: string): void {
+  const appEntry = books.book(appId);
+  if (appEntry === undefined) return;
+  appEntry.waits++;
+  changed.add(appId);
+}
+
+/** Creates or updates the reservation of a newly placed instance with persistent volumes. */
+export function recordReservation(
+  context: ServicesContext,
+  { appId, id, incarnation }: Instance,
+  place: InstancePlacement,
+): void {
+  const { cpus, pod, role } = present(context.books.apps.get(appId), 'an instance has an app').spec;
+  const known = context.books.reservations.get(id);
+  const first = { instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs } as const;
+  putReservation(context, { ...(known ?? first), cpus: pod && cpus, incarnation, place });
+  if (known === undefined) context.volumes.scheduleReconciliation(context);
+}
+
+/** Stores a failed, lost or released reservation and stops its instance. A replacement gets new volumes. */
+export function abandonReservation(context: ServicesContext, reservation: Reservation): void {
+  putReservation(context, reservation);
+  const appEntry = context.books.book(reservation.appId);
+  const instance = appEntry?.instances.get(reservation.instanceId);
+  if (appEntry !== undefined && instance !== undefined) stopInstance(context, appEntry, instance, 0);
+}
+
+/** Marks a reservation as released. Its volumes are destroyed when they are next offered. */
+export function releaseReservation(context: ServicesContext, reservation: Reservation): void {
+  const { state, until = context.now.unixMs + RELEASED_MS } = reservation;
+  if (state !== 'released') abandonReservation(context, { ...reservation, state: 'released', until });
+}

@@ -1,0 +1,120 @@
+/**
+ * Manages resident instances, those of apps with persistent volumes. A newly queued instance takes the id of an unused
+ * reservation, and with it the data.
+ *
+ * Invariant: new volumes are created only if the app has fewer reservations than desired instances. The replacement of
+ * a stopping instance waits for that instance's reservation.
+ */
+import { constraintValuesOf } from '../../placement/field-value.js';
+import { validateResidentChange } from '../../spec/resident-rules.js';
+import type { ServicesContext } from '../context.js';
+import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
+import type { Instance, InstancePlacement, Reservation } from '../model.js';
+import type { AppChange } from '../protocol.js';
+import type { ReconcileDecision } from '../rollouts/reconcile-app.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { isReservationRetained } from '../state/reservation-index.js';
+import type { ServicesState } from '../state/services-state.js';
+import { putReservation } from './reservations.js';
+
+/**
+ * Returns an error if the change is incompatible with existing reservations. Request validation skips apps that are
+ * being deleted, although their volumes still exist.
+ */
+export function reservationClash({ apps }: ServicesState, { id, spec }: AppChange): string | undefined {
+  const before = apps.get(id);
+  const [fault] = before === undefined || spec === null ? [] : validateResidentChange(spec, before.spec);
+  if (fault === undefined) return undefined;
+  return before?.isDeleting === true
+    ? `${id} is still being deleted, and what it has reserved does not fit: wait until it is gone`
+    : `${id}: ${fault.at.join('.')}: ${fault.why}`;
+}
+
+/** Brings an app's instances in line with its reservations. Runs before the reconciler. */
+export function syncResidentInstances(context: ServicesContext, appEntry: AppEntry): void {
+  const { books } = context;
+  // The previous scheduler may have stored only part of a multi-write step.
+  for (const reservation of books.reservations.of(appEntry.app.spec.id)) {
+    const instance = appEntry.instances.get(reservation.instanceId);
+    if (instance !== undefined && !isReservationRetained(reservation)) stopInstance(context, appEntry, instance, 0);
+    if (instance?.phase === 'unreachable') context.volumes.invalidateDemand();
+  }
+  // Prefer existing volumes to new ones.
+  const vacant = retainedReservationsOf(books, appEntry).filter(
+    ({ instanceId }) => !appEntry.instances.has(instanceId),
+  );
+  const waiting = instancesWithoutReservation(books, appEntry).filter(({ phase }) => phase === 'waiting');
+  for (const instance of waiting.slice(0, vacant.length)) removeInstance(context, appEntry, instance, 'Killed');
+}
+
+/**
+ * Queues resident instances, reusing vacant reservations, and returns how many. Call it after the reconciler's kills.
+ */
+export function queueResidentInstances(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  launch: ReconcileDecision['launch'],
+): number {
+  const { books } = context;
+  setAsideSurplus(context, appEntry);
+  const kept = retainedReservationsOf(books, appEntry);
+  const isVacant = ({ instanceId }: Reservation): boolean => !appEntry.instances.has(instanceId);
+  const needed = kept.filter(({ isSpare }) => isSpare !== true);
+  // Reuse the most recently used spares first, so that a resumed app gets its latest data.
+  const spares = kept.filter(({ isSpare }) => isSpare).sort((a, b) => (b.usedUntil ?? 0) - (a.usedUntil ?? 0));
+  const missing = Math.max(
+    0,
+    appEntry.app.spec.instances - needed.length - instancesWithoutReservation(books, appEntry).length,
+  );
+  const homes = [...needed.filter(isVacant), ...spares.slice(0, missing).filter(isVacant)];
+  const versions = launch.flatMap(({ version, count }) => Array.from({ length: count }, () => version));
+  const added = versions.slice(0, homes.length + Math.max(0, missing - spares.length));
+  for (const [i, version] of added.entries()) {
+    const home = homes[i];
+    if (home?.isSpare === true) putReservation(context, { ...home, isSpare: undefined });
+    queueInstance(context, appEntry, version, home);
+  }
+  return added.length;
+}
+
+/** Marks surplus reservations as spare, so that a task that fails during a scale-down restarts with its own data. */
+function setAsideSurplus(context: ServicesContext, appEntry: AppEntry): void {
+  const needed = retainedReservationsOf(context.books, appEntry).filter(({ isSpare }) => isSpare !== true);
+  const surplus = needed.length - appEntry.app.spec.instances;
+  if (surplus <= 0) return;
+  const idle = needed.filter(
+    ({ instanceId }) => (appEntry.instances.get(instanceId)?.phase ?? 'stopping') === 'stopping',
+  );
+  const usedUntil = context.now.unixMs;
+  for (const reservation of idle.slice(-surplus)) putReservation(context, { ...reservation, isSpare: true, usedUntil });
+}
+
+/** Returns the app's retained reservations, oldest first. */
+function retainedReservationsOf({ reservations }: ServicesState, { app }: AppEntry): readonly Reservation[] {
+  return reservations
+    .of(app.spec.id)
+    .filter(isReservationRetained)
+    .sort((a, b) => a.createdAt - b.createdAt || (a.instanceId < b.instanceId ? -1 : 1));
+}
+
+/**
+ * Returns the instances without a reservation: new ones, and those whose reservation the previous scheduler did not get
+ * to store.
+ */
+function instancesWithoutReservation({ reservations }: ServicesState, { instances }: AppEntry): readonly Instance[] {
+  return [...instances.values()].filter(({ id, phase }) => phase !== 'stopping' && reservations.get(id) === undefined);
+}
+
+/**
+ * Returns the placements of the app's reservations. Constraints count them whether or not a task runs there, because
+ * volumes cannot move.
+ */
+export function reservationPlacementsOf(books: ServicesState, appEntry: AppEntry): readonly InstancePlacement[] {
+  const fields = appEntry.app.spec.constraints.map(([field]) => field);
+  return retainedReservationsOf(books, appEntry).map(({ place }) => {
+    const agent = books.agents.get(place.agentId);
+    return agent === undefined
+      ? place
+      : { ...place, values: { ...place.values, ...constraintValuesOf(agent, fields) } };
+  });
+}

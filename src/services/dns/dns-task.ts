@@ -1,0 +1,81 @@
+/** Decides which tasks are published in DNS, and with which names, addresses and ports. Pure. */
+
+import { routableAddressesOf } from '../core/instances/task-addresses.js';
+import { type Instance, type InstancePlacement, taskIdOf } from '../core/model.js';
+import type { ServicesView } from '../core/view.js';
+import type { Run } from '../jobs/protocol.js';
+import { declaredPortsOf } from '../placement/host-ports.js';
+import { protocolsOf } from '../placement/task-ports.js';
+import { taskNameOf } from '../spec/app-id.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { dnsLabelOf } from '../spec/dns-label.js';
+
+export interface DnsTask {
+  readonly id: string;
+  /** Task name, such as "web.shop". */
+  readonly name: string;
+  readonly agentId: string;
+  /** Its own addresses that other machines can reach. Empty if it is reached through its agent; undefined if they are not known yet. */
+  readonly addresses?: readonly string[] | undefined;
+  readonly ports: readonly DnsTaskPort[];
+}
+
+export interface DnsTaskPort {
+  readonly name?: string | undefined;
+  readonly number: number;
+  readonly protocols: readonly ('tcp' | 'udp')[];
+  /** True for a host port, false for a port on the task's own network. */
+  readonly isOfAgent: boolean;
+}
+
+/** The current DNS state of an instance or job run. */
+export interface DnsTaskChange {
+  /** The instance id or run id. */
+  readonly key: string;
+  /** Undefined if the task is not published. */
+  readonly task?: DnsTask | undefined;
+  /** True if the state comes only from the store, after a takeover. It does not overwrite an existing entry. */
+  readonly isGuess?: true | undefined;
+}
+
+/** Only ready instances are published. One that drains is in the phase "stopping". */
+export function dnsChangeOfInstance(view: ServicesView, instance: Instance): DnsTaskChange {
+  const { appId, id: key, phase, place, task: facts, version } = instance;
+  if (phase !== 'running' || place === undefined) return { key };
+  const isGuess = facts === undefined || undefined;
+  if (!isServing(view, instance)) {
+    // A failed probe is first-hand knowledge, even before any status update.
+    const hasFailed = instance.health.some(({ consecutiveFailures }) => consecutiveFailures > 0);
+    return hasFailed ? { key } : { key, isGuess };
+  }
+  const spec = view.versionsOf(appId).find(({ lastConfigChangeAt }) => lastConfigChangeAt === version)?.spec;
+  if (spec === undefined || (facts !== undefined && facts.state !== 'TASK_RUNNING')) return { key };
+  const addresses = routableAddressesOf(spec, facts);
+  const ports = portsOf(spec, place).filter(({ isOfAgent }) => isOfAgent || addresses?.length !== 0);
+  const task = { id: taskIdOf(instance), name: taskNameOf(appId), agentId: place.agentId, addresses, ports };
+  return { key, task, isGuess };
+}
+
+/** DNS fails open: while the scheduler's own network is suspect, an app without a ready instance keeps the records of those that were ready. */
+function isServing(view: ServicesView, { appId, hasBeenReady, isReady }: Instance): boolean {
+  return isReady || (view.isProberCutOff && hasBeenReady === true && !view.hasReadyInstance(appId));
+}
+
+/** A run has no ports and is published with its agent's address. It gets no record if an app has its name; `appLabels` are the names of all apps. */
+export function dnsChangeOfRun(run: Run, appLabels: ReadonlySet<string>): DnsTaskChange {
+  const { ending, id: key, jobId, place, spec, state, taskId } = run;
+  if (state !== 'running' || ending !== undefined || place === undefined) return { key };
+  if (appLabels.has(dnsLabelOf(spec))) return { key };
+  const name = taskNameOf(jobId.replaceAll('.', '/'));
+  return { key, task: { id: taskId, name, agentId: place.agentId, addresses: [], ports: [] } };
+}
+
+/** Returns the ports as in DiscoveryInfo, except dynamic container ports, whose numbers only the task knows. */
+function portsOf(spec: AppSpec, place: InstancePlacement): readonly DnsTaskPort[] {
+  return declaredPortsOf(spec).flatMap((port, i) => {
+    const hostPort = place.ports[i] ?? undefined;
+    const number = hostPort ?? ('containerPort' in port ? port.containerPort : 0);
+    if (number === 0) return [];
+    return [{ name: port.name, number, protocols: protocolsOf(port), isOfAgent: hostPort !== undefined }];
+  });
+}

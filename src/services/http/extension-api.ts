@@ -1,0 +1,55 @@
+/** Route table of `/mesoctl/v1`, the extension API for everything that Marathon's lacks. The CLI and the UIs use it. */
+import { absoluteId } from '../spec/app-id.js';
+import type { ApiRequest } from './api-request.js';
+import { listApps, listProblems, showApp, showHistory } from './extension-apps.js';
+import { listJobs, putJob, retryRun, showJob, startRun, switchJob } from './extension-jobs.js';
+import { updateApps } from './marathon/app-changes.js';
+import { change } from './marathon/change.js';
+import { matchRoute, type RouteTable } from './match-route.js';
+import { ErrorReply, isErrorReply, json, type Reply, unknownApp } from './reply.js';
+
+const ACTIONS = ['promote', 'pause', 'resume', 'abort'] as const;
+
+type RouteHandler = (request: ApiRequest, id: string, part: string) => Reply | Promise<Reply>;
+
+export const EXTENSION_PATHS: RouteTable<RouteHandler> = [
+  [/^apps$/, { get: listApps }],
+  [/^apps\/(.+)$/, { get: (request, id) => showApp(request, absoluteId(id)) }],
+  [/^histories\/(.+)$/, { get: (request, id) => showHistory(request, absoluteId(id)) }],
+  [/^rollouts\/(.+)$/, { post: (request, id) => controlRollout(request, absoluteId(id)) }],
+  [/^problems$/, { get: listProblems }],
+  [/^defaults$/, { get: ({ rights: { defaults } }) => json({ role: defaults.role, user: defaults.user }) }],
+  [/^jobs$/, { get: listJobs }],
+  [/^jobs\/([^/]+)$/, { get: showJob, put: (request, id) => putJob(request, id) }],
+  [/^jobs\/([^/]+)\/runs$/, { post: startRun }],
+  [/^jobs\/([^/]+)\/runs\/([^/]+)\/retry$/, { post: retryRun }],
+  [/^jobs\/([^/]+)\/suspend$/, { post: (request, id) => switchJob(request, id, false) }],
+  [/^jobs\/([^/]+)\/resume$/, { post: (request, id) => switchJob(request, id, true) }],
+  // Dry runs have their own paths, because an earlier release would ignore a query parameter and make the change.
+  [/^dry-run\/apps$/, { put: (request) => updateApps(request, { isDryRun: true }) }],
+  [/^dry-run\/jobs\/([^/]+)$/, { put: (request, id) => putJob(withoutReceipt(request), id, { isDryRun: true }) }],
+];
+
+/** Dispatches an extension API request. `path` is relative to `/mesoctl/v1`, without leading or trailing slashes. */
+export function handleExtensionRequest(request: ApiRequest, path: string): Reply | Promise<Reply> {
+  const found = matchRoute(EXTENSION_PATHS, { base: '/mesoctl/v1', method: request.method, path });
+  return isErrorReply(found) ? found : found.way(request, found.first, found.second);
+}
+
+/** A dry run can be repeated safely, so its reply is not stored. */
+function withoutReceipt(request: ApiRequest): ApiRequest {
+  request.onAccepted = undefined;
+  return request;
+}
+
+async function controlRollout(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await request.readFields();
+  if (isErrorReply(fields)) return fields;
+  const action = ACTIONS.find((name) => name === fields.action);
+  if (action === undefined) return new ErrorReply(422, `"action" is one of ${ACTIONS.join(', ')}`);
+  return change(request, (view) => {
+    const app = view.apps.get(id);
+    if (app === undefined || !request.rights.maySee(app.spec)) return unknownApp(id);
+    return { type: 'rollout', appId: id, action };
+  });
+}

@@ -1,0 +1,141 @@
+/** The read-only routes below `/mesoctl/v1` for apps, their histories and the problem list. */
+
+import { hostAndPort } from '../../net/address.js';
+import { appFilter, compareApps } from '../client/app-order.js';
+import { isAgentAway, isStateUnknown } from '../core/agents/absent-agents.js';
+import { endpointOf } from '../core/instances/task-addresses.js';
+import { type App, type Instance, taskIdOf } from '../core/model.js';
+import { appStatusOf, compareProblems, jobProblemOf, type ServiceProblem } from '../core/problems.js';
+import type { ServicesView } from '../core/view.js';
+import type { ApiRequest } from './api-request.js';
+import { inSlices, listInSlices } from './in-slices.js';
+import { deploymentsByApp } from './marathon/app-list.js';
+import { ErrorReply, json, type Reply, unknownApp } from './reply.js';
+import type { AppHistory, AppListPage, AppReport, ProblemsReport } from './reports.js';
+
+const MAX_ADDRESSES = 20;
+const MAX_PROBLEMS = 500;
+
+export async function listApps({ query, rights, services }: ApiRequest): Promise<Reply> {
+  const { view } = services;
+  const apps = [...view.apps.values()].filter(({ spec }) => rights.maySee(spec));
+  const deployments = deploymentsByApp(view);
+  const first = query.get('first');
+  if (first !== null) {
+    if (!/^\d{1,4}$/.test(first)) return new ErrorReply(422, '"first" is a number below 10000');
+    return json(await firstApps(view, apps, deployments, { first: Number(first), text: query.get('text') ?? '' }));
+  }
+  const write = (app: App) => [appReportOf(view, app, deployments.get(app.spec.id))];
+  return { status: 200, body: await listInSlices(apps, write, { before: '{"apps":[', after: ']}' }) };
+}
+
+async function firstApps(
+  view: ServicesView,
+  apps: readonly App[],
+  deployments: ReadonlyMap<string, readonly string[]>,
+  { first, text }: { readonly first: number; readonly text: string },
+): Promise<AppListPage> {
+  const fits = appFilter(text);
+  const found: (Pick<AppReport, 'id' | 'state' | 'problem'> & { readonly app: App })[] = [];
+  const now = Date.now();
+  let complete = 0;
+  await inSlices(apps, (app) => {
+    const { id, instances } = app.spec;
+    const { problem, ready, state } = appStatusOf(view, app, now, deployments.has(id));
+    const listed = { id, app, state, problem };
+    if (app.isDeleting || ready.length >= instances) complete += 1;
+    if (fits(listed)) found.push(listed);
+  });
+  const shown = found.sort(compareApps).slice(0, first);
+  return {
+    apps: shown.map(({ app, id }) => appReportOf(view, app, deployments.get(id))),
+    total: apps.length,
+    complete,
+    fitting: found.length,
+  };
+}
+
+export function showApp({ rights, services }: ApiRequest, id: string): Reply {
+  const { view } = services;
+  const app = view.apps.get(id);
+  if (app === undefined || !rights.maySee(app.spec)) return unknownApp(id);
+  const now = Date.now();
+  // Reservations of an earlier app with this id may belong to another role.
+  const reservations = view.reservationsOf(id).filter((reservation) => rights.maySee(reservation));
+  return json({
+    ...appReportOf(view, app, deploymentsByApp(view).get(id), now),
+    instances: instanceReportsOf(view, app, now),
+    areHealthKillsHeld: view.areHealthKillsHeld || undefined,
+    reservations,
+    endedTasks: view.endedTasksOf(id),
+  } satisfies AppReport);
+}
+
+export function instanceReportsOf(view: ServicesView, app: App, now: number): NonNullable<AppReport['instances']> {
+  return Array.from(view.instancesOf(app.spec.id).values(), (instance) => ({
+    ...instance,
+    // A failed check is still known, but an earlier success is out of date.
+    ...(instance.isReady && isStateUnknown(view, instance, now) ? { isReady: false, isHealthy: undefined } : {}),
+    isAgentAway: isAgentAway(view, instance) || undefined,
+    taskId: taskIdOf(instance),
+    address: addressOf(view, app, instance),
+  }));
+}
+
+/** Returns the app's versions, except those with a role that the caller may not see. */
+export function showHistory({ rights, services: { view } }: ApiRequest, id: string): Reply {
+  const app = view.apps.get(id);
+  if (app === undefined || !rights.maySee(app.spec)) return unknownApp(id);
+  return json({ versions: view.versionsOf(id).filter(({ spec }) => rights.maySee(spec)) } satisfies AppHistory);
+}
+
+/** Builds an app's report. Apps that are being deleted have one too, so users can follow the deletion. */
+export function appReportOf(
+  view: ServicesView,
+  app: App,
+  deployments: readonly string[] = [],
+  now = Date.now(),
+): AppReport {
+  const { id } = app.spec;
+  const { outdated, problem, ready, state } = appStatusOf(view, app, now, deployments.length > 0);
+  return {
+    id,
+    state,
+    spec: app.spec,
+    version: app.version,
+    versions: view.versionsOf(id).map(({ by, version }) => ({ version, by })),
+    wanted: app.isDeleting ? 0 : app.spec.instances,
+    ready: ready.length,
+    outdated,
+    problem,
+    by: app.by,
+    addresses: ready.flatMap((instance) => addressOf(view, app, instance) ?? []).slice(0, MAX_ADDRESSES),
+    deployments,
+    rollout: view.rolloutOf(id),
+    lastFailure: view.lastFailureOf(id),
+    wait: view.waitOf(id),
+  };
+}
+
+/** An instance of an earlier definition has the ports of that definition. */
+function addressOf(view: ServicesView, app: App, instance: Instance): string | undefined {
+  const isOwn = ({ lastConfigChangeAt }: App) => lastConfigChangeAt === instance.version;
+  const { spec } = isOwn(app) ? app : (view.versionsOf(app.spec.id).find(isOwn) ?? app);
+  const endpoint = endpointOf(spec, instance);
+  return endpoint && hostAndPort(endpoint.host, endpoint.port);
+}
+
+export async function listProblems({ rights, services: { jobs, view } }: ApiRequest): Promise<Reply> {
+  const now = Date.now();
+  const found: ServiceProblem[] = [];
+  await inSlices(view.apps.values(), (app) => {
+    const problem = rights.maySee(app.spec) ? appStatusOf(view, app, now).problem : undefined;
+    if (problem !== undefined) found.push(problem);
+  });
+  await inSlices(jobs.jobs.values(), (job) => {
+    const problem = rights.maySee(job.spec.run) ? jobProblemOf(job, jobs.runsOf(job.spec.id), now) : undefined;
+    if (problem !== undefined) found.push(problem);
+  });
+  const problems = found.sort(compareProblems).slice(0, MAX_PROBLEMS);
+  return json({ total: found.length, problems } satisfies ProblemsReport);
+}

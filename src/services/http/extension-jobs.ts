@@ -1,0 +1,81 @@
+/** `/mesoctl/v1/jobs`: a job with its runs in one answer, and the changes that Metronome has no route for. */
+import type { Job, JobChangeResult } from '../jobs/protocol.js';
+import { jobWarnings } from '../spec/job-warnings.js';
+import { type ApiRequest, isJsonFields } from './api-request.js';
+import { listInSlices } from './in-slices.js';
+import { jobSpecFromRequest, submitJobChange, visibleRuns } from './metronome/metronome-api.js';
+import { hiddenIdMessage } from './permissions.js';
+import { ErrorReply, isErrorReply, json, type Reply } from './reply.js';
+import type { JobReport } from './reports.js';
+import { withWarnings } from './warning-header.js';
+
+export async function listJobs(request: ApiRequest): Promise<Reply> {
+  const { rights, services } = request;
+  const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => rights.maySee(spec.run));
+  const write = (job: Job): JobReport[] => [{ ...job, runs: visibleRuns(request, job.spec.id).slice(0, 1) }];
+  return { status: 200, body: await listInSlices(jobs, write, { before: '{"jobs":[', after: ']}' }) };
+}
+
+export function showJob(request: ApiRequest, id: string): Reply {
+  const { rights, services } = request;
+  const job = services.jobs.jobs.get(id);
+  if (job === undefined || !rights.maySee(job.spec.run)) return unknownJob(id);
+  return json({ ...job, runs: visibleRuns(request, id) } satisfies JobReport);
+}
+
+function unknownJob(id: string): ErrorReply {
+  return new ErrorReply(404, `Job '${id}' does not exist`);
+}
+
+/** Creates or replaces a job. Omitted fields get their defaults. */
+export async function putJob(request: ApiRequest, id: string, { isDryRun = false } = {}): Promise<Reply> {
+  const fields = await request.readFields();
+  const before = request.services.jobs.jobs.get(id);
+  if (before !== undefined && !request.rights.maySee(before.spec.run)) return new ErrorReply(403, hiddenIdMessage(id));
+  const spec = jobSpecFromRequest(request, fields, { id, before: before?.spec });
+  if (isErrorReply(spec)) return spec;
+  const reply = isDryRun
+    ? submitJobChange(request, { type: 'put-job', spec, isDryRun })
+    : submitJobChange(request, { type: 'put-job', spec }, 200, () => showJob(request, id));
+  return withWarnings(await reply, jobWarnings(fields, spec));
+}
+
+/** Starts a run immediately. `env` is added to the job's environment, and `args` replaces its command. */
+export async function startRun(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await request.readFields();
+  if (isErrorReply(fields)) return fields;
+  const refusal = refusalIfUnknown(request, id);
+  if (refusal !== undefined) return refusal;
+  const { args, env } = fields;
+  if (args !== undefined && !(Array.isArray(args) && args.every((word) => typeof word === 'string')))
+    return new ErrorReply(422, '"args" is a list of texts');
+  if (env !== undefined && !isTexts(env)) return new ErrorReply(422, '"env" has texts by their names');
+  const isAttached = fields.attached === true;
+  return submitJobChange(request, { type: 'run-job', jobId: id, args, env, isAttached }, 201, writeNewRun);
+}
+
+/** Starts a new run that repeats a finished one. The body is optional. */
+export async function retryRun(request: ApiRequest, id: string, runId: string): Promise<Reply> {
+  const fields = await request.readFields();
+  const isAttached = !isErrorReply(fields) && fields.attached === true;
+  const change = { type: 'retry-run', jobId: id, runId, isAttached } as const;
+  return refusalIfUnknown(request, id) ?? submitJobChange(request, change, 201, writeNewRun);
+}
+
+export function switchJob(request: ApiRequest, id: string, isEnabled: boolean): Reply | Promise<Reply> {
+  const change = { type: 'switch-job', jobId: id, isEnabled } as const;
+  return refusalIfUnknown(request, id) ?? submitJobChange(request, change, 200, () => showJob(request, id));
+}
+
+function refusalIfUnknown(request: ApiRequest, id: string): ErrorReply | undefined {
+  const job = request.services.jobs.jobs.get(id);
+  return job === undefined || !request.rights.maySee(job.spec.run) ? unknownJob(id) : undefined;
+}
+
+function writeNewRun(answer: JobChangeResult): Reply {
+  return json(answer.type === 'run' ? answer.run : {}, { status: 201 });
+}
+
+function isTexts(value: unknown): value is Readonly<Record<string, string>> {
+  return isJsonFields(value) && Object.values(value).every((text) => typeof text === 'string');
+}

@@ -1,0 +1,162 @@
+/** Handles requests that change jobs and runs. */
+import type { Random } from '../../base/random.js';
+import type { JobsHost } from '../core/job-hooks.js';
+import { dnsLabelOf } from '../spec/dns-label.js';
+import { isSpecErrors } from '../spec/spec-errors.js';
+import { type NextDue, nextDueOf } from './due-times.js';
+import type { JobSpec, RunSpec, Schedule } from './job-spec.js';
+import type { JobTable } from './job-table.js';
+import type { Job, JobChange, JobChangeResult, Run } from './protocol.js';
+import { isRunFinished, newRun } from './run.js';
+import { manualRunId } from './run-id.js';
+import type { RunTracker } from './run-tracker.js';
+import { readSchedules } from './schedule/read-schedules.js';
+
+export interface JobRequestContext {
+  readonly book: JobTable;
+  readonly keeper: RunTracker;
+  readonly host: JobsHost;
+  readonly nextDue: NextDue;
+  readonly random: Random;
+}
+
+/** Per-run overrides: a replacement command and additional environment variables. */
+type RunOverrides = Pick<RunSpec, 'args'> & { readonly env?: RunSpec['env'] | undefined };
+
+type PutJob = Extract<JobChange, { readonly type: 'put-job' }>;
+type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
+
+/** Maximum number of active runs per job. */
+export const MAX_ACTIVE_RUNS = 1_000;
+
+export function handleJobRequest(change: JobChange, context: JobRequestContext): JobChangeResult {
+  if (change.type === 'put-job') return putJob(change, context);
+  const job = context.book.jobs.get(change.jobId);
+  if (job === undefined) return { type: 'unknown', what: `Job '${change.jobId}'` };
+  switch (change.type) {
+    case 'delete-job':
+      return deleteJob(job, change.stopsRuns, context);
+    case 'run-job':
+      return runJob(job, change, context);
+    case 'stop-run':
+      return stopRun(job, change.runId, context);
+    case 'retry-run':
+      return retryRun(job, change, context);
+    case 'switch-job':
+      return switchJob(job, change.isEnabled, context);
+  }
+}
+
+function putJob(
+  { isDryRun = false, isNew = false, spec }: PutJob,
+  { book, host, nextDue }: JobRequestContext,
+): JobChangeResult {
+  const now = host.now.unixMs;
+  const before = book.jobs.get(spec.id);
+  if (before !== undefined && isNew) return refuse(409, `a job with id "${spec.id}" already exists`);
+  if (before === undefined && book.hasDnsLabel(dnsLabelOf(spec))) {
+    const name = `${dnsLabelOf(spec)}.marathon.mesos`;
+    return refuse(
+      422,
+      `cannot create job "${spec.id}": its DNS name ${name} belongs to another job. Choose another id`,
+    );
+  }
+  const schedules = readSchedules(spec.schedules, now, before?.spec.schedules);
+  if (isSpecErrors(schedules))
+    return {
+      type: 'refused',
+      status: 422,
+      message: schedules.faults.map(({ why }) => why).join('; '),
+      errors: schedules,
+    };
+  if (isDryRun) return { type: 'done' };
+  const kept = { ...spec, schedules };
+  // Keep the due time if the schedules are unchanged, so that an unrelated edit does not skip a run that is just due.
+  const isSame = before !== undefined && timesOf(before.spec.schedules) === timesOf(schedules);
+  const nextDueAt = isSame ? before.nextDueAt : nextDueOf(kept, now, nextDue);
+  const changedAt = Math.max(now, before === undefined ? 0 : Date.parse(before.version) + 1);
+  const job: Job = { spec: kept, version: new Date(changedAt).toISOString(), nextDueAt };
+  if (before !== undefined) host.countRole(before.spec.run.role, -1);
+  host.countRole(spec.run.role, 1);
+  book.putJob(job, host);
+  return { type: 'job', job };
+}
+
+function timesOf(schedules: readonly Schedule[]): string {
+  return JSON.stringify(schedules.map(({ cron, dialect, enabled, timezone }) => [cron, dialect, timezone, enabled]));
+}
+
+/** Enables or disables all schedules of a job. Runs that were due while it was disabled are not made up. */
+function switchJob(job: Job, isEnabled: boolean, context: JobRequestContext): JobChangeResult {
+  const { spec } = job;
+  if (spec.schedules.length === 0) return refuse(409, `job "${spec.id}" has no schedule: it runs only when asked to`);
+  if (spec.schedules.every(({ enabled }) => enabled === isEnabled)) return { type: 'job', job };
+  const schedules = spec.schedules.map((schedule) => ({ ...schedule, enabled: isEnabled }));
+  return putJob({ type: 'put-job', spec: { ...spec, schedules } }, context);
+}
+
+function deleteJob({ spec }: Job, stopsRuns: boolean, { book, host, keeper }: JobRequestContext): JobChangeResult {
+  const live = [...book.liveOf(spec.id).values()];
+  if (!stopsRuns && live.some(({ ending }) => ending !== 'stopped'))
+    return refuse(409, `job "${spec.id}" has ${live.length === 1 ? 'a run' : `${live.length} runs`} under way`);
+  for (const run of live) keeper.drop(run, host);
+  host.countRole(spec.run.role, -1);
+  book.remove(spec.id, host);
+  return { type: 'done' };
+}
+
+function runJob(
+  { spec }: Job,
+  { args, env, isAttached }: RunOverrides & Pick<Run, 'isAttached'>,
+  { book, host, keeper, random }: JobRequestContext,
+): JobChangeResult {
+  if (book.liveOf(spec.id).size >= MAX_ACTIVE_RUNS)
+    return refuse(409, `job "${spec.id}" has ${MAX_ACTIVE_RUNS} runs under way: stop some, or wait`);
+  const now = host.now.unixMs;
+  const own = {
+    ...spec.run,
+    env: { ...spec.run.env, ...env },
+    ...(args === undefined ? {} : { cmd: undefined, args }),
+  };
+  const isAsIs = args === undefined && env === undefined;
+  const run = newRun({
+    id: manualRunId(spec.id, now, random),
+    spec: isAsIs ? spec : { ...spec, run: own },
+    given: isAsIs ? undefined : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}) },
+    ...(isAttached === true ? { isAttached } : {}),
+    dueAt: now,
+    startBy: now + spec.run.maxLaunchDelaySeconds * 1000,
+  });
+  keeper.put(run, host);
+  return { type: 'run', run };
+}
+
+function stopRun({ spec }: Job, runId: string, { book, host, keeper }: JobRequestContext): JobChangeResult {
+  const run = book.liveOf(spec.id).get(runId);
+  if (run !== undefined) keeper.stop(run, host);
+  else if (!book.runsOf(spec.id).some(({ id }) => id === runId)) return unknownRun(spec, runId);
+  return { type: 'done' };
+}
+
+/** Repeats a run with the job's current definition, because users often fix the job before retrying. */
+function retryRun(job: Job, { isAttached, runId }: RetryRun, context: JobRequestContext): JobChangeResult {
+  const run = context.book.runsOf(job.spec.id).find(({ id }) => id === runId);
+  if (run === undefined) return unknownRun(job.spec, runId);
+  if (!isRunFinished(run)) return refuse(409, `${runId} is not over: wait for it, or stop it`);
+  return runJob(job, { ...overridesOf(run), isAttached }, context);
+}
+
+function overridesOf({ given, spec: { run } }: Run): RunOverrides {
+  if (given === undefined) return {};
+  const variables = new Set(given.variables);
+  const env = Object.fromEntries(Object.entries(run.env).filter(([name]) => variables.has(name)));
+  return { args: given.hasArgs ? run.args : undefined, env };
+}
+
+function unknownRun({ id }: JobSpec, runId: string): JobChangeResult {
+  return { type: 'unknown', what: `Run '${runId}' of job '${id}'` };
+}
+
+function refuse(status: 409 | 422, message: string): JobChangeResult {
+  return { type: 'refused', status, message };
+}

@@ -1,0 +1,258 @@
+/**
+ * The job scheduler, which runs inside the services core and handles requests, due times and run status. Pure.
+ *
+ * One write advances a job's due time and creates its run. A second records the task and its agent, and only then is
+ * the ACCEPT sent. After a takeover, each due time therefore has exactly one run, and every task can be reconciled.
+ */
+import type { Instant } from '../../base/clock.js';
+import type { Random } from '../../base/random.js';
+import { type TimerHandle, Timers } from '../../base/timers.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { classifyTaskStatus } from '../core/instances/statuses.js';
+import type { JobSchedulerHooks, JobsHost } from '../core/job-hooks.js';
+import type { ServicesEvent, TaskToReconcile } from '../core/protocol.js';
+import { MAX_DELAY_RETRY_ROUND, reconcileRetryDelayMs } from '../core/takeover/reconcile-retry.js';
+import type { OfferRejectionCount } from '../core/view.js';
+import type { PlacedTask, PlacementDemand } from '../placement/placement.js';
+import { dueTimes, isDueTimeFromFutureClock, maxLatenessMs, type NextDue, nextDueOf } from './due-times.js';
+import { handleJobRequest, MAX_ACTIVE_RUNS } from './job-requests.js';
+import type { Schedule } from './job-spec.js';
+import { JobTable } from './job-table.js';
+import type { Job, JobEvent, JobRecord, JobsView } from './protocol.js';
+import {
+  applyRunStatus,
+  isRunFinished,
+  type NewRun,
+  newRun,
+  placeRun,
+  requeueRejectedRun,
+  runIdOf,
+  unstartedRun,
+  withLateExitStatus,
+} from './run.js';
+import { jobIdOf, scheduledRunId } from './run-id.js';
+import { RunTracker } from './run-tracker.js';
+
+export interface JobsOptions {
+  readonly random: Random;
+  readonly nextDue: NextDue;
+}
+
+/** Maximum number of due jobs handled per step. Each takes a few tenths of a millisecond. */
+const DUE_JOBS_PER_STEP = 10;
+/** Maximum sleep before a due time, so that changes of the wall clock are noticed. */
+const CLOCK_CHECK_MS = 30_000;
+
+export class JobScheduler implements JobSchedulerHooks {
+  readonly #options: JobsOptions;
+  readonly #table = new JobTable();
+  readonly #tracker = new RunTracker(this.#table);
+  /** Job ids, ordered by due time in Unix ms. */
+  readonly #due = new Timers<string>();
+  readonly #dueHandles = new Map<string, TimerHandle>();
+  /** Ids of runs whose task reconciliation is pending or unanswered. */
+  readonly #unconfirmed = new Set<string>();
+  #reconcileAt: number | undefined;
+  #round = 0;
+  #now: Instant = { monotonicMs: 0, unixMs: 0 };
+
+  constructor(options: JobsOptions) {
+    this.#options = options;
+  }
+
+  get view(): JobsView {
+    return this.#table;
+  }
+
+  get underWay(): number {
+    return this.#tracker.underWay;
+  }
+
+  load(records: readonly JobRecord[], host: JobsHost): void {
+    this.#now = host.now;
+    this.#table.load(records, host);
+    for (const job of this.#table.jobs.values()) {
+      host.countRole(job.spec.run.role, 1);
+      this.#arm(job);
+    }
+    this.#reviseDueTimes(host.now.unixMs);
+    for (const run of this.#table.live()) this.#tracker.follow(run, host);
+    for (const run of this.#table.live()) if (run.ending !== undefined) this.#tracker.killAgain(run, host);
+  }
+
+  request({ change, id }: JobEvent, host: JobsHost): void {
+    const { nextDue, random } = this.#options;
+    const answer = handleJobRequest(change, { book: this.#table, keeper: this.#tracker, host, nextDue, random });
+    if ('jobId' in change) this.#armAgain(change.jobId);
+    else this.#armAgain(change.spec.id);
+    host.push({ type: 'afterPersist', kind: 'job-answer', id, answer });
+  }
+
+  owns(taskId: string): boolean {
+    return runIdOf(taskId) !== undefined;
+  }
+
+  isWaiting(taskId: string): boolean {
+    return this.#tracker.isWaiting(taskId, runIdOf(taskId) ?? '');
+  }
+
+  demands(): readonly PlacementDemand[] {
+    return this.#tracker.demands();
+  }
+
+  placed(tasks: readonly PlacedTask[], host: JobsHost): void {
+    for (const { instanceId, place } of tasks) {
+      const run = this.#table.run(instanceId);
+      if (run !== undefined) this.#tracker.put(placeRun(run, place), host);
+    }
+  }
+
+  status(status: mesos.TaskStatus, host: JobsHost): void {
+    const taskId = status.task_id.value;
+    const runId = runIdOf(taskId) ?? '';
+    const run = this.#table.run(runId);
+    const meaning = classifyTaskStatus(status);
+    if (meaning === 'ended') host.killed(taskId);
+    if (run === undefined || run.taskId !== taskId || run.state === 'waiting') {
+      if (meaning === 'ended')
+        this.#table.correct(taskId, jobIdOf(runId), (ended) => withLateExitStatus(ended, status), host);
+      // The master reports the task again if its agent returns. Until then every KILL would be dropped.
+      else if (meaning === 'unreachable') host.killed(taskId);
+      else host.kill({ taskId, agentId: status.agent_id?.value });
+      return;
+    }
+    this.#unconfirmed.delete(runId);
+    const stall = status.state === 'TASK_KILLED' ? this.#tracker.stallOf(runId) : undefined;
+    const later = applyRunStatus(run, stall === undefined ? status : { ...status, message: stall }, host.now.unixMs);
+    if (later !== run) this.#tracker.put(later, host);
+    if (!isRunFinished(later)) this.#tracker.reach(later, meaning !== 'unreachable', host);
+  }
+
+  notAccepted(event: Extract<ServicesEvent, { readonly kind: 'not-accepted' }>, host: JobsHost): void {
+    for (const taskId of event.taskIds) {
+      const run = this.#table.run(runIdOf(taskId) ?? '');
+      if (run?.taskId !== taskId || run.state !== 'starting' || run.isSeen === true) continue;
+      if (event.outcome === 'refused') this.#tracker.put(requeueRejectedRun(run, host.now.unixMs), host);
+      else {
+        this.#unconfirmed.add(run.id);
+        // The ACCEPT may still be in flight, so use the longest delay.
+        this.#round = MAX_DELAY_RETRY_ROUND;
+        this.#reconcileAt = host.now.monotonicMs + reconcileRetryDelayMs(MAX_DELAY_RETRY_ROUND);
+      }
+    }
+  }
+
+  rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void {
+    for (const [id, reasons] of rejects) this.#tracker.rejected(id, reasons);
+  }
+
+  tasksToReconcile(): readonly TaskToReconcile[] {
+    const tasks = [...this.#tracker.tasks()];
+    this.#unconfirmed.clear();
+    for (const { runId } of tasks) this.#unconfirmed.add(runId);
+    this.#round = 0;
+    this.#scheduleReconciliation();
+    return tasks.map(({ agentId, taskId }) => ({ taskId, agentId }));
+  }
+
+  run(host: JobsHost): void {
+    if (host.now.unixMs < this.#now.unixMs) this.#reviseDueTimes(host.now.unixMs);
+    this.#now = host.now;
+    for (let i = 0; i < DUE_JOBS_PER_STEP; i++) {
+      const jobId = this.#due.pop(host.now.unixMs);
+      if (jobId === undefined) break;
+      const job = this.#table.jobs.get(jobId);
+      if (job?.nextDueAt === undefined) continue;
+      if (job.nextDueAt <= host.now.unixMs) this.#serve(job, job.nextDueAt, host);
+      else this.#setNextDue(job, nextDueOf(job.spec, host.now.unixMs, this.#options.nextDue), host);
+    }
+    this.#tracker.runTimers(host);
+    this.#reconcileIfDue(host);
+    if (!this.#tracker.hasNewDemand) return;
+    this.#tracker.hasNewDemand = false;
+    host.demandChanged();
+  }
+
+  nextDeadlineMs(): number | undefined {
+    const { monotonicMs, unixMs } = this.#now;
+    if (this.#tracker.hasNewDemand) return monotonicMs;
+    const dueAt = this.#due.nextDeadlineMs();
+    const due = dueAt && monotonicMs + Math.min(CLOCK_CHECK_MS, Math.max(0, dueAt - unixMs));
+    const deadlines = [due, this.#tracker.nextDeadlineMs(), this.#reconcileAt].filter((time) => time !== undefined);
+    return deadlines.length === 0 ? undefined : Math.min(...deadlines);
+  }
+
+  /* -------------------------------------------------------------- due times */
+
+  #serve(job: Job, first: number, host: JobsHost): void {
+    const { nextDue } = this.#options;
+    const { spec } = job;
+    const now = host.now.unixMs;
+    const { next: nextDueAt, times } = dueTimes(spec, first, now, nextDue);
+    for (const { at, isMissed, schedule } of times) {
+      const run = { id: scheduledRunId(spec.id, at), spec, dueAt: at, startBy: at + maxLatenessMs(schedule) };
+      if (this.#table.knows(run)) continue;
+      if (isMissed) this.#table.putRun(unstartedRun(run, 'missed', now, 'nobody was there to start it'), host);
+      else this.#start(run, schedule, host);
+    }
+    // Advance the due time last. If only part of this step is stored, a repetition produces the same run ids and skips
+    // them.
+    this.#setNextDue(job, nextDueAt, host);
+  }
+
+  #setNextDue(job: Job, nextDueAt: number | undefined, host: JobsHost): void {
+    const next = { ...job, nextDueAt };
+    this.#table.putJob(next, host);
+    this.#arm(next);
+  }
+
+  /** Queues due times for recomputation after the clock went backwards. A few are handled in each step. */
+  #reviseDueTimes(now: number): void {
+    for (const job of this.#table.jobs.values()) {
+      const { id } = job.spec;
+      if (!isDueTimeFromFutureClock(job, this.#table.runsOf(id), now)) continue;
+      this.#due.cancel(this.#dueHandles.get(id));
+      this.#dueHandles.set(id, this.#due.arm(now, id));
+    }
+  }
+
+  #start(run: NewRun, { concurrencyPolicy }: Schedule, host: JobsHost): void {
+    const others = [...this.#table.liveOf(run.spec.id).values()];
+    const [other] = others;
+    if (other !== undefined && (concurrencyPolicy === 'FORBID' || others.length >= MAX_ACTIVE_RUNS)) {
+      this.#table.putRun(unstartedRun(run, 'skipped', host.now.unixMs, `${other.id} was not over`), host);
+      return;
+    }
+    const isReplacing = concurrencyPolicy === 'REPLACE' && other !== undefined;
+    if (isReplacing) for (const old of others) this.#tracker.stop(old, host);
+    this.#tracker.put(newRun(isReplacing ? { ...run, isReplacing } : run), host);
+  }
+
+  #armAgain(jobId: string): void {
+    this.#due.cancel(this.#dueHandles.get(jobId));
+    this.#dueHandles.delete(jobId);
+    const job = this.#table.jobs.get(jobId);
+    if (job !== undefined) this.#arm(job);
+  }
+
+  #arm({ nextDueAt, spec }: Job): void {
+    if (nextDueAt !== undefined) this.#dueHandles.set(spec.id, this.#due.arm(nextDueAt, spec.id));
+    else this.#dueHandles.delete(spec.id);
+  }
+
+  /* -------------------------------------------------------------- tasks that nobody answers for */
+
+  #scheduleReconciliation(): void {
+    const waitMs = reconcileRetryDelayMs(this.#round++);
+    this.#reconcileAt = this.#unconfirmed.size === 0 ? undefined : this.#now.monotonicMs + waitMs;
+  }
+
+  #reconcileIfDue(host: JobsHost): void {
+    if (this.#reconcileAt === undefined || this.#reconcileAt > host.now.monotonicMs) return;
+    const tasks: TaskToReconcile[] = [];
+    for (const { agentId, runId, taskId } of this.#tracker.tasks())
+      if (this.#unconfirmed.has(runId)) tasks.push({ taskId, agentId });
+    if (tasks.length > 0) host.push({ type: 'now', kind: 'reconcile', tasks });
+    this.#scheduleReconciliation();
+  }
+}

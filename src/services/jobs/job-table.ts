@@ -1,0 +1,146 @@
+/** In-memory state of jobs and runs. Every record change goes through this class, which also stores it. */
+import type { JobsHost } from '../core/job-hooks.js';
+import { dnsLabelOf } from '../spec/dns-label.js';
+import { addToHistory } from './history.js';
+import type { Job, JobRecord, JobsView, Run } from './protocol.js';
+import { isRunFinished } from './run.js';
+
+const NONE: ReadonlyMap<string, Run> = new Map();
+
+export class JobTable implements JobsView {
+  readonly jobs = new Map<string, Job>();
+  /** Active runs by job id, in start order. */
+  readonly #live = new Map<string, Map<string, Run>>();
+  readonly #ended = new Map<string, readonly Run[]>();
+  #endedCount = 0;
+  readonly #jobOfRun = new Map<string, string>();
+  /** The number of jobs with each DNS label. Jobs that an earlier version created may share one. */
+  readonly #dnsLabels = new Map<string, number>();
+
+  load(records: readonly JobRecord[], host: JobsHost): void {
+    for (const record of records) {
+      if (record.kind === 'job') this.#setJob(record.job);
+      else if (record.kind === 'runs') this.#setHistory(record.jobId, record.runs);
+      else this.#addActive(record.run);
+    }
+    // Remove active records of runs that are already in the history, left by a partly stored multi-write step.
+    for (const run of [...this.live()])
+      if (this.#hasEnded(run)) {
+        this.#removeActive(run);
+        host.remove({ kind: 'run', jobId: run.jobId, id: run.id });
+      }
+  }
+
+  runsOf(jobId: string): readonly Run[] {
+    return [...[...this.liveOf(jobId).values()].reverse(), ...(this.#ended.get(jobId) ?? [])];
+  }
+
+  liveOf(jobId: string): ReadonlyMap<string, Run> {
+    return this.#live.get(jobId) ?? NONE;
+  }
+
+  *live(): Iterable<Run> {
+    for (const runs of this.#live.values()) yield* runs.values();
+  }
+
+  knows(run: { readonly id: string; readonly spec: { readonly id: string } }): boolean {
+    return this.run(run.id) !== undefined || this.#hasEnded({ id: run.id, jobId: run.spec.id });
+  }
+
+  #hasEnded({ id, jobId }: Pick<Run, 'id' | 'jobId'>): boolean {
+    return this.#ended.get(jobId)?.some((run) => run.id === id) === true;
+  }
+
+  /** Returns the active run with this id. */
+  run(runId: string): Run | undefined {
+    return this.liveOf(this.#jobOfRun.get(runId) ?? '').get(runId);
+  }
+
+  hasDnsLabel(label: string): boolean {
+    return this.#dnsLabels.has(label);
+  }
+
+  putJob(job: Job, host: JobsHost): void {
+    this.#setJob(job);
+    host.put({ kind: 'job', job });
+  }
+
+  /** Stores a run. A finished run moves into the history in the same write. */
+  putRun(run: Run, host: JobsHost): void {
+    const { id, jobId } = run;
+    if (!isRunFinished(run)) {
+      this.#addActive(run);
+      host.put({ kind: 'run', run });
+    } else {
+      const totals = { jobs: this.jobs.size, runs: this.#endedCount };
+      this.#putHistory(jobId, addToHistory(this.#ended.get(jobId) ?? [], run, totals), host);
+      if (this.run(id) !== undefined) host.remove({ kind: 'run', jobId, id });
+      this.#removeActive(run);
+    }
+    publishRunChange(run, host);
+  }
+
+  /** Updates a finished run with information from a late status update. */
+  correct(taskId: string, jobId: string, change: (run: Run) => Run, host: JobsHost): void {
+    const runs = this.#ended.get(jobId) ?? [];
+    const at = runs.findIndex((run) => run.taskId === taskId);
+    const before = runs[at];
+    const after = before && change(before);
+    if (after !== undefined && after !== before) this.#putHistory(jobId, runs.with(at, after), host);
+  }
+
+  remove(jobId: string, host: JobsHost): void {
+    for (const run of [...this.liveOf(jobId).values()]) {
+      this.#removeActive(run);
+      host.remove({ kind: 'run', jobId, id: run.id });
+      publishRunChange({ ...run, state: 'stopped' }, host);
+    }
+    this.#endedCount -= this.#ended.get(jobId)?.length ?? 0;
+    if (this.#ended.delete(jobId)) host.remove({ kind: 'runs', id: jobId });
+    this.#countDnsLabel(this.jobs.get(jobId), -1);
+    this.jobs.delete(jobId);
+    host.remove({ kind: 'job', id: jobId });
+  }
+
+  #setJob(job: Job): void {
+    if (!this.jobs.has(job.spec.id)) this.#countDnsLabel(job, 1);
+    this.jobs.set(job.spec.id, job);
+  }
+
+  #countDnsLabel(job: Job | undefined, change: 1 | -1): void {
+    if (job === undefined) return;
+    const label = dnsLabelOf(job.spec);
+    const count = (this.#dnsLabels.get(label) ?? 0) + change;
+    if (count === 0) this.#dnsLabels.delete(label);
+    else this.#dnsLabels.set(label, count);
+  }
+
+  #putHistory(jobId: string, runs: readonly Run[], host: JobsHost): void {
+    this.#setHistory(jobId, runs);
+    host.put({ kind: 'runs', jobId, runs });
+  }
+
+  #setHistory(jobId: string, runs: readonly Run[]): void {
+    this.#endedCount += runs.length - (this.#ended.get(jobId)?.length ?? 0);
+    this.#ended.set(jobId, runs);
+  }
+
+  #addActive(run: Run): void {
+    const runs = this.#live.get(run.jobId) ?? new Map<string, Run>();
+    this.#live.set(run.jobId, runs.set(run.id, run));
+    this.#jobOfRun.set(run.id, run.jobId);
+  }
+
+  #removeActive({ id, jobId }: Run): void {
+    const runs = this.#live.get(jobId);
+    runs?.delete(id);
+    if (runs?.size === 0) this.#live.delete(jobId);
+    this.#jobOfRun.delete(id);
+  }
+}
+
+function publishRunChange({ id, jobId, spec, state }: Run, host: JobsHost): void {
+  const body = { jobId, runId: id, state };
+  const event = { isOurs: true, type: 'run_changed_event', at: host.now.unixMs, body, subjects: [spec.run] };
+  host.push({ type: 'afterPersist', kind: 'tell', event });
+}

@@ -1,0 +1,78 @@
+/** Tracks one app's waiting instances during a placement pass. */
+import { type ConstraintValues, type CountedConstraints, constraintFieldsOf } from './counted-constraints.js';
+import type { PlacementDemand, WaitingTask } from './placement.js';
+
+export class PendingApp {
+  readonly demand: PlacementDemand;
+  /** The agent fields that the app's constraints use. */
+  readonly fields: readonly string[];
+  readonly #waiting: readonly WaitingTask[];
+  readonly #counted: CountedConstraints | undefined;
+  #next = 0;
+  #placed: number;
+  #since = 0;
+  #isReplacement = false;
+
+  /** `counted` is undefined if no constraint depends on other instances. */
+  constructor(demand: PlacementDemand, counted: CountedConstraints | undefined) {
+    const { placed, spec, waiting } = demand;
+    this.demand = demand;
+    this.fields = constraintFieldsOf(spec.constraints);
+    this.#waiting = waiting.some(({ isReplacement }) => isReplacement)
+      ? [...waiting.filter((one) => one.isReplacement), ...waiting.filter((one) => !one.isReplacement)]
+      : waiting;
+    this.#placed = placed.length;
+    this.#counted = counted;
+    this.#rank();
+  }
+
+  /** The next task to place, or undefined once all are placed. */
+  get next(): WaitingTask | undefined {
+    return this.#waiting[this.#next];
+  }
+
+  get left(): number {
+    return this.#waiting.length - this.#next;
+  }
+
+  get underWay(): number {
+    return this.demand.underWay + this.#next;
+  }
+
+  get isCounting(): boolean {
+    return this.#counted !== undefined;
+  }
+
+  accepts(values: ConstraintValues): boolean {
+    return this.#counted?.accept(values) ?? true;
+  }
+
+  /** Like `accepts`, but ignores whether spreading prefers another agent. */
+  allows(values: ConstraintValues): boolean {
+    return this.#counted?.allow(values) ?? true;
+  }
+
+  place(values: ConstraintValues): void {
+    this.#counted?.add(values);
+    this.#next++;
+    this.#placed++;
+    this.#rank();
+  }
+
+  #rank(): void {
+    const { isReplacement = false, since = 0 } = this.next ?? {};
+    this.#since = since;
+    this.#isReplacement = isReplacement;
+  }
+
+  /**
+   * Placement priority: replacements of lost instances, then fewest placed instances, then longest wait. Both apps must
+   * have a waiting task.
+   */
+  isBefore(other: PendingApp): boolean {
+    if (this.#isReplacement !== other.#isReplacement) return this.#isReplacement;
+    if (this.#placed !== other.#placed) return this.#placed < other.#placed;
+    if (this.#since !== other.#since) return this.#since < other.#since;
+    return this.demand.id < other.demand.id;
+  }
+}

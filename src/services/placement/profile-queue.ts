@@ -1,0 +1,17 @@
+/** A priority queue of apps with the same resource profile. Queues are ordered by their first app. */
+import type { PendingApp } from './pending-app.js';
+import { type Prioritized, PriorityQueue } from './priority-queue.js';
+import type { ResourceProfile } from './resource-profile.js';
+
+export class ProfileQueue implements Prioritized<ProfileQueue> {
+  readonly shape: ResourceProfile;
+  readonly apps = new PriorityQueue<PendingApp>();
+
+  constructor(shape: ResourceProfile) {
+    this.shape = shape;
+  }
+
+  isBefore({ apps }: ProfileQueue): boolean {
+    return this.apps.first !== undefined && (apps.first === undefined || this.apps.first.isBefore(apps.first));
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * Places resident instances on the agents that offer their existing volumes. This runs first in a pass, because no
+ * other instance can use those reservations. Constraints are ignored, because data cannot move.
+ */
+import { RemainingOffer } from '../../client/remaining-offer.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import type { InstancePlacement } from '../core/model.js';
+import type { OfferRejectionCount } from '../core/view.js';
+import { constraintValuesOf } from './field-value.js';
+import { markOfferUsed, type OpenOffer } from './open-offer.js';
+import type { PlacedTask, PlacementDemand, PlacementInput, WaitingResidentTask } from './placement.js';
+import { isVolume, reservedIn } from './reserved-resources.js';
+import { resourceProfileOf } from './resource-profile.js';
+import { tasksOf } from './task-group.js';
+
+interface OfferedReservation {
+  readonly offer: OpenOffer;
+  readonly resources: mesos.Resource[];
+}
+
+export class ResidentPlacement {
+  /** Rejection reasons by demand id, for demands with an instance that could not be placed. */
+  readonly rejects = new Map<string, readonly OfferRejectionCount[]>();
+  readonly #input: PlacementInput;
+  /** Offered reservations, keyed by "AGENT_ID INSTANCE_ID". */
+  readonly #reservations = new Map<string, OfferedReservation>();
+
+  constructor(offers: readonly OpenOffer[], input: PlacementInput) {
+    this.#input = input;
+    for (const offer of offers)
+      for (const [instanceId, { resources }] of reservedIn(offer.offer))
+        this.#reservations.set(`${offer.agentId} ${instanceId}`, { offer, resources });
+  }
+
+  /** Places an instance on its reservation. Returns undefined if it must keep waiting. */
+  place(demand: PlacementDemand, returning: WaitingResidentTask): PlacedTask | undefined {
+    const { at, offers, random } = this.#input;
+    const { instanceId, taskId, home: before } = returning;
+    const home = this.#reservations.get(`${before.agentId} ${instanceId}`);
+    if (home === undefined || home.offer.isLeaving || !isFullyOffered(home, demand, before)) {
+      const reason = home?.offer.isLeaving === true ? 'AgentMaintenance' : 'NoCorrespondingReservationFound';
+      this.rejects.set(demand.id, [{ reason, declined: offers.length, processed: offers.length }]);
+      return undefined;
+    }
+    const { offer, resources } = home;
+    const { hasEngine, lacksDockerSemantics, id: offerId, spot } = offer;
+    const { host, region, zone } = spot;
+    const fields = demand.spec.constraints.map(([field]) => field);
+    const containers = demand.spec.pod?.containers.map(({ name }) => name);
+    const place: InstancePlacement = {
+      ...before,
+      host,
+      region,
+      zone,
+      values: constraintValuesOf(spot, fields),
+      launchedAt: at,
+      containers,
+    };
+    markOfferUsed(offer);
+    const tasks = tasksOf({ demand, waiting: returning, place, hasEngine, lacksDockerSemantics, resources, random });
+    return { demandId: demand.id, instanceId, taskId, offerId, place, ...tasks, version: demand.version };
+  }
+}
+
+/**
+ * Whether the offer holds the entire reservation. A task that started without a volume would mistake the empty
+ * directory for its data.
+ */
+function isFullyOffered(
+  { resources }: OfferedReservation,
+  { spec }: PlacementDemand,
+  { ports, volumes = [] }: InstancePlacement,
+): boolean {
+  const ids = new Set(resources.filter(isVolume).map(({ disk }) => disk?.persistence?.id));
+  const room = new RemainingOffer(resources);
+  return (
+    volumes.every(({ id }) => ids.has(id)) &&
+    ports.every((port) => port === null || room.hasPort(port)) &&
+    room.takeScalars(resourceProfileOf(spec).amounts) !== undefined
+  );
+}

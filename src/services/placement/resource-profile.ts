@@ -1,0 +1,148 @@
+/**
+ * Resource profiles: placement requirements that many apps share. An offer that is too small for a profile is too small
+ * for all its apps, so ten thousand waiting apps need only a few hundred comparisons per offer.
+ */
+
+import type { AcceptedResources } from '../../client/remaining-offer.js';
+import type { OfferRejectionReason } from '../core/view.js';
+import type { AppSpec, Constraint, PersistentVolume } from '../spec/app-spec.js';
+import { persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
+import {
+  type ContainerSupport,
+  dockerEngineOnlyFields,
+  mayUseDockerEngine,
+  needsDockerSemantics,
+} from './docker-requirements.js';
+import type { AgentProperties } from './field-value.js';
+import { agentMeetsConstraint, isAgentOnlyConstraint } from './fixed-constraints.js';
+import { portNeedsOf } from './host-ports.js';
+import type { OpenOffer } from './open-offer.js';
+
+/** Scalar resource amounts, in thousandths of their unit. */
+export interface Amounts {
+  readonly cpus: number;
+  readonly mem: number;
+  readonly disk: number;
+  readonly gpus: number;
+}
+
+export interface ResourceProfile {
+  /** Identifies the profile. Apps with equal requirements have equal keys. */
+  readonly key: string;
+  readonly role: string;
+  readonly accepted: AcceptedResources;
+  readonly amounts: Amounts;
+  /** Persistent volumes to create, in addition to `amounts.disk`. */
+  readonly volumes: readonly PersistentVolume[];
+  readonly anyPorts: number;
+  readonly namedPorts: readonly number[];
+  readonly fixed: readonly Constraint[];
+  /** True if the app has a region or zone constraint. Other apps run only in the master's region. */
+  readonly namesRegion: boolean;
+  readonly mayWasteGpus: boolean;
+  /** True if the app requires Docker Engine. */
+  readonly needsEngine: boolean;
+  /** What an agent that lacks Docker semantics needs to run the app. Undefined if it can run the app as it is. */
+  readonly olderAgentNeeds: 'engine' | 'upgrade' | undefined;
+}
+
+const MILLI = 1000;
+const GPU_LABEL = 'GPU_SCHEDULING_BEHAVIOR';
+const profiles = new WeakMap<AppSpec, ResourceProfile>();
+
+export function resourceProfileOf(spec: AppSpec): ResourceProfile {
+  const known = profiles.get(spec);
+  if (known !== undefined) return known;
+  const profile = buildProfile(spec);
+  profiles.set(spec, profile);
+  return profile;
+}
+
+function buildProfile(spec: AppSpec): ResourceProfile {
+  const ports = portNeedsOf(spec).filter((need) => need !== null);
+  const roles = spec.acceptedResourceRoles;
+  const volumes = persistentVolumesOf(spec).map(({ persistent }) => persistent);
+  const profile = {
+    role: spec.role,
+    accepted: {
+      // Resources already reserved for a role cannot be reserved for it again.
+      reserved: volumes.length === 0 && (roles?.some((role) => role !== '*') ?? true),
+      unreserved: roles?.includes('*') ?? true,
+    },
+    amounts: {
+      cpus: Math.round(withMinimumCpus(spec).cpus * MILLI),
+      mem: Math.round(spec.mem * MILLI),
+      disk: Math.round(spec.disk * MILLI),
+      gpus: Math.round(spec.gpus * MILLI),
+    },
+    volumes,
+    anyPorts: ports.filter((port) => port === undefined).length,
+    namedPorts: [...new Set(ports.filter((port) => port !== undefined))],
+    fixed: spec.constraints.filter(isAgentOnlyConstraint),
+    namesRegion: spec.constraints.some(([field]) => field === '@region' || field === '@zone'),
+    needsEngine: dockerEngineOnlyFields(spec).length > 0,
+    olderAgentNeeds: olderAgentNeedsOf(spec),
+    mayWasteGpus: spec.gpus > 0 || spec.labels[GPU_LABEL]?.toLowerCase() === 'unrestricted',
+  };
+  return { key: JSON.stringify(profile), ...profile };
+}
+
+function olderAgentNeedsOf(spec: AppSpec): ResourceProfile['olderAgentNeeds'] {
+  if (!needsDockerSemantics(spec)) return undefined;
+  return mayUseDockerEngine(spec) ? 'engine' : 'upgrade';
+}
+
+/** Returns the minimum of each resource across `shapes`. An offer below any minimum fits none of them. */
+export function minAmountsOf(shapes: readonly ResourceProfile[]): Amounts {
+  const least = (name: keyof Amounts) =>
+    shapes.reduce((min, { amounts }) => Math.min(min, amounts[name]), Number.POSITIVE_INFINITY);
+  return { cpus: least('cpus'), mem: least('mem'), disk: least('disk'), gpus: least('gpus') };
+}
+
+/**
+ * Whether an instance fits the offer's remaining resources. Constraints that depend on other instances are not checked.
+ */
+export function fitsOffer(profile: ResourceProfile, offer: OpenOffer, region: string | undefined): boolean {
+  const free = offer.room.free(profile.accepted);
+  return (
+    profile.amounts.cpus <= free.cpus &&
+    profile.amounts.mem <= free.mem &&
+    offerRejectionReasonOf(profile, offer, region) === undefined
+  );
+}
+
+/** Whether the agent's region, attributes and Docker Engine suit the shape. `region` is the master's. */
+export function mayRunOn(
+  profile: ResourceProfile,
+  spot: AgentProperties,
+  agent: ContainerSupport,
+  region: string | undefined,
+): boolean {
+  if (!profile.namesRegion && region !== undefined && spot.region !== undefined && spot.region !== region) return false;
+  const need = agent.lacksDockerSemantics === true ? profile.olderAgentNeeds : undefined;
+  if (need === 'upgrade' || ((profile.needsEngine || need === 'engine') && agent.hasEngine !== true)) return false;
+  return profile.fixed.length === 0 || profile.fixed.every((constraint) => agentMeetsConstraint(constraint, spot));
+}
+
+/** Returns the first reason to reject the offer, in Marathon's order, or undefined if it fits. */
+export function offerRejectionReasonOf(
+  profile: ResourceProfile,
+  offer: OpenOffer,
+  region: string | undefined,
+): OfferRejectionReason | undefined {
+  const { accepted, amounts, namedPorts, volumes } = profile;
+  const { kinds, room, spot } = offer;
+  const isAccepted = (accepted.reserved && kinds.reserved) || (accepted.unreserved && kinds.unreserved);
+  if (offer.role !== profile.role || !isAccepted) return 'UnfulfilledRole';
+  if (!mayRunOn(profile, spot, offer, region)) return 'UnfulfilledConstraint';
+  if (offer.isLeaving) return 'AgentMaintenance';
+  const free = room.free(accepted);
+  if (amounts.cpus > free.cpus) return 'InsufficientCpus';
+  if (amounts.mem > free.mem) return 'InsufficientMemory';
+  if (amounts.disk > free.disk) return 'InsufficientDisk';
+  if (volumes.length > 0 && !offer.disks.holds(volumes, amounts.disk)) return 'InsufficientDisk';
+  if (amounts.gpus > free.gpus) return 'InsufficientGpus';
+  if (profile.anyPorts + namedPorts.length > free.ports) return 'InsufficientPorts';
+  if (namedPorts.length > 0 && !namedPorts.every((port) => room.hasPort(port, accepted))) return 'InsufficientPorts';
+  return offer.hasGpus && !profile.mayWasteGpus ? 'DeclinedScarceResources' : undefined;
+}

@@ -1,0 +1,150 @@
+/**
+ * Connects HTTP routes to the core: submits requests, returns their results, and distributes events to listeners.
+ *
+ * Invariant: every request completes, with the core's result or with an error when the term ends.
+ */
+import { MesoError } from '../../base/error.js';
+import type { ChangeNote } from '../core/model.js';
+import type { AppChangeResult, PublishedEvent, ServicesChange, ServicesEvent } from '../core/protocol.js';
+import type { ServicesView } from '../core/view.js';
+import type { JobChange, JobChangeResult, JobsView } from '../jobs/protocol.js';
+import { costOfChange, costOfJobChange } from '../store/change-cost.js';
+import type { Receipt } from '../store/receipts.js';
+import { isStorable } from '../store/record-codec.js';
+import type { StoreCost } from '../store/store-space.js';
+import type { KeyChanges } from '../store/value-parts.js';
+import type { AnswerEffect } from './event-loop.js';
+import { validateWhitelistedRole } from './role-whitelist.js';
+import type { ActiveScheduler, OnAccepted } from './services.js';
+import type { TermStore } from './term-store.js';
+
+export interface RequestDispatcherOptions {
+  readonly machine: { readonly view: ServicesView; readonly jobs: JobsView };
+  /** Undefined for a core whose records are not stored. */
+  readonly store?: Pick<TermStore, 'addReceipt' | 'findReceipt' | 'space' | 'whenDurable'> | undefined;
+  /** Returns the masters' `--roles`, or undefined if any role is allowed. */
+  listedRoles(): ReadonlySet<string> | undefined;
+  post(event: ServicesEvent): void;
+}
+
+interface Waiting {
+  readonly onAccepted: OnAccepted | undefined;
+  resolve(answer: AppChangeResult | JobChangeResult): void;
+  reject(error: MesoError): void;
+}
+
+/** Maximum number of pending requests. More would only queue behind the store. */
+const MAX_WAITING = 10_000;
+/** The answers after which nothing has changed. */
+const UNCHANGED: ReadonlySet<(AppChangeResult | JobChangeResult)['type']> = new Set([
+  'planned',
+  'stale',
+  'locked',
+  'unknown',
+  'refused',
+] as const);
+const TOO_LARGE = 'is too large to be kept: 256 KiB as packed JSON is the most';
+
+export class RequestDispatcher implements ActiveScheduler {
+  readonly #options: RequestDispatcherOptions;
+  readonly #waiting = new Map<number, Waiting>();
+  readonly #listeners = new Set<(event: PublishedEvent) => void>();
+  #lastId = 0;
+  #isClosed = false;
+
+  constructor(options: RequestDispatcherOptions) {
+    this.#options = options;
+  }
+
+  get view(): ServicesView {
+    return this.#options.machine.view;
+  }
+
+  get jobs(): JobsView {
+    return this.#options.machine.jobs;
+  }
+
+  async ask(change: ServicesChange, by: ChangeNote, onAccepted?: OnAccepted): Promise<AppChangeResult> {
+    const tooLarge = change.type === 'apps' ? change.apps.find(({ spec }) => !isStorable({ spec, by })) : undefined;
+    if (tooLarge !== undefined) return { type: 'refused', status: 422, message: `${tooLarge.id} ${TOO_LARGE}` };
+    const listed = this.#options.listedRoles();
+    for (const { id, spec } of change.type === 'apps' ? change.apps : []) {
+      const message = validateWhitelistedRole(listed, id, spec?.role, this.view.apps.get(id)?.spec.role);
+      if (message !== undefined) return { type: 'refused', status: 422, message };
+    }
+    const cost = costOfChange(change, this.view);
+    return (await this.#submit(cost, (id) => ({ kind: 'request', id, change, by }), onAccepted)) as AppChangeResult;
+  }
+
+  async askJobs(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult> {
+    if (change.type === 'put-job') {
+      const { id, run } = change.spec;
+      const message = isStorable(change.spec)
+        ? validateWhitelistedRole(this.#options.listedRoles(), id, run.role, this.jobs.jobs.get(id)?.spec.run.role)
+        : `${id} ${TOO_LARGE}`;
+      if (message !== undefined) return { type: 'refused', status: 422, message };
+    }
+    const cost = costOfJobChange(change, this.jobs);
+    return (await this.#submit(cost, (id) => ({ kind: 'job-request', id, change }), onAccepted)) as JobChangeResult;
+  }
+
+  whenDurable(): Promise<boolean> {
+    return this.#options.store?.whenDurable() ?? Promise.resolve(true);
+  }
+
+  findReceipt(key: string): Receipt | undefined {
+    return this.#options.store?.findReceipt(key);
+  }
+
+  onPublished(listener: (event: PublishedEvent) => void): () => void {
+    this.#listeners.add(listener);
+    return () => this.#listeners.delete(listener);
+  }
+
+  /** Hands the core's answer to its request. Returns the changes that store the request's receipt, if it has one. */
+  answer({ answer, id }: AnswerEffect): Promise<KeyChanges> | undefined {
+    const waiting = this.#waiting.get(id);
+    this.#waiting.delete(id);
+    waiting?.resolve(answer);
+    if (UNCHANGED.has(answer.type)) return undefined;
+    return waiting
+      ?.onAccepted?.()
+      ?.then((receipt) => (receipt && this.#options.store?.addReceipt(receipt)) ?? new Map());
+  }
+
+  tell(event: PublishedEvent): void {
+    for (const listener of [...this.#listeners]) listener(event);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const { reject } of this.#waiting.values()) reject(termEnded());
+    this.#waiting.clear();
+    this.#listeners.clear();
+  }
+
+  async #submit(
+    cost: StoreCost,
+    eventOf: (id: number) => ServicesEvent,
+    onAccepted: OnAccepted | undefined,
+  ): Promise<AppChangeResult | JobChangeResult> {
+    if (this.#isClosed) throw termEnded();
+    if (this.#waiting.size >= MAX_WAITING)
+      throw new MesoError('OVERLOADED', 'too many changes of services are waiting: try again soon');
+    const release = this.#options.store?.space.reserve(cost);
+    if (typeof release === 'string') return { type: 'refused', status: 409, message: release };
+    const id = ++this.#lastId;
+    try {
+      return await new Promise((resolve, reject) => {
+        this.#waiting.set(id, { onAccepted, resolve, reject });
+        this.#options.post(eventOf(id));
+      });
+    } finally {
+      release?.();
+    }
+  }
+}
+
+function termEnded(): MesoError {
+  return new MesoError('NOT_LEADER', 'this process stopped scheduling before it made the change: try again');
+}

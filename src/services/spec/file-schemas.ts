@@ -1,0 +1,115 @@
+/**
+ * Schemas of apps, pods and groups in definition files: Marathon's fields, plus the short forms that `short-forms.ts`
+ * expands. Pure.
+ */
+import { z } from 'zod';
+import { isRejection, type Rejection } from '../../base/rejection.js';
+import { parseDuration } from '../../base/text/duration.js';
+import { parseMegabytes } from '../../base/text/size.js';
+import { appFileSchemas } from './app-schema.js';
+import { podSchemas } from './pod-schema.js';
+import { amount, count, flag, nonEmptyText, port, portName, strict, text, typoChecked } from './schema.js';
+
+function readAs(read: (text: string) => number | Rejection) {
+  return z.union([amount, text]).transform((value, context) => {
+    const made = typeof value === 'number' ? value : read(value);
+    if (!isRejection(made)) return made;
+    context.addIssue({ code: 'custom', message: made.message });
+    return z.NEVER;
+  });
+}
+
+/** Parses a size such as `512`, `512M` or `2G` into MB. */
+export const megabytes = readAs(parseMegabytes);
+
+/** Parses a duration such as `90`, `90s` or `10m` into seconds. */
+export const durationSeconds = readAs((value) => {
+  const ms = parseDuration(value, { bareMs: 1000 });
+  return isRejection(ms) ? ms : ms / 1000;
+});
+
+/** The keys of `ImageOptions`, and the grace period in whole seconds. Apps and jobs share them. */
+export const runOptions = {
+  entrypoint: text.optional(),
+  workdir: text.optional(),
+  stop_signal: text.optional(),
+  shm_size: megabytes.optional(),
+  hostname: text.optional(),
+  grace: durationSeconds.transform(Math.ceil).optional(),
+};
+
+const names = z
+  .union([nonEmptyText, z.array(nonEmptyText)])
+  .transform((value) => (typeof value === 'string' ? [value] : value));
+
+const health = strict.fields({
+  http: text.optional(),
+  https: text.optional(),
+  tcp: flag.optional(),
+  cmd: nonEmptyText.optional(),
+  port: z.union([port, portName]).optional(),
+  interval: durationSeconds.optional(),
+  timeout: durationSeconds.optional(),
+  grace: durationSeconds.optional(),
+  failures: count.optional(),
+});
+
+/** Rollout settings. The camelCase names are those of the API, which `app show` prints. */
+const rollout = strict.fields({
+  canary: count.optional(),
+  auto_promote: flag.optional(),
+  autoPromote: flag.optional(),
+  min_healthy: durationSeconds.optional(),
+  minHealthySeconds: amount.optional(),
+  deadline: durationSeconds.optional(),
+  deadlineSeconds: amount.optional(),
+  on_failure: z.enum(['none', 'pause', 'rollback']).optional(),
+  onFailure: z.enum(['none', 'pause', 'rollback']).optional(),
+  drain: durationSeconds.optional(),
+  drainSeconds: amount.optional(),
+});
+
+/** Short forms for placement and rollout, shared by apps and pods. */
+const ofAppsAndPods = {
+  spread: names.optional(),
+  unique: names.optional(),
+  where: z.record(z.string(), text).optional(),
+  rollout: rollout.optional(),
+};
+
+function appKeys<Ports extends z.ZodType>(ports: Ports) {
+  return typoChecked.fields({
+    ...appFileSchemas.app,
+    id: nonEmptyText,
+    mem: megabytes.optional(),
+    disk: megabytes.optional(),
+    image: nonEmptyText.optional(),
+    ...runOptions,
+    volumes: z.record(nonEmptyText, megabytes).optional(),
+    ports: ports.optional(),
+    health: health.optional(),
+    ...ofAppsAndPods,
+  });
+}
+
+/** App schema with Marathon's deprecated port list, `ports: [0, 8080]`. */
+export const appWithPortList = appKeys(z.array(port));
+export const appWithNamedPorts = appKeys(z.record(portName, port));
+
+export const podInFile = typoChecked.fields({ ...podSchemas(typoChecked, megabytes), ...ofAppsAndPods });
+
+/** Schema of a group in a file. The members of its lists are parsed separately. */
+export const groupInFile = typoChecked.fields({
+  id: nonEmptyText,
+  apps: z.array(z.unknown()).optional(),
+  pods: z.array(z.unknown()).optional(),
+  groups: z.array(z.unknown()).optional(),
+  dependencies: z.array(text).optional(),
+  enforceRole: flag.optional(),
+  version: text.optional(),
+});
+
+export type AppInFile = z.output<typeof appWithPortList> | z.output<typeof appWithNamedPorts>;
+export type PodInFile = z.output<typeof podInFile>;
+export type HealthInFile = z.output<typeof health>;
+export type RolloutInFile = z.output<typeof rollout>;

@@ -1,0 +1,98 @@
+/** Schema of jobs: Metronome's fields and their short forms. Pure. */
+import { z } from 'zod';
+import { ID_SEGMENT_PATTERN, JOB_ID_RULE, MAX_APP_ID_LENGTH } from './app-id.js';
+import { appSchemas } from './app-schema.js';
+import { durationSeconds, megabytes, runOptions } from './file-schemas.js';
+import {
+  amount,
+  count,
+  flag,
+  lenient,
+  nonEmptyText,
+  type SchemaFactory,
+  seconds,
+  stringMap,
+  text,
+  typoChecked,
+} from './schema.js';
+
+const NO_DEPENDENCIES =
+  'job dependencies are not supported. Remove the key, and give the job a schedule or start it from the job that it depends on';
+
+function jobSchema(kit: SchemaFactory) {
+  const { fields } = kit;
+  const shared = appSchemas(kit);
+  const schedule = fields({
+    id: nonEmptyText.optional(),
+    cron: nonEmptyText,
+    dialect: z.enum(['vixie', 'metronome']).optional(),
+    timezone: nonEmptyText.optional(),
+    timeZone: nonEmptyText.optional(),
+    startingDeadlineSeconds: seconds.optional(),
+    concurrencyPolicy: z.enum(['ALLOW', 'FORBID', 'REPLACE']).optional(),
+    enabled: flag.optional(),
+    overlap: z.enum(['allow', 'forbid', 'replace']).optional(),
+    catch_up: durationSeconds.optional(),
+    nextRunAt: z.unknown().optional(),
+  });
+  const run = fields({
+    cmd: nonEmptyText.optional(),
+    args: z.array(text).optional(),
+    cpus: z.number().min(0.001).default(1),
+    mem: megabytes.default(128),
+    disk: megabytes.default(0),
+    gpus: count.default(0),
+    env: shared.env.default({}),
+    secrets: shared.secrets.default({}),
+    artifacts: z.array(shared.fetch).default([]),
+    image: nonEmptyText.optional(),
+    imageSemantics: shared.app.imageSemantics,
+    hostUser: shared.app.hostUser,
+    ...runOptions,
+    docker: fields({
+      image: nonEmptyText,
+      forcePullImage: flag.default(false),
+      privileged: flag.default(false),
+      parameters: z.array(fields({ key: nonEmptyText, value: text })).default([]),
+    }).optional(),
+    ucr: fields({
+      image: fields({ id: nonEmptyText, kind: z.enum(['docker', 'appc']).optional(), forcePull: flag.default(false) }),
+      privileged: flag.optional(),
+    }).optional(),
+    volumes: z.array(shared.volume).default([]),
+    networks: z.array(shared.network).default([]),
+    placement: fields({
+      constraints: z
+        .array(fields({ attribute: nonEmptyText, operator: nonEmptyText, value: text.optional() }))
+        .default([]),
+    }).optional(),
+    restart: fields({
+      policy: z.enum(['NEVER', 'ON_FAILURE']).default('NEVER'),
+      activeDeadlineSeconds: seconds.optional(),
+    }).optional(),
+    retries: count.optional(),
+    timeout: durationSeconds.optional(),
+    maxLaunchDelay: seconds.default(3600),
+    taskKillGracePeriodSeconds: amount.transform(Math.trunc).optional(),
+    user: text.optional(),
+    role: nonEmptyText.optional(),
+  });
+  return fields({
+    id: z.string().max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, JOB_ID_RULE),
+    description: text.optional(),
+    labels: stringMap.default({}),
+    dependencies: z.array(z.unknown()).max(0, NO_DEPENDENCIES).optional(),
+    run,
+    schedule: schedule.optional(),
+    schedules: z.array(schedule).optional(),
+    // Responses have these keys, and clients send them back.
+    activeRuns: z.unknown().optional(),
+    history: z.unknown().optional(),
+    historySummary: z.unknown().optional(),
+  });
+}
+
+export const jobRequestSchema = jobSchema(lenient);
+export const jobInFile = jobSchema(typoChecked);
+
+export type JobJson = z.output<typeof jobRequestSchema>;

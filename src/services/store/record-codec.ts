@@ -1,0 +1,215 @@
+/**
+ * Converts between core records and store keys and values. It is stateful, because several records can share a key.
+ *
+ * Invariants: decoding returns the records that were encoded, except for the instance fields that are not stored. No
+ * value exceeds the store's size limit.
+ */
+
+import { lastHealthyOf } from '../core/apps/releases.js';
+import type { Deployment, Instance } from '../core/model.js';
+import type { RecordName, ServicesEffect, StoredRecord } from '../core/protocol.js';
+import { recordNameOf } from '../core/state/record-name.js';
+import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
+import { type InstancePage, InstancePages, type StoredInstance } from './instance-pages.js';
+import { FRAMEWORK_KEY, keyOf, keyOfInstances, keyOfOriginals } from './record-keys.js';
+import { fromStoredRuns, type StoredRuns, toStoredRuns } from './stored-runs.js';
+import { type Entry, type KeyChanges, ValueParts } from './value-parts.js';
+
+export type RecordChange = Extract<ServicesEffect, { readonly type: 'persist' }>;
+
+type Originals = Deployment['original'];
+type DeploymentHead = Omit<Deployment, 'original'>;
+
+/** The value of an `instances/` key. */
+interface StoredInstancePage {
+  readonly appId: string;
+  readonly number: number;
+  readonly instances: readonly StoredInstance[];
+}
+interface StoredOriginals {
+  readonly deploymentId: string;
+  readonly original: Originals;
+}
+
+/**
+ * Number of a deployment's original apps per value. They are written once, while its progress is written at every step.
+ */
+const ORIGINALS_PER_VALUE = 50;
+const SHRINK_FACTOR = 0.75;
+/** The limit of an app's history while the store is over its capacity. Scaling and restarting are never refused, and each adds a version. */
+const SHORT_HISTORY_BYTES = 8 * 1024;
+/** Allowance for a record's metadata: versions, timestamps and author. */
+const METADATA_BYTES = 4 * 1024;
+
+/** Number of values decoded per slice. Each takes about 10 to 1,000 µs. */
+const VALUES_PER_SLICE = 50;
+
+export interface DecodedRecords {
+  readonly records: readonly StoredRecord[];
+  /** Orphaned keys, which the caller should delete. */
+  readonly leftovers: readonly string[];
+}
+
+export class RecordCodec {
+  readonly #pages = new InstancePages();
+  readonly #parts = new ValueParts();
+  /** The stored original apps, by deployment id. */
+  readonly #originals = new Map<string, Originals>();
+  readonly #isOverCapacity: () => boolean;
+
+  constructor(isOverCapacity = () => false) {
+    this.#isOverCapacity = isOverCapacity;
+  }
+
+  /** Converts record changes to key changes, in the order in which keys are first touched. */
+  encode(changes: readonly RecordChange[]): KeyChanges {
+    const out = new Map<string, Uint8Array | undefined>();
+    const pages = new Set<InstancePage>();
+    for (const change of changes) {
+      if (change.kind === 'remove') this.#remove(change.name, out, pages);
+      else this.#put(change.record, out, pages);
+    }
+    for (const page of pages) {
+      const { appId, instances, number } = page;
+      const value: StoredInstancePage = { appId, number, instances: [...instances.values()] };
+      out.set(keyOfInstances(appId, number), instances.size === 0 ? undefined : encodeValue(value));
+      this.#pages.forget(page);
+    }
+    return this.#parts.split(out);
+  }
+
+  /**
+   * Decodes the entire store. Call it once, before `encode`. It yields between slices, because a large store takes
+   * seconds.
+   */
+  *decode(stored: Iterable<Entry>): Generator<undefined, DecodedRecords, undefined> {
+    const { entries, leftovers } = this.#parts.join(stored);
+    const records: StoredRecord[] = [];
+    const heads: DeploymentHead[] = [];
+    const originals = new Map<string, { readonly keys: string[]; readonly apps: Record<string, Originals[string]> }>();
+    let count = 0;
+    for (const { key, value } of entries) {
+      if (++count % VALUES_PER_SLICE === 0) yield;
+      const read = decodeValue(key, value);
+      if (key.startsWith('instances/')) records.push(...this.#readInstances(read as StoredInstancePage));
+      else if (key.startsWith('deployment/')) heads.push(read as DeploymentHead);
+      else if (key.startsWith('original/')) {
+        const { deploymentId, original } = read as StoredOriginals;
+        const known = originals.get(deploymentId) ?? { keys: [], apps: {} };
+        known.keys.push(key);
+        Object.assign(known.apps, original);
+        originals.set(deploymentId, known);
+      } else if (key.startsWith('runs/')) records.push(fromStoredRuns(read as StoredRuns));
+      else records.push(read as StoredRecord);
+    }
+    for (const head of heads) {
+      const original = originals.get(head.id)?.apps ?? {};
+      originals.delete(head.id);
+      this.#originals.set(head.id, original);
+      records.push({ kind: 'deployment', deployment: { ...head, original } });
+    }
+    return { records, leftovers: [...leftovers, ...[...originals.values()].flatMap(({ keys }) => keys)] };
+  }
+
+  #put(record: StoredRecord, out: Map<string, Uint8Array | undefined>, pages: Set<InstancePage>): void {
+    switch (record.kind) {
+      case 'framework':
+        out.set(FRAMEWORK_KEY, encodeValue(record));
+        return;
+      case 'app':
+      case 'group':
+      case 'reservation':
+      case 'job':
+      case 'run':
+        out.set(keyOf(recordNameOf(record)), encodeValue(record));
+        return;
+      case 'versions':
+        out.set(keyOf(recordNameOf(record)), this.#encodeVersions(record));
+        return;
+      case 'runs':
+        out.set(
+          keyOf(recordNameOf(record)),
+          encodeWhatFits(record.runs, (runs) => toStoredRuns({ ...record, runs })),
+        );
+        return;
+      case 'instance':
+        pages.add(this.#pages.put(record.instance));
+        return;
+      case 'deployment':
+        this.#putDeployment(record.deployment, out);
+    }
+  }
+
+  /** The archive has its own limit. */
+  #encodeVersions(record: Extract<StoredRecord, { readonly kind: 'versions' }>): Uint8Array {
+    const maxBytes = record.archived === undefined && this.#isOverCapacity() ? SHORT_HISTORY_BYTES : MAX_VALUE_BYTES;
+    const needed = lastHealthyOf(record.versions);
+    return encodeWhatFits(record.versions, (versions) => ({ ...record, versions }), { needed, maxBytes });
+  }
+
+  #putDeployment({ original, ...head }: Deployment, out: Map<string, Uint8Array | undefined>): void {
+    if (this.#originals.get(head.id) !== original) {
+      this.#dropOriginals(head.id, out);
+      this.#originals.set(head.id, original);
+      for (const [page, apps] of inPages(original).entries()) {
+        const value: StoredOriginals = { deploymentId: head.id, original: apps };
+        out.set(keyOfOriginals(head.id, page), encodeValue(value));
+      }
+    }
+    const value: DeploymentHead = head;
+    out.set(keyOf({ kind: 'deployment', id: head.id }), encodeValue(value));
+  }
+
+  #dropOriginals(id: string, out: Map<string, Uint8Array | undefined>): void {
+    const original = this.#originals.get(id) ?? {};
+    for (const page of inPages(original).keys()) out.set(keyOfOriginals(id, page), undefined);
+    this.#originals.delete(id);
+  }
+
+  #remove(name: RecordName, out: Map<string, Uint8Array | undefined>, pages: Set<InstancePage>): void {
+    if (name.kind === 'instance') {
+      const page = this.#pages.remove(name.id);
+      if (page !== undefined) pages.add(page);
+      return;
+    }
+    out.set(keyOf(name), undefined);
+    if (name.kind === 'deployment') this.#dropOriginals(name.id, out);
+  }
+
+  #readInstances({ appId, instances, number }: StoredInstancePage): readonly StoredRecord[] {
+    this.#pages.add(appId, number, instances);
+    return instances.map((kept) => ({ kind: 'instance', instance: instanceOf(kept) }));
+  }
+}
+
+/**
+ * Whether a record with this definition fits into one value. A larger one would be rewritten in chunks at every change
+ * of its app.
+ */
+export function isStorable(definition: unknown): boolean {
+  return encodeValue(definition).length <= MAX_VALUE_BYTES - METADATA_BYTES;
+}
+
+function instanceOf(kept: StoredInstance): Instance {
+  return { ...kept, health: [], isReady: kept.isReady === true };
+}
+
+/** Histories begin with the newest item. If one exceeds `maxBytes`, its oldest items are dropped, except for `needed`. */
+function encodeWhatFits<T>(
+  items: readonly T[],
+  recordOf: (items: readonly T[]) => unknown,
+  { needed, maxBytes = MAX_VALUE_BYTES }: { readonly needed?: T | undefined; readonly maxBytes?: number } = {},
+): Uint8Array {
+  for (let count = items.length; ; count = Math.floor(count * SHRINK_FACTOR)) {
+    const bytes = encodeValue(recordOf(items.filter((item, at) => at < count || item === needed)));
+    if (bytes.length <= maxBytes || count <= 1) return bytes;
+  }
+}
+
+/** Splits the original apps into pages. The split is stable, because the record is immutable. */
+function inPages(original: Originals): readonly Originals[] {
+  const entries = Object.entries(original);
+  return Array.from({ length: Math.ceil(entries.length / ORIGINALS_PER_VALUE) }, (_, page) =>
+    Object.fromEntries(entries.slice(page * ORIGINALS_PER_VALUE, (page + 1) * ORIGINALS_PER_VALUE)),
+  );
+}

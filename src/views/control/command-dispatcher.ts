@@ -1,0 +1,204 @@
+/**
+ * Executes UI commands that require I/O and delivers the results to the screens. At most one log tail and one detail
+ * request are active; a new one cancels the previous one. Errors are delivered as results and never thrown.
+ */
+
+import { MesoError } from '../../base/error.js';
+import { formatCount, formatTime } from '../../base/text/format.js';
+import type { AgentClient } from '../../client/agent-client.js';
+import type { AgentEndpoint } from '../../client/agent-endpoint.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import type * as api from '../../wire/gen/mesoctl-api.js';
+import type { TableName } from '../fields/rows.js';
+import type { ClusterModel } from '../model/cluster-model.js';
+import { explainEntity } from './explain-entity.js';
+import { failureText } from './failure-text.js';
+import { findEntity } from './find-entity.js';
+import { ServicesDispatcher, type ServicesDispatcherOptions } from './services-dispatcher.js';
+import { followTaskLog } from './task-log.js';
+import { pollTaskUsage } from './task-usage.js';
+import type {
+  CommandResultListener,
+  ContainerUsage,
+  IoCommand,
+  LogState,
+  OpenShellCommand,
+  ViewClock,
+} from './ui-commands.js';
+
+export interface CommandDispatcherOptions {
+  readonly client: Pick<OperatorClient, 'killTask' | 'teardown' | 'find' | 'why'>;
+  readonly model: ClusterModel;
+  readonly connect: (agent: AgentEndpoint) => AgentClient;
+  readonly reachServices: ServicesDispatcherOptions['reach'];
+  readonly ui: CommandResultListener;
+  readonly clock: ViewClock;
+  /** Called after a result was delivered to the screens, to trigger a redraw. */
+  readonly onAnswer: () => void;
+  readonly reconnect: () => void;
+  /** Writes `text` to a new file. Must never overwrite an existing file. */
+  readonly save: (name: string, text: string) => Promise<void>;
+  /** Runs an interactive shell in a task. Resolves to a status message when the shell exits. */
+  readonly openShell: (command: OpenShellCommand) => Promise<string>;
+  readonly signal: AbortSignal;
+}
+
+const SAMPLE_MS = 1_000;
+
+export class CommandDispatcher {
+  readonly #options: CommandDispatcherOptions;
+  readonly #services: ServicesDispatcher;
+  #log = new AbortController();
+  #detail = new AbortController();
+
+  constructor(options: CommandDispatcherOptions) {
+    this.#options = options;
+    const { clock, onAnswer, reachServices, signal, ui } = options;
+    this.#services = new ServicesDispatcher({
+      reach: reachServices,
+      clock,
+      onNews: (update) => {
+        ui.onServices(update);
+        onAnswer();
+      },
+      signal,
+    });
+  }
+
+  carryOut(command: IoCommand): void {
+    switch (command.kind) {
+      case 'reconnect':
+        this.#options.reconnect();
+        return;
+      case 'kill-task':
+        void this.#runAction(() => this.#kill(command));
+        return;
+      case 'teardown-framework':
+        void this.#runAction(() => this.#teardown(command.frameworkId));
+        return;
+      case 'open-shell':
+        void this.#runAction(() => this.#options.openShell(command));
+        return;
+      case 'change-app':
+      case 'change-job':
+        void this.#runAction(() => this.#services.change(command));
+        return;
+      case 'follow-services':
+        this.#services.follow(command.topic);
+        return;
+      case 'stop-services':
+        this.#services.stop();
+        return;
+      case 'save-log':
+        void this.#runAction(() => this.#save(command));
+        return;
+      case 'fetch-detail':
+        this.#detail.abort();
+        this.#detail = new AbortController();
+        void this.#fetchDetail(command, AbortSignal.any([this.#options.signal, this.#detail.signal]));
+        return;
+      case 'fetch-why':
+        void this.#fetchWhy(command);
+        return;
+      case 'follow-log':
+        this.#stopLog();
+        void followTaskLog(
+          this.#options,
+          command,
+          (state) => this.#showLog(state),
+          AbortSignal.any([this.#options.signal, this.#log.signal]),
+        );
+        return;
+      case 'stop-log':
+        this.#stopLog();
+    }
+  }
+
+  async #runAction(action: () => Promise<string>): Promise<void> {
+    const { ui, onAnswer } = this.#options;
+    try {
+      ui.onActionDone({ ok: true, text: await action() });
+    } catch (error) {
+      ui.onActionDone({ ok: false, text: failureText(error) });
+    }
+    onAnswer();
+  }
+
+  async #kill({ frameworkId, taskId }: { readonly frameworkId: string; readonly taskId: string }): Promise<string> {
+    const request = { task_id: { value: taskId }, framework_id: { value: frameworkId } };
+    const { task, waits_for_agent } = await this.#options.client.killTask(request);
+    const host = this.#options.model.tables.agents.get(task.agent_id?.value ?? '')?.agent.hostname ?? 'its agent';
+    return waits_for_agent === true
+      ? `${taskId} will be killed when ${host} is back: it is not connected now`
+      : `killing ${taskId} on ${host}`;
+  }
+
+  async #teardown(frameworkId: string): Promise<string> {
+    const name = this.#options.model.tables.frameworks.get(frameworkId)?.framework.name ?? frameworkId;
+    await this.#options.client.teardown({ value: frameworkId });
+    return `framework ${name} is torn down, its tasks are being killed`;
+  }
+
+  async #save({ taskKey, lines }: { readonly taskKey: string; readonly lines: readonly string[] }): Promise<string> {
+    const taskId = taskKey
+      .slice(taskKey.indexOf('/') + 1)
+      .replace(/[^\w.-]/g, '_')
+      .slice(0, 100);
+    const time = formatTime(this.#options.clock.unixMs() / 1000)
+      .slice(0, 19)
+      .replaceAll(/[-:]/g, '')
+      .replace(' ', '-');
+    const name = `${taskId}-${time}.log`;
+    await this.#options.save(name, `${lines.join('\n')}\n`);
+    return `${formatCount(lines.length)} lines saved to ${name}`;
+  }
+
+  async #fetchWhy({ table, key }: { readonly table: TableName; readonly key: string }): Promise<void> {
+    const { model, ui, clock, client, onAnswer } = this.#options;
+    const now = model.masterTime(clock.unixMs());
+    ui.onWhy(table, key, await explainEntity(model, { table, key, now }, client));
+    onAnswer();
+  }
+
+  async #fetchDetail(command: { readonly table: TableName; readonly key: string }, signal: AbortSignal): Promise<void> {
+    const { table, key } = command;
+    const { ui, onAnswer } = this.#options;
+    try {
+      const match = await findEntity(this.#options.client, { table, key }, signal);
+      const show = (usage?: ContainerUsage) => {
+        if (signal.aborted) return;
+        ui.onDetail(table, key, { kind: 'found', match, usage });
+        onAnswer();
+      };
+      show();
+      if (table === 'tasks') await this.#sampleUsage({ key, match }, signal, show);
+    } catch (error) {
+      if (signal.aborted) return;
+      ui.onDetail(table, key, { kind: 'failed', reason: failureText(error) });
+      onAnswer();
+    }
+  }
+
+  /** Takes the two samples needed to compute CPU usage. If the agent does not respond, usage is simply omitted. */
+  async #sampleUsage(
+    subject: { readonly key: string; readonly match: api.Response_Match },
+    signal: AbortSignal,
+    show: (usage: ContainerUsage) => void,
+  ): Promise<void> {
+    try {
+      await pollTaskUsage(this.#options, subject, { everyMs: SAMPLE_MS, samples: 2 }, show, signal);
+    } catch (error) {
+      if (!(error instanceof MesoError) && !signal.aborted) throw error;
+    }
+  }
+
+  #showLog(state: LogState): void {
+    this.#options.ui.onLog(state);
+    this.#options.onAnswer();
+  }
+
+  #stopLog(): void {
+    this.#log.abort();
+    this.#log = new AbortController();
+  }
+}

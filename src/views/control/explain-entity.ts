@@ -1,0 +1,80 @@
+/** Explains the state of an entity for the `w` key. Frameworks and roles require a WHY call to the master. */
+
+import { formatAgeOf, shortId } from '../../base/text/format.js';
+import type * as api from '../../wire/gen/mesoctl-api.js';
+import { agentStateName, formatStateWithCause } from '../fields/health/health.js';
+import type { AgentRow, FrameworkRow, OfferRow, RoleRow, TableName, TaskRow } from '../fields/rows.js';
+import type { ClusterModel } from '../model/cluster-model.js';
+import { failureText } from './failure-text.js';
+
+export interface WhyClient {
+  why(request: api.Call_Why): Promise<api.Response_Why>;
+}
+
+/** Maximum number of reasons listed in addition to the main one. */
+const MAX_OTHER_REASONS = 5;
+
+/**
+ * Returns lines that explain an entity's state. Never throws: a failed request becomes a line. `now` is master time.
+ */
+export async function explainEntity(
+  model: ClusterModel,
+  subject: { readonly table: TableName; readonly key: string; readonly now: number },
+  client: WhyClient,
+): Promise<readonly string[]> {
+  const { table, key, now } = subject;
+  const row = model.tables[table].get(key);
+  if (row === undefined) return ['It is not there any more.'];
+  if ('framework' in row) return explainFramework(row, client);
+  if ('role' in row) return explainRole(row, client);
+  if ('task' in row) return explainTask(row, now);
+  return 'agent' in row ? explainAgent(row, now) : explainOffer(row, now);
+}
+
+function explainFramework({ framework }: FrameworkRow, client: WhyClient): Promise<readonly string[]> {
+  return fetchExplanation({ framework_id: framework.framework_id }, client);
+}
+
+function explainRole({ role }: RoleRow, client: WhyClient): Promise<readonly string[]> {
+  return fetchExplanation({ role: role.name }, client);
+}
+
+/** Sends a WHY call and formats the response. Skips the first reason, which the summary already includes. */
+async function fetchExplanation(query: api.Call_Why, client: WhyClient): Promise<readonly string[]> {
+  try {
+    const { summary, reasons = [], first_step } = await client.why({ ...query, max_findings: 0 });
+    const others = reasons.slice(1, 1 + MAX_OTHER_REASONS).map(({ code, message }) => `  ${code}: ${message}`);
+    return [summary, ...(first_step === undefined ? [] : [`First: ${first_step}`]), ...others];
+  } catch (error) {
+    return [`could not ask: ${failureText(error)}`];
+  }
+}
+
+function explainTask({ task, note, hostname }: TaskRow, now: number): readonly string[] {
+  const lines = [
+    `${task.state} for ${formatAgeOf(task.since, now)}${hostname === '' ? '' : ` on ${hostname}`}${note === '' ? '' : `: ${note}`}`,
+  ];
+  if (task.reason !== undefined)
+    lines.push(`${task.reason}, said by the ${(task.source ?? 'master').replace('SOURCE_', '').toLowerCase()}`);
+  if (task.message !== undefined && task.message !== '') lines.push(task.message);
+  if (task.healthy === false) lines.push('Its health check fails.');
+  return lines;
+}
+
+function explainAgent({ agent, note, usage }: AgentRow, now: number): readonly string[] {
+  const why = agent.full ?? note;
+  const lines = [formatStateWithCause(agentStateName(agent), agent.since, now, why)];
+  if (agent.state === 'UNREACHABLE')
+    lines.push(`The master has not heard of it; its ${usage.tasks ?? 0} tasks may still run and come back with it.`);
+  if (agent.state === 'DISCONNECTED')
+    lines.push('Its link is lost; it becomes UNREACHABLE if it does not return in time.');
+  return lines;
+}
+
+function explainOffer({ offer, frameworkName }: OfferRow, now: number): readonly string[] {
+  const until =
+    offer.expires_at === undefined ? 'until it answers' : `and is taken back in ${formatAgeOf(now, offer.expires_at)}`;
+  return [
+    `${frameworkName} has held ${shortId(offer.offer_id.value)} for ${formatAgeOf(offer.made_at, now)} ${until}.`,
+  ];
+}

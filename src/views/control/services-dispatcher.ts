@@ -1,0 +1,54 @@
+/**
+ * Executes the app and job commands of `top`. Follows at most one topic, and none unless a screen shows apps or jobs.
+ */
+import type { ServicesClient } from '../../services/client/services-client.js';
+import { appChangeOutcome, jobChangePrompt } from '../fields/services/change-prompts.js';
+import { changeApp, changeJob } from './change-services.js';
+import { ServicesFeed } from './services-feed.js';
+import type { ServicesTopic, ServicesUpdate } from './services-updates.js';
+import type { ServicesChange, ViewClock } from './ui-commands.js';
+
+export interface ServicesDispatcherOptions {
+  /** Connects to the services scheduler. Resolves to undefined if the cluster has none. */
+  readonly reach: (signal: AbortSignal) => Promise<ServicesClient | undefined>;
+  readonly clock: ViewClock;
+  readonly onNews: (update: ServicesUpdate) => void;
+  readonly signal: AbortSignal;
+}
+
+export class ServicesDispatcher {
+  readonly #options: ServicesDispatcherOptions;
+  #followed: { readonly feed: ServicesFeed; readonly over: AbortController } | undefined;
+
+  constructor(options: ServicesDispatcherOptions) {
+    this.#options = options;
+  }
+
+  follow(topic: ServicesTopic): void {
+    this.stop();
+    const over = new AbortController();
+    const feed = new ServicesFeed({
+      ...this.#options,
+      topic,
+      signal: AbortSignal.any([this.#options.signal, over.signal]),
+    });
+    this.#followed = { feed, over };
+    void feed.run();
+  }
+
+  stop(): void {
+    this.#followed?.over.abort();
+    this.#followed = undefined;
+  }
+
+  /** Sends a change to the scheduler. Resolves to a status message once the change is accepted. */
+  async change(command: ServicesChange): Promise<string> {
+    const { reach, signal } = this.#options;
+    const services = await reach(signal);
+    const isApp = command.kind === 'change-app';
+    await (isApp ? changeApp(services, command, signal) : changeJob(services, command, signal));
+    // Refresh explicitly, because some changes produce no event.
+    this.#followed?.feed.markChanged(isApp ? 'app' : 'job', isApp ? command.app : command.job);
+    return isApp ? appChangeOutcome(command.app, command.change) : jobChangePrompt(command.job, command.change).outcome;
+  }
+}

@@ -1,0 +1,56 @@
+/** The app and job topics that a screen can subscribe to, and the updates that it receives. */
+import type { AppReport, JobReport } from '../../services/http/reports.js';
+import { appDetail, jobDetail } from '../fields/services/app-rows.js';
+import { type ListedApp, type ListedJob, listedApp, listedJob } from '../fields/services/service-fields.js';
+import type { AppDetail, JobDetail } from '../fields/services/service-rows.js';
+
+export interface AppOrJobRef {
+  readonly kind: 'app' | 'job';
+  readonly id: string;
+}
+
+export type ServicesTopic = { readonly kind: 'apps' | 'jobs' } | AppOrJobRef;
+
+/** Keys of removed rows. `others` means every row that is absent from this update. */
+type RemovedKeys = readonly string[] | 'others';
+
+export interface RowsUpdate<R> {
+  readonly rows: readonly R[];
+  readonly gone: RemovedKeys;
+}
+
+export type ServicesUpdate =
+  /** The cluster has no services scheduler. */
+  | { readonly kind: 'none' }
+  /** A request to the scheduler is still pending and is taking longer than expected. */
+  | { readonly kind: 'slow' }
+  | { readonly kind: 'failed'; readonly reason: string }
+  | ({ readonly kind: 'apps' } & RowsUpdate<ListedApp>)
+  | ({ readonly kind: 'jobs' } & RowsUpdate<ListedJob>)
+  /** The details of one app. `found` is undefined if the app does not exist. */
+  | { readonly kind: 'app'; readonly found: AppDetail<ListedApp> | undefined }
+  | { readonly kind: 'job'; readonly found: JobDetail<ListedJob> | undefined };
+
+export function appListUpdate(
+  apps: readonly AppReport[],
+  gone: RemovedKeys,
+  frameworkId: string | undefined,
+): ServicesUpdate {
+  return { kind: 'apps', rows: apps.map((app) => listedApp(app, frameworkId)), gone };
+}
+
+export function jobListUpdate(
+  jobs: readonly JobReport[],
+  gone: RemovedKeys,
+  frameworkId: string | undefined,
+): ServicesUpdate {
+  return { kind: 'jobs', rows: jobs.map((job) => listedJob(job, frameworkId)), gone };
+}
+
+export function appDetailUpdate(app: AppReport | undefined, frameworkId: string | undefined): ServicesUpdate {
+  return { kind: 'app', found: app && { ...appDetail(app, frameworkId), row: listedApp(app, frameworkId) } };
+}
+
+export function jobDetailUpdate(job: JobReport | undefined, frameworkId: string | undefined): ServicesUpdate {
+  return { kind: 'job', found: job && { ...jobDetail(job, frameworkId), row: listedJob(job, frameworkId) } };
+}

@@ -1,0 +1,93 @@
+/** The commands that screens send to the command dispatcher, and the results that they receive. */
+import type { Response_Match } from '../../wire/gen/mesoctl-api.js';
+import type { TableName } from '../fields/rows.js';
+import type { AppChange, JobChange } from '../fields/services/service-rows.js';
+import type { ServicesTopic, ServicesUpdate } from './services-updates.js';
+
+/** The clock that is injected into views. */
+export interface ViewClock {
+  unixMs(): number;
+  /** Sleeps for `ms`. Resolves early, without an error, when `signal` aborts. */
+  pause(ms: number, signal: AbortSignal): Promise<void>;
+}
+
+/** Opens a shell in a running task. The shell owns the terminal until it exits. The result goes to `onActionDone`. */
+export interface OpenShellCommand {
+  readonly kind: 'open-shell';
+  readonly frameworkId: string;
+  readonly taskId: string;
+}
+
+/** An app or job change that the user has confirmed. The result goes to `onActionDone`. */
+export type ServicesChange =
+  | { readonly kind: 'change-app'; readonly app: string; readonly change: AppChange }
+  | { readonly kind: 'change-job'; readonly job: string; readonly change: JobChange };
+
+/** A UI command that requires I/O. Its result is delivered through `CommandResultListener`. */
+export type IoCommand =
+  /** Resubscribes to the master's event stream immediately. */
+  | { readonly kind: 'reconnect' }
+  /** Kills a task, after the user has confirmed. The result goes to `onActionDone`. */
+  | { readonly kind: 'kill-task'; readonly frameworkId: string; readonly taskId: string }
+  | { readonly kind: 'teardown-framework'; readonly frameworkId: string }
+  | OpenShellCommand
+  | ServicesChange
+  /** Subscribes to an app or job topic, replacing the previous subscription. Updates go to `onServices`. */
+  | { readonly kind: 'follow-services'; readonly topic: ServicesTopic }
+  | { readonly kind: 'stop-services' }
+  /** Fetches the details of one entity. The result goes to `onDetail`. */
+  | { readonly kind: 'fetch-detail'; readonly table: TableName; readonly key: string }
+  /** Fetches an explanation of an entity's state. The result goes to `onWhy`. */
+  | { readonly kind: 'fetch-why'; readonly table: TableName; readonly key: string }
+  /** Tails a sandbox file from its last 64 KB, replacing the previous tail. Updates go to `onLog`. */
+  | { readonly kind: 'follow-log'; readonly taskKey: string; readonly file: 'stdout' | 'stderr' }
+  | { readonly kind: 'stop-log' }
+  /** Saves log lines to a local file. `onActionDone` receives the file name. */
+  | { readonly kind: 'save-log'; readonly taskKey: string; readonly lines: readonly string[] };
+
+export interface CommandResultListener {
+  onLog(state: LogState): void;
+  onServices(update: ServicesUpdate): void;
+  /** Receives the result of an action, as one line for the status bar. */
+  onActionDone(outcome: { readonly ok: boolean; readonly text: string }): void;
+  onDetail(table: TableName, key: string, detail: DetailState): void;
+  onWhy(table: TableName, key: string, lines: readonly string[]): void;
+}
+
+export interface LogState {
+  /** Row key of the task. Empty if the log does not belong to a task. */
+  readonly taskKey: string;
+  readonly file: 'stdout' | 'stderr' | 'log';
+  /** The most recent sanitized lines, newest last. At most 5,000 lines and 4 MB. */
+  readonly lines: readonly string[];
+  /** 1-based line number of `lines[0]` within the part of the file that was read. */
+  readonly firstLine: number;
+  /** Number of lines skipped because they arrived faster than they could be displayed. */
+  readonly skipped: number;
+  readonly totalBytes: number;
+  readonly status: 'opening' | 'following' | 'ended' | 'failed';
+  /** Explanation of `status`, such as the cause of a failure. Empty if there is none. */
+  readonly note: string;
+  /** Incremented on every change. */
+  readonly version: number;
+}
+
+/** The details of the opened entity, from the master's FIND call and, for a task, from its agent. */
+export type DetailState =
+  | { readonly kind: 'failed'; readonly reason: string }
+  | {
+      readonly kind: 'found';
+      readonly match: Response_Match;
+      /** Measured usage of the task's container, as reported by its agent. Undefined if unknown. */
+      readonly usage?: ContainerUsage | undefined;
+    };
+
+export interface ContainerUsage {
+  /** Average cores used between the last two samples. Undefined until there are two samples. */
+  readonly cpus: number | undefined;
+  readonly memMb: number | undefined;
+  readonly memLimitMb: number | undefined;
+  readonly cpusLimit: number | undefined;
+  /** Disk space used by the sandbox. Undefined unless the agent runs the `disk/du` isolator. */
+  readonly diskMb: number | undefined;
+}

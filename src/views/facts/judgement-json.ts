@@ -1,9 +1,0 @@
-/** The `severity` and `note` fields that come last in every entity's JSON record. */
-import { SEVERITIES } from './health.js';
-import { type JsonField, json, jsonEnum } from './json.js';
-import type { Severity } from './rows.js';
-
-export const SEVERITY_JSON: readonly JsonField<{ readonly severity: Severity; readonly note: string }>[] = [
-  { ...jsonEnum('severity', SEVERITIES, ({ severity }) => severity), about: 'How bad it is, worst first.' },
-  json('note', 'text', ({ note }) => note, 'Why it is not normal, in a word or two; empty if it is.'),
-];

@@ -1,0 +1,128 @@
+/** Detail fields of one agent, derived from the master's FIND response. Pure. */
+import { roundToThousandths } from '../../../base/text/format.js';
+import type { Network } from '../../../wire/gen/mesoctl-agent.js';
+import type { Agent, Amounts, Response_Match } from '../../../wire/gen/mesoctl-api.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { assessAgentHealth } from '../health/health.js';
+import { type JsonField, json, jsonList, toJsonRecord } from '../json.js';
+import type { AgentRow } from '../rows.js';
+import { AGENT_JSON } from './agent.js';
+
+export type AgentMatch = Response_Match & {
+  readonly agent: Agent;
+  readonly containers?: readonly StandaloneContainer[] | undefined;
+  /** The networks that tasks on this agent can join. */
+  readonly networks?: readonly Network[] | undefined;
+};
+
+/** A container that a client launched directly on the agent, without a framework. */
+export interface StandaloneContainer {
+  readonly id: string;
+  readonly pid: number | undefined;
+  /** Memory in use, in MB. */
+  readonly memMb: number | undefined;
+}
+
+/** One role's reserved, allocated and offered resources on an agent. */
+export interface AgentRole {
+  readonly role: string;
+  readonly reserved: Amounts;
+  readonly allocated: Amounts;
+  readonly offered: Amounts;
+}
+
+export function agentRow(agent: Agent): AgentRow {
+  const usage = agent.usage ?? { agent_id: agent.agent_id };
+  return { key: agent.agent_id.value, agent, usage, ...assessAgentHealth(agent) };
+}
+
+const ROLE_JSON: readonly JsonField<AgentRole>[] = [
+  json('role', 'text', ({ role }) => role),
+  json('reserved', 'amounts', ({ reserved }) => reserved),
+  json('allocated', 'amounts', ({ allocated }) => allocated),
+  json('offered', 'amounts', ({ offered }) => offered),
+];
+
+const CONTAINER_JSON: readonly JsonField<StandaloneContainer>[] = [
+  json('id', 'text', ({ id }) => id),
+  json('pid', 'count?', ({ pid }) => pid),
+  json('mem_mb', 'number?', ({ memMb }) => memMb && roundToThousandths(memMb), 'Memory that it uses.'),
+];
+
+const NETWORK_JSON: readonly JsonField<Network>[] = [
+  json('name', 'text?', ({ name }) => name),
+  json('kind', 'text', ({ kind }) => kind, 'bridge: that of the agent itself; CNI: by plugins.'),
+  json('problem', 'text?', ({ problem }) => problem, 'Why no task can have it.'),
+];
+
+/** The JSON fields that an agent's detail output has in addition to `AGENT_JSON`. */
+export const AGENT_DETAIL_JSON: readonly JsonField<AgentMatch>[] = [
+  json('capabilities', 'texts', ({ agent_detail }) => capabilityNames(agent_detail?.capabilities)),
+  jsonList('roles', ROLE_JSON, agentRoles, 'What each role has of it, by name.'),
+  jsonList(
+    'containers',
+    CONTAINER_JSON,
+    ({ containers = [] }) => containers,
+    'Launched by clients of the agent, for no framework; none where it cannot be asked.',
+  ),
+  jsonList(
+    'networks',
+    NETWORK_JSON,
+    ({ networks = [] }) => networks,
+    'That tasks can ask for by name; none where it cannot be asked.',
+  ),
+];
+
+export function agentDetailRecord(match: AgentMatch): object {
+  return { ...toJsonRecord(AGENT_JSON, agentRow(match.agent)), ...toJsonRecord(AGENT_DETAIL_JSON, match) };
+}
+
+export function capabilityNames(capabilities: readonly { readonly type?: string | undefined }[] = []): string[] {
+  return capabilities.flatMap(({ type }) => type ?? []);
+}
+
+/** Returns an agent's resources per role, sorted by role name. */
+export function agentRoles({ agent_detail }: Response_Match): readonly AgentRole[] {
+  const reserved = amountsByRole(agent_detail?.total_resources ?? [], reservedTo);
+  const allocated = amountsByRole(agent_detail?.allocated_resources ?? [], allocatedTo);
+  const offered = amountsByRole(agent_detail?.offered_resources ?? [], allocatedTo);
+  const names = new Set([...reserved.keys(), ...allocated.keys(), ...offered.keys()]);
+  return [...names].sort().map((role) => ({
+    role,
+    reserved: reserved.get(role) ?? {},
+    allocated: allocated.get(role) ?? {},
+    offered: offered.get(role) ?? {},
+  }));
+}
+
+/** Returns the role of the last (most refined) reservation, or undefined if the resource is unreserved. */
+function reservedTo({ reservations, role }: mesos.Resource): string | undefined {
+  const name = reservations?.at(-1)?.role ?? role;
+  return name === undefined || name === '*' ? undefined : name;
+}
+
+function allocatedTo({ allocation_info }: mesos.Resource): string | undefined {
+  return allocation_info?.role;
+}
+
+const AMOUNT_OF_RESOURCE: Readonly<Record<string, keyof Amounts>> = {
+  cpus: 'cpus',
+  gpus: 'gpus',
+  mem: 'mem_mb',
+  disk: 'disk_mb',
+};
+
+function amountsByRole(
+  resources: readonly mesos.Resource[],
+  roleOf: (resource: mesos.Resource) => string | undefined,
+): ReadonlyMap<string, Amounts> {
+  const byRole = new Map<string, Amounts>();
+  for (const resource of resources) {
+    const role = roleOf(resource);
+    const name = AMOUNT_OF_RESOURCE[resource.name];
+    if (role === undefined || name === undefined || resource.scalar === undefined) continue;
+    const amounts = byRole.get(role) ?? {};
+    byRole.set(role, { ...amounts, [name]: (amounts[name] ?? 0) + resource.scalar.value });
+  }
+  return byRole;
+}

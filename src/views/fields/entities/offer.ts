@@ -1,0 +1,110 @@
+/** Table and JSON fields of offers: framework, agent, resources, age and expiry. */
+import { formatAge, formatCpus } from '../../../base/text/format.js';
+import { formatAmountList, formatSizeOrDash } from '../amounts.js';
+import {
+  column,
+  type Field,
+  field,
+  hiddenField,
+  problemField,
+  sanitizeCell,
+  severityField,
+  whyField,
+} from '../field.js';
+import { SEVERITY_JSON } from '../health/severity-json.js';
+import { type JsonField, json } from '../json.js';
+import type { OfferRow } from '../rows.js';
+
+export const OFFER_FIELDS: readonly Field<OfferRow>[] = [
+  problemField(({ offer }) => offer.made_at),
+  column('offer', 'text', ({ key }) => key, {
+    aliases: ['id'],
+    priority: 1,
+    width: 6,
+    maxWidth: 24,
+    text: ({ key }, { shortId }) => sanitizeCell(shortId(key)),
+  }),
+  column('framework', 'text', ({ frameworkName }) => frameworkName, { priority: 2, isFlexible: true, width: 9 }),
+  column('agent', 'text', ({ offer, hostname }) => hostname || offer.agent_id.value, {
+    aliases: ['host', 'hostname'],
+    priority: 5,
+    width: 8,
+    maxWidth: 24,
+    text: ({ offer, hostname }, { shortId }) => sanitizeCell(hostname || shortId(offer.agent_id.value)),
+  }),
+  column('role', 'text', ({ offer }) => offer.role, { priority: 7, width: 9, maxWidth: 20 }),
+  column('cpu', 'number', ({ offer }) => offer.resources?.cpus ?? 0, {
+    aliases: ['cpus'],
+    priority: 4,
+    width: 6,
+    text: ({ offer }) => formatCpus(offer.resources?.cpus ?? 0),
+  }),
+  column('mem', 'size', ({ offer }) => offer.resources?.mem_mb ?? 0, {
+    aliases: ['memory'],
+    priority: 6,
+    width: 5,
+    text: ({ offer }) => formatSizeOrDash(offer.resources?.mem_mb),
+  }),
+  column('disk', 'size', ({ offer }) => offer.resources?.disk_mb ?? 0, {
+    priority: 9,
+    width: 5,
+    text: ({ offer }) => formatSizeOrDash(offer.resources?.disk_mb),
+  }),
+  field('gpu', 'number', ({ offer }) => offer.resources?.gpus ?? 0, { aliases: ['gpus'] }),
+  column('age', 'age', ({ offer }) => offer.made_at, { aliases: ['since'], priority: 3, width: 4 }),
+  column('timeout', 'left', ({ offer }) => offer.expires_at, {
+    aliases: ['left'],
+    priority: 8,
+    width: 8,
+    text: ({ offer: { expires_at } }, { now }) =>
+      expires_at === undefined ? 'never' : `${formatAge(expires_at - now)} left`,
+  }),
+  column('ports', 'number', ({ offer }) => offer.ports ?? 0, { priority: 10, isWide: true, width: 6 }),
+  column('reserved', 'number', ({ offer }) => offer.reserved?.cpus ?? 0, {
+    align: 'left',
+    priority: 11,
+    isWide: true,
+    width: 10,
+    text: ({ offer }) => formatAmountList(offer.reserved),
+  }),
+  column('revocable', 'number', ({ offer }) => offer.revocable?.cpus ?? 0, {
+    heading: 'REVOC',
+    align: 'left',
+    priority: 12,
+    isWide: true,
+    width: 5,
+    text: ({ offer }) => formatAmountList(offer.revocable),
+  }),
+  column('unavailable', 'left', ({ offer }) => offer.unavailable_at, {
+    heading: 'UNAVAIL FROM',
+    align: 'left',
+    priority: 13,
+    isWide: true,
+    width: 12,
+    text: ({ offer: { unavailable_at = 0 } }, { now }) => {
+      if (unavailable_at <= 0) return '-';
+      return unavailable_at <= now ? 'now' : `in ${formatAge(unavailable_at - now)}`;
+    },
+  }),
+  whyField,
+  hiddenField('agent_id', ({ offer }) => offer.agent_id.value),
+  hiddenField('framework_id', ({ offer }) => offer.framework_id.value),
+  severityField,
+];
+
+export const OFFER_JSON: readonly JsonField<OfferRow>[] = [
+  json('id', 'text', ({ key }) => key),
+  json('framework_id', 'text', ({ offer }) => offer.framework_id.value),
+  json('framework_name', 'text', ({ frameworkName }) => frameworkName),
+  json('agent_id', 'text', ({ offer }) => offer.agent_id.value),
+  json('hostname', 'text?', ({ hostname }) => hostname || undefined),
+  json('role', 'text', ({ offer }) => offer.role),
+  json('resources', 'amounts', ({ offer }) => offer.resources),
+  json('reserved', 'amounts', ({ offer }) => offer.reserved, 'Of the resources.'),
+  json('revocable', 'amounts', ({ offer }) => offer.revocable, 'Of the resources.'),
+  json('ports', 'count', ({ offer }) => offer.ports, 'How many.'),
+  json('made_at', 'time', ({ offer }) => offer.made_at),
+  json('expires_at', 'time', ({ offer }) => offer.expires_at, 'When the master takes it back; null: never.'),
+  json('unavailable_at', 'time', ({ offer }) => offer.unavailable_at, 'When maintenance of the agent begins.'),
+  ...SEVERITY_JSON,
+];

@@ -1,0 +1,108 @@
+/** Detail fields of one task, derived from the master's FIND response. Pure. */
+
+import { sandboxPath } from '../../../client/agent-client.js';
+import type { Response_Match, Task } from '../../../wire/gen/mesoctl-api.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { ignoredFieldsIn } from '../../../wire/ignored-fields.js';
+import { noticesIn } from '../../../wire/task-notices.js';
+import { assessTaskHealth } from '../health/health.js';
+import { type JsonField, json, jsonList, toJsonRecord } from '../json.js';
+import { type TaskRow, taskKeyOf } from '../rows.js';
+import { agentAddress } from './agent.js';
+import { LABEL_JSON } from './framework-detail.js';
+import { TASK_JSON } from './task.js';
+
+export type TaskMatch = Response_Match & {
+  readonly task: Task;
+  /** Describes the file that the agent is currently fetching for the task. */
+  readonly fetching?: string | undefined;
+};
+
+/** Builds a task row from a FIND match. `now` is the estimated master time, in Unix seconds. */
+export function taskRow({ task, framework, agent }: TaskMatch, now: number): TaskRow {
+  const { severity, note } = assessTaskHealth(task, now);
+  return {
+    key: taskKeyOf(task.framework_id.value, task.task_id.value),
+    task,
+    frameworkName: framework?.name ?? task.framework_id.value,
+    hostname: agent?.hostname ?? '',
+    severity,
+    note,
+  };
+}
+
+const STATUS_JSON: readonly JsonField<mesos.TaskStatus>[] = [
+  json('state', 'task-state', ({ state }) => state),
+  json('time', 'time', ({ timestamp }) => timestamp),
+  json('source', 'text?', ({ source }) => source),
+  json('reason', 'text?', ({ reason }) => reason),
+  json('message', 'text?', ({ message }) => message),
+  json('healthy', 'flag?', ({ healthy }) => healthy),
+];
+
+/** The JSON fields that a task's detail output has in addition to `TASK_JSON`. */
+export const TASK_DETAIL_JSON: readonly JsonField<TaskMatch>[] = [
+  json('user', 'text?', ({ task_detail }) => task_detail?.user),
+  jsonList('labels', LABEL_JSON, ({ task_detail }) => task_detail?.labels?.labels ?? []),
+  json(
+    'agent_address',
+    'text?',
+    ({ agent }) => (agent === undefined ? undefined : agentAddress(agent)),
+    "HOST:PORT of its agent's API.",
+  ),
+  json('fetching', 'text?', ({ fetching }) => fetching, 'The file that its agent is just fetching for it.'),
+  json('sandbox', 'text?', taskSandboxPath, "As the agent's file API names it."),
+  json(
+    'ignored_fields',
+    'texts',
+    ignoredFieldsOf,
+    'Fields of the task that have no effect on its agent, with the reason.',
+  ),
+  jsonList('statuses', STATUS_JSON, taskStatusHistory, 'Oldest first.'),
+];
+
+export function taskDetailRecord(match: TaskMatch, now: number): object {
+  return { ...toJsonRecord(TASK_JSON, taskRow(match, now)), ...toJsonRecord(TASK_DETAIL_JSON, match) };
+}
+
+/** Returns the task's status updates, oldest first. */
+export function taskStatusHistory({ task_detail }: Response_Match): readonly mesos.TaskStatus[] {
+  return [...(task_detail?.statuses ?? [])].sort((left, right) => (left.timestamp ?? 0) - (right.timestamp ?? 0));
+}
+
+/** Returns the fields that the task's agent has reported as having no effect. */
+export function ignoredFieldsOf(match: Response_Match): readonly string[] {
+  return [...new Set(taskStatusHistory(match).flatMap(({ labels }) => ignoredFieldsIn(labels)))];
+}
+
+/** Returns the task's container ID, from the newest status update that has one. */
+export function taskContainerId(match: Response_Match): mesos.ContainerID | undefined {
+  return taskStatusHistory(match)
+    .map(({ container_status }) => container_status?.container_id)
+    .findLast((id) => id !== undefined);
+}
+
+/**
+ * Returns the task's sandbox path, or undefined if it was never assigned to an agent. For a task group member without
+ * status updates, assumes the latest run of its executor.
+ */
+export function taskSandboxPath(match: Response_Match): string | undefined {
+  if (match.task?.agent_id === undefined) return undefined;
+  const { executor_id, framework_id, in_group, task_id } = match.task;
+  const executorId = executor_id?.value ?? task_id.value;
+  if (in_group !== true) return sandboxPath(framework_id.value, executorId);
+  return sandboxPath(framework_id.value, executorId, task_id.value, taskContainerId(match)?.parent?.value);
+}
+
+/** Whether the task's process never started, so that it has no output. */
+export function taskNeverStarted({ reason, state }: Task): boolean {
+  const isRefused = state === 'TASK_ERROR' || state === 'TASK_DROPPED' || state === 'TASK_STAGING';
+  return isRefused || reason === 'REASON_CONTAINER_LAUNCH_FAILED' || reason === 'REASON_TASK_KILLED_DURING_LAUNCH';
+}
+
+/** Returns the grace period after which the task got SIGKILL, in seconds. A period of 0 asks for SIGKILL and is ignored. */
+export function expiredGraceOf(match: Response_Match): number | undefined {
+  return taskStatusHistory(match)
+    .map(({ labels }) => noticesIn(labels).killedAfterGraceSeconds)
+    .find(Boolean);
+}

@@ -1,0 +1,164 @@
+/**
+ * Table and JSON fields of tasks. CPU and MEM are allocations. Measured usage comes from the agent and appears only on
+ * the task's detail page.
+ */
+
+import { formatCpus, formatScalar } from '../../../base/text/format.js';
+import { hostAndPort } from '../../../net/address.js';
+import type * as api from '../../../wire/gen/mesoctl-api.js';
+import * as mesos from '../../../wire/gen/mesos.js';
+import { sanitize } from '../../text/width.js';
+import { column, type Field, field, hiddenField, problemField, sanitizeCell, severityField } from '../field.js';
+import { SEVERITY_JSON } from '../health/severity-json.js';
+import { type JsonField, json, jsonEnum, jsonList } from '../json.js';
+import type { TaskRow } from '../rows.js';
+
+export const TASK_FIELDS: readonly Field<TaskRow>[] = [
+  problemField(({ task }) => task.since),
+  column('task', 'text', ({ task }) => task.task_id.value, {
+    aliases: ['id'],
+    priority: 1,
+    isFlexible: true,
+    width: 12,
+  }),
+  column('framework', 'text', ({ frameworkName }) => frameworkName, { priority: 5, width: 9, maxWidth: 20 }),
+  column('state', 'text', ({ task }) => taskStateLabel(task.state), {
+    words: [...mesos.TaskState.numberOf.keys()].map(taskStateLabel),
+    priority: 2,
+    isState: true,
+    width: 11,
+  }),
+  column('cpu', 'number', ({ task }) => task.resources?.cpus ?? 0, {
+    aliases: ['cpus'],
+    priority: 7,
+    width: 4,
+    text: ({ task }) => formatCpus(task.resources?.cpus ?? 0),
+  }),
+  column('mem', 'size', ({ task }) => task.resources?.mem_mb ?? 0, { aliases: ['memory'], priority: 8, width: 6 }),
+  column('host', 'text', ({ hostname }) => hostname || undefined, {
+    aliases: ['hostname'],
+    priority: 6,
+    width: 8,
+    maxWidth: 24,
+    text: ({ task, hostname }, { shortId }) => sanitizeCell(hostname || shortId(task.agent_id?.value ?? '')),
+  }),
+  column('since', 'age', ({ task }) => task.since, { aliases: ['age'], priority: 3, width: 5 }),
+  column('why', 'text', ({ note }) => note, {
+    aliases: ['note', 'cause'],
+    priority: 4,
+    isState: true,
+    width: 6,
+    maxWidth: 16,
+    text: ({ note }) => sanitize(note),
+  }),
+  column('role', 'text', ({ task }) => task.role, { priority: 9, isWide: true, width: 9, maxWidth: 20 }),
+  column('health', 'text', ({ task }) => taskHealthLabel(task), { priority: 10, isWide: true, width: 9 }),
+  column('address', 'text', ({ task }) => addressText(task), {
+    heading: 'IP:PORT',
+    aliases: ['ip'],
+    priority: 11,
+    isWide: true,
+    width: 15,
+    maxWidth: 24,
+  }),
+  field('disk', 'size', ({ task }) => task.resources?.disk_mb ?? 0),
+  column('gpu', 'number', ({ task }) => task.resources?.gpus ?? 0, {
+    aliases: ['gpus'],
+    priority: 12,
+    isWide: true,
+    width: 3,
+    text: ({ task }) => formatScalar(task.resources?.gpus ?? 0).replace(/^0$/, '-'),
+  }),
+  column('name', 'text', ({ task }) => task.name, { priority: 13, isWide: true, width: 12, maxWidth: 24 }),
+  field('agent', 'text', ({ task }) => task.agent_id?.value),
+  field('reason', 'text', ({ task }) => task.reason),
+  column('message', 'text', ({ task }) => task.message, {
+    priority: 14,
+    isWide: true,
+    isProse: true,
+    width: 20,
+    maxWidth: 60,
+  }),
+  field('network', 'text', ({ task }) => task.networks?.join(',')),
+  field('launched', 'age', ({ task }) => task.launched_at),
+  hiddenField('agent_id', ({ task }) => task.agent_id?.value),
+  hiddenField('framework_id', ({ task }) => task.framework_id.value),
+  severityField,
+];
+
+const PORT_JSON: readonly JsonField<mesos.NetworkInfo_PortMapping>[] = [
+  json('host_port', 'count', ({ host_port }) => host_port),
+  json('container_port', 'count', ({ container_port }) => container_port),
+  json('protocol', 'text', protocolOf),
+];
+
+export const TASK_JSON: readonly JsonField<TaskRow>[] = [
+  json('id', 'text', ({ task }) => task.task_id.value),
+  json('framework_id', 'text', ({ task }) => task.framework_id.value),
+  json('framework_name', 'text', ({ frameworkName }) => frameworkName, 'Its id while the framework is not known.'),
+  json('name', 'text', ({ task }) => task.name ?? task.task_id.value),
+  json('role', 'text?', ({ task }) => task.role),
+  json('state', 'task-state', ({ task }) => task.state, 'As on the wire.'),
+  jsonEnum('place', ['LIVE', 'UNREACHABLE', 'COMPLETED'], ({ task }) => task.place ?? 'LIVE'),
+  json('since', 'time', ({ task }) => task.since, 'Of the state.'),
+  json('launched_at', 'time', ({ task }) => task.launched_at),
+  json('agent_id', 'text?', ({ task }) => task.agent_id?.value),
+  json('hostname', 'text?', ({ hostname }) => hostname || undefined),
+  json('executor_id', 'text?', ({ task }) => task.executor_id?.value),
+  json('resources', 'amounts', ({ task }) => task.resources),
+  json(
+    'revocable',
+    'amounts',
+    ({ task }) => task.revocable,
+    'Of the resources: it may be ended so that others have them.',
+  ),
+  json('limits', 'amounts?', ({ task }) => task.limits, 'null: the resources are the limits.'),
+  json('reason', 'text?', ({ task }) => task.reason),
+  json('source', 'text?', ({ task }) => task.source),
+  json('message', 'text?', ({ task }) => task.message),
+  json('healthy', 'flag?', ({ task }) => task.healthy, 'null: it has no health check.'),
+  json('ip', 'text?', ({ task }) => task.ip),
+  json('ports', 'counts', ({ task }) => task.ports, 'Of its machine.'),
+  json('networks', 'texts', ({ task }) => task.networks, 'Of its own, by name; none: that of its machine.'),
+  jsonList('published', PORT_JSON, ({ task }) => task.published ?? [], 'Ports of its machine that lead to it.'),
+  ...SEVERITY_JSON,
+];
+
+/** Strips the prefix from a task state: `TASK_RUNNING` becomes `RUNNING`. */
+export function taskStateLabel(state: string): string {
+  return state.replace(/^TASK_/, '');
+}
+
+/** Returns `healthy` or `unhealthy`, or undefined if the task has no health check result. */
+export function taskHealthLabel({ healthy }: api.Task): string | undefined {
+  if (healthy === undefined) return undefined;
+  return healthy ? 'healthy' : 'unhealthy';
+}
+
+/** Returns the ports that are reachable at the task's IP. On a container network, only published ports are known. */
+export function portsAtAddress({ networks = [], ports = [], published = [] }: api.Task): readonly number[] {
+  return networks.length === 0 ? ports : published.map(({ container_port }) => container_port);
+}
+
+/** Formats the task's published ports, such as `node-3:31005 -> 80, node-3:31006 -> 53/udp`. */
+export function publishedPortsText({ published = [] }: api.Task, host: string): string | undefined {
+  const texts = published.map((mapping) => {
+    const protocol = protocolOf(mapping);
+    const hostAddress = hostAndPort(sanitize(host), mapping.host_port);
+    return `${hostAddress} -> ${mapping.container_port}${protocol === 'tcp' ? '' : `/${protocol}`}`;
+  });
+  return texts.length === 0 ? undefined : texts.join(', ');
+}
+
+function protocolOf({ protocol }: mesos.NetworkInfo_PortMapping): string {
+  return protocol?.toLowerCase() ?? 'tcp';
+}
+
+/** Formats the task's IP and first port (`10.1.0.0:31000`), with `+N` for more ports. Undefined if it has no IP. */
+function addressText(task: api.Task): string | undefined {
+  const { ip } = task;
+  if (!ip) return undefined;
+  const [port, ...others] = portsAtAddress(task);
+  const more = others.length === 0 ? '' : `+${others.length}`;
+  return port === undefined ? ip : `${hostAndPort(ip, port)}${more}`;
+}

@@ -1,0 +1,175 @@
+/**
+ * Field definitions shared by list commands (`task list`), `top`, filters and help, so that a field has the same name,
+ * format and position everywhere. Each table has one file that lists its fields in display order. The displayed fields
+ * are its columns. `json.ts` defines the machine-readable equivalent.
+ *
+ * To print a table, call `text(row, context)` for each row and column, then pass the measured widths to `fitColumns`,
+ * which selects the columns that fit and sizes them. Cell texts are sanitized but never truncated here. An empty string
+ * is an empty cell, which plain tables print as `-`.
+ */
+import { formatAge, formatAgeOf, formatScalar, formatShare, formatSize, shortId } from '../../base/text/format.js';
+import { sanitize } from '../text/width.js';
+import { severityRank } from './health/health.js';
+import type { Severity } from './rows.js';
+
+/** The inputs, other than the row, that are needed to format a cell. */
+export interface RowContext {
+  /** Current master time in Unix seconds, used to compute ages. */
+  readonly now: number;
+  /** Abbreviates an ID. Either `shortId`, or the result of `shortIdFormatter` if the IDs come from several masters. */
+  readonly shortId: (id: string) => string;
+  /** Whether to show roles as indented leaf names instead of full paths. Valid only if the rows are in tree order. */
+  readonly asTree: boolean;
+  /** Whether bars may use Unicode characters. */
+  readonly unicode: boolean;
+}
+
+export interface Column<R> {
+  /** The column's name in `--columns`, `--sort` and `--filter`. */
+  readonly key: string;
+  readonly heading: string;
+  readonly align: 'left' | 'right';
+  /** When the table is too wide, the column with the highest number is dropped first. Priority 1 is never dropped. */
+  readonly priority: number;
+  /** The column is shown only on terminals at least 100 cells wide, or with `-o wide`. */
+  readonly isWide?: true;
+  /** The column takes the remaining width and is truncated in the middle. Each table has one such column. */
+  readonly isFlexible?: true;
+  /** Shown in the colour of the row's severity. */
+  readonly isState?: true;
+  /** The column holds prose, so it is truncated at the end instead of in the middle. */
+  readonly isProse?: true;
+  /** The cell text changes as time passes, even if the row does not. */
+  readonly isTimed?: true;
+  /** Minimum width in terminal cells. Keeps columns from shifting as rows change. */
+  readonly width: number;
+  /** Maximum width on a terminal, for user-supplied names of arbitrary length. Undefined means no limit. */
+  readonly maxWidth?: number;
+  text(row: R, context: RowContext): string;
+}
+
+/**
+ * The type of a field's value, which also determines how filter operands are parsed.
+ *
+ * - `text`, `number`: a string or a plain number.
+ * - `size`: megabytes (`512M`, `2G`).
+ * - `share`: a fraction of 1 (`12%`).
+ * - `age`: a Unix start time, compared by elapsed time (`5m`).
+ * - `left`: a Unix end time, compared by remaining time.
+ * - `problem`: the sort order "problems first, then newest".
+ */
+export type FieldKind = 'text' | 'number' | 'size' | 'share' | 'age' | 'left' | 'problem';
+
+type Value = string | number | undefined;
+
+/** A row attribute that can be used for sorting and filtering, whether or not it is displayed. */
+export interface Field<R> {
+  readonly key: string;
+  readonly heading: string;
+  readonly kind: FieldKind;
+  /** Other names that a filter may use. */
+  readonly aliases: readonly string[];
+  /** Returns the field's value. Rows with an undefined value sort last in both directions. */
+  readonly value: (row: R) => Value;
+  /** The field is meant for generated filters (`agent_id==...`). It is excluded from text search and from menus. */
+  readonly isHidden?: true;
+  /** All possible values of an enum field. A filter may list several of them; any other value is an error. */
+  readonly words?: readonly string[];
+  /** Returns the sort key, if it differs from `value`. */
+  readonly sortValue?: (row: R) => string;
+}
+
+type FieldOptions<R> = Partial<Omit<Field<R>, 'key' | 'kind' | 'value'>>;
+
+export function field<R>(
+  key: string,
+  kind: FieldKind,
+  value: (row: R) => Value,
+  options: FieldOptions<R> = {},
+): Field<R> {
+  return { key, kind, value, heading: key.toUpperCase(), aliases: [], ...options };
+}
+
+/** Defines a field that is displayed as a column. Without `text`, the value is formatted according to `kind`. */
+export function column<R>(
+  key: string,
+  kind: FieldKind,
+  value: (row: R) => Value,
+  options: FieldOptions<R> & Pick<Column<R>, 'priority' | 'width'> & Partial<Column<R>>,
+): Field<R> & Column<R> {
+  return {
+    ...field(key, kind, value),
+    align: kind === 'text' ? 'left' : 'right',
+    text: (row, { now }) => textOf(kind, value(row), now),
+    ...(kind === 'age' || kind === 'left' ? { isTimed: true } : {}),
+    ...options,
+  };
+}
+
+export function isColumn<R>(field: Field<R>): field is Field<R> & Column<R> {
+  return 'priority' in field;
+}
+
+/** Formats a field of a row. Uses the column's formatter if there is one, otherwise the default for its kind. */
+export function cellText<R>(field: Field<R>, row: R, context: RowContext): string {
+  return isColumn(field) ? field.text(row, context) : textOf(field.kind, field.value(row), context.now);
+}
+
+function textOf(kind: FieldKind, value: Value, now: number): string {
+  if (typeof value !== 'number') return sanitizeCell(value);
+  if (kind === 'size') return formatSize(value);
+  if (kind === 'share') return formatShare(value);
+  if (kind === 'age') return formatAgeOf(value, now);
+  return kind === 'left' ? `${formatAge(value - now)} left` : formatScalar(value);
+}
+
+/** Multiplier that combines severity rank and timestamp into one sort key. It exceeds any Unix time in seconds. */
+const SEVERITY_RANK_WEIGHT = 1e11;
+
+interface RowWithSeverity {
+  readonly severity: Severity;
+  readonly note: string;
+}
+
+/** The default order: problems first, then newest. */
+export function problemField<R extends RowWithSeverity>(since: (row: R) => number | undefined): Field<R> {
+  return field('problem', 'problem', (row) => severityRank(row.severity) * SEVERITY_RANK_WEIGHT - (since(row) ?? 0));
+}
+
+export const severityField = field<RowWithSeverity>('severity', 'text', ({ severity }) => severity);
+export const whyField = field<RowWithSeverity>('why', 'text', ({ note }) => note, { aliases: ['note', 'cause'] });
+
+export function hiddenField<R>(key: string, value: (row: R) => string | undefined): Field<R> {
+  return field(key, 'text', value, { isHidden: true });
+}
+
+/** Finds a field by its key or an alias, ignoring case. */
+export function findField<R>(fields: readonly Field<R>[], name: string): Field<R> | undefined {
+  const wanted = name.toLowerCase();
+  return fields.find(({ key, aliases }) => key === wanted || aliases.includes(wanted));
+}
+
+/** Length of the UUID prefix that all IDs generated by one master share. */
+const ID_PREFIX_LENGTH = 36;
+
+/** Returns the lowercase text of a row in which a filter's free-text terms are searched. */
+export function searchTextOf<R>(fields: readonly Field<R>[], row: R): string {
+  const parts: string[] = [];
+  for (const { kind, key, value, isHidden } of fields) {
+    if (kind !== 'text' || key === 'severity' || isHidden === true) continue;
+    const text = value(row);
+    // Drop the shared ID prefix, because its digits would match almost any number.
+    if (typeof text === 'string') parts.push(text.length > ID_PREFIX_LENGTH ? shortId(text) : text);
+  }
+  return parts.join('\n').toLowerCase();
+}
+
+/** Returns the formatting context for plain lists: full role names and short IDs. */
+export function plainRowContext(now: number, writeId: (id: string) => string = shortId): RowContext {
+  return { now, shortId: writeId, asTree: false, unicode: false };
+}
+
+/** Sanitizes untrusted text for a table cell. Returns `-` for missing or empty text. */
+export function sanitizeCell(text: string | undefined): string {
+  return text === undefined || text === '' ? '-' : sanitize(text);
+}

@@ -1,0 +1,54 @@
+/** The entries of the problem list, and how the problems of apps and jobs join those of the cluster. Pure. */
+import { sh } from '../../../base/text/shell-word.js';
+import type { ProblemsReport } from '../../../services/http/reports.js';
+import { sanitize } from '../../text/width.js';
+import type { Problem, ProblemList } from '../rows.js';
+
+type ServiceProblem = ProblemsReport['problems'][number];
+
+export const NO_PROBLEMS: ProblemList = { total: 0, first: [] };
+
+export function serviceProblemList({ problems, total }: ProblemsReport): ProblemList {
+  return { total, first: problems.map(entryOf) };
+}
+
+function entryOf(problem: ServiceProblem): Problem {
+  const { cause, id, kind, severity, since, summary } = problem;
+  const headline = sanitize(`${kind} ${id} ${summary}`);
+  const explanation = cause === undefined ? [] : [`Cause: ${sanitize(cause)}`];
+  return {
+    severity,
+    text: headline,
+    since: since / 1000,
+    table: kind === 'app' ? 'apps' : 'jobs',
+    key: id,
+    details: [...explanation, `Next: ${nextCommandOf(problem)}`],
+  };
+}
+
+/** The command that resolves the problem if there is only one, otherwise the command that explains it. */
+export function nextCommandOf({ code, id, kind }: Pick<ServiceProblem, 'code' | 'id' | 'kind'>): string {
+  if (kind === 'job') return sh`mesoctl why job ${id}`;
+  const name = id.slice(1);
+  return code === 'outdated' ? sh`mesoctl app resume ${name}` : sh`mesoctl why app ${name}`;
+}
+
+/** A scheduler that does not answer is a problem itself: without this entry, the list would claim that all apps are well. */
+export function unknownServicesProblem(reason: string, since: number): Problem {
+  return {
+    severity: 'unknown',
+    text: 'the state of apps and jobs is unknown',
+    since,
+    table: 'apps',
+    key: '',
+    details: [`Cause: ${sanitize(reason)}`, 'Next: mesoctl app list'],
+  };
+}
+
+/** Apps and jobs come first. Only their warnings go behind the serious problems of the cluster. */
+export function mergeProblems(services: ProblemList, cluster: ProblemList, limit: number): ProblemList {
+  if (services.total === 0) return cluster;
+  const all = [...services.first.slice(0, limit), ...cluster.first];
+  const first = all.sort((a, b) => Number(a.severity === 'waiting') - Number(b.severity === 'waiting'));
+  return { total: services.total + cluster.total, first: first.slice(0, limit) };
+}

@@ -1,0 +1,198 @@
+/** Converts scheduler reports to the app, instance, job and run rows that the web UI and `top` display. Pure. */
+import { shellCommand } from '../../../base/text/shell-word.js';
+import { hostAndPort } from '../../../net/address.js';
+import type { AppReport, JobReport } from '../../../services/http/reports.js';
+import { failedCheckCauseOf } from '../../../services/http/reports.js';
+import { severityRank } from '../health/health.js';
+import { hasPersistentData, noteOfApp, rolloutText, severityOfApp } from './app.js';
+import { isRunActive, isSuspended, scheduleText, severityOfRun } from './job.js';
+import type {
+  AppDetail,
+  AppFailure,
+  AppRollout,
+  AppRow,
+  AppVersion,
+  InstanceRow,
+  JobDetail,
+  JobRow,
+  RolloutStep,
+  RunRow,
+} from './service-rows.js';
+
+type Instance = NonNullable<AppReport['instances']>[number];
+type Rollout = NonNullable<AppReport['rollout']>;
+type Run = JobReport['runs'][number];
+
+export function appRow(report: AppReport): AppRow {
+  const { id, problem, ready, spec, state, version, wanted } = report;
+  return {
+    key: id,
+    severity: severityOfApp(report),
+    state,
+    note: noteOfApp(report),
+    problem: problem?.summary,
+    wanted,
+    ready,
+    cpus: spec.cpus,
+    memMb: spec.mem,
+    hasData: hasPersistentData(spec) || undefined,
+    changedAt: Date.parse(version) / 1000,
+    failure: failureOf(report),
+  };
+}
+
+/** Builds the detail view of an app. Without `frameworkId`, the instance rows have no task keys. */
+export function appDetail(report: AppReport, frameworkId: string | undefined): AppDetail {
+  return {
+    row: appRow(report),
+    role: report.spec.role,
+    program: formatSpecCommand(report.spec),
+    addresses: report.addresses,
+    rollout: appRollout(report),
+    isLocked: report.deployments.length > 0,
+    versions: appVersions(report),
+    rows: instanceRows(report, frameworkId),
+  };
+}
+
+function failureOf({ lastFailure }: AppReport): AppFailure | null {
+  if (lastFailure === undefined) return null;
+  const { at, host, message, state, taskId } = lastFailure;
+  const what = message === '' ? state.replace('TASK_', '').toLowerCase() : message;
+  return { at: at / 1000, text: `${what}${host === '' ? '' : ` on ${host}`}`, taskId };
+}
+
+const STEPS: Readonly<Partial<Record<Rollout['state'], readonly RolloutStep[]>>> = {
+  rolling: ['pause', 'abort'],
+  awaiting: ['promote', 'pause', 'abort'],
+  paused: ['resume', 'abort'],
+};
+
+export function appRollout({ instances = [], rollout }: AppReport): AppRollout | null {
+  if (rollout === undefined) return null;
+  const done = instances.filter((one) => one.version === rollout.to && isServing(one)).length;
+  return { state: rollout.state, text: `${rolloutText(rollout)}.`, done, steps: STEPS[rollout.state] ?? [] };
+}
+
+function appVersions({ versions }: AppReport): readonly AppVersion[] {
+  return versions.map(({ by, version }) => ({
+    version,
+    at: Date.parse(version) / 1000,
+    by: by?.principal ?? '',
+    message: by?.message ?? '',
+  }));
+}
+
+/** Returns what an app or job runs: its shell command, or otherwise its image name and arguments. */
+export function formatSpecCommand({
+  args,
+  cmd,
+  container,
+}: Pick<AppReport['spec'], 'args' | 'cmd' | 'container'>): string {
+  if (cmd !== undefined) return cmd;
+  const image = container?.docker?.image;
+  return [...(image === undefined ? [] : [image]), ...(args === undefined ? [] : [shellCommand(args)])].join(' ');
+}
+
+/* ---------------------------------------------------------------- instances */
+
+/** Returns an app's instance rows, problems first, then newest. Without `frameworkId`, they have no task keys. */
+export function instanceRows({ instances = [], rollout }: AppReport, frameworkId: string | undefined): InstanceRow[] {
+  const rows = instances.map((instance): InstanceRow => {
+    const { address, id, phaseSince, place, taskId, version } = instance;
+    const port = place?.ports.find((candidate) => candidate !== null) ?? null;
+    return {
+      key: id,
+      ...instanceStatus(instance),
+      isOld: rollout !== undefined && version !== rollout.to,
+      task: place === undefined || frameworkId === undefined ? '' : `${frameworkId}/${taskId}`,
+      agentId: place?.agentId ?? '',
+      host: place?.host ?? '',
+      address: address ?? (port === null || place === undefined ? '' : hostAndPort(place.host, port)),
+      since: phaseSince / 1000,
+    };
+  });
+  return rows.sort((a, b) => severityRank(a.severity) - severityRank(b.severity) || b.since - a.since);
+}
+
+function isServing({ isReady, phase }: Instance): boolean {
+  return phase === 'running' && isReady;
+}
+
+function instanceStatus(instance: Instance): Pick<InstanceRow, 'severity' | 'state' | 'note'> {
+  const { isHealthy, notBefore, phase, task } = instance;
+  const message = task?.message ?? '';
+  switch (phase) {
+    case 'waiting':
+      return {
+        severity: 'waiting',
+        state: 'Waiting',
+        note: notBefore === undefined ? 'for an agent' : 'to start again',
+      };
+    case 'placed':
+    case 'starting':
+      return { severity: 'waiting', state: 'Starting', note: message };
+    case 'unreachable':
+      return { severity: 'unknown', state: 'Unreachable', note: 'its agent does not answer' };
+    case 'replaced':
+      return { severity: 'unknown', state: 'Unreachable', note: 'another one runs in its place' };
+    case 'stopping':
+      return { severity: 'waiting', state: 'Stopping', note: '' };
+    case 'running': {
+      if (isServing(instance)) return { severity: 'normal', state: 'Ready', note: '' };
+      const cause = failedCheckCauseOf(instance);
+      if (isHealthy === false) return { severity: 'bad', state: 'Unhealthy', note: cause ?? 'its checks fail' };
+      return { severity: 'waiting', state: 'Not ready', note: cause ?? 'it has not passed its checks yet' };
+    }
+  }
+}
+
+/* ---------------------------------------------------------------- jobs */
+
+export function jobRow(report: JobReport, frameworkId: string | undefined): JobRow {
+  const {
+    nextDueAt,
+    runs: [last],
+    spec,
+  } = report;
+  return {
+    key: spec.id,
+    severity: severityOfRun(last),
+    last: last === undefined ? null : runRow(last, frameworkId),
+    nextAt: nextDueAt === undefined ? null : nextDueAt / 1000,
+    schedule: scheduleText(spec.schedules),
+    isSuspended: isSuspended(report),
+  };
+}
+
+export function jobDetail(report: JobReport, frameworkId: string | undefined): JobDetail {
+  return {
+    row: jobRow(report, frameworkId),
+    role: report.spec.run.role,
+    program: formatSpecCommand(report.spec.run),
+    rows: report.runs.map((run) => runRow(run, frameworkId)),
+  };
+}
+
+export function runRow(run: Run, frameworkId: string | undefined): RunRow {
+  const { dueAt, endedAt, exitStatus, id, message, place, startedAt, state, taskId } = run;
+  const status = exitStatus === undefined || exitStatus === 0 ? [] : [`exit status ${exitStatus}`];
+  const showsMessage = exitStatus === undefined && message !== undefined && message !== '';
+  return {
+    key: id,
+    severity: severityOfRun(run),
+    state,
+    note: [...status, ...(showsMessage ? [message] : [])].join(': '),
+    at: (endedAt ?? startedAt ?? dueAt) / 1000,
+    startedAt: startedAt === undefined ? null : startedAt / 1000,
+    endedAt: endedAt === undefined ? null : endedAt / 1000,
+    task: place === undefined || frameworkId === undefined ? '' : `${frameworkId}/${taskId}`,
+    host: place?.host ?? '',
+    step: stepOf(run),
+  };
+}
+
+function stepOf(run: Run): RunRow['step'] {
+  if (isRunActive(run)) return run.ending === undefined ? 'stop' : null;
+  return run.state === 'succeeded' ? null : 'retry';
+}

@@ -1,0 +1,123 @@
+/** Severity and status text of apps, shared by lists and detail pages. Pure. */
+
+import { formatAge, formatCounted } from '../../../base/text/format.js';
+import type { AppReport } from '../../../services/http/reports.js';
+import { nextCommandOf } from '../health/problems.js';
+import type { Severity } from '../rows.js';
+
+const SEVERITY: Readonly<Record<AppReport['state'], Severity>> = {
+  failing: 'bad',
+  degraded: 'bad',
+  waiting: 'waiting',
+  outdated: 'waiting',
+  deploying: 'waiting',
+  deleting: 'waiting',
+  suspended: 'unknown',
+  running: 'normal',
+};
+
+export function severityOfApp({ problem, state }: Pick<AppReport, 'problem' | 'state'>): Severity {
+  return problem === undefined || SEVERITY[state] === 'bad' ? SEVERITY[state] : problem.severity;
+}
+
+const OFFER_REJECTION_TEXTS: Readonly<Record<string, string>> = {
+  UnfulfilledRole: 'are not for its role',
+  UnfulfilledConstraint: 'do not meet its constraints',
+  NoCorrespondingReservationFound: 'lack its reservation',
+  AgentMaintenance: 'are of agents that go into maintenance',
+  InsufficientCpus: 'have too few cpus',
+  InsufficientMemory: 'have too little memory',
+  InsufficientDisk: 'have too little disk',
+  InsufficientGpus: 'have too few GPUs',
+  InsufficientPorts: 'lack its ports',
+  DeclinedScarceResources: 'are kept for apps that need GPUs',
+};
+
+/**
+ * Summarizes why the offers for a waiting app were declined, with a count per reason. Undefined if none was declined.
+ */
+export function offerRejectionText(wait: AppReport['wait']): string | undefined {
+  const rejects = (wait?.offers.rejects ?? []).filter(({ declined }) => declined > 0);
+  const [first] = rejects;
+  if (first === undefined) return undefined;
+  const parts = rejects.map(({ declined, reason }) => `${declined} ${OFFER_REJECTION_TEXTS[reason] ?? reason}`);
+  return `Of ${formatCounted(first.processed, 'offer')} ${parts.join(', ')}.`;
+}
+
+const ROLLOUT_TEXTS: Readonly<Record<NonNullable<AppReport['rollout']>['state'], string>> = {
+  blocked: 'The new version waits for other apps',
+  rolling: 'A new version takes over',
+  awaiting: 'The first new instances are ready, and the rest waits to be promoted',
+  paused: 'The change to a new version is paused',
+  returning: 'It goes back to the version before',
+  done: 'The new version has taken over',
+  failed: 'The last change has failed',
+  returned: 'It went back to the version before',
+  cancelled: 'The last change was given up',
+};
+
+/** Rollout texts for an app's first deployment, which has no previous version. */
+const FIRST_ROLLOUT_TEXTS: Partial<typeof ROLLOUT_TEXTS> = {
+  blocked: 'It waits for other apps',
+  rolling: 'It starts for the first time',
+  done: 'It has started',
+};
+
+/** Rollout texts for a deployment that only changes the instance count. */
+const SCALING_TEXTS: Partial<typeof ROLLOUT_TEXTS> = {
+  blocked: 'It waits for other apps',
+  rolling: 'The number of its instances changes',
+  done: 'The number of its instances has changed',
+};
+
+/** Describes the state of an app's rollout, followed by the reason if there is one. */
+export function rolloutText({ from, reason, state, to }: NonNullable<AppReport['rollout']>): string {
+  const own = from === undefined ? FIRST_ROLLOUT_TEXTS : from === to ? SCALING_TEXTS : undefined;
+  const text = own?.[state] ?? ROLLOUT_TEXTS[state];
+  return `${text}${reason === undefined || reason === '' ? '' : `: ${reason}`}`;
+}
+
+/** Whether a deployment ended before the app ran its current definition. */
+export function isOutdated({ outdated = 0, state }: AppReport): boolean {
+  return state === 'outdated' || outdated > 0;
+}
+
+/** Says what is left of an unfinished deployment, without a final period. Undefined if the app is not outdated. */
+export function outdatedText(report: AppReport): string | undefined {
+  const { outdated = 0 } = report;
+  if (!isOutdated(report)) return undefined;
+  if (outdated === 0) return 'Its definition was never deployed';
+  return `${formatCounted(outdated, 'instance')} still ${outdated === 1 ? 'runs' : 'run'} an earlier definition`;
+}
+
+/** Describes an app's rollout, why it is waiting, and any other problem. Empty if there is nothing to report. */
+export function noteOfApp(report: AppReport): string {
+  const { id, rollout } = report;
+  const finish = nextCommandOf({ kind: 'app', id, code: 'outdated' });
+  const isResumable = isOutdated(report) && rollout?.state !== 'failed';
+  const outdated = isResumable ? `${outdatedText(report)}. Finish the deployment: ${finish}` : undefined;
+  return [progressText(report), causeText(report), outdated].filter(Boolean).join(' ');
+}
+
+/** The cause of missing instances, unless the offers or the last failure already give it. */
+function causeText({ lastFailure, problem, spec, wait }: AppReport): string | undefined {
+  if (problem?.cause === undefined || (problem.code !== 'down' && problem.code !== 'degraded')) return undefined;
+  const isGiven = problem.cause === lastFailure?.message || (wait !== undefined && !hasPersistentData(spec));
+  return isGiven ? undefined : `Cause: ${problem.cause}.`;
+}
+
+export function hasPersistentData({ container }: AppReport['spec']): boolean {
+  return container?.volumes.some((volume) => 'persistent' in volume) === true;
+}
+
+function progressText({ rollout, state, wait }: AppReport): string {
+  const change = rollout === undefined ? [] : [`${rolloutText(rollout)}.`];
+  if (wait === undefined || state === 'deleting') return change.join('');
+  const what = formatCounted(wait.count, 'instance');
+  if (wait.delayLeftMs > 0) {
+    const starts = wait.count === 1 ? 'starts' : 'start';
+    return [...change, `${what} ${starts} again in ${formatAge(wait.delayLeftMs / 1000)}.`].join(' ');
+  }
+  const waits = `${what} ${wait.count === 1 ? 'waits' : 'wait'} for an agent.`;
+  return [...change, waits, offerRejectionText(wait) ?? []].flat().join(' ');
+}

@@ -1,0 +1,82 @@
+/** Headlines and summary texts for apps and jobs, shared by the web UI and `top`. Pure. */
+import { formatCount, formatCounted } from '../../../base/text/format.js';
+import type { Severity } from '../rows.js';
+import type { AppRow, JobRow } from './service-rows.js';
+
+export const NO_SERVICES_MESSAGE = 'Nothing runs apps in this cluster. Start its masters with services:';
+export const START_SERVICES_COMMAND = 'mesoctl master start --services';
+export const EXAMPLE_APP_COMMAND = "mesoctl app run hello --port http -- 'python3 -m http.server $PORT'";
+export const EXAMPLE_JOB_COMMAND = 'mesoctl job run once -- echo done';
+
+interface AppCounts {
+  readonly total: number;
+  /** Number of apps whose desired instances are all ready. */
+  readonly complete: number;
+}
+
+interface Headline {
+  readonly title: string;
+  readonly severity?: Severity;
+  readonly lead?: string;
+}
+
+/** The phrase that follows an app's name in a headline, by app state. */
+const STATE_PHRASES: Readonly<Record<string, string>> = {
+  failing: 'keeps failing',
+  degraded: 'lacks instances',
+  waiting: 'waits for room',
+  outdated: 'is outdated',
+  deploying: 'is being changed',
+  deleting: 'is being deleted',
+  suspended: 'is suspended',
+};
+const MAX_NAMED_APPS = 2;
+
+/** Builds the headline of the app list, which names the first few apps with problems. */
+export function appListHeadline({ complete, rows, total }: AppCounts & { readonly rows: readonly AppRow[] }): Headline {
+  if (total === 0) return { title: 'Apps' };
+  const lead = readyAppsText({ complete, total });
+  const withProblems = rows.filter(({ severity }) => severity === 'bad' || severity === 'waiting');
+  const [worst] = withProblems;
+  if (worst === undefined) return { title: complete === total ? 'All apps run' : 'Apps', lead };
+  const named = withProblems
+    .slice(0, MAX_NAMED_APPS)
+    .map(({ key, problem, state }) => `${key} ${STATE_PHRASES[state] ?? problem ?? state}`);
+  const more = withProblems.length - named.length;
+  const title = `${named.join(', ')}${more > 0 ? `, and ${formatCount(more)} more` : ''}`;
+  return { title, severity: worst.severity, lead };
+}
+
+export function readyAppsText({ complete, total }: AppCounts): string {
+  return `${formatCount(complete)} of ${formatCounted(total, 'app')} ${complete === 1 ? 'has' : 'have'} all instances ready.`;
+}
+
+export function appHeadline(row: AppRow): Headline {
+  const { failure, key, note, problem, severity, state } = row;
+  const title = `${key} ${STATE_PHRASES[state] ?? problem ?? 'runs'}`;
+  const last = failure === null || severity === 'normal' ? '' : ` Last failure: ${failure.text}.`;
+  return { title, severity, lead: `${readyInstancesText(row)}. ${note}${last}` };
+}
+
+export function readyInstancesText({ ready, wanted }: AppRow): string {
+  return `${formatCount(ready)} of ${formatCounted(wanted, 'instance')} ready`;
+}
+
+/** Shortens an instance ID such as `shop_web.instance-7f3a...` to `7f3a2c91`. */
+export function shortInstanceId(key: string): string {
+  return key
+    .slice(key.lastIndexOf('.') + 1)
+    .replace(/^instance-/, '')
+    .slice(0, 8);
+}
+
+export function titleOfJob({ key, last }: JobRow): string {
+  return last === null ? `${key} has not run yet` : `${key}: last run ${last.state}`;
+}
+
+/** Describes a job that has no scheduled next run and only runs on demand. */
+export function onDemandJobText({ isSuspended }: JobRow): string {
+  return isSuspended
+    ? 'It is suspended: it runs only when somebody asks for it.'
+    : 'It runs when somebody asks for it.';
+}

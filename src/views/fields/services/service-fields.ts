@@ -1,0 +1,206 @@
+/**
+ * Sortable and filterable table fields of apps, jobs, instances, runs and versions. Default orders match the web UI.
+ */
+import { formatAge, formatCount, formatSpan } from '../../../base/text/format.js';
+import { APP_RANKS, rankOfApp } from '../../../services/client/app-order.js';
+import type { AppReport, JobReport } from '../../../services/http/reports.js';
+import { sanitize } from '../../text/width.js';
+import { type Column, column, type Field, field, problemField, sanitizeCell, severityField } from '../field.js';
+import type { Severity } from '../rows.js';
+import { appRollout, appRow, jobRow } from './app-rows.js';
+import { shortInstanceId } from './headlines.js';
+import type { AppRow, AppVersion, InstanceRow, JobRow, RolloutStep, RunRow } from './service-rows.js';
+
+/** An app row with the extra data that confirmation prompts need, because actions can also start from the list. */
+export interface ListedApp extends AppRow {
+  readonly rank: number;
+  readonly steps: readonly RolloutStep[];
+  /** Whether a deployment is in progress. If so, another change is rejected unless it is forced. */
+  readonly isLocked: boolean;
+  readonly hasOlderVersions: boolean;
+  /** Address of one ready instance. Empty if there is none. */
+  readonly address: string;
+  /** Row key of the task in `failure`. Empty if there is none. */
+  readonly failedTask: string;
+}
+
+export interface ListedJob extends JobRow {
+  readonly note: string;
+}
+
+export interface ListedRun extends RunRow {
+  /** 0-based index in the scheduler's order: active runs first, then newest first. */
+  readonly place: number;
+}
+
+export interface ListedVersion extends AppVersion {
+  readonly key: string;
+  readonly severity: Severity;
+  readonly note: string;
+  readonly isCurrent: boolean;
+}
+
+export function listedApp(report: AppReport, frameworkId: string | undefined): ListedApp {
+  const { addresses, deployments, lastFailure, versions } = report;
+  return {
+    ...appRow(report),
+    rank: rankOfApp(report),
+    steps: appRollout(report)?.steps ?? [],
+    isLocked: deployments.length > 0,
+    hasOlderVersions: versions.length > 1,
+    address: addresses[0] ?? '',
+    failedTask: lastFailure === undefined || frameworkId === undefined ? '' : `${frameworkId}/${lastFailure.taskId}`,
+  };
+}
+
+export function listedJob(report: JobReport, frameworkId: string | undefined): ListedJob {
+  const row = jobRow(report, frameworkId);
+  return { ...row, note: row.last?.note ?? '' };
+}
+
+/** During a rollout, prefixes the instance's note with whether it runs the old or the new version. */
+export function listedInstance(instance: InstanceRow, isChanging: boolean): InstanceRow {
+  const { isOld, note } = instance;
+  return isChanging
+    ? { ...instance, note: `${isOld ? 'old' : 'new'} version${note === '' ? '' : `: ${note}`}` }
+    : instance;
+}
+
+export function listedVersion(version: AppVersion, index: number): ListedVersion {
+  return { ...version, key: version.version, severity: 'normal', note: version.message, isCurrent: index === 0 };
+}
+
+/** Defines the free-text NOTE column, which comes last and takes the remaining width. */
+function noteColumn<R>(value: (row: R) => string, more: Partial<Column<R>> = {}): Field<R> {
+  return column('note', 'text', value, {
+    aliases: ['why', 'reason'],
+    priority: 5,
+    width: 15,
+    maxWidth: 80,
+    isProse: true,
+    text: (row) => sanitize(value(row)),
+    ...more,
+  });
+}
+
+function stateColumn<R>(
+  value: (row: R) => string | undefined,
+  more: { heading?: string; words?: string[] } = {},
+): Field<R> {
+  return column('state', 'text', (row) => value(row)?.toUpperCase(), { priority: 1, width: 9, isState: true, ...more });
+}
+
+function hostColumn<R extends { readonly host: string }>(): Field<R> {
+  return column('agent', 'text', ({ host }) => host, { aliases: ['host'], priority: 4, width: 8, maxWidth: 24 });
+}
+
+export const APP_FIELDS: readonly Field<ListedApp>[] = [
+  field('problem', 'problem', ({ rank }) => rank),
+  column('app', 'text', ({ key }) => key, {
+    aliases: ['id', 'name'],
+    priority: 1,
+    width: 12,
+    maxWidth: 48,
+    isFlexible: true,
+  }),
+  stateColumn(({ state }) => state, { words: Object.keys(APP_RANKS).map((state) => state.toUpperCase()) }),
+  column('ready', 'number', ({ ready }) => ready, {
+    priority: 2,
+    width: 5,
+    text: ({ ready, wanted }) => `${formatCount(ready)}/${formatCount(wanted)}`,
+  }),
+  field('wanted', 'number', ({ wanted }) => wanted, { aliases: ['instances'] }),
+  column('cpu', 'number', ({ cpus }) => cpus, {
+    heading: 'CPU EACH',
+    aliases: ['cpus'],
+    priority: 7,
+    width: 4,
+    isWide: true,
+  }),
+  column('mem', 'size', ({ memMb }) => memMb, {
+    heading: 'MEM EACH',
+    aliases: ['memory'],
+    priority: 6,
+    width: 5,
+    isWide: true,
+  }),
+  column('address', 'text', ({ address }) => address, { priority: 8, width: 7, isWide: true }),
+  column('changed', 'age', ({ changedAt }) => changedAt, { aliases: ['age', 'since'], priority: 3, width: 5 }),
+  noteColumn(({ failure, note }) => (note !== '' || failure === null ? note : `Last failure: ${failure.text}`), {
+    isFlexible: true,
+  }),
+  severityField,
+];
+
+export const JOB_FIELDS: readonly Field<ListedJob>[] = [
+  field('problem', 'problem', ({ severity }) => Number(severity !== 'bad')),
+  column('job', 'text', ({ key }) => key, {
+    aliases: ['id', 'name'],
+    priority: 1,
+    width: 12,
+    maxWidth: 48,
+    isFlexible: true,
+  }),
+  stateColumn(({ last }) => last?.state, { heading: 'LAST RUN' }),
+  column('ago', 'age', ({ last }) => last?.at, { aliases: ['age', 'since'], priority: 3, width: 5 }),
+  column('next', 'left', ({ nextAt }) => nextAt ?? undefined, {
+    heading: 'NEXT IN',
+    priority: 2,
+    width: 7,
+    text: ({ nextAt }, { now }) => formatAge(nextAt === null ? undefined : nextAt - now),
+  }),
+  column('schedule', 'text', ({ schedule }) => schedule, { priority: 4, width: 12, maxWidth: 40, isProse: true }),
+  noteColumn(({ note }) => note),
+  severityField,
+];
+
+export const INSTANCE_FIELDS: readonly Field<InstanceRow>[] = [
+  problemField(({ since }) => since),
+  column('instance', 'text', ({ key }) => shortInstanceId(key), { aliases: ['id'], priority: 1, width: 8 }),
+  stateColumn(({ state }) => state),
+  hostColumn(),
+  column('address', 'text', ({ address }) => address, { priority: 6, width: 7, isWide: true }),
+  column('since', 'age', ({ since }) => since, { aliases: ['age'], priority: 2, width: 5 }),
+  noteColumn(({ note }) => note),
+  severityField,
+];
+
+export const RUN_FIELDS: readonly Field<ListedRun>[] = [
+  // Strip the job name, with which every run ID starts.
+  column('run', 'text', ({ key }) => key.slice(key.lastIndexOf('.') + 1), {
+    aliases: ['id'],
+    priority: 1,
+    width: 12,
+    maxWidth: 48,
+    isFlexible: true,
+  }),
+  stateColumn(({ state }) => state),
+  column('ago', 'age', ({ at }) => at, { aliases: ['age', 'since'], priority: 2, width: 5 }),
+  column('took', 'number', secondsOf, {
+    priority: 3,
+    width: 5,
+    text: (run) => {
+      const seconds = secondsOf(run);
+      return seconds === undefined ? '-' : formatSpan(1000 * seconds);
+    },
+  }),
+  hostColumn(),
+  noteColumn(({ note }) => note),
+  field('place', 'number', ({ place }) => place, { isHidden: true }),
+  severityField,
+];
+
+function secondsOf({ endedAt, startedAt }: RunRow): number | undefined {
+  return endedAt === null || startedAt === null ? undefined : endedAt - startedAt;
+}
+
+export const VERSION_FIELDS: readonly Field<ListedVersion>[] = [
+  column('version', 'text', ({ version }) => version, {
+    priority: 1,
+    width: 24,
+    text: ({ isCurrent, version }) => `${sanitizeCell(version)}${isCurrent ? ' now' : ''}`,
+  }),
+  column('age', 'age', ({ at }) => at, { priority: 2, width: 5 }),
+  column('by', 'text', ({ by }) => by, { priority: 3, width: 6, maxWidth: 20 }),
+  noteColumn(({ note }) => note, { heading: 'REASON' }),
+];

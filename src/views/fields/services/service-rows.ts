@@ -1,0 +1,145 @@
+/**
+ * Row types for apps and jobs in the web UI and `top`, and the changes that both can request. This file contains only
+ * types, because the browser code imports it too.
+ *
+ * Times are Unix seconds; memory is in MB.
+ */
+import type { Severity } from '../rows.js';
+
+export interface AppRow {
+  /** The app ID, such as `/shop/web`. */
+  readonly key: string;
+  readonly severity: Severity;
+  /** The app's state, such as `running`, `waiting` or `deploying`. */
+  readonly state: string;
+  /** Describes the rollout in progress or why the app is waiting. Empty if there is nothing to report. */
+  readonly note: string;
+  /** The app's problem, phrased to follow the app's name. Undefined if there is none. */
+  readonly problem?: string | undefined;
+  readonly wanted: number;
+  readonly ready: number;
+  /** CPUs per instance. */
+  readonly cpus: number;
+  readonly memMb: number;
+  /** Set if the app has persistent volumes. */
+  readonly hasData?: true | undefined;
+  /** When the app's definition last changed. */
+  readonly changedAt: number;
+  readonly failure: AppFailure | null;
+}
+
+/** The most recent unexpected termination of one of an app's tasks. */
+export interface AppFailure {
+  readonly at: number;
+  /** The cause and the host, such as `out of memory on node-09`. */
+  readonly text: string;
+  readonly taskId: string;
+}
+
+export interface AppDetail<Row = AppRow> {
+  readonly row: Row;
+  readonly role: string;
+  /** The app's command or image, as one line. */
+  readonly program: string;
+  /** `host:port` of ready instances, at most 20. */
+  readonly addresses: readonly string[];
+  /** The rollout that is in progress or has failed. Null if there is none. */
+  readonly rollout: AppRollout | null;
+  /** Whether a deployment is in progress. If so, another change is rejected unless it is forced. */
+  readonly isLocked: boolean;
+  /** The app's versions, newest first, including the current one. */
+  readonly versions: readonly AppVersion[];
+  /** The app's instances, problems first. */
+  readonly rows: readonly InstanceRow[];
+}
+
+export interface AppRollout {
+  /** The rollout's state, such as `rolling`, `awaiting` or `paused`. */
+  readonly state: string;
+  /** A sentence that describes the state. */
+  readonly text: string;
+  /** Number of ready instances of the new version. */
+  readonly done: number;
+  /** The actions that are allowed in the current state. */
+  readonly steps: readonly RolloutStep[];
+}
+
+export type RolloutStep = 'promote' | 'pause' | 'resume' | 'abort';
+
+export interface AppVersion {
+  /** The version identifier, in the form that a rollback request takes. */
+  readonly version: string;
+  readonly at: number;
+  readonly by: string;
+  readonly message: string;
+}
+
+export interface InstanceRow {
+  readonly key: string;
+  readonly severity: Severity;
+  /** The state's display label, such as `Ready` or `Starting`. */
+  readonly state: string;
+  readonly note: string;
+  /** Whether the instance still runs an old version during a rollout. */
+  readonly isOld: boolean;
+  /** Row key of the instance's task. Empty if it has no task yet. */
+  readonly task: string;
+  readonly agentId: string;
+  readonly host: string;
+  /** The instance's address, such as `10.0.0.17:31021`. Empty if it has none. */
+  readonly address: string;
+  readonly since: number;
+}
+
+export interface JobRow {
+  readonly key: string;
+  readonly severity: Severity;
+  readonly last: RunRow | null;
+  /** Time of the next scheduled run. Null if none is scheduled. */
+  readonly nextAt: number | null;
+  /** The job's schedules, such as `0 3 * * * Europe/Berlin`. Empty if it has none. */
+  readonly schedule: string;
+  /** Whether all of the job's schedules are disabled. */
+  readonly isSuspended: boolean;
+}
+
+export interface RunRow {
+  readonly key: string;
+  readonly severity: Severity;
+  readonly state: string;
+  /** The exit status, or the reason why the run never started. */
+  readonly note: string;
+  /** The run's finish time, falling back to its start time and then to its due time. */
+  readonly at: number;
+  /** Null if the run has not started. */
+  readonly startedAt: number | null;
+  readonly endedAt: number | null;
+  /** Row key of the run's latest task. Empty if it never had a task. */
+  readonly task: string;
+  readonly host: string;
+  /** The action that is currently available for this run, if any. */
+  readonly step: 'stop' | 'retry' | null;
+}
+
+export interface JobDetail<Row = JobRow> {
+  readonly row: Row;
+  readonly role: string;
+  readonly program: string;
+  /** The job's runs: active ones first, then finished ones, newest first. */
+  readonly rows: readonly RunRow[];
+}
+
+// ---- changes
+
+/** A change to an app. `force` cancels a deployment in progress, which would otherwise block the change. */
+export type AppChange =
+  | { readonly action: 'scale'; readonly instances: number; readonly force: boolean }
+  | { readonly action: 'restart'; readonly force: boolean }
+  /** Rolls back to `version`. Rejected if the app's current version is no longer `from`. */
+  | { readonly action: 'rollback'; readonly version: string; readonly from: string; readonly force: boolean }
+  | { readonly action: RolloutStep }
+  | { readonly action: 'delete' };
+
+export type JobChange =
+  | { readonly action: 'run' | 'suspend' | 'resume' | 'delete' }
+  | { readonly action: 'stop' | 'retry'; readonly run: string };

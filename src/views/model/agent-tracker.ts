@@ -1,0 +1,55 @@
+/** Maintains the agent rows and propagates hostname changes to task and offer rows. Pure. */
+import type * as api from '../../wire/gen/mesoctl-api.js';
+import { assessAgentHealth } from '../fields/health/health.js';
+import type { AgentRow } from '../fields/rows.js';
+import type { ModelState } from './model-state.js';
+import { sameValue } from './same-value.js';
+
+export class AgentRowTracker {
+  /** `onNameChanged` is called when an agent's hostname changes, to refresh the rows that show it. */
+  constructor(
+    private readonly state: ModelState,
+    private readonly onNameChanged: (agentId: string) => void,
+  ) {}
+
+  put({ usage: reportedUsage, ...info }: api.Agent): void {
+    const key = info.agent_id.value;
+    const { tables, agentNames, generation } = this.state;
+    const isRenamed = agentNames.setName(key, info.hostname);
+    const old = tables.agents.get(key);
+    // Keep the cached hostname: a new leader does not have it for an agent that was already unreachable.
+    const known: api.Agent = { ...info, hostname: info.hostname || agentNames.nameOf(key) || undefined };
+    const agent = old !== undefined && sameValue(old.agent, known) ? old.agent : known;
+    const usage = reportedUsage ?? old?.usage ?? { agent_id: info.agent_id };
+    const row =
+      old?.agent === agent && sameValue(old.usage, usage) ? old : { key, ...assessAgentHealth(agent), agent, usage };
+    if (row !== old) this.#track(old, row);
+    tables.agents.put(row, generation);
+    if (isRenamed) this.onNameChanged(key);
+  }
+
+  /** Updates an agent's usage. Ignores unknown agents. */
+  updateUsage(usage: api.AgentUsage): void {
+    const old = this.state.tables.agents.get(usage.agent_id.value);
+    if (old === undefined || sameValue(old.usage, usage)) return;
+    const row: AgentRow = { ...old, usage };
+    this.#track(old, row);
+    this.state.tables.agents.replace(row);
+  }
+
+  remove(key: string): void {
+    const old = this.state.tables.agents.remove(key);
+    if (old === undefined) return;
+    this.#track(old, undefined);
+    this.state.problems.onAgent(key, undefined);
+    this.state.agentNames.removeName(key);
+  }
+
+  #track(old: AgentRow | undefined, row: AgentRow | undefined): void {
+    const { totals, problems } = this.state;
+    if (old !== undefined) totals.addAgent(old, -1);
+    if (row === undefined) return;
+    totals.addAgent(row, 1);
+    if (row.agent !== old?.agent) problems.onAgent(row.key, row);
+  }
+}

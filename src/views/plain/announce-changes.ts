@@ -1,0 +1,83 @@
+/**
+ * Announces cluster changes as sentences for screen reader users: one line per notable change, problems first, with a
+ * limit on the number of lines. Pure.
+ */
+import { formatAge, formatClock, formatCount } from '../../base/text/format.js';
+import { severityRank } from '../fields/health/health.js';
+import type { EventRow } from '../fields/rows.js';
+import type { ClusterModel, ModelConnectionState } from '../model/cluster-model.js';
+
+/** Records what has already been announced, so that only later changes are reported. */
+export interface AnnouncementCursor {
+  readonly sequence: number;
+  readonly connection: ModelConnectionState['kind'];
+  /** The texts of the problems of apps and jobs, which the event log does not have. */
+  readonly serviceProblems: readonly string[];
+}
+
+export interface Announcements {
+  readonly lines: readonly string[];
+  readonly heard: AnnouncementCursor;
+}
+
+export const INITIAL_ANNOUNCEMENT_CURSOR: AnnouncementCursor = {
+  sequence: 0,
+  connection: 'connecting',
+  serviceProblems: [],
+};
+/** Maximum number of changes announced per call. The rest are summarized as a count. */
+const MAX_SENTENCES = 5;
+const MAX_FOLLOWED_PROBLEMS = 100;
+
+/** Returns a cursor that marks the model's whole current state as announced. */
+export function currentAnnouncementCursor(model: ClusterModel): AnnouncementCursor {
+  const { first } = model.problems(MAX_FOLLOWED_PROBLEMS);
+  const serviceProblems = first.filter(({ table }) => table === 'apps' || table === 'jobs').map(({ text }) => text);
+  return { sequence: model.events[0]?.sequence ?? 0, connection: model.connection.kind, serviceProblems };
+}
+
+/** Returns at most seven lines about the changes since the cursor, and the new cursor. Call every few seconds. */
+export function announceChanges(model: ClusterModel, cursor: AnnouncementCursor, nowUnixMs: number): Announcements {
+  const notable = newEvents(model.events, cursor.sequence)
+    .filter(isNotable)
+    .sort((a, b) => severityRank(a.severity) - severityRank(b.severity) || a.sequence - b.sequence);
+  const next = currentAnnouncementCursor(model);
+  const problems = next.serviceProblems
+    .filter((text) => !cursor.serviceProblems.includes(text))
+    .map((text) => ({ time: model.masterTime(nowUnixMs), text }));
+  const announced = [...problems, ...notable]
+    .slice(0, MAX_SENTENCES)
+    .map(({ time, text }) => `${formatClock(time)} ${text}`);
+  const rest = problems.length + notable.length - announced.length;
+  const counted = rest > 0 ? [`and ${formatCount(rest)} more changes`] : [];
+  const about = model.connection.kind === cursor.connection ? [] : connectionSentence(model, nowUnixMs);
+  return { lines: [...about, ...announced, ...counted], heard: next };
+}
+
+function newEvents(events: readonly EventRow[], since: number): EventRow[] {
+  const end = events.findIndex(({ sequence }) => sequence <= since);
+  return events.slice(0, end < 0 ? events.length : end);
+}
+
+/** Whether to announce an event. Offers never are. Task and role events are frequent, so only their problems are. */
+function isNotable({ kind, severity }: EventRow): boolean {
+  if (kind === 'offer') return false;
+  if (kind === 'task' || kind === 'role') return severity === 'bad' || severity === 'unknown';
+  return true;
+}
+
+function connectionSentence({ connection, cluster }: ClusterModel, nowUnixMs: number): readonly string[] {
+  const at = formatClock(nowUnixMs / 1000);
+  switch (connection.kind) {
+    case 'connecting':
+      return [`${at} connecting`];
+    case 'syncing':
+      return [`${at} connected to ${cluster.leader}, reading the state of the cluster`];
+    case 'live':
+      return [`${at} live, the leader is ${cluster.leader}`];
+    case 'stale': {
+      const wait = formatAge((connection.retryAtUnixMs - nowUnixMs) / 1000);
+      return [`${at} connection lost: ${connection.reason}; trying again in ${wait}`];
+    }
+  }
+}

@@ -1,0 +1,48 @@
+/**
+ * Renders the cluster totals as `label: value` lines for screen reader users. They are printed once at startup, before
+ * any rates are available. Pure.
+ */
+import { formatAgeOf, formatCount, formatPercent } from '../../base/text/format.js';
+import { RESOURCE_KINDS, type ResourceKind } from '../fields/amounts.js';
+import type { ClusterModel, ClusterTotals } from '../model/cluster-model.js';
+import { sanitize } from '../text/width.js';
+import { stateCounts } from './state-counts.js';
+
+const MAX_PROBLEMS = 10;
+
+export function announceTotals(model: ClusterModel, nowUnixMs: number): readonly string[] {
+  const { cluster, totals } = model;
+  return [
+    `cluster: ${sanitize(cluster.name)}`,
+    ...(cluster.sight === '' ? [] : [`shown: ${cluster.sight}, and all agents`]),
+    `leader: ${cluster.leader}, term ${cluster.term}`,
+    ...problemSentences(model, model.masterTime(nowUnixMs)),
+    ...RESOURCE_KINDS.map((kind) => resourceSentence(model, kind)),
+    countSentence('agents', totals.agentCount, totals.agents),
+    countSentence('frameworks', totals.frameworkCount, totals.frameworks),
+    countSentence('tasks', totals.taskCount, totals.tasks),
+    countSentence('offers', totals.offerCount, new Map()),
+    countSentence('roles', totals.roleCount, new Map()),
+  ];
+}
+
+function problemSentences(model: ClusterModel, now: number): readonly string[] {
+  const { total, first } = model.problems(MAX_PROBLEMS);
+  const sentences = first.map(
+    ({ text, since }, index) => `problem ${index + 1}: ${sanitize(text)}, for ${formatAgeOf(since, now)}`,
+  );
+  return [`problems: ${total === 0 ? 'none' : formatCount(total)}`, ...sentences];
+}
+
+function resourceSentence({ cluster, totals }: ClusterModel, { name, word, format }: ResourceKind): string {
+  const { total, allocated, offered, others, free } = totals;
+  const part = (amounts: ClusterTotals['total']) =>
+    `${format(amounts[name])} (${formatPercent(amounts[name], total[name])})`;
+  const ofOthers = cluster.sight === '' ? '' : `, of others ${part(others)}`;
+  return `${word}: ${format(total[name])}, allocated ${part(allocated)}, offered ${part(offered)}${ofOthers}, free ${part(free)}`;
+}
+
+function countSentence(name: string, count: number, counts: ReadonlyMap<string, number>): string {
+  const states = stateCounts(counts).map(([state, number]) => `, ${state} ${formatCount(number)}`);
+  return `${name}: ${formatCount(count)}${states.join('')}`;
+}

@@ -1,0 +1,86 @@
+/**
+ * Confirmation prompts for killing tasks and tearing down frameworks. Each names the cluster and the targets, or
+ * explains why the action is unavailable. Actions are disabled while data is stale, because the targets are uncertain.
+ */
+
+import { formatCount, formatCounted, shortId } from '../../../base/text/format.js';
+import { isTerminal } from '../../../wire/task-state.js';
+import { taskStateLabel } from '../../fields/entities/task.js';
+import type { FrameworkRow, TaskRow } from '../../fields/rows.js';
+import { sanitize } from '../../text/width.js';
+import type { ScreenContext, ScreenEffect } from './screen.js';
+
+export type ActionRow = TaskRow;
+
+/** Maximum number of tasks listed in a prompt. The rest are summarized as a count. */
+const MAX_LISTED_TASKS = 10;
+
+/** Returns the confirmation prompt for killing those of `rows` that are still active. */
+export function confirmKillTasks(rows: readonly TaskRow[], context: ScreenContext): readonly ScreenEffect[] {
+  const why = context.changesDisabledReason();
+  if (why !== undefined) return [{ kind: 'say', text: why, isBad: true }];
+  const live = rows.filter(
+    (row) => context.model.tables.tasks.get(row.key) !== undefined && !isTerminal(row.task.state),
+  );
+  const first = live[0];
+  if (first === undefined) return [{ kind: 'say', text: alreadyTerminatedText(rows) }];
+  const what = live.length === 1 ? sanitize(first.task.task_id.value) : `${formatCount(live.length)} tasks`;
+  const ended = rows.length - live.length;
+  return [
+    {
+      kind: 'confirm',
+      question: {
+        title: live.length === 1 ? `Kill task ${what}` : `Kill ${what}`,
+        lines: [
+          ...live.slice(0, MAX_LISTED_TASKS).map(taskLine),
+          ...(live.length > MAX_LISTED_TASKS ? [`and ${formatCount(live.length - MAX_LISTED_TASKS)} more`] : []),
+          ...(ended > 0 ? [`${formatCount(ended)} of the marked ${ended === 1 ? 'has' : 'have'} ended already.`] : []),
+        ],
+        question: `Kill ${what} on ${clusterLabel(context)}?`,
+        wishes: live.map(({ task }) => ({
+          kind: 'kill-task',
+          frameworkId: task.framework_id.value,
+          taskId: task.task_id.value,
+        })),
+      },
+    },
+  ];
+}
+
+export function confirmTeardown(row: FrameworkRow, isGone: boolean, context: ScreenContext): readonly ScreenEffect[] {
+  const why = context.changesDisabledReason();
+  if (why !== undefined) return [{ kind: 'say', text: why, isBad: true }];
+  const { framework } = row;
+  const name = sanitize(framework.name ?? framework.framework_id.value);
+  if (isGone || framework.state === 'COMPLETED') return [{ kind: 'say', text: `Framework ${name} has ended already.` }];
+  const tasks = row.usage.tasks ?? 0;
+  return [
+    {
+      kind: 'confirm',
+      question: {
+        title: `Tear down framework ${name}`,
+        lines: [
+          `${shortId(framework.framework_id.value)}  ${name}  roles ${sanitize((framework.roles ?? []).join(','))}  ${framework.state}`,
+          `Its ${formatCounted(tasks, 'task')} ${tasks === 1 ? 'is' : 'are'} killed, and it cannot come back under this id.`,
+        ],
+        question: `Tear down ${name} with ${formatCounted(tasks, 'task')} on ${clusterLabel(context)}?`,
+        wishes: [{ kind: 'teardown-framework', frameworkId: framework.framework_id.value }],
+      },
+    },
+  ];
+}
+
+function taskLine({ task, frameworkName, hostname }: TaskRow): string {
+  const place = hostname === '' ? '' : ` on ${hostname}`;
+  return sanitize(`${task.task_id.value}  ${frameworkName}  ${taskStateLabel(task.state)}${place}`);
+}
+
+export function alreadyTerminatedText(rows: readonly TaskRow[]): string {
+  const only = rows.length === 1 ? rows[0] : undefined;
+  if (only === undefined) return 'All of the marked have ended already.';
+  return `${sanitize(only.task.task_id.value)} has ended already: ${taskStateLabel(only.task.state)}.`;
+}
+
+export function clusterLabel({ model }: ScreenContext): string {
+  return sanitize(model.cluster.name === '' ? 'this cluster' : model.cluster.name);
+}

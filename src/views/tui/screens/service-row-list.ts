@@ -1,0 +1,56 @@
+/** A list of rows from the services scheduler, with the same sorting, filtering and navigation as model tables. */
+import type { RowsUpdate } from '../../control/services-updates.js';
+import { sameValue } from '../../model/same-value.js';
+import { type AnyRow, RowTable } from '../../model/table.js';
+import { type ListTexts, RowList, type RowListOptions } from './row-list.js';
+import type { BodyLine, ScreenArea, ScreenContext } from './screen.js';
+
+export class ServiceRowList<R extends AnyRow> extends RowList<R> {
+  private readonly table: RowTable<R>;
+  private readonly clock: { now: number };
+  private readonly all = new Map<string, R>();
+  private generation = 0;
+
+  constructor(world: ScreenContext, options: Omit<RowListOptions<R>, 'table'>) {
+    const clock = { now: 0 };
+    const table = new RowTable(options.fields, clock);
+    super(world, { ...options, table });
+    this.clock = clock;
+    this.table = table;
+  }
+
+  /** All rows, ignoring the filter. */
+  get rows(): Iterable<R> {
+    return this.all.values();
+  }
+
+  get size(): number {
+    return this.all.size;
+  }
+
+  has(key: string): boolean {
+    return this.all.has(key);
+  }
+
+  /** Applies an update. Unchanged rows keep their object identity, so they are neither re-sorted nor repainted. */
+  take({ gone, rows }: RowsUpdate<R>): void {
+    const { all, table } = this;
+    this.generation += 1;
+    for (const row of rows) {
+      const before = all.get(row.key);
+      const kept = before !== undefined && sameValue(before, row) ? before : row;
+      all.set(row.key, kept);
+      table.put(kept, this.generation);
+    }
+    for (const key of gone === 'others' ? table.staleKeys(this.generation) : gone) {
+      all.delete(key);
+      table.remove(key);
+    }
+  }
+
+  override body(area: ScreenArea, texts: ListTexts): readonly BodyLine[] {
+    this.clock.now = this.world.model.masterTime(area.nowMs);
+    this.table.tick();
+    return super.body(area, texts);
+  }
+}

@@ -1,0 +1,58 @@
+/**
+ * Tracks and renders whether the services scheduler is responding. While it is not, app and job screens keep the last
+ * data and disable changes.
+ */
+
+import type { ServicesUpdate } from '../../control/services-updates.js';
+import { NO_SERVICES_MESSAGE, START_SERVICES_COMMAND } from '../../fields/services/headlines.js';
+import { sanitize } from '../../text/width.js';
+import { type Line, span } from './paint.js';
+import { wrapWords } from './wrap.js';
+
+const MAX_LINES = 3;
+
+export class ServicesConnectionStatus {
+  private trouble = '';
+  private isSlow = false;
+  private hasAnswer = false;
+
+  /** Whether the scheduler has returned data at least once. */
+  get isKnown(): boolean {
+    return this.hasAnswer;
+  }
+
+  /** Placeholder text that is shown until the first data arrives. */
+  get unknownText(): string {
+    return this.trouble === '' && !this.isSlow ? 'Asking the services.' : '';
+  }
+
+  take(update: ServicesUpdate): void {
+    this.isSlow = update.kind === 'slow';
+    if (this.isSlow) return;
+    if (update.kind === 'failed') this.trouble = `The services could not be asked: ${sanitize(update.reason)}`;
+    else if (update.kind === 'none')
+      this.trouble = this.hasAnswer
+        ? 'Nothing runs apps in this cluster now.'
+        : `${NO_SERVICES_MESSAGE}\n${START_SERVICES_COMMAND}`;
+    else {
+      this.trouble = '';
+      this.hasAnswer = true;
+    }
+  }
+
+  /** Returns the reason why changes are currently disabled, or undefined if they are allowed. */
+  changesDisabledReason(): string | undefined {
+    return this.trouble === '' ? undefined : 'Not while the services do not answer. r asks them now.';
+  }
+
+  /** Renders the warning banner. Returns no lines while the scheduler responds normally. */
+  lines(columns: number): readonly Line[] {
+    if (this.trouble === '') return this.isSlow ? [[span('~ The services take long to answer.', 'waiting')]] : [];
+    const lines = this.trouble
+      .split('\n')
+      .flatMap((text) => wrapWords(text, Math.max(1, columns - 2)))
+      .slice(0, MAX_LINES);
+    const all = this.hasAnswer ? [...lines, 'Below is what they said last.'] : lines;
+    return all.map((line, index) => [span(`${index === 0 ? '?' : ' '} ${line}`, 'unknown')]);
+  }
+}

@@ -1,0 +1,42 @@
+/** Subscriptions for the app list and for one app with its instances. */
+
+import { appDetail, appRow } from '../fields/services/app-rows.js';
+import type { AppPayload, AppRequest, AppsPayload, AppsRequest } from '../web/apps-protocol.js';
+import { MAX_TABLE_ROWS } from '../web/protocol.js';
+import { createServicesSubscription, FrameworkIdCache } from './services-subscription.js';
+import type { BrowserClientContext, BrowserSubscription } from './subscription.js';
+import { reuseEqualItems } from './subscription-diff.js';
+
+const NO_APPS: AppsPayload = { services: 'here', error: '', total: 0, complete: 0, fitting: 0, rows: [] };
+
+export function subscribeToApps(context: BrowserClientContext, { count, text }: AppsRequest): BrowserSubscription {
+  return createServicesSubscription<AppsPayload>(context, NO_APPS, async ({ before, services, signal }) => {
+    const { apps, ...counts } = await services.firstApps(Math.min(count, MAX_TABLE_ROWS), text, signal);
+    return { ...NO_APPS, ...counts, rows: reuseEqualItems(before?.rows ?? [], apps.map(appRow)) };
+  });
+}
+
+const NO_APP: AppPayload = {
+  services: 'here',
+  error: '',
+  row: null,
+  role: '',
+  program: '',
+  addresses: [],
+  rollout: null,
+  isLocked: false,
+  versions: [],
+  instanceCount: 0,
+  rows: [],
+};
+
+export function subscribeToApp(context: BrowserClientContext, { app: id }: AppRequest): BrowserSubscription {
+  const framework = new FrameworkIdCache();
+  return createServicesSubscription<AppPayload>(context, NO_APP, async ({ before, services, signal }) => {
+    const report = await services.app(id, signal);
+    if (report === undefined) return NO_APP;
+    const detail = appDetail(report, await framework.of(services, signal));
+    const rows = reuseEqualItems(before?.rows ?? [], detail.rows.slice(0, MAX_TABLE_ROWS));
+    return { ...NO_APP, ...detail, instanceCount: detail.rows.length, rows };
+  });
+}

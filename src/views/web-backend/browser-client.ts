@@ -1,0 +1,167 @@
+/**
+ * Server-side state of one browser tab: its subscriptions, the values last sent, and its pending requests. `update`
+ * returns the changes since the previous call, so a slow client gets fewer updates and never falls behind.
+ */
+import { MesoError, messageOf } from '../../base/error.js';
+import { failureText } from '../control/failure-text.js';
+import {
+  MAX_SUBSCRIPTIONS,
+  type MasterMessage,
+  type RequestErrorInfo,
+  type SubscriptionPatch,
+} from '../web/protocol.js';
+import { createSubscription } from './create-subscription.js';
+import {
+  parseBrowserMessage,
+  parseRequestId,
+  type ValidatedBrowserMessage,
+  type ValidatedBrowserRequest,
+  type ValidatedSubscriptionRequest,
+} from './read-message.js';
+import { handleBrowserRequest } from './requests.js';
+import type { BrowserClientContext, BrowserSubscription } from './subscription.js';
+import { diffSubscriptionValue, type SubscriptionValue } from './subscription-diff.js';
+import { type ShellRequest, TaskShell } from './task-shell.js';
+
+/** Maximum number of concurrent requests per client. */
+const MAX_PENDING_REQUESTS = 32;
+const MAX_SHELLS = 4;
+
+interface OpenSubscription {
+  readonly part: BrowserSubscription;
+  /** The value last sent to the client. */
+  told: SubscriptionValue | undefined;
+}
+
+export interface BrowserClientOptions {
+  readonly world: BrowserClientContext;
+  /** Sends a message immediately, outside the update cycle. Resolves once it is flushed. */
+  readonly say: (message: MasterMessage) => Promise<void>;
+  /** Called when the client requests an immediate reconnection to the leader. */
+  readonly onRetry: () => void;
+}
+
+export class BrowserClient {
+  readonly #options: BrowserClientOptions;
+  readonly #subscriptions = new Map<number, OpenSubscription>();
+  readonly #requests = new Map<number, AbortController>();
+  readonly #shells = new Map<number, TaskShell>();
+
+  constructor(options: BrowserClientOptions) {
+    this.#options = options;
+  }
+
+  /** Handles a client message. Returns whether an update should be sent immediately. */
+  take(json: string): boolean {
+    const message = parseBrowserMessage(json);
+    if (message === undefined) {
+      const id = parseRequestId(json);
+      if (id !== undefined) this.#sendError(id, new MesoError('BAD_INPUT', 'this master does not know that question'));
+      return false;
+    }
+    return this.#dispatch(message);
+  }
+
+  /** Returns the changes since the last call, by subscription ID. Undefined if nothing changed. */
+  update(): Readonly<Record<string, SubscriptionPatch>> | undefined {
+    const updates: Record<string, SubscriptionPatch> = {};
+    for (const [id, open] of this.#subscriptions) {
+      const value = open.part.value();
+      if (value === undefined || value === open.told) continue;
+      const changes = diffSubscriptionValue(open.told, value);
+      open.told = value;
+      if (changes !== undefined) updates[id] = changes;
+    }
+    return Object.keys(updates).length === 0 ? undefined : updates;
+  }
+
+  close(): void {
+    for (const { part } of this.#subscriptions.values()) part.close();
+    for (const request of this.#requests.values()) request.abort();
+    for (const shell of this.#shells.values()) shell.close();
+    this.#shells.clear();
+    this.#subscriptions.clear();
+    this.#requests.clear();
+  }
+
+  #dispatch(message: ValidatedBrowserMessage): boolean {
+    switch (message.type) {
+      case 'open':
+        this.#open(message.id, message.part);
+        return true;
+      case 'close':
+        this.#subscriptions.get(message.id)?.part.close();
+        this.#subscriptions.delete(message.id);
+        this.#shells.get(message.id)?.close();
+        return false;
+      case 'shell':
+        void this.#openShell(message);
+        return false;
+      case 'keys':
+        this.#shells.get(message.id)?.type(message.text);
+        return false;
+      case 'resize':
+        this.#shells.get(message.id)?.resize(message);
+        return false;
+      case 'ask':
+        void this.#handleRequest(message.id, message.question);
+        return false;
+      case 'forget':
+        this.#requests.get(message.id)?.abort();
+        return false;
+      case 'retry':
+        this.#options.onRetry();
+        return false;
+    }
+  }
+
+  #open(id: number, request: ValidatedSubscriptionRequest): void {
+    const open = this.#subscriptions.get(id);
+    if (open?.part.change?.(request) === true) return;
+    open?.part.close();
+    if (open === undefined && this.#subscriptions.size >= MAX_SUBSCRIPTIONS) return;
+    // The client keeps its old value for this ID, so that value remains the base of the next patch.
+    this.#subscriptions.set(id, { part: createSubscription(this.#options.world, request), told: open?.told });
+  }
+
+  async #openShell(request: ShellRequest): Promise<void> {
+    const { world, say } = this.#options;
+    const { id } = request;
+    if (this.#shells.has(id) || this.#shells.size >= MAX_SHELLS) return;
+    const shell = new TaskShell(world, request);
+    this.#shells.set(id, shell);
+    const end = await shell.run((text) => say({ type: 'output', id, text }));
+    if (this.#shells.delete(id)) void say({ type: 'ended', id, ...end });
+  }
+
+  async #handleRequest(id: number, request: ValidatedBrowserRequest): Promise<void> {
+    if (this.#requests.size >= MAX_PENDING_REQUESTS) {
+      this.#sendError(id, new MesoError('OVERLOADED', 'this page asks too much at a time'));
+      return;
+    }
+    const controller = new AbortController();
+    this.#requests.set(id, controller);
+    try {
+      const value = await handleBrowserRequest(this.#options.world, request, controller.signal);
+      if (!controller.signal.aborted) void this.#options.say({ type: 'answer', id, value });
+    } catch (error) {
+      if (!controller.signal.aborted) this.#sendError(id, error);
+    } finally {
+      this.#requests.delete(id);
+    }
+  }
+
+  #sendError(id: number, error: unknown): void {
+    void this.#options.say({ type: 'refusal', id, error: toRequestError(error) });
+  }
+}
+
+/** Error codes for which only the leader's rejection reason is shown. Others keep the message that names the peer. */
+const REJECTION_CODES: ReadonlySet<string> = new Set(['BAD_INPUT', 'NOT_FOUND', 'REFUSED']);
+
+function toRequestError(error: unknown): RequestErrorInfo {
+  if (!(error instanceof MesoError)) return { code: 'INTERNAL', message: messageOf(error), suggestions: [] };
+  const { code, details, suggestions } = error;
+  const reason = REJECTION_CODES.has(code) && typeof details.reason === 'string' ? details.reason : failureText(error);
+  return { code, message: reason, suggestions };
+}

@@ -1,0 +1,63 @@
+/** Creates the subscription that a browser client requested. */
+
+import { AgentMapSubscription } from './agent-map.js';
+import { subscribeToApp, subscribeToApps } from './apps-subscription.js';
+import { subscribeToMaintenance, subscribeToMasters } from './cluster-subscriptions.js';
+import { subscribeToDaemonLog } from './daemon-log.js';
+import { EntitySubscription } from './entity-subscription.js';
+import { EventsSubscription } from './events-subscription.js';
+import { subscribeToJob, subscribeToJobs } from './jobs-subscription.js';
+import {
+  buildClusterPayload,
+  buildHistoryPayload,
+  buildTotalsPayload,
+  createModelSubscription,
+} from './model-subscriptions.js';
+import { subscribeToProblems } from './problems-subscription.js';
+import type { ValidatedSubscriptionRequest } from './read-message.js';
+import type { BrowserClientContext, BrowserSubscription } from './subscription.js';
+import { TableSubscription } from './table-subscription.js';
+import { subscribeToTaskLog, subscribeToTaskUsage } from './task-subscriptions.js';
+
+export function createSubscription(
+  context: BrowserClientContext,
+  request: ValidatedSubscriptionRequest,
+): BrowserSubscription {
+  const { model } = context;
+  switch (request.part) {
+    case 'cluster':
+      return createModelSubscription(model, () => buildClusterPayload(context));
+    case 'totals':
+      return createModelSubscription(model, () => buildTotalsPayload(model));
+    case 'history':
+      return createModelSubscription(model, () => buildHistoryPayload(model));
+    case 'problems':
+      return subscribeToProblems(context, request.count);
+    case 'events':
+      return new EventsSubscription(model, request);
+    case 'table':
+      return new TableSubscription(context, request.table, request);
+    case 'thing':
+      return new EntitySubscription(model, request.table, request.key);
+    case 'map':
+      return new AgentMapSubscription(context, request);
+    case 'log':
+      return subscribeToTaskLog(context, request);
+    case 'daemonLog':
+      return subscribeToDaemonLog(context, request);
+    case 'usage':
+      return subscribeToTaskUsage(context, request);
+    case 'masters':
+      return subscribeToMasters(context);
+    case 'maintenance':
+      return subscribeToMaintenance(context);
+    case 'apps':
+      return subscribeToApps(context, request);
+    case 'app':
+      return subscribeToApp(context, request);
+    case 'jobs':
+      return subscribeToJobs(context);
+    case 'job':
+      return subscribeToJob(context, request);
+  }
+}

@@ -1,0 +1,34 @@
+/** Subscriptions for the job list and for one job with its runs. */
+
+import { jobDetail, jobRow } from '../fields/services/app-rows.js';
+import { compareJobs } from '../fields/services/job.js';
+import type { JobPayload, JobRequest, JobsPayload } from '../web/apps-protocol.js';
+import { MAX_TABLE_ROWS } from '../web/protocol.js';
+import { createServicesSubscription, FrameworkIdCache } from './services-subscription.js';
+import type { BrowserClientContext, BrowserSubscription } from './subscription.js';
+import { reuseEqualItems } from './subscription-diff.js';
+
+const NO_JOBS: JobsPayload = { services: 'here', error: '', total: 0, rows: [] };
+const NO_JOB: JobPayload = { services: 'here', error: '', row: null, role: '', program: '', rows: [] };
+
+export function subscribeToJobs(context: BrowserClientContext): BrowserSubscription {
+  const framework = new FrameworkIdCache();
+  return createServicesSubscription<JobsPayload>(context, NO_JOBS, async ({ before, services, signal }) => {
+    const jobs = await services.jobs(signal);
+    if (jobs.length === 0) return NO_JOBS;
+    const frameworkId = await framework.of(services, signal);
+    const shown = jobs.toSorted(compareJobs).slice(0, MAX_TABLE_ROWS);
+    const rows = shown.map((job) => jobRow(job, frameworkId));
+    return { ...NO_JOBS, total: jobs.length, rows: reuseEqualItems(before?.rows ?? [], rows) };
+  });
+}
+
+export function subscribeToJob(context: BrowserClientContext, { job: id }: JobRequest): BrowserSubscription {
+  const framework = new FrameworkIdCache();
+  return createServicesSubscription<JobPayload>(context, NO_JOB, async ({ before, services, signal }) => {
+    const report = await services.job(id, signal);
+    if (report === undefined) return NO_JOB;
+    const detail = jobDetail(report, await framework.of(services, signal));
+    return { ...NO_JOB, ...detail, rows: reuseEqualItems(before?.rows ?? [], detail.rows.slice(0, MAX_TABLE_ROWS)) };
+  });
+}

@@ -1,0 +1,58 @@
+/**
+ * Subscription for the problem list. Apps and jobs are requested with the user's credentials, so their problems are not
+ * stored in the model, which different users share. Subscriptions with the same credentials share one poll.
+ */
+import { findServicesClient } from '../../services/client/find-client.js';
+import { followServiceProblems } from '../control/service-problems.js';
+import { mergeProblems, NO_PROBLEMS } from '../fields/health/problems.js';
+import type { ProblemList } from '../fields/rows.js';
+import type { ProblemsPayload } from '../web/protocol.js';
+import type { BrowserClientContext, BrowserSubscription } from './subscription.js';
+import { reuseEqualItems, type SubscriptionValue } from './subscription-diff.js';
+
+const MAX_PROBLEMS = 100;
+
+interface Poll {
+  readonly stop: AbortController;
+  users: number;
+  /** Undefined until the first request has completed. */
+  problems: ProblemList | undefined;
+}
+
+const polls = new WeakMap<BrowserClientContext, Poll>();
+
+export function subscribeToProblems(context: BrowserClientContext, count: number): BrowserSubscription {
+  const { model } = context;
+  const limit = Math.min(count, MAX_PROBLEMS);
+  const poll = polls.get(context) ?? startPoll(context);
+  poll.users += 1;
+  let version: number | undefined;
+  let services: ProblemList | undefined;
+  let value: ProblemsPayload | undefined;
+  return {
+    value() {
+      if (version !== model.version || services !== poll.problems) {
+        [version, services] = [model.version, poll.problems];
+        const { first, total } = mergeProblems(services ?? NO_PROBLEMS, model.problems(limit), limit);
+        value = { total, isComplete: services !== undefined, rows: reuseEqualItems(value?.rows ?? [], first) };
+      }
+      return value as SubscriptionValue | undefined;
+    },
+    close() {
+      poll.users -= 1;
+      if (poll.users > 0) return;
+      poll.stop.abort();
+      polls.delete(context);
+    },
+  };
+}
+
+function startPoll(context: BrowserClientContext): Poll {
+  const poll: Poll = { stop: new AbortController(), users: 0, problems: undefined };
+  polls.set(context, poll);
+  const source = { clock: context.clock, reach: (signal: AbortSignal) => findServicesClient(context, signal) };
+  void followServiceProblems(source, poll.stop.signal, (problems) => {
+    poll.problems = problems;
+  });
+  return poll;
+}

@@ -1,0 +1,126 @@
+/**
+ * Handles one-off requests from browser clients. API calls go to the leader, regardless of which master serves the
+ * client. Files are read from the task's agent.
+ */
+import { MesoError } from '../../base/error.js';
+import { isRejection } from '../../base/rejection.js';
+import { formatBytes } from '../../base/text/format.js';
+import { findServicesClient } from '../../services/client/find-client.js';
+import * as master from '../../wire/gen/master.js';
+import * as api from '../../wire/gen/mesoctl-api.js';
+import { decodeJsonValue, encodeJson } from '../../wire/json.js';
+import { changeApp, changeJob } from '../control/change-services.js';
+import { explainEntity } from '../control/explain-entity.js';
+import { findEntity } from '../control/find-entity.js';
+import { type AgentMatch, agentDetailRecord } from '../fields/entities/agent-detail.js';
+import { type FrameworkMatch, frameworkDetailRecord } from '../fields/entities/framework-detail.js';
+import { type TaskMatch, taskDetailRecord } from '../fields/entities/task-detail.js';
+import { EntitySubscription } from './entity-subscription.js';
+import { GroupedTaskView } from './grouped-task-view.js';
+import { fetchLaunchCommand } from './launch-again.js';
+import type { ValidatedBrowserRequest } from './read-message.js';
+import { describeTableFields, RowSerializer } from './row-serializer.js';
+import { listFiles, readSandboxText } from './sandbox-files.js';
+import type { BrowserClientContext } from './subscription.js';
+import { fetchUsagePoints } from './task-subscriptions.js';
+
+const MAX_RESPONSE_CHARS = 8 * 1024 * 1024;
+/** Timeout for extension API calls. It exceeds the minute for which the leader waits when a master is being added. */
+const CALL_TIMEOUT_MS = 75_000;
+
+/** Executes a browser request and resolves to its result. Rejects with a MesoError or the signal's abort reason. */
+export async function handleBrowserRequest(
+  context: BrowserClientContext,
+  request: ValidatedBrowserRequest,
+  signal: AbortSignal,
+): Promise<unknown> {
+  switch (request.ask) {
+    case 'mesos': {
+      const call = readCall(master.Call, request.call);
+      return toPlainJson(master.Response, await context.client.call(call, { signal }));
+    }
+    case 'mesoctl': {
+      const call = readCall(api.Call, request.call);
+      return toPlainJson(
+        api.Response,
+        await context.client.callExtension(call, { signal, timeoutMs: CALL_TIMEOUT_MS }),
+      );
+    }
+    case 'explain': {
+      const now = context.model.masterTime(context.clock.unixMs());
+      return await explainEntity(context.model, { table: request.table, key: request.key, now }, context.client);
+    }
+    case 'detail':
+      return await detail(context, request, signal);
+    case 'fields':
+      return describeTableFields(request.table);
+    case 'members':
+      return membersOf(context, request);
+    case 'usage':
+      return await fetchUsagePoints(context, request.task, signal);
+    case 'launch':
+      return await fetchLaunchCommand(context, request.task, signal);
+    case 'files':
+      return await listFiles(context, request, signal);
+    case 'read':
+      return await readSandboxText(context, request, signal);
+    case 'changeApp':
+      await changeApp(await findServicesClient(context, signal), request, signal);
+      return {};
+    case 'changeJob':
+      await changeJob(await findServicesClient(context, signal), request, signal);
+      return {};
+  }
+}
+
+function membersOf(
+  { views }: BrowserClientContext,
+  { filter, fold }: { readonly filter: string; readonly fold: string },
+) {
+  const shared = views.take('tasks', undefined, filter);
+  const writer = new RowSerializer('tasks', { columns: ['state'] });
+  const members = new GroupedTaskView(shared.view).membersOf(fold).map((row) => writer.write(row));
+  shared.release();
+  return members;
+}
+
+/** Decodes an API call from JSON. Rejects SUBSCRIBE, which returns a stream instead of a single response. */
+function readCall<Call extends { readonly type?: string | undefined }>(
+  type: Parameters<typeof decodeJsonValue<Call>>[0],
+  value: unknown,
+): Call {
+  const call = decodeJsonValue(type, value);
+  if (isRejection(call)) throw new MesoError('BAD_INPUT', call.message);
+  if (call.type === 'SUBSCRIBE') throw new MesoError('BAD_INPUT', 'SUBSCRIBE is no question: open a part');
+  return call;
+}
+
+/** Converts a response to plain JSON. Throws OVERLOADED if it is too large for a page; use the API directly then. */
+function toPlainJson<Response extends object>(
+  type: Parameters<typeof encodeJson<Response>>[0],
+  response: Response,
+): unknown {
+  if (Object.keys(response).length === 0) return {};
+  const text = encodeJson(type, response);
+  if (text.length > MAX_RESPONSE_CHARS)
+    throw new MesoError('OVERLOADED', `the answer has ${formatBytes(text.length)}, too much for a page`);
+  return JSON.parse(text);
+}
+
+async function detail(
+  { client, clock, model }: BrowserClientContext,
+  subject: { readonly table: 'agents' | 'frameworks' | 'tasks' | 'offers' | 'roles'; readonly key: string },
+  signal: AbortSignal,
+): Promise<unknown> {
+  const { table, key } = subject;
+  const now = model.masterTime(clock.unixMs());
+  const match = await findEntity(client, subject, signal);
+  if (table === 'tasks') return taskDetailRecord(match as TaskMatch, now);
+  if (table === 'agents') return agentDetailRecord(match as AgentMatch);
+  if (table === 'frameworks')
+    return frameworkDetailRecord(match as FrameworkMatch, model.tables.frameworks.get(key)?.oldestOfferAt);
+  const { row } = new EntitySubscription(model, table, key).value() as {
+    readonly row: { readonly facts: object } | null;
+  };
+  return row?.facts ?? {};
+}

@@ -1,0 +1,93 @@
+/**
+ * Resource table of an agent or the cluster, in which allocated + offered + others + free = total. Reserved resources
+ * are part of the total and overlap the other columns.
+ */
+import { formatPercent } from '../../../base/text/format.js';
+import { type Amounts, RESOURCE_KINDS, type ResourceKind } from '../../fields/amounts.js';
+import type { GridColumn } from '../table/columns.js';
+import { Grid } from '../table/grid.js';
+import { withUnit } from './amount.js';
+import { CapacityBar } from './capacity-bar.js';
+
+export const RESOURCE_NAMES: Readonly<Record<ResourceKind['name'], string>> = {
+  cpus: 'CPU',
+  mem_mb: 'Memory',
+  disk_mb: 'Disk',
+  gpus: 'GPU',
+};
+
+interface CapacityTableProps {
+  readonly caption: string;
+  /** Heading of the bar column, which names what the bars cover: `All registered agents`. */
+  readonly whole: string;
+  readonly total: Amounts;
+  readonly allocated: Amounts;
+  readonly offered: Amounts;
+  /** Resources used by frameworks that the user may not see. Undefined if all are visible. */
+  readonly others?: Amounts | undefined;
+  readonly free: Amounts;
+  readonly reserved?: Amounts;
+}
+
+export function CapacityTable({
+  caption,
+  whole,
+  total,
+  allocated,
+  offered,
+  others,
+  free,
+  reserved,
+}: CapacityTableProps) {
+  const amounts = (heading: string, of: Amounts, place: 'c' | 'd' | 'x'): GridColumn<ResourceKind> => ({
+    heading,
+    place,
+    style: 'num',
+    ...(place === 'x' ? {} : { label: heading.toLowerCase() }),
+    cell: ({ name, format }) => withUnit(format(of[name])),
+  });
+  const columns: readonly GridColumn<ResourceKind>[] = [
+    {
+      heading: 'Resource',
+      isHeadingHidden: true,
+      place: 'a',
+      cell: ({ name }) => <strong>{RESOURCE_NAMES[name]}</strong>,
+    },
+    {
+      heading: whole,
+      place: 'e',
+      style: 'wide',
+      cell: ({ name }) => (
+        <CapacityBar
+          size="big"
+          total={total[name]}
+          allocated={allocated[name]}
+          offered={offered[name]}
+          others={others?.[name]}
+        />
+      ),
+    },
+    amounts('Allocated', allocated, 'c'),
+    {
+      heading: 'Percent',
+      isHeadingHidden: true,
+      place: 'b',
+      style: 'num',
+      cell: ({ name }) => formatPercent(allocated[name], total[name]),
+    },
+    amounts('Offered', offered, 'x'),
+    ...(others === undefined ? [] : [amounts('Others', others, 'x')]),
+    amounts('Free', free, 'd'),
+    ...(reserved === undefined ? [] : [amounts('Reserved', reserved, 'x')]),
+    amounts('Total', total, 'x'),
+  ];
+  return (
+    <Grid
+      caption={caption}
+      className="capacity"
+      columns={columns}
+      rows={RESOURCE_KINDS.filter(({ name }) => total[name] > 0)}
+      keyOf={({ name }) => name}
+    />
+  );
+}

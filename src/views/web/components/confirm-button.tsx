@@ -1,0 +1,43 @@
+/** Buttons that open a confirmation dialog before making a change. */
+import { type ComponentProps, type ReactNode, useState } from 'react';
+import { type RequiredPermission, usePermissionDenial } from '../shell/account.js';
+import { ConfirmDialog } from './confirm-dialog.js';
+
+interface ConfirmButtonProps extends Omit<ComponentProps<typeof ConfirmDialog>, 'onClose'> {
+  /** The button's label, with an ellipsis to indicate that a dialog follows: `Kill…` */
+  readonly name: string;
+}
+
+export function ConfirmButton({ name, ...dialogProps }: ConfirmButtonProps) {
+  return (
+    <DialogButton name={name} takes={dialogProps.takes}>
+      {(onClose) => <ConfirmDialog {...dialogProps} onClose={onClose} />}
+    </DialogButton>
+  );
+}
+
+interface DialogButtonProps {
+  readonly name: string;
+  readonly takes?: RequiredPermission | undefined;
+  /** Renders the dialog. It is mounted only while open, so its form state resets when it closes. */
+  readonly children: (onClose: () => void) => ReactNode;
+}
+
+export function DialogButton({ name, takes, children }: DialogButtonProps) {
+  const [isOpen, setOpen] = useState(false);
+  const deniedReason = usePermissionDenial(takes);
+  return (
+    <>
+      <button
+        type="button"
+        className="btn"
+        disabled={deniedReason !== ''}
+        title={deniedReason}
+        onClick={() => setOpen(true)}
+      >
+        {name}
+      </button>
+      {isOpen && children(() => setOpen(false))}
+    </>
+  );
+}

@@ -1,0 +1,82 @@
+/** List of current problems, most severe first, each with its age, an expandable explanation and a link. */
+import { type ReactNode, useState } from 'react';
+import type { Problem, TableName } from '../../fields/rows.js';
+import { Age } from '../live/age.js';
+import { useRequest } from '../live/hooks.js';
+import { detailPath, hasPage, Link } from '../shell/router.js';
+import { entityPath } from './entity-link.js';
+import { Glyph } from './state.js';
+
+const NOUNS = {
+  agents: 'agent',
+  frameworks: 'framework',
+  tasks: 'task',
+  offers: 'offer',
+  roles: 'role',
+  apps: 'app',
+  jobs: 'job',
+} as const;
+
+interface IssuesProps {
+  readonly problems: readonly Problem[];
+  /** Footer content, such as a button that shows more problems. */
+  readonly children?: ReactNode;
+}
+
+export function Issues({ problems, children }: IssuesProps) {
+  return (
+    <ul className="issues">
+      {problems.map((problem) => (
+        <Issue key={`${problem.table} ${problem.key} ${problem.since}`} problem={problem} />
+      ))}
+      {children !== undefined && children !== false && <li className="rest">{children}</li>}
+    </ul>
+  );
+}
+
+function Issue({ problem }: { readonly problem: Problem }) {
+  const { details = [], severity, text, since, table, key } = problem;
+  const [isOpen, setOpen] = useState(false);
+  const path = pathOfProblem(problem);
+  return (
+    <li className="issue">
+      <Glyph severity={severity} />
+      <div>
+        <strong>{text}</strong>
+        {isOpen &&
+          (table === 'apps' || table === 'jobs' ? <Lines lines={details} /> : <Reason table={table} id={key} />)}
+      </div>
+      <Age at={since} />
+      <div className="acts">
+        <button type="button" className="btn plain" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+          Why?
+        </button>
+        {hasPage(path) && (
+          <Link className="btn plain" to={path}>
+            Open {key === '' ? table : NOUNS[table]}
+          </Link>
+        )}
+      </div>
+    </li>
+  );
+}
+
+function pathOfProblem({ key, table }: Problem): string {
+  if (table === 'apps') return key === '' ? '/apps' : detailPath(table, key.slice(1));
+  return table === 'jobs' ? detailPath(table, key) : entityPath(table, key);
+}
+
+function Reason({ table, id }: { readonly table: TableName; readonly id: string }) {
+  const response = useRequest({ ask: 'explain', table, key: id });
+  if (response.state === 'asking') return <p className="u">Asking…</p>;
+  if (response.state === 'refused') return <p className="u">{response.error.message}</p>;
+  return <Lines lines={response.value} />;
+}
+
+function Lines({ lines }: { readonly lines: readonly string[] }) {
+  return lines.map((line) => (
+    <p className="u" key={line}>
+      {line.trim()}
+    </p>
+  ));
+}

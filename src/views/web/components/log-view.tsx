@@ -1,0 +1,105 @@
+/**
+ * Viewer for a log tail. It auto-scrolls only while at the bottom. Lines are rendered in blocks that never change once
+ * full, which preserves text selections and keeps thousands of lines cheap.
+ */
+import { memo, type ReactNode, useState } from 'react';
+import { formatCount } from '../../../base/text/format.js';
+import type { LogPayload } from '../protocol.js';
+import { useKeys } from '../shell/keys.js';
+import { EmptyState, Loading } from './empty-state.js';
+import { SearchInput } from './search-input.js';
+
+const BLOCK = 100;
+
+interface LogViewProps {
+  readonly part: LogPayload | undefined;
+  /** The log's display name, such as `stdout`. */
+  readonly name: string;
+  /** Additional toolbar controls. */
+  readonly children?: ReactNode;
+}
+
+export function LogView({ part, name, children }: LogViewProps) {
+  const [wanted, setWanted] = useState('');
+  const [isWrapped, setWrapped] = useState(true);
+  const [isFull, setFull] = useState(false);
+  return (
+    <div className={isFull ? 'log-view full' : 'log-view'}>
+      {isFull && <EscapeHandler onLeave={() => setFull(false)} />}
+      <div className="filters">
+        {children}
+        <SearchInput aria-label="Find in the log" placeholder="Only lines with…" value={wanted} onFind={setWanted} />
+        <button type="button" className="btn plain" aria-pressed={isFull} onClick={() => setFull(!isFull)}>
+          {isFull ? 'Back to the page' : 'Full screen'}
+        </button>
+        <button type="button" className="btn plain" aria-pressed={isWrapped} onClick={() => setWrapped(!isWrapped)}>
+          {isWrapped ? 'Do not wrap' : 'Wrap'}
+        </button>
+      </div>
+      <Lines part={part} name={name} wanted={wanted.toLowerCase()} isWrapped={isWrapped} />
+    </div>
+  );
+}
+
+/** Binds Esc to leaving full-screen mode while mounted, overriding the page's own binding. */
+function EscapeHandler({ onLeave }: { readonly onLeave: () => void }) {
+  useKeys({ Escape: onLeave });
+  return null;
+}
+
+interface LinesProps {
+  readonly part: LogPayload | undefined;
+  readonly name: string;
+  /** The search text, in lowercase. */
+  readonly wanted: string;
+  readonly isWrapped: boolean;
+}
+
+function Lines({ part, name, wanted, isWrapped }: LinesProps) {
+  if (part === undefined || (part.status === 'opening' && part.rows.length === 0)) return <Loading lines={8} />;
+  const { status, note, firstLine, skipped, rows } = part;
+  if (status === 'failed' && rows.length === 0)
+    return (
+      <EmptyState title={`${name} cannot be read`} severity="unknown">
+        {note}
+      </EmptyState>
+    );
+  const blocks = blocksOf(part, wanted);
+  const before = firstLine > 1 ? `${formatCount(firstLine - 1)} lines before` : '';
+  const passed = skipped > 0 ? `${formatCount(skipped)} lines came too fast and were passed over` : '';
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: a scrollable region needs keyboard focus
+    <div className={isWrapped ? 'log' : 'log long'} role="log" aria-live="off" tabIndex={0} aria-label={name}>
+      <div>
+        <p className="skip-mark">{[before, passed].filter((text) => text !== '').join(', ')}</p>
+        {blocks.map(([number, text]) => (
+          <Block key={number} text={text} />
+        ))}
+        {blocks.length === 0 && (
+          <p className="skip-mark">{wanted === '' ? 'Nothing was written.' : 'No line has that in it.'}</p>
+        )}
+        <p className="skip-mark">{note}</p>
+      </div>
+    </div>
+  );
+}
+
+const Block = memo(function Block({ text }: { readonly text: string }) {
+  return <pre>{text}</pre>;
+});
+
+/** Groups the matching lines into blocks, keyed by the block's position in the file. */
+function blocksOf(
+  { firstLine, rows }: LogPayload,
+  wanted: string,
+): readonly (readonly [number: number, text: string])[] {
+  const blocks = new Map<number, string[]>();
+  for (const [index, line] of rows.entries()) {
+    if (wanted !== '' && !line.toLowerCase().includes(wanted)) continue;
+    const number = Math.floor((firstLine + index) / BLOCK);
+    const lines = blocks.get(number);
+    if (lines === undefined) blocks.set(number, [line]);
+    else lines.push(line);
+  }
+  return [...blocks].map(([number, lines]) => [number, lines.join('\n')]);
+}

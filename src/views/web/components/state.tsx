@@ -1,0 +1,32 @@
+/** Components that show a state as a severity glyph and a label. Normal states have no colour and no glyph. */
+import type { ReactNode } from 'react';
+import { severityGlyph } from '../../fields/health/glyphs.js';
+import type { Severity } from '../../fields/rows.js';
+
+export function Glyph({ severity }: { readonly severity: Severity }) {
+  if (severity === 'normal') return null;
+  return (
+    <span className={`glyph ${severity}`} aria-hidden="true">
+      {severityGlyph(severity)}
+    </span>
+  );
+}
+
+export function StatusLabel({ severity, children }: { readonly severity: Severity; readonly children: ReactNode }) {
+  return (
+    <span className={severity === 'normal' ? 'mark' : `mark ${severity}`}>
+      <Glyph severity={severity} />
+      {children}
+    </span>
+  );
+}
+
+/** Formats a state for display: `TASK_RUNNING` and `RUNNING` both become `Running`. */
+export function formatStateLabel(state: string): string {
+  const word = state.replace(/^TASK_/, '').replaceAll('_', ' ');
+  return capitalize(word.toLowerCase());
+}
+
+export function capitalize(text: string): string {
+  return text.charAt(0).toUpperCase() + text.slice(1);
+}

@@ -1,0 +1,87 @@
+/** Panel with a task's allocated resources and, while its agent measures it, their current usage. */
+import { formatPercent, formatScalar, formatSize } from '../../../../base/text/format.js';
+import { withUnit } from '../../components/amount.js';
+import { CapacityBar } from '../../components/capacity-bar.js';
+import { Panel } from '../../components/panel.js';
+import { useSubscription } from '../../live/hooks.js';
+import type { TaskRecord } from './task-record.js';
+
+interface ResourceUsagePanelProps {
+  readonly taskKey: string;
+  readonly facts: TaskRecord;
+  readonly isRunning: boolean;
+}
+
+interface ResourceUsage {
+  readonly name: string;
+  readonly used: number | null;
+  readonly limit: number;
+  /** Whether `limit` is only a request, which the task may exceed while the resource is idle. */
+  readonly isPromise?: boolean;
+  readonly format: (value: number) => string;
+}
+
+export function ResourceUsagePanel({ taskKey, facts: { resources, limits }, isRunning }: ResourceUsagePanelProps) {
+  const usage = useSubscription(isRunning ? { part: 'usage', task: taskKey } : undefined);
+  const uses: readonly ResourceUsage[] = [
+    {
+      name: 'Memory',
+      used: usage?.memMb ?? null,
+      limit: limits?.mem_mb ?? resources.mem_mb,
+      format: formatSize,
+    },
+    {
+      name: 'CPU',
+      used: usage?.cpus ?? null,
+      limit: limits?.cpus ?? resources.cpus,
+      isPromise: limits?.cpus === undefined,
+      format: formatScalar,
+    },
+    { name: 'Disk', used: usage?.diskMb ?? null, limit: resources.disk_mb, format: formatSize },
+    { name: 'GPU', used: null, limit: resources.gpus, format: formatScalar },
+  ];
+  const isMeasured = uses.some(({ used }) => used !== null);
+  return (
+    <Panel title="Resources" about={isMeasured ? 'used of what it has' : undefined}>
+      <div className="uses">
+        {uses
+          .filter(({ used, limit }) => limit > 0 || used !== null)
+          .map((use) => (
+            <UsageRow key={use.name} use={use} />
+          ))}
+      </div>
+      {usage !== undefined && usage.note !== '' && <p className="hint">{usage.note}</p>}
+    </Panel>
+  );
+}
+
+function UsageRow({ use: { name, used, limit, isPromise = false, format } }: { readonly use: ResourceUsage }) {
+  if (used === null)
+    return (
+      <div>
+        <span>{name}</span>
+        <span>
+          <span className="u">{isPromise ? 'promised ' : 'limit '}</span>
+          {withUnit(format(limit))}
+        </span>
+      </div>
+    );
+  const isFull = limit > 0 && !isPromise && used >= 0.98 * limit;
+  return (
+    <div className={isFull ? 'full' : ''}>
+      <span>{name}</span>
+      <span>
+        {withUnit(format(used))}
+        <span className="u"> of {limit > 0 ? withUnit(format(limit)) : 'any'}</span>
+      </span>
+      {limit > 0 && (
+        <CapacityBar
+          size="thin"
+          total={limit}
+          allocated={used}
+          label={`${name} ${formatPercent(used, limit)} of its limit`}
+        />
+      )}
+    </div>
+  );
+}

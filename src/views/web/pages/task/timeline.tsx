@@ -1,0 +1,45 @@
+/** Timeline of a task's states, with the start time and duration of each. */
+import { formatAge, formatClock, formatSpan } from '../../../../base/text/format.js';
+import { isTerminal } from '../../../../wire/task-state.js';
+import { formatStateLabel, StatusLabel } from '../../components/state.js';
+import { useTickingText } from '../../live/age.js';
+import { masterNow } from '../../live/hooks.js';
+import type { Severity } from '../../protocol.js';
+import type { TaskDetail, TaskRecord } from './task-record.js';
+import { taskTimelineSteps } from './timeline-steps.js';
+
+interface TaskTimelineProps {
+  readonly facts: TaskRecord;
+  readonly detail: TaskDetail | undefined;
+  readonly severity: Severity;
+}
+
+export function TaskTimeline({ facts, detail, severity }: TaskTimelineProps) {
+  const steps = taskTimelineSteps(facts, detail?.statuses ?? []);
+  return (
+    <ol className="steps" aria-label="Life">
+      {steps.map((step, index) => {
+        const isLast = index === steps.length - 1;
+        const isEnd = isTerminal(step.state);
+        const kind = isEnd ? `end ${severity}` : step.state === 'TASK_RUNNING' ? 'long' : '';
+        const health = step.healthy === null || isEnd ? '' : step.healthy ? ', healthy' : ', unhealthy';
+        return (
+          <li key={`${step.state} ${step.at}`} className={kind}>
+            <StatusLabel severity={isLast ? severity : 'normal'}>
+              <b>{`${formatStateLabel(step.state)}${health}`}</b>
+            </StatusLabel>
+            <span>{formatClock(step.at)}</span>
+            {!isEnd && <Lasted from={step.at} until={steps[index + 1]?.at} />}
+          </li>
+        );
+      })}
+    </ol>
+  );
+}
+
+function Lasted({ from, until }: { readonly from: number; readonly until: number | undefined }) {
+  const text = useTickingText(() =>
+    until === undefined ? formatAge(masterNow() - from) : formatSpan(1000 * (until - from)),
+  );
+  return <span className="u">{text}</span>;
+}

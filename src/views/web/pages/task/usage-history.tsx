@@ -1,0 +1,103 @@
+/** Charts and a table of a task's memory and CPU usage over its lifetime, as sampled by its agent. */
+import { useState } from 'react';
+import { formatScalar, formatSize } from '../../../../base/text/format.js';
+import { withUnit } from '../../components/amount.js';
+import { type ChartThreshold, LineChart, type LineChartPoint } from '../../components/line-chart.js';
+import { parseUnixSeconds } from '../../components/parse-time.js';
+import { TimeOfDay } from '../../live/age.js';
+import { useRequest } from '../../live/hooks.js';
+import { usePeriodicRefresh } from '../../live/use-periodic-refresh.js';
+import type { UsagePoint } from '../../protocol.js';
+import type { GridColumn } from '../../table/columns.js';
+import { Grid } from '../../table/grid.js';
+import type { TaskRecord } from './task-record.js';
+
+interface UsageHistoryProps {
+  readonly taskKey: string;
+  readonly facts: TaskRecord;
+  readonly isRunning: boolean;
+}
+
+export function UsageHistory({ taskKey, facts, isRunning }: UsageHistoryProps) {
+  const { turn, reader } = usePeriodicRefresh();
+  const response = useRequest({ ask: 'usage', task: taskKey }, isRunning ? turn : -1);
+  // Reserve the space, so that the layout does not shift when the data arrives.
+  if (response.state === 'asking') return <div className="used-over" />;
+  const points = response.state === 'answered' ? withOomPoint(response.value, facts) : [];
+  const memory = pointsOf(points, 'memMb');
+  const cpus = pointsOf(points, 'cpus');
+  if (cpus.length < 2) return null;
+  return (
+    <section className="panel" aria-label="What it used" {...reader}>
+      <div className="used-over">
+        {memory.length > 1 && (
+          <LineChart name="Memory" points={memory} bound={boundOf(memoryLimit(facts), 'limit')} format={formatSize} />
+        )}
+        <LineChart name="CPU" points={cpus} bound={cpuBound(facts)} format={formatCores} />
+      </div>
+      <UsageTable points={points} />
+    </section>
+  );
+}
+
+function memoryLimit({ limits, resources }: TaskRecord): number {
+  return limits?.mem_mb ?? resources.mem_mb;
+}
+
+/** Returns the CPU chart's reference line: the limit, or else the request, which a task may exceed on idle CPUs. */
+function cpuBound({ limits, resources }: TaskRecord): ChartThreshold | undefined {
+  return limits?.cpus === undefined ? boundOf(resources.cpus, 'promised') : boundOf(limits.cpus, 'limit');
+}
+
+function boundOf(value: number, kind: ChartThreshold['kind']): ChartThreshold | undefined {
+  return value > 0 && Number.isFinite(value) ? { value, kind } : undefined;
+}
+
+function formatCores(cpus: number): string {
+  return `${formatScalar(cpus)} ${cpus === 1 ? 'core' : 'cores'}`;
+}
+
+function pointsOf(points: readonly UsagePoint[], name: 'cpus' | 'memMb'): readonly LineChartPoint[] {
+  return points.flatMap((point) => {
+    const value = point[name];
+    return value === null ? [] : [{ at: point.at, value }];
+  });
+}
+
+/** Appends a point at the memory limit for an OOM-killed task, which must have reached it between two samples. */
+function withOomPoint(points: readonly UsagePoint[], task: TaskRecord): readonly UsagePoint[] {
+  const { reason, since } = task;
+  const at = parseUnixSeconds(since);
+  if (reason !== 'REASON_CONTAINER_LIMITATION_MEMORY' || points.length === 0 || at === undefined) return points;
+  return [...points.filter((point) => point.at < at), { at, cpus: null, memMb: memoryLimit(task) }];
+}
+
+const COLUMNS: readonly GridColumn<UsagePoint>[] = [
+  { heading: 'Until', place: 'a', cell: ({ at }) => <TimeOfDay at={at} /> },
+  {
+    heading: 'Most memory',
+    place: 'c',
+    style: 'num',
+    label: 'memory',
+    cell: ({ memMb }) => memMb !== null && withUnit(formatSize(memMb)),
+  },
+  {
+    heading: 'Cores',
+    place: 'd',
+    style: 'num',
+    label: 'cores',
+    cell: ({ cpus }) => cpus !== null && formatScalar(cpus),
+  },
+];
+
+function UsageTable({ points }: { readonly points: readonly UsagePoint[] }) {
+  const [isOpen, setOpen] = useState(false);
+  return (
+    <details className="twin" onToggle={(event) => setOpen(event.currentTarget.open)}>
+      <summary>As a table</summary>
+      {isOpen && (
+        <Grid caption="What it used" columns={COLUMNS} rows={points.toReversed()} keyOf={({ at }) => String(at)} />
+      )}
+    </details>
+  );
+}

@@ -1,0 +1,92 @@
+/** Navigation sidebar with problem badges. Phones show four pages in a bottom bar, and all pages in a sheet. */
+import { type ReactNode, useState } from 'react';
+import { formatCounted } from '../../../base/text/format.js';
+import { severityGlyph } from '../../fields/health/glyphs.js';
+import type { ProblemsPayload } from '../protocol.js';
+import { type NavEntry, ROUTES } from '../routes.js';
+import { Logo } from './logo.js';
+import { Link, usePath } from './router.js';
+
+type Entry = (typeof ROUTES)[number] & { readonly rail: NavEntry };
+
+const ENTRIES = ROUTES.filter((route): route is Entry => route.rail !== undefined);
+
+interface NavSidebarProps {
+  readonly problems: ProblemsPayload | undefined;
+}
+
+/** Renders the navigation. `children` are controls for the sheet on phones, where they do not fit in the top bar. */
+export function NavSidebar({ problems, children }: NavSidebarProps & { readonly children?: ReactNode }) {
+  const [isOpen, setOpen] = useState(false);
+  const close = () => setOpen(false);
+  return (
+    <>
+      <nav className={isOpen ? 'rail open' : 'rail'} aria-label="Pages">
+        <Link className="logo" to="/" onClick={close}>
+          <Logo />
+          mesoctl
+        </Link>
+        {ENTRIES.map((entry, index) => (
+          <div key={entry.path}>
+            {index > 0 && ENTRIES[index - 1]?.rail.group !== entry.rail.group && <hr />}
+            <PageLink entry={entry} problems={problems} onClick={close} />
+          </div>
+        ))}
+        {children}
+        <button type="button" className="close" onClick={close}>
+          Close
+        </button>
+      </nav>
+      <nav className="tabs" aria-label="Main pages">
+        {ENTRIES.filter(({ rail }) => rail.isMain).map((entry) => (
+          <PageLink key={entry.path} entry={entry} problems={problems} onClick={close} />
+        ))}
+        <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+          <Icon lines="M2.5 4.5h11M2.5 8h11M2.5 11.5h11" />
+          More
+        </button>
+      </nav>
+    </>
+  );
+}
+
+interface PageLinkProps extends NavSidebarProps {
+  readonly entry: Entry;
+  readonly onClick: () => void;
+}
+
+function PageLink({ entry: { path, rail }, problems, onClick }: PageLinkProps) {
+  const current = usePath();
+  const isHere = path === '/' ? current === '/' : current === path || current.startsWith(`${path}/`);
+  return (
+    <Link to={path} aria-current={isHere ? 'page' : undefined} onClick={onClick}>
+      <Icon lines={rail.icon} />
+      <span>{rail.name}</span>
+      <ProblemBadge entry={rail} problems={problems} />
+    </Link>
+  );
+}
+
+/** Problem badge. The overview entry shows the total count; other entries show the glyph of their worst problem. */
+function ProblemBadge({ entry, problems }: { readonly entry: NavEntry } & NavSidebarProps) {
+  if (problems === undefined || problems.total === 0) return null;
+  const { tables } = entry;
+  const own = tables === undefined ? problems.rows : problems.rows.filter(({ table }) => tables.includes(table));
+  const worst = own[0];
+  if (worst === undefined || (tables === undefined && entry.group !== 0)) return null;
+  const label = formatCounted(tables === undefined ? problems.total : own.length, 'problem');
+  return (
+    <b className={`count ${worst.severity}`} title={label}>
+      <span aria-hidden="true">{tables === undefined ? problems.total : severityGlyph(worst.severity)}</span>
+      <span className="sr">{label}</span>
+    </b>
+  );
+}
+
+function Icon({ lines }: { readonly lines: string }) {
+  return (
+    <svg className="icon" viewBox="0 0 16 16" aria-hidden="true">
+      <path d={lines} />
+    </svg>
+  );
+}

@@ -1,0 +1,19 @@
+/** Columns shared by the tables of several pages. */
+
+import { EntityLink } from '../components/entity-link.js';
+import { formatStateLabel, StatusLabel } from '../components/state.js';
+import { cellText, fieldColumn } from './columns.js';
+
+export const STATE_COLUMN = fieldColumn('state', 'State', 'b', {
+  cell: (row) => <StatusLabel severity={row.severity}>{formatStateLabel(String(row.cells.state))}</StatusLabel>,
+});
+
+/** The first column of an agent table: the hostname, linked to the agent's page. */
+export const AGENT_COLUMN = fieldColumn('host', 'Agent', 'a', {
+  style: 'name',
+  cell: (row) => (
+    <EntityLink table="agents" id={row.key}>
+      {cellText(row, 'host') || row.key}
+    </EntityLink>
+  ),
+});
