@@ -74,13 +74,13 @@ const BUGS = [
   bug(
     'nobody waits for a task that is ending',
     'volumes/residents.ts',
-    'homes.length + Math.max(0, room - spares.length)',
+    'homes.length + Math.max(0, missing - spares.length)',
     '9',
   ),
   bug(
     'a pod is forgotten before its executor has ended',
     'volumes/reservation-reconciler.ts',
-    'isEnding(reservation, resources) || ',
+    'isPartlyOffered(reservation, resources) ||',
     '',
   ),
 ];
