@@ -13,7 +13,7 @@
 #include "files.h"
 
 #define CHUNK_BYTES 4096
-#define MOST_WAITING 128
+#define MAX_WAITING 128
 
 /* One direction of a connection. It reads only when its buffer has been forwarded. */
 struct flow {
@@ -33,7 +33,7 @@ static struct link links[PORT_LINKS];
 
 int ports_listen(int record) {
   for (size_t i = 0; i < PORT_LINKS; i++) links[i].agent = links[i].port = -1;
-  listener = listen_at(record, PORTS_SOCKET, MOST_WAITING);
+  listener = listen_at(record, PORTS_SOCKET, MAX_WAITING);
   return listener < 0 ? -1 : 0;
 }
 

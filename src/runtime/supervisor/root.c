@@ -33,11 +33,11 @@
 /* Maximum attempts to resolve a path during concurrent mounts and renames. */
 #define MAX_WALKS 10000
 /* Maximum overlay layers. The agent copies images that have more. */
-#define MOST_LAYERS 200
+#define MAX_LAYERS 200
 /* Size of the lowerdir list, which names each layer by a descriptor of at most three digits. */
-#define LIST_BYTES (4 * MOST_LAYERS)
+#define LIST_BYTES (4 * MAX_LAYERS)
 /* The number of layers that fit in a 255-byte fsconfig option. */
-#define MOST_NAMED_LAYERS 64
+#define MAX_NAMED_LAYERS 64
 /* MNT_DETACH */
 #define DETACH 2
 
@@ -156,13 +156,13 @@ static int open_overlay(const struct plan *plan, int users, struct complaint wro
   const struct root_plan *root = &plan->root;
   /* The user of a rootless agent may be mapped to root. Only such an agent denies setgroups. */
   struct overlay overlay = {.flags = root->flags, .is_rootless = geteuid() != 0 || plan->deny_setgroups};
-  int opened[MOST_LAYERS], mount = -1, changes = open_changes(plan, users, wrong);
+  int opened[MAX_LAYERS], mount = -1, changes = open_changes(plan, users, wrong);
   if (changes < 0) return -1;
   snprintf(overlay.upper, sizeof overlay.upper, "%d/upper", changes);
   snprintf(overlay.work, sizeof overlay.work, "%d/work", changes);
   size_t count = open_layers(plan, users, opened, overlay.layers, wrong);
   if (count == root->layer_count && chdir("/proc/self/fd") == 0)
-    mount = count <= MOST_NAMED_LAYERS ? make_overlay(&overlay, wrong) : make_wide_overlay(&overlay, plan->record_dir);
+    mount = count <= MAX_NAMED_LAYERS ? make_overlay(&overlay, wrong) : make_wide_overlay(&overlay, plan->record_dir);
   int error = errno;
   for (size_t i = 0; i < count; i++) close(opened[i]);
   close(changes);
@@ -198,8 +198,8 @@ int root_open(const struct plan *plan, int users, char *wrong, size_t size) {
     struct complaint complaint = {wrong, size};
     snprintf(wrong, size, "overlay of %zu layers", root->layer_count);
     errno = E2BIG;
-    if (root->layer_count > MOST_LAYERS) return -1;
-    return root->layer_count <= MOST_NAMED_LAYERS ? open_overlay(plan, users, complaint) : open_overlay_apart(plan, users, complaint);
+    if (root->layer_count > MAX_LAYERS) return -1;
+    return root->layer_count <= MAX_NAMED_LAYERS ? open_overlay(plan, users, complaint) : open_overlay_apart(plan, users, complaint);
   }
   int own = open(root->layers[0], O_PATH | O_DIRECTORY | O_CLOEXEC);
   int mount = -1;

@@ -13,7 +13,7 @@
 
 #include "files.h"
 
-#define MOST_NESTED 900
+#define MAX_NESTED 900
 
 struct walk {
   dev_t device;
@@ -23,9 +23,9 @@ struct walk {
 
 /* Visits the contents of `dir` recursively, and closes it. */
 static int walk_inside(const struct walk *walk, int dir, int depth) {
-  DIR *list = depth < MOST_NESTED ? fdopendir(dir) : NULL;
+  DIR *list = depth < MAX_NESTED ? fdopendir(dir) : NULL;
   if (list == NULL) {
-    if (depth >= MOST_NESTED) errno = ELOOP;
+    if (depth >= MAX_NESTED) errno = ELOOP;
     close_quietly(dir);
     return -1;
   }
