@@ -5,7 +5,7 @@ import { parseMegabytes } from '../../../src/base/text/size.js';
 
 const HOUR = 3600;
 
-describe('what people read', () => {
+describe('human-readable formatting', () => {
   it.each([
     [0, '0s'],
     [0.3, '1ms'],
@@ -15,20 +15,20 @@ describe('what people read', () => {
     [9_940, '9.9s'],
     [119_900, '119s'],
     [40 * HOUR * 1000, '1d16h'],
-  ])('a span of %d ms', (ms, text) => {
+  ])('formats a time span of %d ms', (ms, text) => {
     expect(formatSpan(ms)).toBe(text);
   });
 
-  it('has two units where the first is small', () => {
+  it('formats an age with a second unit if the first number is small', () => {
     expect([1.5 * HOUR, 14.5 * HOUR, 24 * HOUR, 240 * HOUR].map(formatAge)).toEqual(['1h30m', '14h', '1d', '10d']);
   });
 
-  it('counts and measures', () => {
+  it('formats counts and byte sizes', () => {
     expect([formatCounted(1, 'task'), formatCounted(98_311, 'task')]).toEqual(['1 task', '98,311 tasks']);
     expect([812, 1_434, 64 * 1024 ** 2].map(formatBytes)).toEqual(['812B', '1.4K', '64M']);
   });
 
-  it('writes sizes that are compared in one unit, and so that they are read as they were', () => {
+  it('formats related sizes in one unit, without losing precision', () => {
     expect(formatExactSizes(7_000, 8_192)).toEqual(['7000M', '8192M']);
     expect(formatExactSizes(512, 8_192)).toEqual(['0.5G', '8G']);
     const sizes = fc.array(

@@ -1,8 +1,8 @@
-/** The order of versions. */
+/** Version parsing and ordering. */
 import { expect, it } from 'vitest';
 import { compareVersions, isBuildOf, isVersion } from '../../../src/base/release.js';
 
-it('orders versions as semver does, and what is none before all', () => {
+it('orders versions by semver, with invalid versions first', () => {
   const previews = ['dev', 'dev.9', 'dev.20261226084300', 'dev.a', 'rc.1', 'rc-1'].map(
     (preview) => `0.2.0-${preview}+abc`,
   );
@@ -12,7 +12,7 @@ it('orders versions as semver does, and what is none before all', () => {
       expect([left, right, Math.sign(compareVersions(left, right))]).toEqual([left, right, Math.sign(i - j)]);
 });
 
-it('knows no order of builds, and tells them apart', () => {
+it('ignores build metadata when ordering versions, but not when matching a build', () => {
   expect(compareVersions('1.0.0+b', '1.0.0+a')).toBe(0);
   expect(['1.0.0', '1.0.0+a', '1.0.0+ab', '1.0'].map((wanted) => isBuildOf('1.0.0+ab', wanted))).toEqual([
     true,
@@ -23,6 +23,6 @@ it('knows no order of builds, and tells them apart', () => {
   expect(isBuildOf('1.0.0-rc.1', '1.0.0')).toBe(false);
 });
 
-it.each(['', '1.2', 'v1.2.3', '1.2.3-', '1.2.3+', '1.2.3 ', '1.2.3~rc.1'])('takes "%s" for no version', (text) => {
+it.each(['', '1.2', 'v1.2.3', '1.2.3-', '1.2.3+', '1.2.3 ', '1.2.3~rc.1'])('rejects "%s" as a version', (text) => {
   expect(isVersion(text)).toBe(false);
 });

@@ -1,12 +1,15 @@
-/** Commands that people copy are read by a shell as they were meant, and look as they are. */
+/** Quoted words reach the shell unchanged and contain no control characters. */
 import { execFileSync } from 'node:child_process';
 import { expect, test } from 'vitest';
 import { shellQuote } from '../../../src/base/text/shell-word.js';
 
-test.each(['web.1', "it's", '--odd', 'a\tb\\n', '$(id) `id`', 'x\u202egpj.exe', '1\u001b2\u202e3'])('%j', (text) => {
-  const word = shellQuote(text);
-  expect(
-    execFileSync('bash', ['--norc', '-c', `printf %s ${word}`], { encoding: 'utf8', env: { LC_ALL: 'C.UTF-8' } }),
-  ).toBe(text);
-  expect(word).not.toMatch(/[\p{Cc}\u202e]/u);
-});
+test.each(['web.1', "it's", '--odd', 'a\tb\\n', '$(id) `id`', 'x\u202egpj.exe', '1\u001b2\u202e3'])(
+  'shellQuote round-trips %j through bash',
+  (text) => {
+    const word = shellQuote(text);
+    expect(
+      execFileSync('bash', ['--norc', '-c', `printf %s ${word}`], { encoding: 'utf8', env: { LC_ALL: 'C.UTF-8' } }),
+    ).toBe(text);
+    expect(word).not.toMatch(/[\p{Cc}\u202e]/u);
+  },
+);

@@ -3,7 +3,7 @@ import { Semaphore } from '../../../src/base/system/semaphore.js';
 
 const aWhile = () => new Promise((resolve) => setImmediate(resolve));
 
-test('no more slots are taken at a time than there are, in the order in which they were asked for', async () => {
+test('Semaphore limits concurrency and grants permits in FIFO order', async () => {
   const slots = new Semaphore(2);
   const begun: number[] = [];
   const leaves: (() => void)[] = [];
@@ -14,14 +14,14 @@ test('no more slots are taken at a time than there are, in the order in which th
     });
   await aWhile();
   expect(begun).toEqual([0, 1]);
-  // Twice is once.
+  // Releasing is idempotent.
   leaves[1]?.();
   leaves[1]?.();
   await aWhile();
   expect(begun).toEqual([0, 1, 2]);
 });
 
-test('who gives up waits no longer, and takes no slot', async () => {
+test('Semaphore rejects an aborted waiter without consuming a permit', async () => {
   const slots = new Semaphore(1);
   const leave = await slots.take();
   const giveUp = new AbortController();

@@ -30,14 +30,14 @@ describe('durations', () => {
   });
 
   it.each(['', '10', 'secs', '-5secs', '1e3secs', '5 fortnights', '1h30', '1h-5m', '5 constructor'])(
-    'refuses "%s" and says what to write',
+    'rejects "%s" with an example of a valid duration',
     (text) => {
       const parsed = parseDuration(text);
       expect(isRejection(parsed) && parsed.message).toContain('10secs');
     },
   );
 
-  it('takes a number alone only where its unit is known', () => {
+  it('accepts a bare number if a default unit is given', () => {
     expect(parseDuration('90', { bareMs: 1000 })).toBe(90_000);
   });
 
@@ -78,16 +78,16 @@ describe('sizes', () => {
     ['2G', 2048],
     ['1073741824B', 1024],
     ['524288B', 0.5],
-  ])('counts memory in megabytes, %s', (text, megabytes) => {
+  ])('parses %s as megabytes', (text, megabytes) => {
     expect(parseMegabytes(text)).toBe(megabytes);
   });
 
-  it('refuses what Mesos would count as nothing', () => {
+  it('rejects a size that Mesos would round to zero', () => {
     expect(parseMegabytes('512B')).toMatchObject({ message: expect.stringContaining('thousandth') });
   });
 });
 
-describe('files that people write', () => {
+describe('decodeText', () => {
   const utf16 = (text: string) => Buffer.from(`\uFEFF${text}`, 'utf16le');
 
   it.each([
@@ -97,7 +97,7 @@ describe('files that people write', () => {
     ['UTF-16, the other byte first', utf16('été\n').swap16()],
     ['CRLF', Buffer.from('été\r\n')],
     ['CR', Buffer.from('été\r')],
-  ])('are read in %s', (_name, bytes) => {
+  ])('decodes %s', (_name, bytes) => {
     expect(decodeText(bytes)).toBe('été\n');
   });
 
@@ -110,19 +110,19 @@ describe('files that people write', () => {
     ['a workbook', Buffer.from('PK\x03\x04\x14\0\x06\0\b\0\0\0!\0\xE9\xE9', 'latin1'), 'workbooks'],
     ['half a letter of UTF-16', utf16('ab').subarray(0, 5), 'UTF-16'],
     ['no text', Buffer.from('a\nb\0'), 'line 2 has a NUL'],
-  ])('are refused with the cause: %s', (_name, bytes, cause) => {
+  ])('rejects undecodable input and names the cause: %s', (_name, bytes, cause) => {
     expect(decodeText(bytes)).toMatchObject({ message: expect.stringContaining(cause) });
   });
 });
 
-describe('files of any size', () => {
-  it('without an end are refused', async () => {
+describe('readTextFile', () => {
+  it('rejects an endless file at 256 MB', async () => {
     const path = '/dev/zero';
     await expect(readTextFile(path)).rejects.toThrow(/larger than 256 MB/);
     expect(() => readTextFileSync(path)).toThrow(/larger than 256 MB/);
   });
 
-  it('come whole, from pipes too', async () => {
+  it('reads a large file of multi-byte characters completely', async () => {
     const text = '\u00E9'.repeat(3 * 2 ** 20);
     const directory = mkdtempSync(join(tmpdir(), 'mesoctl-text-'));
     writeFileSync(join(directory, 'x'), text);
@@ -135,8 +135,8 @@ describe('files of any size', () => {
   });
 });
 
-describe('delays', () => {
-  it('are never longer than a timer takes, which would be over at once', () => {
+describe('clampTimerDelay', () => {
+  it('caps delays that would overflow a timer', () => {
     expect([5, 4 * 604_800_000, Number.POSITIVE_INFINITY].map(clampTimerDelay)).toEqual([5, 2 ** 31 - 1, 2 ** 31 - 1]);
   });
 });

@@ -36,7 +36,7 @@ describe('Timers', () => {
     );
   });
 
-  it('does nothing on a handle that fired or never was', () => {
+  it('ignores cancellation of a fired or unknown handle', () => {
     const timers = new Timers<string>();
     const handle = timers.arm(5, 'x');
     expect(timers.pop(4)).toBeUndefined();

@@ -1,4 +1,4 @@
-// What the audit log says, and what it never says.
+// Contents, rotation and write failures of the audit log.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ import { silentLogger } from '../http/fixture.js';
 const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-audit-'));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
-describe('a line', () => {
+describe('audit entries', () => {
   const id = (value: string) => ({ value });
   test.each([
     ['TEARDOWN', MASTER_CALL_PERMISSIONS.TEARDOWN, { teardown: { framework_id: id('9d4b-0003') } }, '9d4b-0003'],
@@ -42,11 +42,11 @@ describe('a line', () => {
     ],
     ['CREATE_TOKEN', MASTER_EXTENSION_CALL_PERMISSIONS.CREATE_TOKEN, { create_token: { user: 'ann' } }, 'ann'],
     ['SET_LOGGING_LEVEL', MASTER_CALL_PERMISSIONS.SET_LOGGING_LEVEL, { set_logging_level: { level: 3 } }, '3'],
-  ] as const)('of %s says what it is about', (type, need, call, object) => {
+  ] as const)('names the target of a %s call', (type, need, call, object) => {
     expect(auditLineOfCall(type, need, { type, ...call })).toEqual({ event: 'call', action: type, object });
   });
 
-  test('is not written of what only reads', () => {
+  test('skips read-only calls and requests', () => {
     expect(auditLineOfCall('GET_STATE', MASTER_CALL_PERMISSIONS.GET_STATE, {})).toBeUndefined();
     expect(auditLineOfCall('GET_FLAGS', MASTER_CALL_PERMISSIONS.GET_FLAGS, {})).toBeUndefined();
     expect(auditLineOfCall('DECLINE', SCHEDULER_CALL_PERMISSIONS.DECLINE, {})).toBeUndefined();
@@ -58,7 +58,7 @@ describe('a line', () => {
     });
   });
 
-  test('of a file says which', () => {
+  test('names the path of a file read', () => {
     const request = { method: 'GET', path: '/files/read', query: new URLSearchParams('path=/master/log&offset=0') };
     expect(auditLineOfRequest(request, { at: 'door', action: 'access_mesos_logs' }, true)).toEqual({
       event: 'request',
@@ -67,7 +67,7 @@ describe('a line', () => {
     });
   });
 
-  test('has who, from where, and how it ended', () => {
+  test('records the principal, remote address and outcome', () => {
     const lines: unknown[] = [];
     const auditor = new Auditor({
       member: () => 'm1',
@@ -92,7 +92,7 @@ describe('a line', () => {
         },
       },
     ]);
-    // A stranger who is only asked is nothing to tell, and one who guesses cannot fill the log.
+    // A 401 for a request without credentials is not logged, and entries for failed logins are rate-limited.
     const stranger = { caller: ANONYMOUS_CALLER, remoteIp: '10.0.0.66' };
     auditor.note({ ...stranger, request: { headers: {} } }, 401, undefined);
     expect(lines).toHaveLength(1);
@@ -103,7 +103,7 @@ describe('a line', () => {
   });
 });
 
-test('the file is for its owner only, begins anew when it is full, and keeps some old ones', async () => {
+test('the audit file has mode 0600, rotates when full and keeps four old files', async () => {
   const path = join(scratch, 'audit.log');
   const file = await AuditFile.open({ path, logger: silentLogger, mostBytes: 100 });
   for (let i = 0; i < 12; i++) {
@@ -123,7 +123,7 @@ test('the file is for its owner only, begins anew when it is full, and keeps som
   expect(readFileSync(path, 'utf8')).toMatch(/^11 x+\nmore\n$/);
 });
 
-test('a disk that takes nothing is told once, and the file says how much is missing', async () => {
+test('logs a write failure once and records the number of lost audit lines', async () => {
   const errors: unknown[] = [];
   const path = join(scratch, 'gone', 'audit.log');
   await expect(AuditFile.open({ path, logger: silentLogger })).rejects.toMatchObject({ code: 'BAD_INPUT' });

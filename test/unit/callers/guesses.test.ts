@@ -1,4 +1,4 @@
-// How many wrong secrets somebody may try.
+// Rate limiting of failed logins.
 import { expect, it } from 'vitest';
 import { LoginRateLimiter } from '../../../src/http/login-rate-limiter.js';
 
@@ -9,7 +9,7 @@ const tries = (guesses: LoginRateLimiter, name: string, nowMs: number, most = 10
   return taken;
 };
 
-it('ten in a minute for a name from an address, whatever else is tried from there', () => {
+it('allows ten attempts per minute for each name and address, even during a flood of other names', () => {
   const guesses = new LoginRateLimiter();
   expect(tries(guesses, 'ann', 0)).toBe(10);
   for (let i = 0; i < 20_000; i++) guesses.admits(`nobody-${i}`, HERE, 1);
@@ -18,7 +18,7 @@ it('ten in a minute for a name from an address, whatever else is tried from ther
   expect(tries(guesses, 'ann', 60_002)).toBe(10);
 });
 
-it('right ones are not counted, however many come from one address', () => {
+it('does not count successful logins against the limit', () => {
   const guesses = new LoginRateLimiter();
   expect(tries(guesses, 'ann', 0, 9)).toBe(9);
   for (let i = 0; i < 20_000; i++) {

@@ -35,8 +35,8 @@ function start() {
 const plain = () => new Socket();
 const encrypted = () => new TLSSocket(new Socket());
 
-describe('who still comes without TLS or credentials', () => {
-  it('is listed with what is missing, newest first', () => {
+describe('InsecureClientTracker', () => {
+  it('lists clients without TLS or credentials, newest first', () => {
     const { clients, come } = start();
     expect(come(plain(), ANONYMOUS_CALLER)).toBe(ANONYMOUS_CALLER);
     come(encrypted(), ANONYMOUS_CALLER, { ip: '10.0.0.8' });
@@ -52,7 +52,7 @@ describe('who still comes without TLS or credentials', () => {
     });
   });
 
-  it('is forgotten when it comes as it should, unless an old connection is still open', () => {
+  it('drops a client that connects securely once its insecure connections have closed', () => {
     const { clients, come } = start();
     const [first, second] = [plain(), plain()];
     come(first, ANONYMOUS_CALLER);
@@ -64,7 +64,7 @@ describe('who still comes without TLS or credentials', () => {
     expect(clients.list().total).toBe(0);
   });
 
-  it('is forgotten after a day, unless its connection lasts', () => {
+  it('drops a client after a day unless its connection is still open', () => {
     const { clients, come, pass } = start();
     const [gone, here] = [plain(), plain()];
     come(gone, ANONYMOUS_CALLER);
@@ -74,13 +74,13 @@ describe('who still comes without TLS or credentials', () => {
     expect(clients.list()).toMatchObject({ total: 1, clients: [{ what: 'GET /api/v1/scheduler' }] });
   });
 
-  it('is not who was refused', () => {
+  it('does not list rejected clients', () => {
     const { clients, come } = start();
     come(plain(), new AuthenticationFailure(reject('unauthenticated', 'no'), {}));
     expect(clients.list().total).toBe(0);
   });
 
-  it('fills no memory', () => {
+  it('tracks at most 10,000 clients and lists 100', () => {
     const { clients, come } = start();
     const socket = plain();
     for (let index = 0; index < 10_050; index += 1) come(socket, ANONYMOUS_CALLER, { path: `/files/${index}` });

@@ -1,4 +1,4 @@
-// Who a request comes from, by what it shows. Times are of a clock that the tests move.
+// Authentication of HTTP requests, with a fake clock.
 import type { IncomingMessage } from 'node:http';
 import { describe, expect, test } from 'vitest';
 import { isRejection, reject } from '../../../src/base/rejection.js';
@@ -43,7 +43,7 @@ class Door {
     });
   }
 
-  /** The principal, or status and challenge. */
+  /** Authenticates a request. Returns the principal, or the rejection code with its challenge or Retry-After header. */
   async ask(
     headers: Readonly<Record<string, string>>,
     { realm = 'readonly' as AuthenticatedRealm, from = '10.0.0.9', query = '' } = {},
@@ -65,7 +65,7 @@ const KNOWN_TOKENS = new Map([['mct_ann', { proof: 'token', principal: 'ann', le
 const basic = (pair: string) => ({ authorization: `Basic ${Buffer.from(pair).toString('base64')}` });
 const CHALLENGE = 'unauthenticated: Basic realm="mesos-master-readonly"';
 
-describe('a secret of --credentials', () => {
+describe('Basic authentication with --credentials', () => {
   test.each([
     ['the right one', basic('old:pw'), 'old'],
     ['a wrong one', basic('old:no'), CHALLENGE],
@@ -79,11 +79,11 @@ describe('a secret of --credentials', () => {
     ['nothing', {}, CHALLENGE],
     ['another scheme', { authorization: 'Digest x' }, CHALLENGE],
     ['a longer header than is looked at', basic(`old:pw${'x'.repeat(8000)}`), CHALLENGE],
-  ])('%s', async (_what, headers, expected) => {
+  ])('checks the secret: %s', async (_what, headers, expected) => {
     expect(await new Door().ask(headers)).toBe(expected);
   });
 
-  test('is not guessed: ten wrong ones a minute for a name and an address, then none is looked at', async () => {
+  test('rate-limits a name and address after ten failures in a minute', async () => {
     const door = new Door();
     for (let i = 0; i < 10; i++) expect(await door.ask(basic(`old:${i}`))).toBe(CHALLENGE);
     const wait = 'too-many: Retry-After 60';
@@ -91,25 +91,25 @@ describe('a secret of --credentials', () => {
     expect(await door.ask(basic('old:pw'))).toBe(wait);
     expect(await door.ask(basic('colon:a:b'))).toBe('colon');
     expect(await door.ask(basic('old:pw'), { from: '10.0.0.8' })).toBe('old');
-    // A token is no guess.
+    // Tokens are not rate-limited.
     expect(await door.ask({ authorization: 'Bearer mct_ann' })).toBe('ann');
     door.unixMs += 60_000;
     expect(await door.ask(basic('old:pw'))).toBe('old');
   });
 
-  test('may be used as often as one likes when it is right', async () => {
+  test('does not rate-limit a correct secret', async () => {
     const door = new Door();
     for (let i = 0; i < 50; i++) expect(await door.ask(basic('old:pw'))).toBe('old');
   });
 
-  test('of a name that nobody has is counted all the same', async () => {
+  test('rate-limits unknown names too', async () => {
     const door = new Door();
     for (let i = 0; i < 10; i++) await door.ask(basic(`ghost:${i}`));
     expect(await door.ask(basic('ghost:x'))).toBe('too-many: Retry-After 60');
   });
 });
 
-describe('a token', () => {
+describe('token authentication', () => {
   const wrong = 'Bearer realm="mesos-master-readonly", error="invalid_token", error_description="unknown \'token\'"';
   test.each([
     ['as Bearer', { authorization: 'Bearer mct_ann' }, 'ann'],
@@ -120,24 +120,24 @@ describe('a token', () => {
     ['a ticket in the place of a secret', basic('tim:eyJ'), 'tim'],
     ['a wrong one', { authorization: 'Bearer mct_x' }, `${CHALLENGE}, ${wrong}`],
     ['one of no known kind', { authorization: 'Bearer x' }, CHALLENGE],
-  ])('%s', async (_what, headers, expected) => {
+  ])('checks the token: %s', async (_what, headers, expected) => {
     expect(await new Door().ask(headers)).toBe(expected);
   });
 
-  test('is asked of scripts of pages, so that no browser opens a window', async () => {
+  test('sends a Bearer challenge to browser scripts, to avoid the login dialog', async () => {
     const bearer = 'unauthenticated: Bearer realm="mesos-master-readwrite"';
     expect(await new Door().ask({ 'sec-fetch-mode': 'cors' }, { realm: 'readwrite' })).toBe(bearer);
     expect(await new Door().ask({ 'sec-fetch-mode': 'same-origin' }, { realm: 'extension' })).toBe(bearer);
   });
 });
 
-test('an account makes no agent, a credential does', async () => {
+test('the agents realm accepts --credentials but rejects account tokens', async () => {
   const door = new Door();
   expect(await door.ask({ authorization: 'Bearer mct_ann' }, { realm: 'agents' })).toContain('unauthenticated');
   expect(await door.ask(basic('old:pw'), { realm: 'agents' })).toBe('old');
 });
 
-test('where nobody is asked nothing is looked at; where it only counts, wrong is nobody', async () => {
+test('mode "ignored" skips credentials, and mode "counted" treats wrong ones as anonymous', async () => {
   const ignoring = new Door({ modeOf: () => 'ignored' });
   const counting = new Door({ modeOf: () => 'counted' });
   for (const headers of [{}, basic('old:no'), basic('old:pw'), basic(':')])
@@ -147,13 +147,13 @@ test('where nobody is asked nothing is looked at; where it only counts, wrong is
   expect(await counting.ask({ authorization: 'Bearer mct_x' })).toBe('nobody, by none');
 });
 
-describe('a file of credentials', () => {
+describe('parseCredentials', () => {
   const old = [{ principal: 'old', secret: 'pw' }];
   test.each([
     ['JSON', '{"credentials": [{"principal": "old", "secret": "pw"}]}', old],
     ['lines', 'old pw\n', old],
     ['lines as Windows writes them, with room', '\r\n  old \t pw  \r\n\r\n', old],
-  ])('%s', (_what, text, expected) => {
+  ])('parses %s', (_what, text, expected) => {
     expect(parseCredentials(text)).toEqual(expected);
   });
 
@@ -166,7 +166,7 @@ describe('a file of credentials', () => {
     ['other JSON', '{"credentials": "secretword"}', 'it is not as expected: '],
     ['no secret', '{"credentials": [{"principal": "old"}]}', '"old" has no secret'],
     ['no principal', '{"credentials": [{"principal": "", "secret": "secretword"}]}', 'a principal must not be empty'],
-  ])('%s: says what is wrong, and no secret', (_what, text, expected) => {
+  ])('reports an invalid file without revealing the secret: %s', (_what, text, expected) => {
     const found = parseCredentials(text);
     expect(isRejection(found) && found.message).toContain(expected);
     expect(isRejection(found) && found.message).not.toContain('secretword');

@@ -1,4 +1,4 @@
-// Signing in from a browser, over accounts of the test.
+// Browser sign-in, against fake accounts.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { reject } from '../../../src/base/rejection.js';
 import { printWebUi } from '../../../src/cli/show/print-web-ui.js';
@@ -22,7 +22,7 @@ const PASSWORDS = new Map([
 ]);
 const callerOf = (principal: string, proof: Caller['proof']): Caller => ({ proof, principal, level: 'view' });
 
-/** Secrets are the names with an ending. */
+/** Fake accounts whose session cookie and key are the user name plus a suffix. */
 class FakeAccounts implements Accounts {
   readonly open = new Set<string>();
 
@@ -105,20 +105,20 @@ async function ask(path: string, headers: Readonly<Record<string, string>> = {},
 }
 const login = (body: object) => ask(`${API}/login`, {}, body);
 
-describe('signing in', () => {
-  test('gives a cookie that only this master gets, and a key for the page', async () => {
+describe('browser sign-in', () => {
+  test('returns a host-only session cookie and a session key', async () => {
     const { headers, status, text } = await login({ user: 'ann', password: 'correct horse' });
     expect([status, JSON.parse(text)]).toEqual([
       200,
       { key: 'ann-key', user: 'ann', level: 'view', expires_at: 43_200 },
     ]);
-    // Without TLS; with it:
+    // The first cookie is for plain HTTP, the second for TLS.
     expect(headers.get('set-cookie')).toBe('mesoctl=ann-cookie; Path=/; HttpOnly; SameSite=Strict');
     expect(sessionCookie('x', true)).toBe('__Host-mesoctl=x; Path=/; Secure; HttpOnly; SameSite=Strict');
     expect(headers.get('cache-control')).toBe('no-store');
   });
 
-  test('counts with both, for pages of this master', async () => {
+  test('accepts a session only with cookie and key, from the same origin, until logout', async () => {
     await login({ token: 'mct_ann' });
     const cookie = 'other=1; __Host-mesoctl=ann-cookie';
     const both = { cookie, 'mesoctl-key': 'ann-key' };
@@ -135,7 +135,7 @@ describe('signing in', () => {
     expect((await ask('/state', both)).status).toBe(401);
   });
 
-  test('is refused after ten wrong passwords in a minute, for that name alone', async () => {
+  test('rate-limits only the affected name after ten wrong passwords in a minute', async () => {
     for (let left = 9; left >= 0; left--) {
       const { status, text } = await login({ user: 'ann', password: 'guess' });
       const more = left > 4 ? '' : ` ${left === 1 ? '1 try is left' : `${left} tries are left`}, then wait a minute.`;
@@ -148,7 +148,7 @@ describe('signing in', () => {
     expect((await login({ user: 'ann', password: 'correct horse' })).status).toBe(200);
   });
 
-  test('does not count what nobody had the time to look at', async () => {
+  test('does not count attempts that fail because the server is busy', async () => {
     for (let i = 0; i < 12; i++) expect((await login({ user: 'vic', password: 'busy' })).status).toBe(503);
     expect((await login({ user: 'vic', password: 'battery staple' })).status).toBe(200);
   });
@@ -157,15 +157,15 @@ describe('signing in', () => {
     ['nothing', {}],
     ['no password', { user: 'ann' }],
     ['numbers', { user: 1, password: 2 }],
-  ])('%s is 400', async (_what, body) => {
+  ])('returns 400 for a malformed login: %s', async (_what, body) => {
     expect((await login(body)).status).toBe(400);
   });
 });
 
-describe('a pass', () => {
+describe('one-time tokens', () => {
   const bearer = { authorization: 'Bearer mct_ann' };
 
-  test('stands in an address once, for half a minute', async () => {
+  test('accepts a pass in the URL once, within 30 seconds', async () => {
     const give = async () => JSON.parse((await ask(`${API}/pass`, bearer, {})).text) as { readonly pass: string };
     expect((await ask(`${API}/pass`, {}, {})).status).toBe(401);
     const { pass } = await give();
@@ -176,7 +176,7 @@ describe('a pass', () => {
     expect((await ask(`/state?pass=${late.pass}`)).status).toBe(401);
   });
 
-  test('is what `mesoctl ui` prints an address with', async () => {
+  test('`mesoctl ui` prints a URL with a valid sign-in code', async () => {
     const access = { authorization: () => 'Bearer mct_ann' };
     const client = new OperatorClient({ masters: url.slice('http://'.length), access });
     const console = new FakeConsole();
@@ -192,7 +192,7 @@ describe('a pass', () => {
     stranger.close();
   });
 
-  test('of a command signs a browser in, once', async () => {
+  test('accepts a sign-in code once, and not as a pass', async () => {
     const { code } = JSON.parse((await ask(`${API}/code`, bearer, {})).text) as { readonly code: string };
     expect((await ask(`/state?pass=${code}`)).status).toBe(401);
     expect((await login({ code })).status).toBe(200);

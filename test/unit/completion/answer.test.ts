@@ -1,4 +1,4 @@
-/** Answers as the scripts of the shells read them. */
+/** The output format that the shell completion scripts parse. */
 import { describe, expect, it } from 'vitest';
 import { formatBashCompletions, formatCompletions } from '../../../src/cli/completion/format-candidates.js';
 
@@ -10,7 +10,7 @@ const LINE = { kept: '', quote: '' } as const;
 const INSERT = { isListing: false, columns: 80 };
 
 describe('formatCompletions', () => {
-  it('says what to do with the lines that follow', () => {
+  it('starts with a directive for the shell script', () => {
     expect(formatCompletions(named('kill', 'list'))).toBe('words\nkill\tabout kil\nlist\tabout lis\n');
     expect(formatCompletions(named('--color=', '--master='))).toMatch(/^open\n/);
     expect(formatCompletions({ candidates: [], files: true })).toBe('files\n');
@@ -24,14 +24,14 @@ describe('formatCompletions', () => {
     expect(formatCompletions(described)).toBe('words\nweb\tx ]0;title y z\n');
   });
 
-  it('is bounded', () => {
+  it('returns at most 200 candidates', () => {
     const many = named(...Array.from({ length: 1000 }, (_, i) => `task-${i}`));
     expect(formatCompletions(many).split('\n').length).toBe(202);
   });
 });
 
 describe('formatBashCompletions', () => {
-  it('quotes what bash inserts, without what it keeps', () => {
+  it('quotes candidates and omits the prefix that bash retains', () => {
     expect(formatBashCompletions(named('a b', '$(x)'), LINE, INSERT)).toBe('words\na\\ b\n\\$\\(x\\)\n');
     expect(formatBashCompletions(named('--output=wide'), { kept: '--output=', quote: '' }, INSERT)).toBe(
       'words\nwide\n',
@@ -40,7 +40,7 @@ describe('formatBashCompletions', () => {
     expect(formatBashCompletions(named('a!b', 'a"', 'a$b'), { kept: '', quote: '"' }, INSERT)).toBe('words\na\\$b\n');
   });
 
-  it('lists with descriptions, one on a line of the terminal', () => {
+  it('lists one candidate per terminal line, with its description', () => {
     const [directive, ...lines] = formatBashCompletions(named('kill', 'a b'), LINE, {
       isListing: true,
       columns: 40,
@@ -50,7 +50,7 @@ describe('formatBashCompletions', () => {
     for (const line of lines.slice(0, -1)) expect(line.length).toBeGreaterThan(20);
   });
 
-  it('never lists a single name: bash may insert it', () => {
+  it('omits the description of a single candidate, because bash may insert it', () => {
     expect(formatBashCompletions(named('kill'), LINE, { isListing: true, columns: 40 })).toBe('words\nkill\n');
   });
 });

@@ -1,4 +1,4 @@
-/** Lines as bash hands them over, and words as bash reads them. */
+/** Parsing of bash command lines, and quoting of words for bash. */
 import { spawnSync } from 'node:child_process';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -21,7 +21,7 @@ describe('readBashLine', () => {
     ["m 'a\\", ['m'], 'a\\', '', "'"],
     ['m "a\\"b\\c', ['m'], 'a"b\\c', '', '"'],
     ['m $(touch x', ['m', '$(touch'], 'x', '', ''],
-  ])('%s', (line, words, current, kept, quote) => {
+  ])('parses %s', (line, words, current, kept, quote) => {
     expect(readBashLine(line, BREAKS)).toEqual({ words, current, kept, quote });
   });
 });
@@ -38,7 +38,7 @@ describe('quoteForBash', () => {
     );
   });
 
-  it('is one word for bash, with the same letters', () => {
+  it('produces a single word that bash reads back unchanged', () => {
     const values = [
       'a b',
       "it's",

@@ -1,4 +1,4 @@
-/** What may stand at the cursor, from words and a small set of commands. */
+/** Completion candidates for a command line, using a small command tree. */
 import { describe, expect, it } from 'vitest';
 import { type CommandMetadata, type CommandTree, complete } from '../../../src/cli/completion/complete.js';
 
@@ -73,7 +73,7 @@ const TREE: CommandTree = {
   topics: { task: { description: 'Tasks: what runs on agents.' } },
 };
 
-/** `mesoctl ` and this line, the cursor at its end. */
+/** Completes `mesoctl <line>` with the cursor at the end. */
 function at(line: string) {
   const words = line.split(' ');
   return complete(TREE, words.slice(0, -1), words.at(-1) ?? '');
@@ -81,7 +81,7 @@ function at(line: string) {
 const values = (line: string) => at(line).candidates.map(({ value }) => value);
 
 describe('complete', () => {
-  it('nouns, then single commands, with what they are', () => {
+  it('offers topics and commands with descriptions', () => {
     expect(at('').candidates).toEqual([
       { value: 'completion', description: '' },
       { value: 'master', description: '' },
@@ -106,7 +106,7 @@ describe('complete', () => {
     ['completion f', ['fish']],
     ['completion fish ', []],
     ['why ', ['task', 'role']],
-  ])('words: "%s"', (line, expected) => {
+  ])('completes commands and arguments in "%s"', (line, expected) => {
     expect(values(line)).toEqual(expected);
   });
 
@@ -119,7 +119,7 @@ describe('complete', () => {
     ['master start --no', ['--no-insecure']],
     ['ps --co', ['--columns']],
     ['task ls --co', ['--columns']],
-  ])('flags: "%s"', (line, expected) => {
+  ])('completes flags in "%s"', (line, expected) => {
     expect(values(line)).toEqual(expected);
   });
 
@@ -142,7 +142,7 @@ describe('complete', () => {
     ['task list --sort=-', ['--sort=-id', '--sort=-mem', '--sort=-since']],
     ['task list --filter s', ['since=']],
     ['task list --columns=id,', ['--columns=id,id', '--columns=id,name', '--columns=id,state']],
-  ])('values: "%s"', (line, expected) => {
+  ])('completes flag values in "%s"', (line, expected) => {
     expect(values(line)).toEqual(expected);
     expect(at(line).files).toBe(false);
   });
@@ -157,24 +157,24 @@ describe('complete', () => {
     ['task get web a b', { kind: 'SANDBOX_PATHS', reference: 'b', head: '', task: 'web' }],
     ['task get -c pr', { kind: 'CONTEXTS', reference: 'pr', head: '' }],
     ['master start --roles a,b', { kind: 'ROLES', reference: 'b', head: 'a,' }],
-  ])('what the cluster knows: "%s"', (line, live) => {
+  ])('requests a live name lookup for "%s"', (line, live) => {
     expect(at(line)).toEqual({ candidates: [], files: false, live });
   });
 
-  it('asks the masters of the line', () => {
+  it('uses the master or context given on the command line', () => {
     expect(at('--master m1:5050 task kill w').master).toBe('m1:5050');
     expect(at('task kill --master=m2 w').master).toBe('m2');
     expect(at('task kill w').master).toBeUndefined();
     expect(at('task get -c prod w').context).toBe('prod');
   });
 
-  it('asks for what the word before says', () => {
+  it('takes the kind of lookup from the previous argument', () => {
     expect(at('why task we').live).toEqual({ kind: 'TASKS', reference: 'we', head: '' });
     expect(at('why role ').live).toEqual({ kind: 'ROLES', reference: '', head: '' });
     expect(at('why role eng ')).toEqual({ candidates: [], files: false });
   });
 
-  it('offers files for files, and for what belongs to the task', () => {
+  it('offers files for file flags and after --', () => {
     expect(at('master start --config ').files).toBe(true);
     expect(at('master start --config=x').files).toBe(true);
     expect(at('task launch -- sh ')).toEqual({ candidates: [], files: true });

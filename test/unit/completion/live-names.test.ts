@@ -1,4 +1,4 @@
-/** Names of the cluster: asked once in five seconds, none when nobody answers. */
+/** Completion of names from the cluster. Results are cached for five seconds, and are empty if no master responds. */
 import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -45,7 +45,7 @@ function names(reference: string, kind: ClusterNameQuery['kind'] = 'TASKS') {
 }
 
 describe('completeClusterNames', () => {
-  it('asks for what begins like the word, and says what it is', async () => {
+  it('queries by prefix and describes each match', async () => {
     expect(await names('web')).toEqual([
       { value: 'web.7f3a', description: 'RUNNING  we  node-17' },
       { value: 'web.90b1', description: 'RUNNING  we  node-17' },
@@ -63,7 +63,7 @@ describe('completeClusterNames', () => {
     expect(await names('-')).toEqual([]);
   });
 
-  it('asks again after five seconds only', async () => {
+  it('caches results for five seconds', async () => {
     await names('');
     now += 4999;
     expect((await names('db')).map(({ value }) => value)).toEqual(['db 1']);
@@ -73,7 +73,7 @@ describe('completeClusterNames', () => {
     expect(master.seen.length).toBe(2);
   });
 
-  it('asks again where the answer was not whole', async () => {
+  it('queries again for a longer prefix if the cached result was truncated', async () => {
     total = 5000;
     await names('');
     await names('web');
@@ -82,7 +82,7 @@ describe('completeClusterNames', () => {
     expect(master.seen.length).toBe(2);
   });
 
-  it('keeps nothing of one cluster or kind for another', async () => {
+  it('caches each kind of name in its own private file', async () => {
     await names('', 'TASKS');
     await names('', 'ROLES');
     expect(master.seen.length).toBe(2);
@@ -91,7 +91,7 @@ describe('completeClusterNames', () => {
     for (const file of files) expect(statSync(join(home, 'mesoctl/completion', file)).mode & 0o077).toBe(0);
   });
 
-  it('offers short ids, and names where a name was begun', async () => {
+  it('offers short agent ids, or hostnames or full ids if the prefix matches those', async () => {
     matches = ['S1', 'S2'].map((end, i) => ({
       agent: { agent_id: { value: `${GENERATION}-${end}` }, state: 'ACTIVE', hostname: `node-0${i + 1}` },
     }));
@@ -101,7 +101,7 @@ describe('completeClusterNames', () => {
     expect(master.seen.length).toBe(1);
   });
 
-  it('offers masters by name, whoever leads', async () => {
+  it('offers master names without needing a leader', async () => {
     const masters = await FakeMasters.start();
     try {
       const { name, raft_address } = memberOf('m1');
@@ -137,7 +137,7 @@ describe('completeClusterNames', () => {
     expect((await names('m', 'MACHINES')).map(({ value }) => value)).toEqual(['m1', 'mars']);
   });
 
-  it('has none when nobody answers in time, and when nobody is there', async () => {
+  it('returns nothing on a timeout, or for an unreachable or invalid address', async () => {
     master.handler = () => undefined;
     const surroundings = { env: { XDG_CACHE_HOME: home }, nowUnixMs: () => now };
     const question = { kind: 'TASKS', reference: '', masters: master.address } as const;
@@ -146,7 +146,7 @@ describe('completeClusterNames', () => {
       expect(await completeClusterNames({ ...question, masters }, { ...surroundings, timeoutMs: 5000 })).toEqual([]);
   });
 
-  it('does without a cache that cannot be read or written', async () => {
+  it('works with a corrupt or unwritable cache', async () => {
     await names('');
     const [file = ''] = readdirSync(join(home, 'mesoctl/completion'));
     writeFileSync(join(home, 'mesoctl/completion', file), 'not JSON');

@@ -1,4 +1,4 @@
-// Variables that are meant as flags, and do nothing or something else.
+// Warnings about environment variables that are misspelled or probably have an unintended value.
 import { expect, test } from 'vitest';
 import { loadAgentConfig, loadMasterConfig } from '../../../src/daemon/config/load-config.js';
 
@@ -10,12 +10,12 @@ test.each([
   ['MESOS_WORKDIR', 'MESOS_WORK_DIR'],
   ['MESOS_hostname', 'MESOS_HOSTNAME'],
   ['mesos_ip', 'MESOS_IP'],
-])('%s is told to be no %s', (typed, meant) => {
+])('warns about %s and suggests %s', (typed, meant) => {
   for (const warningsOf of [ofMaster, ofAgent])
     expect(warningsOf({ [typed]: '1' })).toEqual([`${typed} does nothing: is ${meant} meant?`]);
 });
 
-test('variables of the other daemon, of tasks and of Mesos alone are not taken for misspellings', () => {
+test('does not report variables of the other daemon, of tasks or of Mesos as misspellings', () => {
   const names = ['SANDBOX', 'DIRECTORY', 'SLAVE_ID', 'SLAVE_PID', 'TASK_ID', 'CONTAINER_IP', 'CHECKPOINT', 'LOG_DIR'];
   const near = ['HOME', 'HOST', 'IP6', 'CREDENTIAL', 'AUTHENTICATEE'];
   const env = Object.fromEntries([...names, ...near].map((name) => [`MESOS_${name}`, '1']));
@@ -28,7 +28,7 @@ test('variables of the other daemon, of tasks and of Mesos alone are not taken f
   );
 });
 
-test('a comment behind a path is told to be a part of it', () => {
+test('warns that a trailing comment becomes part of a path', () => {
   expect(ofMaster({ MESOS_AUDIT_LOG: '/var/log/audit.log # who did what' })).toEqual([
     expect.stringMatching(/^MESOS_AUDIT_LOG is .*a comment needs a line of its own$/),
   ]);

@@ -38,7 +38,7 @@ function errorOf(run: () => unknown): MesoError {
 }
 
 describe('defaults', () => {
-  it('of a master are those of Mesos', () => {
+  it('match Mesos for a master', () => {
     const { config, warnings } = master();
     expect(warnings).toEqual([]);
     expect(config).toMatchObject({
@@ -71,7 +71,7 @@ describe('defaults', () => {
     });
   });
 
-  it('of an agent are those of Mesos', () => {
+  it('match Mesos for an agent', () => {
     expect(agent().config).toMatchObject({
       masters: ['m1:5050'],
       port: 5051,
@@ -99,7 +99,7 @@ describe('defaults', () => {
     });
   });
 
-  it('of the work directory need no root', () => {
+  it('put the work directory under XDG_STATE_HOME unless running as root', () => {
     const { workDir } = master({ env: { XDG_STATE_HOME: '/state' } }).config;
     expect(workDir).toBe(process.geteuid?.() === 0 ? '/var/lib/mesoctl/master' : '/state/mesoctl/master');
   });
@@ -121,7 +121,7 @@ describe('precedence', () => {
     expect(config.maxCompletedFrameworks).toBe(50);
   });
 
-  it('takes old names and those of libprocess', () => {
+  it('accepts deprecated and libprocess variables, and prefers current names', () => {
     const { config } = master({ env: { MESOS_SLAVE_PING_TIMEOUT: '20secs', LIBPROCESS_PORT: '1234' } });
     expect(config).toMatchObject({ agentPingTimeoutMs: 20_000, port: 1234 });
     expect(
@@ -130,14 +130,14 @@ describe('precedence', () => {
     ).toBe(2000);
   });
 
-  it('counts an empty variable as absent', () => {
+  it('ignores an empty variable and strips a trailing carriage return', () => {
     expect(master({ env: { MESOS_PORT: '' } }).config.port).toBe(5050);
     const crlf = agent({ env: { MESOS_HOSTNAME: 'node-19\r', MESOS_PORT: '25061\r' } });
     expect(crlf.config).toMatchObject({ hostname: 'node-19', port: 25061 });
     expect(agent({ flags: { master: 'm1', hostname: 'node-19\r' } }).config.hostname).toBe('node-19');
   });
 
-  it('reports what is in force, under the names of Mesos', () => {
+  it('reports effective values under their Mesos names', () => {
     const { flags } = master({ flags: { 'work-dir': '/w', cluster: 'lab', insecure: true } }).config;
     expect(flags).toMatchObject({ work_dir: '/w', cluster: 'lab', insecure: 'true', agent_ping_timeout: '15secs' });
     expect(flags).not.toHaveProperty('offer_timeout');
@@ -154,7 +154,7 @@ describe('file:// values', () => {
     expect(agent({ env }).config.executorEnvironmentVariables).toEqual({ A: '1' });
   });
 
-  it('are read as editors and spreadsheets save them', () => {
+  it('may have a byte-order mark, CRLF or UTF-16, but not Latin-1', () => {
     const path = join(dir, 'value');
     const config = (text: string | Uint8Array, flag: string) => {
       writeFileSync(path, text);
@@ -177,11 +177,11 @@ describe('file:// values', () => {
     expect(master({ flags: { roles: `file://${path}` } }).config.roles).toEqual(['web', 'db']);
   });
 
-  it('of a path are the path', () => {
+  it('are used as the path itself for a path flag', () => {
     expect(master({ flags: { whitelist: 'file:///etc/hosts' } }).config.whitelist).toBe('/etc/hosts');
   });
 
-  it('that cannot be read are an error that names flag and file', () => {
+  it('fail with an error naming the flag and file if unreadable', () => {
     const error = errorOf(() => master({ flags: { weights: `file://${dir}/none` } }));
     expect(error.code).toBe('BAD_INPUT');
     expect(error.details).toMatchObject({ flag: 'weights' });
@@ -189,10 +189,10 @@ describe('file:// values', () => {
   });
 });
 
-describe('flags about images', () => {
+describe('image flags', () => {
   const config = (flags: Readonly<Record<string, string>>) => agent({ flags: { master: 'm:1', ...flags } }).config;
 
-  it('are read as Mesos writes them', () => {
+  it('accept the Mesos formats', () => {
     const interval = '{"image_disk_watch_interval": {"nanoseconds": 60000000000}, "excluded_images": ["a:1"]}';
     expect(config({ 'image-gc-config': interval }).imageCollection).toEqual({
       headroom: 0.1,
@@ -202,7 +202,7 @@ describe('flags about images', () => {
     expect(config({ 'docker-registry': 'file:///srv/images' }).dockerRegistry).toBe('/srv/images');
   });
 
-  it('show no credentials', () => {
+  it('hide registry credentials in reported flags and errors', () => {
     const secret = '{"auths": {"r": {"auth": "c2VjcmV0"}}}';
     const { dockerConfig, flags } = config({ 'docker-config': secret });
     expect(dockerConfig).toBe(secret);
@@ -225,7 +225,7 @@ describe('flags about images', () => {
 });
 
 describe('validation', () => {
-  it('takes a share as a part or a percentage', () => {
+  it('accepts a ratio as a fraction or a percentage', () => {
     const shareOf = (share: string) =>
       agent({ flags: { master: 'm:1', 'gc-disk-headroom': share } }).config.gcDiskHeadroom;
     expect(['0.25', '25%', '25 %'].map(shareOf)).toEqual([0.25, 0.25, 0.25]);
@@ -285,7 +285,7 @@ describe('validation', () => {
     ['max-log-size', '10'],
     ['master', 'zk://zk1:2181/mesos'],
     ['master', 'a b'],
-  ])('refuses --%s "%s" of an agent', (name, value) => {
+  ])('rejects the agent flag --%s "%s"', (name, value) => {
     const error = errorOf(() => agent({ flags: { master: 'm:1', [name]: value } }));
     expect(error.code).toBe('BAD_INPUT');
     expect(error.details).toMatchObject({ flag: name });
@@ -314,7 +314,7 @@ describe('validation', () => {
     ['attributes', '"rack:b2"', { attributes: 'rack:b2' }],
     ['hostname', '"node-19"', { hostname: 'node-19' }],
     ['work-dir', 'file://localhost/srv/agent', { workDir: '/srv/agent' }],
-  ])('takes off quotes that no shell took off: --%s %s', (name, value, expected) => {
+  ])('strips literal quotes or a file:// prefix: --%s %s', (name, value, expected) => {
     const variable = `MESOS_${name.replaceAll('-', '_').toUpperCase()}`;
     expect(agent({ flags: { master: 'm:1', [name]: value } }).config).toMatchObject(expected);
     expect(agent({ env: { MESOS_MASTER: 'm:1', [variable]: value } }).config).toMatchObject(expected);
@@ -325,14 +325,14 @@ describe('validation', () => {
     ['weights', 'a=1,a=2', 'role a is named twice, and the last weight counts'],
     ['roles', 'a;b', 'commas'],
     ['domain', '{"region":{"name":"eu"},"zone":{"name":"a"}}', 'no "fault_domain"'],
-  ])('takes what it always took and means something else, and says so: --%s %s', (name, value, why) => {
+  ])('accepts a probably unintended value with a warning: --%s %s', (name, value, why) => {
     expect(master({ flags: { [name]: value } }).warnings).toEqual([expect.stringContaining(why)]);
   });
 
   it.each([
     ['{"port": 1,\n "port": 5052}', 'line 2: "port" is there twice, and the last counts'],
     ['{"raft_port": 7, "port": 5052, "slave_ping_timeout": "1secs", "agent_ping_timeout": "2secs"}', 'same flag'],
-  ])('says which of two counts in a configuration file: %j', (text, why) => {
+  ])('warns about duplicate keys in a configuration file: %j', (text, why) => {
     const path = join(dir, 'flags.json');
     writeFileSync(path, text);
     const { config, warnings } = master({ configFile: path });
@@ -340,7 +340,7 @@ describe('validation', () => {
     expect(warnings).toEqual([expect.stringContaining(why)]);
   });
 
-  it('judges what a file says, not its name', () => {
+  it('bases warnings on the contents of a file:// value', () => {
     const path = join(dir, 'domain.json');
     writeFileSync(path, '{"fault_domain": {"region": {"name": "eu"}, "zone": {"name": "a"}}}');
     expect(master({ flags: { domain: `file://${path}` } }).warnings).toEqual([]);
@@ -348,7 +348,7 @@ describe('validation', () => {
     expect(master({ flags: { domain: `file://${path}` } }).warnings).toHaveLength(1);
   });
 
-  it('warns of what is legal and hardly meant', () => {
+  it('warns about suspicious hostnames and attributes', () => {
     const warnings = (flags: Readonly<Record<string, string>>) =>
       agent({ flags: { master: 'm:1', ...flags } }).warnings;
     for (const hostname of ['node 19', 'node-19:5051', 'http://node-19', 'node-19,'])
@@ -367,13 +367,13 @@ describe('validation', () => {
     ["{'port': 5052}", 'line 1: JSON has double quotes only'],
     ['{"port" 5052}', 'line 1: unexpected "5"'],
     [' \n', 'it is empty'],
-  ])('says where a configuration file is wrong: %j', (text, why) => {
+  ])('reports the line and cause of a syntax error in a configuration file: %j', (text, why) => {
     const path = join(dir, 'flags.json');
     writeFileSync(path, text);
     expect(errorOf(() => master({ configFile: path })).message).toContain(why);
   });
 
-  it('reads lists of a configuration file', () => {
+  it('accepts JSON arrays for list flags in a configuration file', () => {
     const path = join(dir, 'flags.json');
     writeFileSync(path, '{"roles": ["eng", "ops"], "peers": ["m1=a:1", "m2=b:1"], "name": "m1"}');
     expect(master({ configFile: path }).config).toMatchObject({
@@ -386,12 +386,12 @@ describe('validation', () => {
     expect(String(Resources.parse(resources ?? ''))).toBe('cpus:4; mem:10');
   });
 
-  it('shows nobody the join token', () => {
+  it('redacts the join token in reported flags', () => {
     const { flags, token } = agent({ flags: { master: 'm:1', token: 'mcj_secret' } }).config;
     expect([token, flags.token]).toEqual(['mcj_secret', 'mcj_...']);
   });
 
-  it('warns of a short re-registration timeout and takes it', () => {
+  it('accepts a short re-registration timeout with a warning', () => {
     const { config, warnings } = master({ flags: { 'agent-reregister-timeout': '1secs' } });
     expect(config.agentReregisterTimeoutMs).toBe(1000);
     expect(warnings).toHaveLength(1);
@@ -399,7 +399,7 @@ describe('validation', () => {
     expect(master({ flags: { 'agent-reregister-timeout': '10mins' } }).warnings).toEqual([]);
   });
 
-  it('takes capabilities as people and as Mesos write them', () => {
+  it('parses and validates capabilities given as a list or as Mesos JSON', () => {
     const read = (value: string) =>
       agent({ flags: { master: 'm1', 'bounding-capabilities': value } }).config.boundingCapabilities;
     expect(read('net_raw, CAP_KILL')).toEqual(['NET_RAW', 'KILL']);
@@ -411,7 +411,7 @@ describe('validation', () => {
     expect(errorOf(() => agent({ flags })).message).toMatch(/--effective-capabilities has CHOWN/);
   });
 
-  it('warns of what no isolator heeds', () => {
+  it('warns about flags whose isolator is not enabled', () => {
     const warnings = (isolation: string) =>
       agent({
         flags: {
@@ -433,7 +433,7 @@ describe('validation', () => {
     expect(allowing('auto,linux/devices')).toEqual([]);
   });
 
-  it('asks an agent for its masters', () => {
+  it('requires a master address for an agent', () => {
     const error = errorOf(() => loadAgentConfig({ flags: {}, env: {} }));
     expect(error.code).toBe('BAD_INPUT');
     expect(error.suggestions.join()).toContain('mesoctl agent join');
@@ -445,7 +445,7 @@ describe('validation', () => {
     [{ 'qos-controller': 'org_apache_mesos_LoadQoSController' }, '--qos-load5-threshold'],
     [{ 'oversubscribed-resources': 'cpus(eng):4' }, undefined],
     [{ 'resource-estimator': 'guess' }, undefined],
-  ])('asks an agent that lends for what %o leaves open', (given, suggested) => {
+  ])('rejects incomplete or invalid oversubscription flags: %o', (given, suggested) => {
     const error = errorOf(() => agent({ flags: { master: 'm1:5050', ...given } }));
     expect(error.code).toBe('BAD_INPUT');
     if (suggested !== undefined) expect(error.suggestions.join()).toContain(suggested);
@@ -476,15 +476,15 @@ describe('validation', () => {
 describe.each([
   ['master', MASTER_FLAGS as FlagTable],
   ['agent', AGENT_FLAGS as FlagTable],
-])('the table of the %s', (_, table) => {
-  it('has no name, alias or variable twice', () => {
+])('the %s flag table', (_, table) => {
+  it('has no duplicate names, aliases or variables', () => {
     const names = Object.values(table).flatMap(({ spec }) => [spec.name, ...(spec.aliases ?? [])]);
     expect(new Set(names).size).toBe(names.length);
     const variables = Object.values(table).flatMap(({ spec }) => environmentNamesOf(spec));
     expect(new Set(variables).size).toBe(variables.length);
   });
 
-  it('names things as Mesos does and says what they are', () => {
+  it('gives each flag a well-formed name, a summary and its allowed values', () => {
     for (const { spec } of Object.values(table)) {
       expect(spec.name).toMatch(/^[a-z][a-z0-9]*(-[a-z0-9]+)*$/);
       expect(mesosNameOf(spec.name)).toMatch(/^[a-z0-9_]+$/);

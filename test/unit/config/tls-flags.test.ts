@@ -1,4 +1,4 @@
-// Mesos' variables for TLS, and what of them is refused.
+// Parsing and validation of Mesos' TLS environment variables.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ const keyFile = write('own.key', key);
 
 const master = (env: Record<string, string>) => loadMasterConfig({ flags: {}, env }).config;
 
-it('reads the variables of Mesos, newer names before older ones', () => {
+it('reads Mesos TLS variables, preferring LIBPROCESS_SSL_* to SSL_*', () => {
   const config = master({
     LIBPROCESS_SSL_ENABLED: 'true',
     LIBPROCESS_SSL_CERT_FILE: certFile,
@@ -36,11 +36,11 @@ it('reads the variables of Mesos, newer names before older ones', () => {
   expect(securePortOf(tls)?.plain).toBe('taken');
 });
 
-it('takes SSL_CERT_FILE of OpenSSL for what it is', () => {
+it("ignores OpenSSL's SSL_CERT_FILE", () => {
   expect(master({ SSL_CERT_FILE: '/etc/ssl/certs/ca-certificates.crt' }).tlsCertFile).toBeUndefined();
 });
 
-it('speaks plain HTTP unless it is told otherwise', () => {
+it('serves plain HTTP unless TLS is configured', () => {
   expect(securePortOf(readOperatorTls(master({}), silentLogger))).toBeUndefined();
   const keys = ringOf(authority, 'master');
   expect(securePortOf(readOperatorTls(master({}), silentLogger), { keys, mode: 'required' })).toMatchObject({
@@ -69,7 +69,7 @@ it.each([
   ],
   [{ LIBPROCESS_SSL_CIPHERS: 'NONSENSE' }, /cipher/],
   [{ LIBPROCESS_SSL_CA_FILE: keyFile }, /no certificate in PEM/],
-])('refuses %o', (env, problem) => {
+])('rejects the TLS settings %o', (env, problem) => {
   expect(() => readOperatorTls(master(env as Record<string, string>), silentLogger)).toThrow(problem);
 });
 

@@ -8,7 +8,7 @@ import { parseAddresses } from '../../../src/net/address.js';
 
 const configOf = (zk: string | undefined, env = {}) => loadMasterConfig({ flags: { zk }, env }).config;
 
-/** All that somebody could be shown of the error. */
+/** Returns all user-visible text of the error that this `--zk` value causes. */
 function refusalOf(zk: string): string {
   try {
     configOf(zk);
@@ -19,11 +19,11 @@ function refusalOf(zk: string): string {
   throw new Error(`${zk} was taken`);
 }
 
-it('is off unless somebody says so', () => {
+it('--zk is unset by default', () => {
   expect(configOf(undefined)).toMatchObject({ zk: undefined, zkSessionTimeoutMs: 10_000 });
 });
 
-it('takes several servers, the usual port, and a password as it stands', () => {
+it('--zk accepts several servers, the default port and a literal password', () => {
   const { zk, flags } = configOf('zk://ann:p%40:s@s@zk1,[::1]:2182/lab/mesos/');
   expect(zk).toEqual({
     servers: [
@@ -37,7 +37,7 @@ it('takes several servers, the usual port, and a password as it stands', () => {
   expect(flags.zk).toBe(zk?.shown);
 });
 
-it('is read from the environment, and from a file', () => {
+it('--zk is read from the environment and from a file', () => {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const file = join(directory, 'zk');
@@ -64,13 +64,13 @@ it.each([
   ['zk://ann:hunter2@zk1/a/../mesos', 'an empty part'],
   ['zk://ann:hunter2@zk1/a\tb', 'a character that ZooKeeper refuses'],
   ['zk://ann:hunter2\uFFFD@zk1/mesos', 'not UTF-8'],
-])('refuses %j, and keeps the password', (zk, why) => {
+])('rejects --zk %j without revealing the password', (zk, why) => {
   expect(refusalOf(zk)).toMatch(/^BAD_INPUT --zk is /);
   expect(refusalOf(zk)).toContain(why);
   expect(refusalOf(zk)).not.toContain('hunter2');
 });
 
-it('keeps it, too, where the masters themselves belong', () => {
+it('rejects a ZooKeeper URL as a master address without revealing the password', () => {
   expect(JSON.stringify(parseAddresses('zk://ann:hunter2@zk1:2181/mesos'))).toMatch(
     /^(?!.*hunter2).*ZooKeeper address/,
   );

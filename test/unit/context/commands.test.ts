@@ -1,4 +1,4 @@
-/** Every command is known to change the cluster or not to: one that forgot to say so would slip through a read-only context. */
+/** Every command that modifies the cluster must declare it, or a read-only context would not block it. */
 import { Config } from '@oclif/core';
 import { expect, it } from 'vitest';
 import { projectRoot } from '../../harness/process.mjs';
@@ -7,11 +7,11 @@ const ONLY_LOOK = [
   /^(agent|app|framework|image|job|maintenance|master|offer|quota|role|security|store|task|token|user):(list|show|watch|logs|files|get)$/,
   /^(app:history|events|top|ui|why|simulate|master:snapshot:save|upgrade:check|whoami)$/,
 ];
-/** About this machine, whatever cluster commands are about. */
+/** Commands that act on the local machine instead of the selected cluster. */
 const OF_THIS_MACHINE =
   /^(agent:join|master:start|master:snapshot:restore|completion|dev|doctor|emulate|help|login|logout|proxy|security:(init|export)|context:\w+|migrate:\w+)$/;
 
-it('knows which commands change something', async () => {
+it('exactly the commands that modify the cluster declare `changes`', async () => {
   const { commands } = await Config.load(projectRoot);
   expect(commands.length).toBeGreaterThan(40);
   for (const command of commands) {

@@ -1,4 +1,4 @@
-/** Contexts in their file: what people write there, what commands change, and which cluster comes of it. */
+/** The contexts file: parsing, editing by commands, and cluster selection. */
 import { chmodSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -53,8 +53,8 @@ afterEach(() => rmSync(home, { recursive: true, force: true }));
 
 const m = (host: string) => ({ host, port: 5050 });
 
-describe('which cluster a command is about', () => {
-  it('is what is typed, then the environment, then the context in use, then this machine', async () => {
+describe('chooseCluster', () => {
+  it('prefers flags, then the environment, then the current context, then localhost', async () => {
     const at = async (flags: object, more: NodeJS.ProcessEnv = {}) => {
       const { context, masters, source } = await chooseCluster(flags, { ...env, ...more });
       return [source, context?.name, masters[0]?.host];
@@ -68,7 +68,7 @@ describe('which cluster a command is about', () => {
     expect(await at({})).toEqual(['default', undefined, '127.0.0.1']);
   });
 
-  it('is not guessed: two names of one rank, no such context, a file that cannot be read', async () => {
+  it('fails on conflicting selections, an unknown context or a malformed file', async () => {
     const failure = (flags: object, more: NodeJS.ProcessEnv = {}) => chooseCluster(flags, { ...env, ...more });
     await expect(failure({ master: 'x', context: 'lab' })).rejects.toMatchObject({ code: 'BAD_INPUT' });
     await expect(failure({}, { MESOCTL_MASTER: 'x', MESOCTL_CONTEXT: 'lab' })).rejects.toThrow('both name a cluster');
@@ -98,7 +98,7 @@ describe('which cluster a command is about', () => {
     await expect(chooseCluster({ context: 'lab' }, env)).rejects.toThrow(reason);
   });
 
-  it('is read from files as Windows and editors save them', async () => {
+  it('reads files with CRLF, a byte-order mark, UTF-16 or JSON', async () => {
     const utf16 = Buffer.concat([Buffer.from([0xff, 0xfe]), Buffer.from(FILE, 'utf16le')]);
     for (const bytes of [
       FILE.replaceAll('\n', '\r\n'),
@@ -112,8 +112,8 @@ describe('which cluster a command is about', () => {
   });
 });
 
-describe('changes', () => {
-  it('keep comments, and what is not ours', async () => {
+describe('edits to the contexts file', () => {
+  it('preserve comments and unknown keys', async () => {
     const console = new FakeConsole();
     await addContext({ ...ADD, use: true, readonly: true, color: 'blue' }, env, console);
     await addContext({ ...ADD, name: 'prod', masters: undefined, force: true, askName: false }, env, console);
@@ -136,7 +136,7 @@ later: [a, b]
     expect(statSync(path).mode & 0o777).toBe(0o600);
   });
 
-  it('begin a file for its owner alone, also where only comments are', async () => {
+  it('create a private file, and extend a file that has only comments', async () => {
     rmSync(join(home, 'mesoctl'), { recursive: true });
     await addContext(ADD, env, new FakeConsole());
     expect(readFileSync(path, 'utf8')).toBe('contexts:\n  new:\n    masters: [n1:5050]\n');
@@ -146,7 +146,7 @@ later: [a, b]
     expect(readFileSync(path, 'utf8')).toMatch(/^# mine\n+contexts:\n {2}new:/);
   });
 
-  it('go to the file that a link leads to', async () => {
+  it('are written to the target of a symlink', async () => {
     const real = join(home, 'dotfiles.yaml');
     writeFileSync(real, FILE);
     rmSync(path);
@@ -155,7 +155,7 @@ later: [a, b]
     expect(readFileSync(real, 'utf8')).toContain('current: prod # for now');
   });
 
-  it('begin again when an editor saves meanwhile', async () => {
+  it('are retried if the file changes concurrently', async () => {
     let rounds = 0;
     await changeConfig(path, (document) => {
       if (rounds++ === 0) writeFileSync(path, `${FILE}# saved meanwhile\n`);
@@ -165,7 +165,7 @@ later: [a, b]
     expect(readFileSync(path, 'utf8')).toMatch(/current: prod # for now\n[\s\S]*# saved meanwhile\n$/);
   });
 
-  it('refuse what would be a mistake, and leave the file alone', async () => {
+  it('reject invalid input and leave the file unchanged', async () => {
     const add = (more: Partial<AddContextOptions>) => addContext({ ...ADD, ...more }, env, new FakeConsole());
     await expect(add({ name: 'lab' })).rejects.toMatchObject({ code: 'REFUSED' });
     await expect(add({ masters: undefined })).rejects.toThrow('--master is missing');
@@ -177,24 +177,27 @@ later: [a, b]
     expect(readFileSync(path, 'utf8')).toBe(FILE);
   });
 
-  it('say when the environment wins', async () => {
+  it('warn if MESOCTL_MASTER overrides the selected context', async () => {
     const console = new FakeConsole();
     await switchContext('prod', { ...env, MESOCTL_MASTER: 'x' }, console);
     expect(console.stderr).toContain('unset MESOCTL_MASTER');
   });
 
-  it.skipIf(process.getuid?.() === 0)('say why a file cannot be written (needs another user than root)', async () => {
-    chmodSync(join(home, 'mesoctl'), 0o500);
-    try {
-      await expect(switchContext('prod', env, new FakeConsole())).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
-    } finally {
-      chmodSync(join(home, 'mesoctl'), 0o700);
-    }
-  });
+  it.skipIf(process.getuid?.() === 0)(
+    'fail with NOT_ALLOWED in a read-only directory (needs a non-root user)',
+    async () => {
+      chmodSync(join(home, 'mesoctl'), 0o500);
+      try {
+        await expect(switchContext('prod', env, new FakeConsole())).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
+      } finally {
+        chmodSync(join(home, 'mesoctl'), 0o700);
+      }
+    },
+  );
 });
 
-describe('what is shown', () => {
-  it('is all of them, with what is wrong', async () => {
+describe('context list and context show', () => {
+  it('lists all contexts and warns about invalid ones', async () => {
     writeFileSync(path, `${FILE.replace('later:', '  bad: {masters: []}\nlater:')}`);
     const console = new FakeConsole();
     await listContexts('table', env, console);
@@ -214,7 +217,7 @@ describe('what is shown', () => {
     expect(schemaErrors('context-list', JSON.parse(json.stdout))).toEqual([]);
   });
 
-  it('says where each value comes from', async () => {
+  it('shows the origin of each value', async () => {
     const console = new FakeConsole();
     const cluster = await chooseCluster({}, { ...env, MESOCTL_CONTEXT: 'audit' });
     await showContext(cluster, { form: 'table', origin: true }, env, console);
@@ -238,7 +241,7 @@ describe('what is shown', () => {
 });
 
 describe('a read-only context', () => {
-  it('refuses what changes something, unless a flag makes it look only', async () => {
+  it('blocks modifying commands, except in a supported dry run', async () => {
     const refuse = (flags: Record<string, string | boolean>) => refuseReadonly('unless --dry-run', flags, env);
     await expect(refuse({ context: 'audit' })).rejects.toMatchObject({ code: 'REFUSED' });
     await expect(refuseReadonly(true, { context: 'audit', 'dry-run': true }, env)).rejects.toThrow('read-only');

@@ -1,4 +1,4 @@
-/** One file and several who write it: some slow, some killed. */
+/** Concurrent rewrites of one file, including slow and killed writers. */
 import { chownSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -23,18 +23,18 @@ const leaveClaim = (name = 'count') => writeFileSync(join(directory, `.${name}.0
 it.each([
   ['wait for each other', LONG_MS],
   ['take each other for dead', 1],
-])('loses nothing of writers who %s', async (_, claimMs) => {
+])('loses no update when concurrent writers %s', async (_, claimMs) => {
   await Promise.all(Array.from({ length: 16 }, () => rewriteFile(path, oneMore, { claimMs, totalMs: LONG_MS })));
   expect([read(), readdirSync(directory)]).toEqual(['16', ['count']]);
 });
 
-it('removes the claim of one who was killed', async () => {
+it('removes the stale claim of a killed writer', async () => {
   leaveClaim();
   await rewriteFile(path, oneMore, { claimMs: 20, totalMs: LONG_MS });
   expect([read(), readdirSync(directory)]).toEqual(['1', ['count']]);
 });
 
-it('begins again when its own claim was removed', async () => {
+it('retries if its own claim was removed', async () => {
   let rounds = 0;
   await rewriteFile(path, () => {
     if (rounds++ === 0) for (const name of readdirSync(directory)) if (name !== 'count') rmSync(join(directory, name));
@@ -43,7 +43,7 @@ it('begins again when its own claim was removed', async () => {
   expect(read()).toBe('round 2');
 });
 
-it('waits for a claim until its deadline, and not for that of another file', async () => {
+it('times out waiting for a claim, and ignores claims on other files', async () => {
   const patience = { claimMs: LONG_MS, totalMs: 20 };
   leaveClaim('count.more');
   await rewriteFile(path, oneMore, patience);
@@ -52,7 +52,7 @@ it('waits for a claim until its deadline, and not for that of another file', asy
   expect(read()).toBe('1');
 });
 
-it('leaves nothing behind when there is no text', async () => {
+it('leaves the file unchanged and removes its claim if the callback throws', async () => {
   const refuse = () => {
     throw new Error('no');
   };
@@ -60,7 +60,7 @@ it('leaves nothing behind when there is no text', async () => {
   expect([read(), readdirSync(directory)]).toEqual(['0', ['count']]);
 });
 
-it.skipIf(process.getuid?.() !== 0)('leaves the file to its owner (needs root)', async () => {
+it.skipIf(process.getuid?.() !== 0)("preserves the file's owner (needs root)", async () => {
   chownSync(path, 54_321, 54_322);
   await rewriteFile(path, oneMore);
   expect(statSync(path)).toMatchObject({ uid: 54_321, gid: 54_322, mode: 0o100600 });

@@ -1,4 +1,7 @@
-/** What an engine is asked for, for what a task asks for. Flags of `docker run` are held against what Docker's own program makes of them. */
+/**
+ * Translation of a task's container into a Docker create request. `docker run` flags are compared with recordings of
+ * the Docker CLI.
+ */
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
@@ -19,7 +22,9 @@ const OPTIONS = { runtimeDir: '/run/agent', enableCfs: false, pidsLimit: 4096 };
 
 type Docker = Partial<mesos.ContainerInfo_DockerInfo>;
 
-/** [flags as on a command line, members], recorded from Docker 28.2.2: what `docker create` sends more for them than without. */
+/**
+ * Pairs of command-line flags and the fields that they add to a `docker create` request, recorded from Docker 28.2.2.
+ */
 const RECORDED: readonly (readonly [flags: readonly string[], members: object])[] = JSON.parse(
   readFileSync(new URL('../../fixtures/docker-run-flags.json', import.meta.url), 'utf8'),
 );
@@ -45,8 +50,8 @@ function specOf(docker: Docker = {}, more: Partial<mesos.ContainerInfo> = {}, sp
 
 const configOf = (...parts: Parameters<typeof specOf>) => containerConfig(specOf(...parts), OPTIONS);
 
-describe('a container of a Docker engine', () => {
-  test('is what the image runs by itself, on the network of the machine, within what the task may use', () => {
+describe('Docker container configuration', () => {
+  test("defaults to the image's command, host networking and the task's resource limits", () => {
     expect(configOf()).toEqual({
       Image: 'nginx',
       Env: ['MESOS_TASK_ID=web.1', 'MESOS_CONTAINER_NAME=mesos-c-1'],
@@ -68,14 +73,14 @@ describe('a container of a Docker engine', () => {
     });
   });
 
-  test('runs a program in place of the entry point, or gives that arguments', () => {
+  test('overrides the entrypoint with a program, or passes arguments to it', () => {
     const shell = configOf({}, {}, { program: '/bin/sh', argv: ['-c', 'exec x'] });
     expect(shell).toMatchObject({ Entrypoint: ['/bin/sh'], Cmd: ['-c', 'exec x'] });
     const given = configOf({}, {}, { argv: ['-v'] });
     expect([given.Entrypoint, given.Cmd]).toEqual([undefined, ['-v']]);
   });
 
-  test('has a terminal, or an input that ends', () => {
+  test('sets Tty for a terminal, and StdinOnce for plain input', () => {
     const terminal = { rows: 0, columns: 0 };
     expect(configOf({}, {}, { streams: { lasting: true, terminal } })).toMatchObject({
       Tty: true,
@@ -85,12 +90,12 @@ describe('a container of a Docker engine', () => {
     expect(configOf({}, {}, { streams: { lasting: true } })).toMatchObject({ Tty: false, StdinOnce: true });
   });
 
-  test('has a name that leads back to it', () => {
+  test('uses a container name that maps back to the container id', () => {
     expect(containerIdOf(`/${containerName('c-1')}`)).toBe('c-1');
     expect(containerIdOf('/web')).toBeUndefined();
   });
 
-  test('has the resource limits that it asks for', () => {
+  test('translates rlimits into Ulimits', () => {
     const rlimits: mesos.RLimitInfo_RLimit[] = [{ type: 'RLMT_NOFILE', soft: 10, hard: 20 }, { type: 'RLMT_CORE' }];
     expect(configOf({}, { rlimit_info: { rlimits } }).HostConfig.Ulimits).toEqual([
       { Name: 'nofile', Soft: 10, Hard: 20 },
@@ -100,23 +105,23 @@ describe('a container of a Docker engine', () => {
   });
 });
 
-describe('its network', () => {
+describe('Docker networking', () => {
   const mapping = { host_port: 31000, container_port: 80 };
 
-  test('is that of the machine, a bridge, none, or one with a name', () => {
+  test('selects bridge, none or a named network', () => {
     const modeOf = (...parts: Parameters<typeof specOf>) => configOf(...parts).HostConfig.NetworkMode;
     expect([modeOf({ network: 'BRIDGE' }), modeOf({ network: 'NONE' })]).toEqual(['bridge', 'none']);
     expect(modeOf({ network: 'USER' }, { network_infos: [{ name: 'web' }] })).toBe('web');
     expect(modeOf({ network: 'BRIDGE', parameters: [{ key: 'net', value: 'web' }] })).toBe('web');
   });
 
-  test('has names where an engine knows names', () => {
+  test('sets aliases only on user-defined networks', () => {
     const config = configOf({ network: 'USER' }, { network_infos: [{ name: 'web' }] }, { names: ['db', 'a b'] });
     expect(config.NetworkingConfig).toEqual({ EndpointsConfig: { web: { Aliases: ['db'] } } });
     expect(configOf({ network: 'BRIDGE' }, {}, { names: ['db'] }).NetworkingConfig).toBeUndefined();
   });
 
-  test('publishes ports, also those of the parameter', () => {
+  test('publishes port mappings and the ports of publish parameters', () => {
     const parameters = parametersOf(['publish=127.0.0.1:31001-31002:81-82/udp', 'publish=[::1]:31003:80']);
     const config = configOf({ network: 'BRIDGE', port_mappings: [mapping], parameters });
     expect(config.HostConfig.PortBindings).toEqual({
@@ -136,19 +141,19 @@ describe('its network', () => {
     ['one network', { parameters: parametersOf(['net=a', 'network=b']) }, {}],
     ['PORT_OF_MACHINE', { network: 'BRIDGE', parameters: parametersOf(['publish=80']) }, {}],
     ['as many', { network: 'BRIDGE', parameters: parametersOf(['publish=31000-31002:80-81']) }, {}],
-  ])('cannot be otherwise: %s', (why, docker, more) => {
+  ])('rejects invalid settings with an error mentioning %s', (why, docker, more) => {
     expect(() => configOf(docker, more)).toThrow(why);
   });
 });
 
-describe('its volumes', () => {
+describe('Docker volumes', () => {
   const volume = (container_path: string, more: Partial<mesos.Volume>): mesos.Volume => ({
     container_path,
     mode: 'RW',
     ...more,
   });
 
-  test('are paths of the machine, directories of the sandbox, and volumes of drivers', () => {
+  test('mount host paths, sandbox directories, driver volumes and secrets', () => {
     const options = { parameter: [{ key: 'size', value: '1' }] };
     const secret = volume('/key', { mode: 'RO', source: { type: 'SECRET', secret: { type: 'VALUE' } } });
     const volumes = [
@@ -182,7 +187,7 @@ describe('its volumes', () => {
     expect(directoriesToMake(spec).map(({ containerPath }) => containerPath)).toEqual(['disk', 'data', '/kept']);
   });
 
-  test('have names where the container names a driver', () => {
+  test('treat a relative host path as a volume name if volume_driver is set', () => {
     const volumes = [volume('/v', { host_path: 'orders' })];
     const spec = specOf({ volume_driver: 'rexray' }, { volumes });
     expect(containerConfig(spec, OPTIONS).HostConfig).toMatchObject({
@@ -192,19 +197,19 @@ describe('its volumes', () => {
     expect(directoriesToMake(spec)).toEqual([]);
   });
 
-  test('are no paths that an engine would cut', () => {
+  test('reject a host path that is missing or contains a colon or ".."', () => {
     expect(() => configOf({}, { volumes: [volume('/v', { host_path: '/a:b' })] })).toThrow('colon');
     expect(() => configOf({}, { volumes: [volume('/v', { host_path: '../x' })] })).toThrow("'..'");
     expect(() => configOf({}, { volumes: [volume('/v', {})] })).toThrow('nobody here brings');
   });
 });
 
-describe('a parameter', () => {
-  test.each(RECORDED)('%j is what docker run makes of it', (flags, members) => {
+describe('a Docker parameter', () => {
+  test.each(RECORDED)('%j is translated as by docker run', (flags, members) => {
     expect(withParameters({}, parametersOf(flags))).toEqual(members);
   });
 
-  test('adds to what the task has, or takes its place', () => {
+  test("extends or overrides the task's settings", () => {
     const parameters = parametersOf([
       'env=A=1',
       'label=a=b',
@@ -219,7 +224,7 @@ describe('a parameter', () => {
     expect(config.HostConfig).toMatchObject({ Privileged: true, LogConfig: { Config: { tag: 'x' } } });
   });
 
-  test('may say what is so anyway', () => {
+  test('is ignored if it restates the default behaviour', () => {
     expect(withParameters({}, parametersOf(['rm=true', 'restart=no', 'detach=true', 'pull=missing']))).toEqual({});
   });
 
@@ -245,7 +250,7 @@ describe('a parameter', () => {
     ['security-opt=seccomp=/x.json', 'JSON'],
     ['sysctl==1', 'NAME=VALUE'],
     ['ulimit=nofile', 'NAME=SOFT:HARD'],
-  ])('%s is refused by its name', (flag, why) => {
+  ])('%s is rejected with an error that names it', (flag, why) => {
     const [parameter] = parametersOf([flag]);
     const refusal = () => withParameters({}, [parameter ?? { key: '', value: '' }]);
     expect(refusal).toThrow(`container.docker.parameters.${parameter?.key}: `);
@@ -253,13 +258,13 @@ describe('a parameter', () => {
   });
 });
 
-describe('what it may use', () => {
+describe('Docker resource limits', () => {
   const size = (memMb: number, limits: ContainerSpec['limits'] = {}) => ({
     requests: { cpus: 1, memMb, diskMb: 0 },
     limits,
   });
 
-  test('is as for other containers', () => {
+  test('derives CPU and memory settings from requests and limits', () => {
     expect(newResources(size(1), true)).toEqual({
       CpuShares: 1024,
       CpuPeriod: 100_000,
@@ -272,14 +277,14 @@ describe('what it may use', () => {
     expect(newResources(size(64, unlimited), true)).toEqual({ CpuShares: 1024, MemoryReservation: 64 * MB });
   });
 
-  test('grows while it runs; its memory never shrinks', () => {
+  test('changedResources raises the memory limit but never lowers it', () => {
     expect(changedResources(size(64), false, 32 * MB)).toMatchObject({ Memory: 64 * MB, CpuQuota: -1 });
     expect(changedResources(size(64), false, 128 * MB).Memory).toBeUndefined();
     expect(changedResources(size(64), false, 0).Memory).toBeUndefined();
     expect(changedResources(size(64, { memMb: Number.POSITIVE_INFINITY }), false, 128 * MB).Memory).toBe(2 ** 60);
   });
 
-  test('lowers it for who wants that, down to what is in use', () => {
+  test('loweredMemory only lowers the limit, and memory in use excludes the page cache', () => {
     expect(loweredMemory(size(64), 128 * MB)).toEqual({ Memory: 64 * MB, MemorySwap: 128 * MB });
     expect(loweredMemory(size(64), 64 * MB)).toBeUndefined();
     expect(loweredMemory(size(64), 0)).toBeUndefined();

@@ -1,4 +1,4 @@
-/** Containers of a Docker engine, from their launch to their end, whoever is restarted meanwhile. */
+/** The lifecycle of Docker containers, including restarts of the agent, the Docker daemon and the machine. */
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -24,7 +24,7 @@ let dir: string;
 let engine: FakeEngine;
 let agent: Agent;
 
-/** One process of an agent, as far as its containers see it. */
+/** Stands in for one agent process: owns a containerizer and records container terminations. */
 class Agent {
   readonly ends: ContainerTermination[] = [];
   readonly containers: DockerContainerizer;
@@ -88,14 +88,14 @@ afterEach(async () => {
   await rm(dir, { recursive: true, maxRetries: 5 });
 });
 
-/** As the agent writes it down of programs that are in cgroups of their container. */
+/** Saves the container's init process, as the agent does for a process that is in its container's cgroup. */
 async function noteProcess(containerId: string): Promise<void> {
   const pid = engine.containers[0]?.program?.pid ?? 0;
   const startTicks = (await findProcess(pid))?.startTicks ?? 0;
   await saveInitProcess(join(dir, 'records', `${containerId}.process`), { pid, startTicks, bootId: BOOT_ID });
 }
 
-/** What an agent that starts now finds out about it. */
+/** Restarts the agent and returns the recovered state of each container. */
 async function recover(...known: readonly KnownContainer[]) {
   await agent.containers.close();
   agent = new Agent();
@@ -103,7 +103,7 @@ async function recover(...known: readonly KnownContainer[]) {
   return found.map(({ state }) => state);
 }
 
-describe('a container of a Docker engine', () => {
+describe('a Docker container', () => {
   it.each([
     ['closes volumes/roles to other users', false, 0o700],
     ['leaves volumes/roles open for tasks that use symlinks', true, 0o755],
@@ -134,7 +134,7 @@ describe('a container of a Docker engine', () => {
     expect(agent.containers.has(spec.containerId)).toBe(false);
   });
 
-  it('is there but does not run until the agent has written it down', async () => {
+  it('is created but not started until the agent has checkpointed it', async () => {
     let isRunning: boolean | undefined;
     await agent.launch('sleep 60', {}, async () => {
       isRunning = engine.containers[0]?.isRunning;
@@ -142,7 +142,7 @@ describe('a container of a Docker engine', () => {
     expect([isRunning, engine.containers[0]?.isRunning]).toEqual([false, true]);
   });
 
-  it('is gone when its launch fails, with the words of the engine', async () => {
+  it('is removed if its launch fails, and the error gives the cause', async () => {
     const docker = { image: 'missing' };
     await expect(agent.launch('true', { containerInfo: { type: 'DOCKER', docker } })).rejects.toThrow('No such image');
     await expect(agent.launch('true', { program: '/no/such' })).rejects.toThrow('OCI runtime create failed');
@@ -151,7 +151,7 @@ describe('a container of a Docker engine', () => {
     await until('the removal', () => engine.containers.length === 0);
   });
 
-  it('does not run without a limit that it asks for', async () => {
+  it('fails to launch if Docker cannot enforce a requested limit', async () => {
     engine.info = { MemoryLimit: false, CpuCfsQuota: true };
     await agent.launch('true', { limits: { cpus: 1 } });
     await expect(agent.launch('true', { limits: { cpus: 1, memMb: 64 } })).rejects.toThrow('limits.mem: ');
@@ -177,7 +177,7 @@ describe('a container of a Docker engine', () => {
     });
   });
 
-  it('is asked to end, and killed', async () => {
+  it('receives SIGTERM when signalled and SIGKILL when destroyed', async () => {
     const polite = await agent.launch('trap "exit 7" TERM; while :; do sleep 0.05; done');
     const stubborn = await agent.launch('trap "" TERM; while :; do sleep 0.05; done');
     for (const { containerId } of [polite, stubborn]) await agent.containers.signal(containerId, SIGTERM);
@@ -186,7 +186,7 @@ describe('a container of a Docker engine', () => {
     expect(await agent.end(stubborn.containerId)).toMatchObject({ waitStatus: 9 });
   });
 
-  it('is asked to end as its image wants it', async () => {
+  it('receives its configured stop signal instead of SIGTERM', async () => {
     const parameters = [{ key: 'stop-signal', value: 'SIGUSR1' }];
     const containerInfo = { type: 'DOCKER', docker: { image: 'test', parameters } } as const;
     const { containerId } = await agent.launch('trap "exit 8" USR1; while :; do sleep 0.05; done', { containerInfo });
@@ -194,7 +194,7 @@ describe('a container of a Docker engine', () => {
     expect(await agent.end(containerId)).toMatchObject({ waitStatus: 8 << 8 });
   });
 
-  it('is killed and removed also with another name', async () => {
+  it('is killed and removed even after being renamed', async () => {
     const { containerId } = await agent.launch('sleep 60');
     Object.assign(engine.containers[0] ?? {}, { name: 'renamed' });
     await agent.containers.destroy(containerId);
@@ -202,7 +202,7 @@ describe('a container of a Docker engine', () => {
     await until('the removal', () => engine.containers.length === 0);
   });
 
-  it('is joined by a program whose output has no place', async () => {
+  it('runs an exec process whose output directory cannot be created', async () => {
     const { containerId: joins } = await agent.launch('sleep 60');
     writeFileSync(join(dir, 'file'), '');
     const program = {
@@ -215,7 +215,7 @@ describe('a container of a Docker engine', () => {
     expect(await agent.end(program.containerId)).toMatchObject({ waitStatus: 3 << 8 });
   });
 
-  it('does not begin when it is destroyed before', async () => {
+  it('does not start if it is destroyed during launch', async () => {
     const spec = specOf('sleep 60');
     const launched = agent.containers.launch(spec, () => agent.containers.destroy(spec.containerId));
     await expect(launched).rejects.toThrow('destroyed while it was being started');
@@ -224,14 +224,14 @@ describe('a container of a Docker engine', () => {
   });
 });
 
-describe('after a restart of the agent', () => {
-  it('goes on, and ends for the new one', async () => {
+describe('Docker recovery after an agent restart', () => {
+  it('recovers a running container and reports its later exit', async () => {
     const { checkpoint, containerId } = await agent.launch('read line < /dev/null; sleep 0.5; exit 4');
     expect(await recover(checkpoint)).toEqual(['running']);
     expect(await agent.end(containerId)).toMatchObject({ waitStatus: 4 << 8 });
   });
 
-  it('tells how it ended meanwhile, with all that it wrote', async () => {
+  it('reports the status and output of a container that exited while the agent was down', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 0.3; echo late; exit 5');
     await agent.containers.close();
     await until('its end', () => engine.containers[0]?.isRunning === false);
@@ -240,7 +240,7 @@ describe('after a restart of the agent', () => {
     expect(readFileSync(join(checkpoint.sandboxDir, 'stdout'), 'utf8')).toBe('late\n');
   });
 
-  it('proves that it never began', async () => {
+  it('reports a container that never started as terminated, without a wait status', async () => {
     const spec = specOf('true');
     let known: KnownContainer | undefined;
     const launched = agent.containers.launch(spec, (checkpoint) => {
@@ -249,7 +249,7 @@ describe('after a restart of the agent', () => {
     });
     launched.catch(() => undefined);
     await until('its beginning', () => known !== undefined);
-    // The first of them may die before it has written down what it makes of that.
+    // The first restarted agent may crash before it checkpoints the result.
     for (const _each of ['first', 'second']) {
       agent = new Agent();
       const [found] = await agent.containers.recover([known as KnownContainer]);
@@ -261,7 +261,7 @@ describe('after a restart of the agent', () => {
     await until('the removal', () => engine.containers.length === 0);
   });
 
-  it('is removed if the agent does not know it; those of other agents stay', async () => {
+  it('removes orphaned containers but keeps those of other agents', async () => {
     await agent.launch('sleep 60');
     const Labels = { 'mesoctl.agent': '/another' };
     const other = { Image: 'test', Cmd: ['sleep', '60'], Labels, HostConfig: { NetworkMode: 'host' } };
@@ -272,18 +272,18 @@ describe('after a restart of the agent', () => {
     expect(readdirSync(join(dir, 'records')).filter((name) => name.includes('-'))).toEqual([]);
   });
 
-  it('goes on if others have names for it', async () => {
+  it('recovers a container that has link aliases', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     const HostConfig = { NetworkMode: 'bridge', Links: [`mesos-${containerId}:db`] };
     await new DockerEngineClient({ socket: engine.socketPath }).create('a', { Image: 'test', HostConfig });
     await agent.launch('sleep 60');
     expect(await recover(checkpoint)).toEqual(['running']);
-    // The one that is unknown went.
+    // The orphaned container is removed.
     await until('the removal', () => engine.containers.length === 2);
     expect(engine.containers.map(({ name }) => name)).toEqual([`mesos-${containerId}`, 'a']);
   });
 
-  it('is unknown when somebody has removed it', async () => {
+  it('reports an externally removed container as terminated with unknown status', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     await agent.containers.close();
     await new DockerEngineClient({ socket: engine.socketPath }).remove(`mesos-${containerId}`);
@@ -294,10 +294,10 @@ describe('after a restart of the agent', () => {
   });
 });
 
-describe('after a boot of the machine', () => {
-  it('nobody knows how a container ended that ran before', async () => {
+describe('Docker recovery after a reboot', () => {
+  it('reports a container from the previous boot as terminated with unknown status', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
-    // As the agent has it from before; programs of this engine are in no cgroup of theirs.
+    // Write the record by hand, because the fake Docker daemon does not put processes into container cgroups.
     const process = { pid: 1, startTicks: 1, bootId: 'an earlier boot' };
     await saveInitProcess(join(dir, 'records', `${containerId}.process`), process);
     await agent.containers.close();
@@ -311,8 +311,8 @@ describe('after a boot of the machine', () => {
   });
 });
 
-describe('while no engine answers', () => {
-  it('a container that goes on is not taken for dead', async () => {
+describe('a Docker daemon outage', () => {
+  it('does not mark a running container as terminated', async () => {
     const { containerId } = await agent.launch('sleep 1; exit 6');
     await engine.die();
     expect(agent.containers.has(containerId)).toBe(true);
@@ -320,7 +320,7 @@ describe('while no engine answers', () => {
     expect(await agent.end(containerId)).toMatchObject({ waitStatus: 6 << 8 });
   });
 
-  it('nobody takes many containers for a leak', async () => {
+  it('causes no listener leak warning with many containers', async () => {
     const warnings: Error[] = [];
     const note = (warning: Error) => void warnings.push(warning);
     process.on('warning', note);
@@ -332,7 +332,7 @@ describe('while no engine answers', () => {
     await engine.listen();
   });
 
-  it('an agent starts, and learns later what became of its containers', async () => {
+  it('lets the agent recover and report container exits later', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     await engine.stop();
     expect(await recover(checkpoint)).toEqual(['running']);
@@ -340,7 +340,7 @@ describe('while no engine answers', () => {
     expect(await agent.end(containerId)).toMatchObject({ waitStatus: 9 });
   });
 
-  it('an agent starts, and gets to know later what runs', async () => {
+  it('lets the agent recover and learn container pids later', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     await engine.die();
     expect(await recover(checkpoint)).toEqual(['running']);
@@ -350,7 +350,7 @@ describe('while no engine answers', () => {
     await expect.poll(pid).toBe(engine.containers[0]?.program?.pid);
   });
 
-  it('a container can be killed, also if the engine is there and says nothing', async () => {
+  it('does not prevent killing a container while the daemon hangs', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     await noteProcess(containerId);
     await agent.containers.close();
@@ -361,7 +361,7 @@ describe('while no engine answers', () => {
     expect(await agent.end(containerId)).toMatchObject({ waitStatus: 9 });
   });
 
-  it('an agent starts in time, also if the engine is there and says nothing', async () => {
+  it('does not block agent recovery while the daemon hangs', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     await agent.containers.close();
     engine.misbehave = () => 'hang';
@@ -369,7 +369,7 @@ describe('while no engine answers', () => {
     expect(await agent.containers.recover([checkpoint])).toMatchObject([{ containerId, state: 'running' }]);
   });
 
-  it('a container hears of its end', async () => {
+  it('does not prevent delivery of the stop signal', async () => {
     const { checkpoint, containerId } = await agent.launch('trap "exit 7" USR1; while :; do sleep 0.05; done', {
       containerInfo: { type: 'DOCKER', docker: { image: 'test', parameters: [{ key: 'stop-signal', value: 'USR1' }] } },
     });
@@ -382,7 +382,7 @@ describe('while no engine answers', () => {
     expect(await agent.end(containerId)).toMatchObject({ waitStatus: 7 << 8 });
   });
 
-  it('a container goes on that another engine has, and can be killed', async () => {
+  it('leaves a container that the new daemon does not know running and killable', async () => {
     const { checkpoint, containerId } = await agent.launch('sleep 60');
     await noteProcess(containerId);
     const [container] = engine.containers.splice(0);
@@ -393,7 +393,7 @@ describe('while no engine answers', () => {
     await agent.end(containerId);
   });
 
-  it('nobody waits long for the figures of a container', async () => {
+  it('does not block usage requests', async () => {
     const patient = new Agent();
     const { containerId } = await patient.launch('sleep 60');
     engine.misbehave = () => 'hang';
@@ -401,7 +401,7 @@ describe('while no engine answers', () => {
     await patient.containers.close();
   });
 
-  it('a launch fails and says so', async () => {
+  it('fails a launch with an error that names the cause', async () => {
     await engine.die();
     await expect(agent.launch('true')).rejects.toThrow('no Docker engine answers at');
   });

@@ -1,4 +1,4 @@
-/** Which requests for a container of a Docker engine an agent refuses before anything is begun. */
+/** Validation of Docker containers by the agent before launch. */
 import { describe, expect, test } from 'vitest';
 import {
   findUnsupportedExecField,
@@ -16,8 +16,8 @@ const container = (
 ): mesos.ContainerInfo => ({ type: 'DOCKER', docker: { image: 'nginx', ...docker }, ...more });
 const PORTS: mesos.Resource[] = [{ name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31000, end: 31001 }] } }];
 
-describe('a task in a container of an engine', () => {
-  test('may have all that Mesos gives it', () => {
+describe('Docker task validation', () => {
+  test('accepts user networks, parameters, forced pulls, rlimits and a TTY', () => {
     const info = container(
       { network: 'USER', parameters: [{ key: 'shm-size', value: '1g' }], force_pull_image: true },
       { network_infos: [{ name: 'web', ip_addresses: [{}], labels: {} }], rlimit_info: {}, tty_info: {} },
@@ -26,26 +26,26 @@ describe('a task in a container of an engine', () => {
     expect(validateContainerConfig(info, [])).toBeUndefined();
   });
 
-  test('needs no command where the image has one', () => {
+  test('requires no command if shell is false', () => {
     expect(hasProgram({ shell: false }, container())).toBe(true);
     expect(hasProgram({}, container())).toBe(false);
   });
 
-  test('is told which field nobody brings', () => {
+  test('names an unsupported field', () => {
     const image: mesos.Image = { type: 'DOCKER', docker: { name: 'x' } };
     const fieldOf = (more: Partial<mesos.ContainerInfo>) =>
       findUnsupportedTaskField(taskInfo('t', { container: container({}, more) }));
     expect(fieldOf({ volumes: [{ container_path: 'x', mode: 'RO', image }] })).toContain('container.volumes.image');
   });
 
-  test('is in no group, and nobody brings one for a shell', () => {
+  test('rejects Docker containers in task groups and exec sessions', () => {
     const task = taskInfo('t', { container: container() });
     const executor = { executor_id: { value: 'e' }, type: 'DEFAULT' as const };
     expect(findUnsupportedExecutorField(executor, task, true)).toBe('container.type DOCKER in a task group');
     expect(findUnsupportedExecField({ value: 'sh' }, container())).toBe('container.docker');
   });
 
-  test('hears of what an engine would not understand, and of ports that are not its own', () => {
+  test("rejects unsupported parameters and ports outside the task's resources", () => {
     const faultOf = (docker: Partial<mesos.ContainerInfo_DockerInfo>) =>
       validateContainerConfig(container(docker), PORTS)?.message;
     const mapping = (host_port: number, container_port = 80) => ({

@@ -1,4 +1,4 @@
-/** What is said of an engine that an agent cannot use. */
+/** The check result for a Docker daemon that the agent cannot reach. */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { checkDockerEngine } from '../../../src/runtime/docker/engine-check.js';
@@ -8,11 +8,11 @@ function engineThat(fails: string) {
   return { info: fail, version: fail };
 }
 
-describe('an engine that does not answer', () => {
+describe('checkDockerEngine', () => {
   it.each([
     ['connection refused', /^start the engine/],
     ['permission denied', /group of the socket/],
-  ])('%s', async (reason, remedy) => {
+  ])('suggests a remedy for %s', async (reason, remedy) => {
     const found = expect.stringContaining(reason);
     expect(await checkDockerEngine(engineThat(reason))).toEqual({
       state: 'missing',

@@ -1,4 +1,4 @@
-/** Images that a Docker engine brings for a task: when it asks a registry, and as whom. */
+/** Image pulls through the Docker daemon: when they happen, and with which credentials. */
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -44,7 +44,7 @@ function provide(docker: Partial<mesos.ContainerInfo_DockerInfo> = {}, sandboxDi
   return imagesOf().provide({ type: 'DOCKER', docker: { image: IMAGE, ...docker } }, { sandboxDir }, never);
 }
 
-/** Of an agent with these containerizers. */
+/** Returns the image provider of an agent with these containerizers. */
 function containerImages(...containerizers: readonly string[]): ContainerImages {
   const images = new FakeImages({ environment: {} });
   const surroundings = { logger: silentLogger, watchIntervalMs: 60_000 };
@@ -55,8 +55,8 @@ function pulls(): number {
   return engine.calls.filter(({ path }) => path === '/images/create').length;
 }
 
-describe('an image of a Docker engine', () => {
-  it('is pulled once, and again only for a task that wants it', async () => {
+describe('image pulls through the Docker daemon', () => {
+  it('pulls an image once, and again only with force_pull_image', async () => {
     engine.registry.set(IMAGE, {});
     await provide();
     await provide();
@@ -65,7 +65,7 @@ describe('an image of a Docker engine', () => {
     expect(pulls()).toBe(2);
   });
 
-  it('is pulled with the credentials that came with the files of the task, else with those of the agent', async () => {
+  it("uses credentials from the sandbox, and falls back to the agent's", async () => {
     engine.registry.set(IMAGE, { credentials: AGENT });
     await provide();
     engine.registry.set(IMAGE, { credentials: PERSON });
@@ -75,7 +75,7 @@ describe('an image of a Docker engine', () => {
     await expect(provide({ force_pull_image: true })).rejects.toThrow('authentication required');
   });
 
-  it('is not pulled with credentials that a task only points to', async () => {
+  it('ignores credentials behind a symlink that leaves the sandbox', async () => {
     engine.registry.set(IMAGE, { credentials: PERSON });
     const sandbox = join(dir, 'sandbox');
     mkdirSync(sandbox);
@@ -84,13 +84,13 @@ describe('an image of a Docker engine', () => {
     await expect(provide({}, sandbox)).rejects.toThrow('authentication required');
   });
 
-  it('that is refused comes with what to do about it', async () => {
+  it('suggests credentials when the registry denies a pull', async () => {
     engine.registry.set('shop:latest', { credentials: PERSON });
     const advice = expect.stringContaining('give credentials for docker.io');
     await expect(provide({ image: 'shop' })).rejects.toMatchObject({ code: 'IMAGE_FAILED', suggestions: [advice] });
   });
 
-  it('is not asked for where no task may have one', async () => {
+  it('does not contact Docker if the Docker containerizer is disabled', async () => {
     const images = containerImages('mesos');
     const provided = images.provide('c', { type: 'DOCKER', docker: { image: IMAGE } }, never);
     await expect(provided).rejects.toThrow('--containerizers=mesos,docker');
@@ -98,7 +98,7 @@ describe('an image of a Docker engine', () => {
     images.close();
   });
 
-  it('tells how far it is, until nobody waits for it any more', async () => {
+  it('reports progress until the pull is aborted', async () => {
     engine.registry.set(IMAGE, { layerBytes: [1000], trouble: 'hang' });
     const images = containerImages('docker');
     const task = new AbortController();
@@ -111,7 +111,7 @@ describe('an image of a Docker engine', () => {
     images.close();
   });
 
-  it('is waited for no longer than its task, also where the engine says nothing', async () => {
+  it('can be aborted while the daemon hangs', async () => {
     engine.misbehave = () => 'hang';
     const task = new AbortController();
     const provided = imagesOf().provide({ type: 'DOCKER', docker: { image: IMAGE } }, {}, task.signal);

@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { waitStatusOf } from '../../../src/runtime/docker/exit-status.js';
 import { statisticsOf } from '../../../src/runtime/docker/statistics.js';
 
-describe('what a Docker engine says of a container', () => {
-  it('tells a signal from an exit status', () => {
+describe('Docker exit codes and statistics', () => {
+  it('distinguishes signals from exit statuses', () => {
     expect([0, 1, 127, 137, 143, 200, 255].map(waitStatusOf)).toEqual([0, 256, 32512, 9, 15, 51200, 65280]);
   });
 
@@ -40,7 +40,7 @@ describe('what a Docker engine says of a container', () => {
       expect(statisticsOf({ ...common, memory_stats: { ...memory, stats } })).toMatchObject(expected);
   });
 
-  it('may lack everything', () => {
+  it('tolerates missing statistics', () => {
     for (const answer of [undefined, null, {}, { memory_stats: {}, cpu_stats: null }])
       expect(Object.values(statisticsOf(answer)).filter((value) => value !== undefined)).toEqual([]);
   });

@@ -18,21 +18,21 @@ async function read(bytes: Buffer, pieceBytes: number): Promise<string> {
   return outputs.map(({ data, name }) => `${name === 'stderr' ? '!' : ''}${data}`).join('');
 }
 
-describe('frames of a Docker engine', () => {
+describe('Docker stream frames', () => {
   const bytes = Buffer.concat([frame(1, 'out'), frame(2, ''), frame(2, 'x'), frame(1, 'é\n')]);
 
-  test.each([1, 2, 3, 5, 7, 8, 9, 1000])('are read from pieces of %i bytes', async (pieceBytes) => {
-    // A character that is cut in two comes out in two pieces.
+  test.each([1, 2, 3, 5, 7, 8, 9, 1000])('are decoded from chunks of %i bytes', async (pieceBytes) => {
+    // A multi-byte character that is split across chunks decodes as two replacement characters.
     const read0 = (await read(bytes, pieceBytes)).replace('\ufffd\ufffd', 'é');
     expect(read0).toBe('out!xé\n');
   });
 
-  test('that break off are no end', async () => {
+  test('fail with ENGINE_AWAY if truncated', async () => {
     await expect(read(bytes.subarray(0, -1), 100)).rejects.toMatchObject({ code: 'ENGINE_AWAY' });
     await expect(read(bytes.subarray(0, 4), 100)).rejects.toMatchObject({ code: 'ENGINE_AWAY' });
   });
 
-  test('may hold what the engine has to say', async () => {
+  test("fail with the daemon's message on an error frame", async () => {
     const said = Buffer.concat([frame(1, 'out'), frame(3, 'no space left on device\n')]);
     for (const size of [1, 100])
       await expect(read(said, size)).rejects.toMatchObject({
@@ -41,7 +41,7 @@ describe('frames of a Docker engine', () => {
       });
   });
 
-  test('are told from what a terminal shows', async () => {
+  test('fail with PROTOCOL on unframed terminal output', async () => {
     await expect(read(Buffer.from('hello, world\n'), 100)).rejects.toMatchObject({ code: 'PROTOCOL' });
   });
 });

@@ -21,7 +21,7 @@ function timeAt(nanoseconds: number): string {
   return `${date.slice(0, -1)}${String(nanoseconds % 1e6).padStart(6, '0')}Z`;
 }
 
-/** The rotated files and the current one, as one text. */
+/** Concatenates the rotated files and the current file, oldest first. */
 async function textOf(sandbox: string, name: string): Promise<string> {
   const ages = (await readdir(sandbox)).flatMap((file) => {
     const [, age = '0'] = new RegExp(`^${name}(?:\\.(\\d+))?$`).exec(file) ?? [undefined, 'none'];
@@ -33,7 +33,7 @@ async function textOf(sandbox: string, name: string): Promise<string> {
   return (await Promise.all(parts)).join('');
 }
 
-/** As if it had been killed while it wrote the last piece. */
+/** Truncates the file to simulate a crash during the last write. */
 async function loseEnd(path: string, mark: { readonly inode: number; readonly size: number }, bytes: number) {
   const { ino, size } = await stat(path);
   await truncate(path, Math.max(ino === mark.inode ? mark.size : 0, size - bytes));
@@ -43,7 +43,7 @@ const entries = fc
   .array(
     fc.record({
       isError: fc.boolean(),
-      // Many at the same time, some in the wrong order, some long after the others.
+      // Generates equal timestamps, out-of-order timestamps and long gaps.
       stepNs: fc.oneof(fc.constant(0), fc.nat(2_000_000), fc.nat(20_000_000_000)),
       lateNs: fc.nat(1_000),
       length: fc.nat(40),
@@ -61,8 +61,8 @@ const entries = fc
     });
   });
 
-describe('the output of a container in its sandbox', () => {
-  it('has every line once, wherever agents are killed', async () => {
+describe('Docker output files in the sandbox', () => {
+  it('contain every line exactly once, wherever the agent crashes', async () => {
     let trial = 0;
     await fc.assert(
       fc.asyncProperty(
@@ -79,7 +79,7 @@ describe('the output of a container in its sandbox', () => {
             for (const entry of log.slice(0, end))
               if (start === undefined || entry.time >= start) await files.add(entry);
             await files.settle();
-            // As if it had been killed: what it writes down when it leaves is not there.
+            // Simulate a crash by discarding the record that `close` writes.
             const record = await readFile(options.recordPath);
             await files.close();
             if (end === log.length) continue;

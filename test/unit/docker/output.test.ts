@@ -23,7 +23,7 @@ function entry(second: number, text: string, name: EngineLogEntry['name'] = 'std
   return { name, time: `2026-01-01T00:00:${String(second).padStart(2, '0')}.000000001Z`, data: Buffer.from(text) };
 }
 
-/** Each answer is what the engine has until it ends that answer; the container runs until the last. */
+/** Returns a fake Docker daemon that serves one of `answers` per log request. The container runs until the last one. */
 function engineWith(answers: readonly (readonly EngineLogEntry[] | MesoError)[]): LogEngine & { starts: unknown[] } {
   const left = [...answers];
   const starts: unknown[] = [];
@@ -51,7 +51,7 @@ async function outputOf(engine: LogEngine, options = {}): Promise<string> {
 }
 
 describe('the output of a Docker container', () => {
-  it('is read on after the engine has ended its answer, or was away', async () => {
+  it('resumes after the log stream closes or the daemon is unreachable', async () => {
     const log = [entry(1, 'one\n'), entry(2, 'two\n'), entry(3, 'three\n')];
     const away = new MesoError('ENGINE_AWAY', 'nobody answers');
     const engine = engineWith([log.slice(0, 1), away, log.slice(0, 2), log]);
@@ -73,7 +73,7 @@ describe('the output of a Docker container', () => {
     },
   );
 
-  it('does not lead out of the sandbox where the task has put a link', async () => {
+  it('is not written through a symlink that the task created', async () => {
     const victim = join(sandboxDir, 'victim');
     await writeFile(victim, 'untouched');
     await symlink(victim, join(sandboxDir, 'stdout'));
@@ -82,7 +82,7 @@ describe('the output of a Docker container', () => {
     expect((await stat(join(sandboxDir, 'stdout'))).isFile()).toBe(true);
   });
 
-  it('says where some of it is missing: too much for the files, or for the log of the engine', async () => {
+  it('is marked as truncated when rotation or the Docker log has dropped data', async () => {
     const lines = Array.from({ length: 5 }, (_, i) => entry(i, `${i}${'.'.repeat(60)}\n`));
     await outputOf(engineWith([lines]), { maxBytes: 100 });
     expect((await readdir(sandboxDir)).sort()).toEqual([
@@ -99,7 +99,7 @@ describe('the output of a Docker container', () => {
     expect(await readdir(sandboxDir)).toContain('stdout.truncated');
   });
 
-  it('is given up where the engine refuses it every time', async () => {
+  it('is abandoned if the daemon always refuses the log request', async () => {
     const refused = new MesoError('ENGINE_REFUSED', 'the logging driver does not support reading');
     expect(await outputOf(engineWith([refused]))).toBe('');
   });

@@ -55,7 +55,7 @@ function row(report: DoctorReport, name: string): DoctorRow {
 }
 
 describe('evaluateHost', () => {
-  it('finds nothing wrong with a machine that has it all', () => {
+  it('reports no problems on a fully capable host', () => {
     const report = evaluateHost(GOOD);
     expect(report.rows.filter((one) => one.state !== 'ok')).toEqual([]);
     expect(report.reduced).toEqual([]);
@@ -109,13 +109,13 @@ describe('evaluateHost', () => {
       'warning',
       /sysctl -w user\.max_user_namespaces=10000; sysctl -w kernel\.apparmor_restrict_unprivileged_userns=0/,
     ],
-  ])('says what to do about %s', (_, change, name, state, remedy) => {
+  ])('reports the state and remedy for %s', (_, change, name, state, remedy) => {
     const judged = row(evaluateHost({ ...GOOD, ...change }), name);
     expect(judged.state).toBe(state);
     expect(judged.remedy ?? '').toMatch(remedy);
   });
 
-  it('tells a hybrid machine to run without limits', () => {
+  it('falls back to posix isolators on a hybrid cgroup host', () => {
     const report = evaluateHost({
       ...GOOD,
       cgroups: { ...GOOD.cgroups, layout: 'hybrid', v2Controllers: [], v1Controllers: ['cpu', 'memory'] },
@@ -136,20 +136,20 @@ describe('evaluateHost', () => {
     expect(report.reduced.map((one) => one.isolator)).toEqual(['cgroups/cpu', 'cgroups/mem', 'cgroups/pids']);
   });
 
-  it('says what keeps tasks from using the whole machine', () => {
+  it('reports limits on the capacity available to tasks', () => {
     expect(row(evaluateHost(GOOD), 'for tasks').found).toBe('all cpus and memory');
     const limits = { cpus: { value: 1, source: '/sys/fs/cgroup/cpu.max' } };
     const report = evaluateHost({ ...GOOD, capacity: { ...GOOD.capacity, limits } });
     expect(row(report, 'for tasks')).toMatchObject({ state: 'ok', found: '1 of 4 cpus (/sys/fs/cgroup/cpu.max)' });
   });
 
-  it('asks nobody to install LXC who has not missed it', () => {
+  it('reports missing LXC as ok, with an install hint', () => {
     expect(row(evaluateHost(GOOD), 'lxc').found).toBe('tasks can be whole systems');
     const without = row(evaluateHost({ ...GOOD, missingForLxc: 'lxc-start' }), 'lxc');
     expect(without).toMatchObject({ state: 'ok', found: expect.stringContaining('apt-get install lxc') });
   });
 
-  it('reports although nothing could be tried', () => {
+  it('reports isolation as unknown if it could not be probed', () => {
     const report = evaluateHost({ ...GOOD, supervisorFound: false, isolation: undefined });
     expect(report.isolation).toEqual([]);
     expect(row(report, 'all').state).toBe('unknown');
@@ -175,8 +175,8 @@ describe('evaluateHost', () => {
   });
 });
 
-describe('reading', () => {
-  it('understands the files of the kernel', () => {
+describe('host inspection', () => {
+  it('parses capabilities, the open file limit and swap from /proc', () => {
     expect(parseCapabilities('Name:\tx\nCapEff:\t000001fffeffffff\n')).toBe(0x1fffeffffffn);
     expect(parseCapabilities('')).toBeUndefined();
     const line = 'Max open files            1024                 20000                files     \n';
@@ -186,7 +186,7 @@ describe('reading', () => {
     expect(parseSwapTotalKb('MemTotal: 1 kB\nSwapTotal:       2048 kB\n')).toBe(2048);
   });
 
-  it('asks a Docker engine where it is told of one', async () => {
+  it('checks the Docker daemon if a socket is given', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'mesoctl-doctor-'));
     const dockerSocket = join(directory, 'engine.sock');
     const engine = await FakeEngine.start(dockerSocket);
@@ -210,7 +210,7 @@ describe('reading', () => {
     }
   });
 
-  it('makes a report of this machine that survives JSON', async () => {
+  it('produces a JSON-serializable report with unique row names', async () => {
     const report = await diagnose();
     expect(report.rows.length).toBeGreaterThan(8);
     expect(JSON.parse(JSON.stringify(report))).toEqual(report);

@@ -15,7 +15,7 @@ function openThread(): AgentsThread {
   });
 }
 
-it('the thread of the agents is waited for, although its last answer wakes the asker once more', () => {
+it('a query to the agents thread keeps waiting after a spurious wakeup', () => {
   const thread = openThread();
   const wait = vi.spyOn(Atomics, 'wait').mockReturnValueOnce('ok');
   onTestFinished(() => {
@@ -25,7 +25,7 @@ it('the thread of the agents is waited for, although its last answer wakes the a
   expect([thread.ask('ids'), thread.ask('heldTasks')]).toEqual([[], new Map()]);
 });
 
-it('one that dies of a question is not waited for, and its end says why', async () => {
+it('a query fails if the agents thread crashes, and close reports the cause', async () => {
   const thread = openThread();
   expect(() => thread.ask('fatal' as AgentsWorkerQuery)).toThrow('the thread of the emulated agents has ended');
   await expect(thread.close({ leaves: true })).rejects.toThrow(

@@ -55,7 +55,7 @@ function start({ reportsStarting = true } = {}) {
 }
 
 describe('an emulated agent', () => {
-  it('sends the updates of a task one by one, and forgets it with the last acknowledgement', () => {
+  it('sends status updates one at a time, and removes the task after the last acknowledgement', () => {
     const { acknowledge, agent, comeBack, run, states, world } = start();
     run('sleep 1.5');
     expect(world.ends.nextDeadlineMs()).toBe(1600);
@@ -67,7 +67,7 @@ describe('an emulated agent', () => {
     expect([world.unacknowledged.size, comeBack()?.tasks]).toEqual([0, []]);
   });
 
-  it('tells a new leader of its tasks, and repeats the update that is not acknowledged', () => {
+  it('reregisters with its tasks and resends the unacknowledged update', () => {
     const { admit, comeBack, run, updates } = start();
     run('./serve');
     const [first] = updates();
@@ -88,7 +88,7 @@ describe('an emulated agent', () => {
     expect(updates()).toEqual([first, first]);
   });
 
-  it('ends a task that is killed once, and not again at its time', () => {
+  it('reports a killed task once and cancels its finish timer', () => {
     const { acknowledge, run, states, tell, world } = start({ reportsStarting: false });
     run('sleep 9');
     acknowledge();
@@ -97,7 +97,7 @@ describe('an emulated agent', () => {
     expect([states(), world.ends.size]).toEqual([['TASK_RUNNING', 'TASK_KILLED'], 0]);
   });
 
-  it('kills its tasks for a drain, tells a new leader of it, and takes tasks when that does not ask again', () => {
+  it('kills and rejects tasks while draining, until a new leader does not repeat the drain', () => {
     const { acknowledge, admit, comeBack, run, tell, updates } = start({ reportsStarting: false });
     run('./serve');
     acknowledge();
@@ -116,14 +116,14 @@ describe('an emulated agent', () => {
     ]);
   });
 
-  it('ignores a task that it has already', () => {
+  it('ignores a duplicate launch', () => {
     const { run, states, world } = start({ reportsStarting: false });
     run('sleep 9');
     run('sleep 9');
     expect([states(), world.ends.size]).toEqual([['TASK_RUNNING'], 1]);
   });
 
-  it('denies the tasks that it does not have', () => {
+  it('reports unknown tasks as TASK_DROPPED during reconciliation', () => {
     const { run, tell, updates } = start({ reportsStarting: false });
     run('sleep 9');
     const unknown = { framework_id, task_id: { value: 't2' }, partition_aware: true };
@@ -131,7 +131,7 @@ describe('an emulated agent', () => {
     expect(updates().slice(1)).toMatchObject([{ task_id: { value: 't2' }, state: 'TASK_DROPPED', uuid: undefined }]);
   });
 
-  it('keeps nothing of a framework that is removed', () => {
+  it('removes all state of a framework that is shut down', () => {
     const { comeBack, run, tell, world } = start();
     run('sleep 9');
     tell({ shutdown_framework: { framework_id } });

@@ -7,8 +7,8 @@ import { Workload } from '../../../src/daemon/emulator/workload.js';
 const plan = (flags: Partial<EmulateFlags>, openFiles = 20_000) =>
   planEmulation({ words: [], masterArgs: [], ...flags }, openFiles, seededRandom(1));
 
-describe('the plan of an emulation', () => {
-  it('gives each agent a connection as far as files allow', () => {
+describe('planEmulation', () => {
+  it('shares connections between agents only if the open file limit requires it', () => {
     const sharing = (flags: Partial<EmulateFlags>, files?: number) => plan(flags, files).agents.perConnection;
     expect([sharing({ agents: 12_000 }), sharing({ agents: 12_001 }), sharing({ agents: 12_000, masters: 3 })]).toEqual(
       [1, 2, 2],
@@ -16,12 +16,12 @@ describe('the plan of an emulation', () => {
     expect(sharing({ agents: 1_000 }, 1024)).toBe(2);
   });
 
-  it('ends with its tasks, unless a duration is given', () => {
+  it('runs for 30 s by default, without a time limit if only --tasks is given', () => {
     const durations = [{}, { tasks: 5 }, { tasks: 5, duration: '1m' }].map((flags) => plan(flags).durationMs);
     expect(durations).toEqual([30_000, undefined, 60_000]);
   });
 
-  it("has the shapes of Nomad's million containers and of the Mesos paper", () => {
+  it("can describe Nomad's million-container benchmark and that of the Mesos paper", () => {
     const small = { 'task-resources': 'cpus:0.04;mem:128', 'task-length': 'forever' };
     expect(plan({ agents: 5_000, frameworks: 1_000, 'tasks-per-framework': 1_000, ...small })).toMatchObject({
       workload: { slots: 1_000_000, tasks: 1_000_000 },
@@ -34,7 +34,7 @@ describe('the plan of an emulation', () => {
     });
   });
 
-  it('has agents of any size for the framework of somebody else', () => {
+  it('allows small agents if there are no emulated frameworks', () => {
     expect(plan({ frameworks: 0, 'agent-resources': 'cpus:0.5;mem:512' }).workload.slots).toBe(0);
   });
 
@@ -64,11 +64,11 @@ describe('the plan of an emulation', () => {
   });
 });
 
-describe('the plan of a ladder', () => {
+describe('planScaleSweep', () => {
   const ladder = (flags: Partial<EmulateFlags>) =>
     planScaleSweep({ words: [], masterArgs: [], ...flags }, 20_000, seededRandom(1));
 
-  it('fills each size with tasks that stay', () => {
+  it('fills each cluster size with tasks that never finish', () => {
     expect(ladder({ ladder: '10,30000' })).toMatchObject([
       { agents: { count: 10, perConnection: 1 }, workload: { slots: 80, meanLengthMs: undefined } },
       { agents: { count: 30_000, perConnection: 3 }, workload: { slots: 240_000 } },
@@ -93,7 +93,7 @@ describe('a workload', () => {
     return workload.underWay;
   };
 
-  it('keeps its rate, and makes up for one second of a pause', () => {
+  it('launches at its rate, and catches up at most one second after a pause', () => {
     const workload = new Workload(plan({ rate: 100 }).workload);
     expect([0, 95, 10_000].map((nowMs) => launchAll(workload, nowMs))).toEqual([1, 10, 111]);
   });
@@ -104,7 +104,7 @@ describe('a workload', () => {
     expect(workload.underWay).toBe(10);
   });
 
-  it('counts as lost what ends otherwise than by finishing or by a drain', () => {
+  it('counts a task as lost unless it finished or was killed by a drain', () => {
     const workload = new Workload(plan({}).workload);
     workload.started = 5;
     workload.onEnd({ state: 'TASK_FINISHED' });
@@ -114,13 +114,13 @@ describe('a workload', () => {
     expect(workload.tally()).toMatchObject({ running: 1, finished: 1, drained: 1, lost: 2 });
   });
 
-  it('has no more on their way than it may, nor more in all', () => {
+  it('respects the --in-flight and --tasks limits', () => {
     expect(launchAll(new Workload(plan({ 'in-flight': 7 }).workload), 0)).toBe(7);
     expect(launchAll(new Workload(plan({ tasks: 3 }).workload), 0)).toBe(3);
   });
 });
 
-it('durations give their quantiles to within 2 %', () => {
+it('DurationHistogram reports quantiles to within 2 %', () => {
   const durations = new DurationHistogram();
   expect(durations.quantile(0.5)).toBeUndefined();
   for (let ms = 0; ms <= 1000; ms++) durations.add(ms);

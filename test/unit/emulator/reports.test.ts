@@ -1,4 +1,4 @@
-/** A report says what its figures leave out. */
+/** Emulation reports, and the caveats that they add to incomplete measurements. */
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
@@ -41,8 +41,8 @@ function report(result: Partial<EmulationResult>, tasks: Partial<WorkloadTally> 
   return emulationText(record);
 }
 
-describe('the report of a run', () => {
-  it('has no warning where there is nothing to warn of', () => {
+describe('the emulation report', () => {
+  it('has no warnings for a clean run', () => {
     expect(report({}).split('\n').slice(2, -1)).toEqual([
       'agents joined      in 1s',
       'tasks started      200 in 10s: 20 a second',
@@ -67,17 +67,17 @@ describe('the report of a run', () => {
     ['200 in 2s: 100 a second', { startingMs: 2_000 }],
     ['leader changed     2 times without a kill', { elections: 2 }],
     ['>7s', { failovers: [{ running: 1, frameworksBackMs: 500, cutShortMs: 7_000 }] }],
-  ])('says: %s', (words, result, tasks) => {
+  ])('contains "%s" when that applies', (words, result, tasks) => {
     expect(report(result, tasks)).toContain(words);
   });
 
-  it('does not call a pause the longest if a leader could not be asked', async () => {
+  it('shows the longest pause as a lower bound if a leader could not be queried', async () => {
     const work = maxPauses(maxPauses(pauses, await readPauses({ addresses: [] })), pauses);
     expect(report({ pauses: { joining: pauses, work } })).toContain(">=20ms of the leader's event loop");
   });
 });
 
-it('a ladder does not call free what has vanished in the work at rest', () => {
+it('a scale sweep prints "-" for costs that are indistinguishable from idle load', () => {
   const cost = { count: 100, ms: 1_000, cpuSeconds: 0.2, heapBytes: 1_000, trafficBytes: 2_000 };
   const rest = { ...cost, cpuSeconds: 0.1, trafficBytes: 1_000 };
   const role = { ...cost, cpuSeconds: 0.12, trafficBytes: 500 };

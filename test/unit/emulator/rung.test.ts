@@ -4,7 +4,7 @@ import { createLogger } from '../../../src/base/system/logger.js';
 import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
 import { ScaleStep } from '../../../src/daemon/emulator/scale-step.js';
 
-it('masters that were weighed get as long again before they are measured', async () => {
+it('a sweep step waits as long as the heap measurement took before it samples usage', async () => {
   const random = seededRandom(1);
   const plan = planEmulation({ words: [], masterArgs: [], agents: 1 }, 20_000, random);
   const WEIGHING_MS = 3_000;

@@ -18,7 +18,7 @@ function runFor(seconds: number) {
   return { csv: readFileSync(files.csv, 'utf8').trim().split('\n'), chart: readFileSync(files.chart, 'utf8') };
 }
 
-it('has every second in its table, and a small chart with every kill', () => {
+it('writes one CSV row per second, and a compact chart that marks every kill', () => {
   const { chart, csv } = runFor(3_600);
   expect([csv.length, csv[0]?.split(',').length]).toEqual([3_601, 10]);
   expect(csv.at(-1)).toBe('3600.0,20,360000,3000,1800.00,1073741824,0,3,1048576,1073741824');
@@ -26,10 +26,10 @@ it('has every second in its table, and a small chart with every kill', () => {
   expect(/stroke-dasharray="3" d="(.*?)"/.exec(chart)?.[1]?.match(/M/g)).toHaveLength(3);
 });
 
-it('draws a run that was over within a second', () => {
+it('draws a valid chart for a run shorter than one second', () => {
   expect(runFor(0).chart).not.toMatch(/NaN|Infinity|undefined/);
 });
 
-it('says at once that a file cannot be written', () => {
+it('fails at construction if an output file cannot be written', () => {
   expect(() => new TimeSeriesWriter({ chart: join(import.meta.dirname, 'no', 'such.svg') }, 1)).toThrow(/cannot write/);
 });

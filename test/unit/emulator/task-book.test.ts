@@ -1,4 +1,4 @@
-/** No task goes uncounted, whatever masters make of it. */
+/** The emulator accounts for every task, whichever updates the masters send. */
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { planEmulation } from '../../../src/cli/emulate/emulation-plan.js';
@@ -6,7 +6,7 @@ import { EmulatedTaskTracker } from '../../../src/daemon/emulator/task-tracker.j
 import { Workload } from '../../../src/daemon/emulator/workload.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
-/** One task is launched on a1 at 100 ms. */
+/** Creates a tracker with one task, launched on agent a1 at 100 ms. */
 function start() {
   const workload = new Workload(planEmulation({ words: [], masterArgs: [], tasks: 1 }, 9999, seededRandom(1)).workload);
   const book = new EmulatedTaskTracker(workload);
@@ -22,8 +22,8 @@ function start() {
   return { audit, fromAgent, fromMaster, workload };
 }
 
-describe('a task', () => {
-  it('counts once, however often its updates are repeated', () => {
+describe('EmulatedTaskTracker', () => {
+  it('counts a task once despite duplicate updates', () => {
     const { audit, fromAgent, fromMaster, workload } = start();
     expect(fromMaster('TASK_RUNNING')).toBe('started');
     for (const state of ['TASK_RUNNING', 'TASK_RUNNING', 'TASK_FINISHED', 'TASK_FINISHED'] as const) fromAgent(state);
@@ -31,7 +31,7 @@ describe('a task', () => {
     expect([workload.launchTimes.quantile(1), workload.doneMs, workload.underWay]).toEqual([200, 300, 0]);
   });
 
-  it('is dropped if it ends before it has begun, and lost after that', () => {
+  it('counts TASK_LOST as dropped before the task starts, and as lost afterwards', () => {
     const [early, late] = [start(), start()];
     late.fromAgent('TASK_STARTING');
     expect([early, late].map(({ fromMaster }) => fromMaster('TASK_LOST'))).toEqual(['dropped', 'started']);
@@ -41,33 +41,33 @@ describe('a task', () => {
     ]);
   });
 
-  it('is lost if no agent has it at the end', () => {
+  it('counts a task as lost if no agent has it in the final audit', () => {
     const { audit, fromAgent } = start();
     fromAgent('TASK_RUNNING');
     expect(audit()).toMatchObject({ lost: 1, running: 0 });
   });
 
-  it('has run twice if it runs after another was launched in its place', () => {
+  it('counts a duplicate run if a dropped task reports TASK_RUNNING', () => {
     const { audit, fromAgent, fromMaster } = start();
     fromMaster('TASK_LOST');
     for (const state of ['TASK_RUNNING', 'TASK_RUNNING', 'TASK_FINISHED'] as const) fromAgent(state);
     expect(audit()).toMatchObject({ dropped: 1, twice: 1 });
   });
 
-  it('also if nobody says so', () => {
+  it('counts a duplicate run if the audit finds a dropped task running', () => {
     const { audit, fromMaster } = start();
     fromMaster('TASK_LOST');
     expect(audit('TASK_RUNNING').twice).toBe(1);
   });
 
-  it('has run twice if a second agent runs it', () => {
+  it('counts a duplicate run if a second agent reports the task', () => {
     const { audit, fromAgent } = start();
     fromAgent('TASK_RUNNING');
     fromAgent('TASK_RUNNING', 'a2');
     expect(audit('TASK_RUNNING')).toMatchObject({ started: 1, twice: 1 });
   });
 
-  it('is told with its age if its launch was never answered', () => {
+  it('reports an unanswered launch with its age', () => {
     expect(start().audit('TASK_RUNNING')).toMatchObject({ twice: 0, unanswered: { count: 1, longestMs: 5_000 } });
   });
 });

@@ -1,4 +1,4 @@
-/** Makes archives for tests, right ones and wrong ones: every field of a header can be given as it never should be. */
+/** Builds valid and malformed archives for tests. Header fields can be set to invalid values. */
 import { crc32, deflateRawSync } from 'node:zlib';
 
 const BLOCK = 512;
@@ -6,11 +6,11 @@ const BLOCK = 512;
 export interface TarEntry {
   readonly path: string;
   readonly data?: Buffer | string;
-  /** '0': a file. */
+  /** The tar type flag. Defaults to '0', a regular file. */
   readonly type?: string;
   readonly linkPath?: string;
   readonly mode?: number;
-  /** What the header says, whatever the data is. */
+  /** Overrides the size in the header, regardless of the data. */
   readonly size?: number | Buffer;
   readonly prefix?: string;
   readonly uid?: number;
@@ -23,7 +23,7 @@ export interface TarEntry {
 
 interface TarForm {
   readonly end?: boolean;
-  /** Of names. */
+  /** Encoding of entry names and link targets. */
   readonly encoding?: BufferEncoding;
 }
 
@@ -57,7 +57,7 @@ function tarEntry(entry: TarEntry, encoding: BufferEncoding): Buffer {
   return Buffer.concat([header, data, Buffer.alloc((BLOCK - (data.length % BLOCK)) % BLOCK)]);
 }
 
-/** A record of an extended header. */
+/** Formats one record of a pax extended header. */
 export function pax(name: string, value: string): string {
   const rest = ` ${name}=${value}\n`;
   let length = Buffer.byteLength(rest) + 1;
@@ -68,7 +68,7 @@ export function pax(name: string, value: string): string {
 export interface ZipEntry {
   readonly path: string;
   readonly data?: Buffer | string;
-  /** As in stat(2). */
+  /** File type and permission bits, as in stat(2). */
   readonly mode?: number;
   readonly isStored?: boolean;
   readonly size?: number;

@@ -1,4 +1,4 @@
-/** The cache when things happen to it that are nobody's plan. What it is for is in test/contract/fetcher. */
+/** Failure handling of the fetch cache. Normal operation is tested in test/contract/fetcher. */
 import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -23,13 +23,13 @@ async function take(key: string): Promise<CacheLease> {
   return lease;
 }
 
-test('has no room when somebody removed its directory', async () => {
+test('fails to reserve space if the cache directory was removed', async () => {
   const lease = await take('a');
   rmSync(directory, { recursive: true });
   expect(lease.reserve(10)).toBe(false);
 });
 
-test('goes on when a file cannot be removed', async () => {
+test('evicts an entry even if its file cannot be removed', async () => {
   const lease = await take('a');
   expect(lease.reserve(600)).toBe(true);
   lease.fill();
@@ -46,7 +46,7 @@ test('passes the mode of a cached file to the next task', async () => {
   expect(await take('a')).toMatchObject({ isFilled: true, mode: 0o750 });
 });
 
-test('counts nothing for a task that has let go', async () => {
+test('reserves and stores nothing for a released lease', async () => {
   const lease = await take('a');
   lease.release();
   expect(lease.reserve(600)).toBe(false);
@@ -55,7 +55,7 @@ test('counts nothing for a task that has let go', async () => {
   expect((await take('a')).isFilled).toBe(false);
 });
 
-test('is not where others can put files', async () => {
+test('does not use a world-writable cache directory', async () => {
   mkdirSync(directory);
   chmodSync(directory, 0o777);
   writeFileSync(join(directory, 'theirs'), 'x');

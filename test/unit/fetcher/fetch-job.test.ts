@@ -21,7 +21,7 @@ let scratch: string;
 
 beforeEach(() => {
   scratch = mkdtempSync(join(tmpdir(), 'mesoctl-job-'));
-  // It is the process's, and threads have none of their own.
+  // The umask is process-wide, and worker threads cannot set it.
   vi.spyOn(process, 'umask').mockReturnValue(0o022);
 });
 afterEach(() => {
@@ -32,7 +32,7 @@ afterEach(() => {
 test.each([
   ['has lost it', true, 'gone'],
   ['has something else in its place', false, 'source'],
-])('a file comes directly when the cache %s', async (_what, isFilled, name) => {
+])('fetches a file directly when the cache %s', async (_what, isFilled, name) => {
   const source = join(scratch, 'source');
   const sandboxDir = join(scratch, 'sandbox');
   writeFileSync(source, 'file');
@@ -54,7 +54,7 @@ test.each([
   expect(mayCache).not.toHaveBeenCalled();
 });
 
-test('a file for which there was no room is fetched again when there is some, once', async () => {
+test('retries a fetch once after ENOSPC if disk space was freed', async () => {
   const sandboxDir = join(scratch, 'sandbox');
   mkdirSync(sandboxDir);
   const full = Object.assign(new Error('no space left'), { code: 'ENOSPC' });
@@ -126,7 +126,7 @@ test('a file that is not local gets mode 644', async () => {
   expect(modeOf(`${await fetchLocal({ source: { kind: 'command', command: 'echo file' } })}/got`)).toBe('644');
 });
 
-test('a gzip file in a subdirectory is decompressed into the top of the sandbox and beside itself', async () => {
+test('a gzip file in a subdirectory is decompressed both there and into the sandbox root', async () => {
   writeFileSync(join(scratch, 'source'), gzipSync('text'));
   const sandbox = await fetchLocal({ treatment: 'gunzip', path: 'sub/data.gz' });
   for (const name of ['data', 'sub/data'])

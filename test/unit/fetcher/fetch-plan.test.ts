@@ -13,7 +13,7 @@ function plan(uri: mesos.CommandInfo_URI, rules: FetchRules = { commands: {} }) 
 describe('a URI', () => {
   test.each([
     ['http://h/a.tgz', {}, 'a.tgz', 'unpack'],
-    // A query belongs to the name, as in Mesos.
+    // The query string is part of the file name, as in Mesos.
     ['http://h/a.tgz?x=1', {}, 'a.tgz?x=1', 'keep'],
     ['http://h/get?id=7', { output_file: 'lib/a.tar.xz' }, 'lib/a.tar.xz', 'unpack'],
     ['http://h/a.tgz', { extract: false }, 'a.tgz', 'keep'],
@@ -25,7 +25,7 @@ describe('a URI', () => {
     expect(plan({ value, ...more })).toMatchObject({ path, treatment });
   });
 
-  test('may end with its checksum, which is no part of it', () => {
+  test('has a #sha256= suffix validated and split off as its checksum', () => {
     expect(plan({ value: `http://h/a#sha256=${SUM}` })).toMatchObject({
       uri: 'http://h/a',
       path: 'a',
@@ -34,7 +34,7 @@ describe('a URI', () => {
     expect(plan({ value: 'http://h/a#sha256=12' })).toMatch(/its sha256 has no 64 digits/);
   });
 
-  test('says where it is: a command of the operator comes first', () => {
+  test('selects its source by scheme, preferring configured commands', () => {
     const rules = { commands: { hdfs: 'get', https: 'curl' }, frameworksHome: '/home' };
     const sources = ['HDFS://n/x', 'https://h/x', 'http://h/x', 'file:///d/x', 'd/x'].map((value) =>
       plan({ value }, rules),
@@ -59,17 +59,17 @@ describe('a URI', () => {
     [{ value: 'http://[/x' }, /it is no URL/],
     [{ value: 'http:///h/x' }, /it is no URL/],
     [{ value: 'file://h/x' }, /begins with a slash/],
-  ])('that cannot be had is refused: %j', (uri, message) => {
+  ])('is rejected if it cannot be fetched: %j', (uri, message) => {
     expect(plan(uri)).toMatch(message);
   });
 
-  test('that is asked for twice is fetched once', () => {
+  test('is fetched once if it is listed twice', () => {
     const uri = { value: 'http://h/x' };
     expect(planFetch([uri, { ...uri }, { ...uri, output_file: 'y' }], { commands: {} })).toHaveLength(2);
   });
 });
 
-test('a password in a URI is told to nobody', () => {
+test('error messages omit the password of a URI', () => {
   const value = 'https://me:se@cret@store/app.tgz?by=a@b';
   expect(planFetch([{ value, output_file: '/x' }], { commands: {} })).toMatchObject({
     message: expect.stringMatching(/^Failed to fetch https:\/\/store\/app\.tgz\?by=a@b: /) as string,

@@ -1,4 +1,4 @@
-/** The end of a process that fetches: what it has said before may come afterwards, and it may take its time to die. */
+/** Aborting a fetch process, which may be slow to exit and whose messages may arrive late. */
 import { EventEmitter } from 'node:events';
 import { expect, test, vi } from 'vitest';
 import { runFetchProcess } from '../../../src/runtime/fetcher/fetch-process.js';
@@ -10,7 +10,7 @@ vi.mock(import('../../../src/runtime/process/start-process.js'), async (importOr
   startWorkerProcess: () => child as never,
 }));
 
-/** It takes its job. */
+/** Signals that the fake child is ready, and waits until the job has been sent. */
 async function beReady(): Promise<void> {
   child.emit('message', { kind: 'ready' });
   await new Promise((resolve) => setImmediate(resolve));
@@ -28,7 +28,7 @@ function createListener() {
   };
 }
 
-test('a fetch is over when nobody is left who could write', async () => {
+test('an aborted fetch rejects only after its process has exited', async () => {
   const giveUp = new AbortController();
   let isOver = false;
   const fetching = runFetchProcess(job, createListener(), giveUp.signal).finally(() => {
@@ -42,7 +42,7 @@ test('a fetch is over when nobody is left who could write', async () => {
   await expect(fetching).rejects.toThrow('the fetch was given up');
 });
 
-test('a fetch that was given up is told no more', async () => {
+test('an aborted fetch ignores late messages from its process', async () => {
   const listener = createListener();
   const giveUp = new AbortController();
   const fetching = runFetchProcess(job, listener, giveUp.signal);

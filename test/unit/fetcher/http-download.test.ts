@@ -1,4 +1,4 @@
-/** Servers that break off, and who hears the name and the password of a URL. More of downloads is in test/contract/fetcher. */
+/** Interrupted downloads, and URL credentials across redirects. More download tests are in test/contract/fetcher. */
 import { createServer, type RequestListener, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -23,7 +23,7 @@ async function read(url: string): Promise<string> {
   return text;
 }
 
-test('a redirect takes a password along to the same server only', async () => {
+test('a redirect forwards credentials only to the same server', async () => {
   const heard: (string | undefined)[] = [];
   const other = await serve(({ headers }, response) => {
     heard.push(headers.authorization);
@@ -38,8 +38,8 @@ test('a redirect takes a password along to the same server only', async () => {
   expect([text, ...heard]).toEqual(['file', known, known, undefined]);
 });
 
-describe('a connection that is lost', () => {
-  /** The first answer breaks off after `begin`, the others are `next`, one after the other. */
+describe('an interrupted download', () => {
+  /** Downloads from a server that disconnects after sending `begin`, and handles retries with `next`, in order. */
   async function breakOff(
     begin: string,
     headers: Readonly<Record<string, string>>,
@@ -55,7 +55,7 @@ describe('a connection that is lost', () => {
     return read(`http://${own}/file`);
   }
 
-  test('is taken up again after a server that has no time', async () => {
+  test('resumes with a range request after 503 and 502 responses', async () => {
     const text = await breakOff('0123', { etag: '"1"' }, [
       (response) => response.writeHead(503).end('later'),
       (response) => response.writeHead(502).end('later'),
@@ -64,7 +64,7 @@ describe('a connection that is lost', () => {
     expect(text).toBe('0123bytes=4- 45');
   });
 
-  test('is made good where the server gives the file no version, as long as it is the same', async () => {
+  test('restarts if there is no ETag, and fails if the content has changed', async () => {
     const again = (text: string) => (response: ServerResponse, range: string | undefined) =>
       response.writeHead(range === undefined ? 200 : 400).end(text);
     expect(await breakOff('0123', {}, [again('0123456')])).toBe('0123456');
@@ -73,7 +73,7 @@ describe('a connection that is lost', () => {
       await expect(breakOff('0123', {}, [again(other)])).rejects.toThrow('the file was changed while it was fetched');
   });
 
-  test('is no loss after the last byte', async () => {
+  test('accepts a 416 response only if all bytes were received', async () => {
     const none = (response: ServerResponse) => response.writeHead(416, { 'content-range': 'bytes */4' }).end();
     expect(await breakOff('0123', { etag: '"1"' }, [none])).toBe('0123');
     await expect(breakOff('012', { etag: '"1"' }, [none])).rejects.toThrow('the server answered 416');

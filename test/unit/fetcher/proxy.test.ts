@@ -1,4 +1,4 @@
-/** Which proxy a server is reached by, and downloads by way of one of the test's own. */
+/** Proxy selection from the environment, and downloads through a local test proxy. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, request, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -34,7 +34,7 @@ describe('a proxy', () => {
     ['ample.org', false],
     ['h.example.org.', true],
     ['10.0.0.0/8', false],
-  ])('is not asked for h.example.org with no_proxy=%s: %s', (no_proxy, isDirect) => {
+  ])('is bypassed for h.example.org with no_proxy=%s: %s', (no_proxy, isDirect) => {
     expect(choose('http://h.example.org/x', { http_proxy: 'p', no_proxy }) === undefined).toBe(isDirect);
   });
 
@@ -44,18 +44,18 @@ describe('a proxy', () => {
     ['http://10.1.2.3/x', '10.1.2.3', true],
     ['http://10.1.2.3/x', '10.0.0.0/99', false],
     ['http://[fd00::1]/x', 'fd00::/8', true],
-  ])('is not asked for %s with no_proxy=%s: %s', (url, no_proxy, isDirect) => {
+  ])('is bypassed for %s with no_proxy=%s: %s', (url, no_proxy, isDirect) => {
     expect(choose(url, { http_proxy: 'p', no_proxy }) === undefined).toBe(isDirect);
   });
 
-  test('of another kind is refused', () => {
+  test('is rejected if it uses SOCKS', () => {
     expect(() => choose('http://h/x', { all_proxy: 'socks5://p' })).toThrow('is none for HTTP');
   });
 });
 
-describe('a download by way of a proxy', () => {
+describe('a download through a proxy', () => {
   let scratch: string;
-  /** What the proxy was asked for. */
+  /** The requests that the proxy received. */
   const asked: (string | undefined)[][] = [];
   const servers: Server[] = [];
   let proxy: string;
@@ -112,7 +112,7 @@ describe('a download by way of a proxy', () => {
 
   const KNOWN = `Basic ${Buffer.from('me:secret').toString('base64')}`;
 
-  test('asks it for the whole address, and tells it nothing that is for the server', async () => {
+  test('requests the absolute URL, with separate proxy and server credentials', async () => {
     vi.stubEnv('http_proxy', `http://me:secret@${proxy}`);
     expect(await read(`http://you:too@${plain}/a?b`)).toBe(`plain Basic ${btoa('you:too')}`);
     expect(asked).toEqual([['GET', `http://${plain}/a?b`, plain, KNOWN]]);
@@ -122,14 +122,14 @@ describe('a download by way of a proxy', () => {
     vi.stubEnv('no_proxy', undefined);
   });
 
-  test('with https goes through it unread, to a server whose certificate is right', async () => {
+  test('tunnels HTTPS with CONNECT and verifies the server certificate', async () => {
     vi.stubEnv('https_proxy', `me:secret@${proxy}`);
     expect(await read(`https://${secure}/a`)).toBe('secure /a');
     expect(asked).toEqual([['CONNECT', secure, secure, KNOWN]]);
     await expect(read(`https://localhost:${secure.split(':')[1]}/a`)).rejects.toThrow(/does not match certificate/);
   });
 
-  test('says that it was the proxy who refused', async () => {
+  test('names the proxy when it rejects the request or is unreachable', async () => {
     vi.stubEnv('https_proxy', proxy);
     await expect(read(`https://${secure}/a`)).rejects.toThrow(
       `refused with 407 Proxy Authentication Required (by the proxy ${proxy})`,

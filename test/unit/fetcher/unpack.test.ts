@@ -1,5 +1,6 @@
 /**
- * Archives, right and wrong, unpacked into a sandbox beside a file and a directory that must stay as they are. Every archive is made here.
+ * Unpacks valid and malformed archives into a sandbox, and checks that a sibling directory stays unchanged. The tests
+ * generate every archive.
  */
 import {
   closeSync,
@@ -58,7 +59,7 @@ async function unpack(archive: Buffer): Promise<void> {
 
 const read = (name: string) => readFileSync(join(sandbox, name), 'utf8');
 
-describe('an archive', () => {
+describe('unpackArchive', () => {
   const entries = [
     { path: 'app/', type: '5', mode: 0o755 },
     { path: 'app/run', data: '#!/bin/sh\n', mode: 0o755 },
@@ -79,18 +80,18 @@ describe('an archive', () => {
     expect(read('deep/er/file')).toBe('deep');
   }
 
-  test('of tar is unpacked, with modes, links and times', async () => {
+  test('unpacks a tar with modes, links and times', async () => {
     await unpack(tar(entries));
     check();
     expect(statSync(join(sandbox, 'app/run')).mtimeMs).toBe(1e12);
   });
 
-  test('of tar is unpacked, packed with gzip', async () => {
+  test('unpacks a gzip-compressed tar', async () => {
     await unpack(gzipSync(tar(entries)));
     check();
   });
 
-  test.each(['bzip2', 'xz', 'zstd'])('of tar is unpacked, packed with %s where the machine has it', async (program) => {
+  test.each(['bzip2', 'xz', 'zstd'])('unpacks a tar compressed with %s, if that is installed', async (program) => {
     const plain = join(scratch, 'plain.tar');
     writeFileSync(plain, tar(entries));
     const packed = join(scratch, 'packed');
@@ -104,7 +105,7 @@ describe('an archive', () => {
   test.each([
     ...['v7', 'oldgnu', 'gnu', 'ustar', 'posix'].map((format) => [`tar --format=${format}`, `--format=${format} -cf`]),
     ['zip', 'zip -qry'],
-  ])('made by %s of this machine is unpacked as it was', async (_what, options) => {
+  ])('reproduces a tree archived by the local %s', async (_what, options) => {
     const tree = join(scratch, 'tree');
     const long = options.includes('v7') ? 'short' : `${'long-'.repeat(15)}ä/${'name-'.repeat(15)}`;
     const made = await runCommand(
@@ -125,7 +126,7 @@ describe('an archive', () => {
     expect(statSync(join(sandbox, 'large')).mode & 0o777).toBe(0o750);
   });
 
-  test('that needs a program which is not there says so, as does one that it cannot unpack', async () => {
+  test('reports a missing or failing decompressor', async () => {
     const packed = Buffer.from('BZh91AY&SY, and nothing more');
     const path = process.env.PATH;
     vi.stubEnv('PATH', outside);
@@ -141,7 +142,7 @@ describe('an archive', () => {
     }
   });
 
-  test('of tar may have long names, in the ways of POSIX and of GNU', async () => {
+  test('supports POSIX and GNU long names', async () => {
     const long = `${'d'.repeat(120)}/${'f'.repeat(130)}`;
     await unpack(
       tar([
@@ -157,7 +158,7 @@ describe('an archive', () => {
     expect([read(`p/${long}`), read(`g/${long}`), read('in/front/name'), read('short')]).toEqual(['1', '2', '3', '4']);
   });
 
-  test('of zip is unpacked', async () => {
+  test('unpacks a zip', async () => {
     await unpack(
       zip([
         { path: 'app/', mode: 0o040755 },
@@ -179,7 +180,7 @@ describe('an archive', () => {
     expect(statSync(join(sandbox, 'app/large')).size).toBe(3_000_000);
   });
 
-  test('with absolute names is unpacked as if the sandbox were the root', async () => {
+  test('resolves absolute paths against the sandbox', async () => {
     const kept = join(outside, 'kept');
     const entries = [
       { path: '/opt/app/run', data: 'run' },
@@ -191,7 +192,7 @@ describe('an archive', () => {
     expect([read(kept), readFileSync(kept, 'utf8')]).toEqual(['zip', 'as it was']);
   });
 
-  test('of zip may have names in the letters of MS-DOS', async () => {
+  test('decodes CP437 names in a zip', async () => {
     const archive = zip([
       { path: 'Gr..e', data: 'x' },
       { path: 'Größe', data: 'y' },
@@ -203,7 +204,7 @@ describe('an archive', () => {
     expect(read('Größe')).toBe('y');
   });
 
-  test('of tar keeps names that are no text', async () => {
+  test('preserves tar names that are not UTF-8', async () => {
     const entries = [
       { path: 'café/cafè', data: 'x' },
       { path: 'café/cafê', data: 'y' },
@@ -217,7 +218,7 @@ describe('an archive', () => {
     expect([read('second'), readdirSync(join(sandbox, 'link')).length]).toEqual(['y', 2]);
   });
 
-  test('replaces files that are there, and never writes into them', async () => {
+  test('replaces an existing symlink instead of writing through it', async () => {
     symlinkSync(join(outside, 'kept'), join(sandbox, 'file'));
     await unpack(tar([{ path: 'file', data: 'new' }]));
     expect(read('file')).toBe('new');
@@ -226,7 +227,7 @@ describe('an archive', () => {
 });
 
 test.each([10, 20_000, 400_000, 3_000_000])(
-  'a bit that changed on the way is noticed, also by gzip alone, in %i bytes',
+  'detects corruption by the gzip checksum in a file of %i bytes',
   async (size) => {
     const archive = Buffer.concat([tar([{ path: 'a', data: `as it was${'x'.repeat(size)}` }]), Buffer.alloc(100_000)]);
     const packed = gzipSync(archive, { level: 0 });
@@ -235,13 +236,13 @@ test.each([10, 20_000, 400_000, 3_000_000])(
   },
 );
 
-test('of the attributes in an extended header only those are kept that mean something here', () => {
+test('parsePaxRecords keeps only supported attributes', () => {
   const records = ['path', 'comment', 'SCHILY.xattr.user.a', 'GNU.sparse.major', 'GNU.sparse.name'];
   const kept = parsePaxRecords(Buffer.from(records.map((name) => pax(name, 'x')).join('')));
   expect([...kept.keys()]).toEqual(['path', 'GNU.sparse.major', 'GNU.sparse.name']);
 });
 
-test('files of a zip are as old as it says', async () => {
+test('restores modification times from a zip', async () => {
   const archive = zip([{ path: 'a', data: 'x' }]);
   const entry = archive.indexOf(Buffer.from('504b0102', 'hex'));
   archive.writeUInt16LE((10 << 11) | (20 << 5) | 15, entry + 12);
@@ -250,7 +251,7 @@ test('files of a zip are as old as it says', async () => {
   expect(statSync(join(sandbox, 'a')).mtime).toEqual(new Date(2020, 4, 17, 10, 20, 30));
 });
 
-test('thousands of small files leave time for other things', async () => {
+test('yields to the event loop while unpacking thousands of small files', async () => {
   const archive = zip(Array.from({ length: 2000 }, (_, i) => ({ path: `f${i}`, data: 'x' })));
   let turns = 0;
   const count = () => {
@@ -263,7 +264,7 @@ test('thousands of small files leave time for other things', async () => {
   expect(turns).toBeGreaterThan(5);
 });
 
-test('an archive that was changed anywhere changes nothing outside, and comes to an end', async () => {
+test('a randomly corrupted archive neither hangs nor changes files outside the sandbox', async () => {
   const entries = [
     { path: 'd/l', data: '../../outside', type: '2', linkPath: '../../outside', mode: 0o120777 },
     { path: 'd/l/kept', data: 'x'.repeat(600) },

@@ -11,7 +11,7 @@ import {
 const MIB = 1024 ** 2;
 const GIB = 1024 ** 3;
 
-describe('what a machine offers', () => {
+describe('offered host capacity', () => {
   it('keeps 1 GB of memory, or half of a small machine', () => {
     expect(offeredMemMb(24 * GIB)).toBe(23 * 1024);
     expect(offeredMemMb(2 * GIB)).toBe(1024);
@@ -21,7 +21,7 @@ describe('what a machine offers', () => {
     expect(offeredMemMb(undefined)).toBe(1024);
   });
 
-  it('keeps 5 GB of disk, or half of a small one', () => {
+  it('holds back 5 GB of disk, or half of a small disk', () => {
     expect(offeredDiskMb(100 * GIB)).toBe(95 * 1024);
     expect(offeredDiskMb(10 * GIB)).toBe(5 * 1024);
     expect(offeredDiskMb(8 * GIB)).toBe(4 * 1024);
@@ -40,7 +40,7 @@ describe('what a machine offers', () => {
     );
   });
 
-  it('fills in only what is not named', () => {
+  it('fills in only resources that are not configured', () => {
     const capacity = { onlineCpus: 4, memTotalBytes: 8 * GIB, workDirDiskBytes: 20 * GIB };
     expect(missingResources(capacity, new Set())).toBe('cpus:4;mem:7168;disk:15360;ports:[31000-32000]');
     expect(missingResources(capacity, new Set(['mem', 'ports', 'gpus']))).toBe('cpus:4;disk:15360');
@@ -48,7 +48,7 @@ describe('what a machine offers', () => {
     expect(missingResources({}, new Set())).toBe('cpus:1;mem:1024;disk:10240;ports:[31000-32000]');
   });
 
-  it('offers no more than tasks may use, and says what limits them', () => {
+  it('caps offers at cgroup limits and names their source', () => {
     const machine = { onlineCpus: 16, memTotalBytes: 64 * GIB };
     const cpus = { value: 1.5, source: '/cpu.max' };
     const memBytes = { value: 2 * GIB, source: '/memory.max' };

@@ -19,6 +19,6 @@ it.each([
   ['0-15', '0,2-3,200-239', '0,2-3'],
   ['0-3,8-11', '2-9', '2-3,8-9'],
   ['0', '1', ''],
-])('%s and %s have %s in common', (one, other, common) => {
+])('the intersection of the cpu lists %s and %s is "%s"', (one, other, common) => {
   expect(formatCpuList(commonCpus(parseCpuList(one) ?? [], parseCpuList(other) ?? []))).toBe(common);
 });

@@ -24,7 +24,7 @@ describe('detectResources', () => {
     expect(found.toString()).toContain('[31000-32000]');
   });
 
-  it('lets the list win, zero included', async () => {
+  it('prefers configured values, including zero', async () => {
     const found = await detect('cpus:1.5;mem:0;ports:[1-2]');
     expect(Object.fromEntries(found.scalars())).toEqual({ cpus: 1.5, disk: 15360 });
     expect(found.toString()).not.toContain('31000');
@@ -43,7 +43,7 @@ describe('detectResources', () => {
     'cpus:3;mem(eng):2048;disk:0; ports : [1-2]',
     'cpus:3\r\nmem(eng):2048\r\ndisk:0\r\nports:[1-2]\r\n',
     '\uFEFFcpus:3000m\nmem(eng):2G;\ndisk:0\n\nports:[1-2]',
-  ])('adds nothing to what a file names, on lines of their own or not: %j', async (text) => {
+  ])('reads a file with semicolon or newline separators: %j', async (text) => {
     const path = `${scratch()}/resources`;
     writeFileSync(path, text);
     const found = await detect(pathToFileURL(path).href);
@@ -56,12 +56,12 @@ describe('detectResources', () => {
     ['cpus:1;memory:512', 'no resource memory: did you mean mem?'],
     ['cpsu:1', 'no resource cpsu: did you mean cpus?'],
     ['[{"name":"cpu","type":"SCALAR","scalar":{"value":2}}]', 'no resource cpu: did you mean cpus?'],
-  ])('refuses a name that is a known one misspelt: %s', async (flagText, message) => {
+  ])('rejects a misspelled resource name with a suggestion: %s', async (flagText, message) => {
     const found = await detectResources({ flagText, defaultRole: '*', capacity: CAPACITY });
     expect(found).toMatchObject({ message });
   });
 
-  it('gives what is detected the default role', async () => {
+  it('reserves detected resources for the default role', async () => {
     const found = await detect('cpus(*):1', 'eng');
     expect(found.reservedTo('eng').scalar('mem')).toBe(7168);
     expect(found.unreserved().scalar('cpus')).toBe(1);

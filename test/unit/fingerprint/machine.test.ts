@@ -4,22 +4,22 @@ import { describe, expect, it } from 'vitest';
 import { describeCgroups, readCgroupLayout } from '../../../src/runtime/fingerprint/cgroup-layout.js';
 import { readBootId, readCapacity, readHostDescription } from '../../../src/runtime/fingerprint/machine.js';
 
-describe('this machine', () => {
-  it('is measured', async () => {
+describe('fingerprinting the local host', () => {
+  it('reads CPU, memory and disk capacity', async () => {
     const capacity = await readCapacity('/tmp/no/such/directory/yet', 'mesos');
     expect(capacity.onlineCpus).toBe(cpus().length);
     expect(capacity.memTotalBytes).toBe(totalmem());
     expect(capacity.workDirDiskBytes).toBeGreaterThan(0);
   });
 
-  it('tells who it is', async () => {
+  it('reads the hostname, kernel release and boot id', async () => {
     const facts = await readHostDescription();
     expect(facts).toMatchObject({ hostname: hostname(), kernelRelease: release() });
     expect(await readBootId()).toBe(readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
     await expect(readBootId('/nowhere')).rejects.toMatchObject({ code: 'INTERNAL' });
   });
 
-  it('tells its cgroup layout', async () => {
+  it('detects whether cgroup v2 is mounted', async () => {
     const facts = await readCgroupLayout();
     const mounted = readFileSync('/proc/self/mountinfo', 'utf8').includes(' - cgroup2 ');
     expect(facts.v2Mount !== undefined).toBe(mounted);
@@ -34,7 +34,7 @@ describe('describeCgroups', () => {
   ].join('\n');
   const header = '#subsys_name\thierarchy\tnum_cgroups\tenabled\n';
 
-  it('knows a pure v2 machine', () => {
+  it('detects the unified layout', () => {
     const sources = {
       hierarchy: { mount: '/sys/fs/cgroup', controllers: ['cpu', 'io', 'memory', 'pids'] },
       mountinfo: '30 24 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n',
@@ -50,7 +50,7 @@ describe('describeCgroups', () => {
     });
   });
 
-  it('knows a hybrid machine', () => {
+  it('detects the hybrid layout', () => {
     const sources = {
       hierarchy: { mount: '/sys/fs/cgroup/unified', controllers: ['hugetlb'] },
       mountinfo: hybrid,
@@ -65,7 +65,7 @@ describe('describeCgroups', () => {
     });
   });
 
-  it('knows machines without v2', () => {
+  it('detects the legacy layout and the absence of cgroups', () => {
     const none = { mountinfo: '', cgroups: '', ownCgroup: '' };
     expect(describeCgroups(none).layout).toBe('none');
     const legacy = { ...none, mountinfo: '32 30 0:28 / /sys/fs/cgroup/memory rw - cgroup cgroup rw,memory' };

@@ -7,7 +7,7 @@ const GIB = 1024 ** 3;
 const V2 = '/sys/fs/cgroup';
 const V2_MOUNT = `30 24 0:26 / ${V2} rw,nosuid shared:4 - cgroup2 cgroup2 rw,nsdelegate\n`;
 
-/** A machine of 16 cpus with cgroup v2 alone. */
+/** Finds the limits on a fake 16-CPU host with only cgroup v2. `files` adds or overrides files. */
 function find(files: Files, containersDir?: string): TaskLimits {
   const all: Files = {
     '/sys/devices/system/cpu/online': '0-15\n',
@@ -19,18 +19,18 @@ function find(files: Files, containersDir?: string): TaskLimits {
   return findTaskLimits({ readText: (path) => all[path], containersDir });
 }
 
-describe('limits of tasks', () => {
-  it('there are none without files', () => {
+describe('findTaskLimits', () => {
+  it('finds no limits if no file is readable', () => {
     expect(findTaskLimits({ readText: () => undefined })).toEqual({});
     expect(findTaskLimits({ readText: () => undefined, containersDir: `${V2}/mesos` })).toEqual({});
   });
 
-  it('"max" is none', () => {
+  it('treats "max" as unlimited', () => {
     const { cpus, memBytes } = find({ [`${V2}/cpu.max`]: 'max 100000\n', [`${V2}/memory.max`]: 'max\n' });
     expect([cpus?.value, memBytes]).toEqual([16, undefined]);
   });
 
-  it('are those of a container that sees its own cgroup as the root', () => {
+  it("reads the root cgroup's limits inside a cgroup namespace", () => {
     const files = { [`${V2}/cpu.max`]: '100000 100000\n', [`${V2}/memory.max`]: `${2 * GIB}\n` };
     const limits = {
       cpus: { value: 1, source: `${V2}/cpu.max` },
@@ -40,7 +40,7 @@ describe('limits of tasks', () => {
     expect(find(files, `${V2}/mesos`)).toEqual(limits);
   });
 
-  it('are the lowest on the way, whichever file says it', () => {
+  it('uses the lowest limit among all ancestor cgroups', () => {
     const files = {
       '/proc/self/cgroup': '0::/a/b/c\n',
       [`${V2}/a/cpu.max`]: '400000 100000',
@@ -56,7 +56,7 @@ describe('limits of tasks', () => {
     });
   });
 
-  it('are not those of the agent where containers live elsewhere', () => {
+  it("ignores the agent's limits if containers run in another cgroup", () => {
     const files = {
       '/proc/self/cgroup': '0::/system.slice/mesoctl.service\n',
       [`${V2}/system.slice/mesoctl.service/memory.max`]: String(GIB),
@@ -70,7 +70,7 @@ describe('limits of tasks', () => {
     });
   });
 
-  it('count the cpus that the agent may run on and that are online', () => {
+  it("counts CPUs that are online and in the agent's affinity mask", () => {
     const status = (list: string) => ({ '/proc/self/status': `Cpus_allowed_list:\t${list}\n` });
     expect(find(status('0,2-3,200-239')).cpus).toEqual({ value: 3, source: 'the agent may run on cpu 0,2-3 only' });
     expect(find(status('0-239')).cpus?.value).toBe(16);
@@ -78,7 +78,7 @@ describe('limits of tasks', () => {
     expect(find({ ...status('5'), '/sys/devices/system/cpu/online': '' }).cpus?.value).toBe(1);
   });
 
-  it('leave a cpuset behind with the cgroup that has it, but no mask of the agent itself', () => {
+  it("uses the containers' cpuset, but still applies the agent's own affinity mask", () => {
     const files = (allowed: string) => ({
       '/proc/self/status': `Cpus_allowed_list:\t${allowed}\n`,
       '/proc/self/cgroup': '0::/system.slice/mesoctl.service\n',
@@ -95,7 +95,7 @@ describe('limits of tasks', () => {
     });
   });
 
-  it('are read from v1 where the controllers are there', () => {
+  it('reads limits from cgroup v1 controllers', () => {
     const v1 = '/sys/fs/cgroup';
     const files = {
       '/proc/self/mountinfo': [
@@ -119,14 +119,14 @@ describe('limits of tasks', () => {
       });
   });
 
-  it('of a cgroup that cannot be seen are those of the outermost that can', () => {
+  it('falls back to the outermost visible cgroup if its own is not visible', () => {
     const files = { [`${V2}/memory.max`]: String(GIB), '/sys/fs/memory.max': '1', [`${V2}/other/memory.max`]: '1' };
     expect(find({ ...files, '/proc/self/cgroup': '0::/../other\n' }).memBytes?.value).toBe(GIB);
     const part = { '/proc/self/mountinfo': V2_MOUNT.replace(' / ', ' /pod ') };
     expect(find({ ...files, ...part, '/proc/self/cgroup': '0::/pods/other\n' }).memBytes?.value).toBe(GIB);
   });
 
-  it.each(['', 'x', '-5', '0', '1e9', '12 monkeys', '0x10', '\u0000'])('garbage limits nothing: %j', (text) => {
+  it.each(['', 'x', '-5', '0', '1e9', '12 monkeys', '0x10', '\u0000'])('ignores the malformed value %j', (text) => {
     const files = {
       '/proc/self/status': `Cpus_allowed_list:\t${text}-\n`,
       [`${V2}/cpu.max`]: `${text} ${text}`,

@@ -1,4 +1,4 @@
-// Who may come to which path, and what each call takes: a new route or call gets a line here, and somebody reads it.
+// Pins the realm and permission of each route, and the calls that need no permission, so that additions get reviewed.
 import { afterEach, describe, expect, test } from 'vitest';
 import { isRejection, reject } from '../../../src/base/rejection.js';
 import * as agentNeeds from '../../../src/daemon/agent/http/call-permissions.js';
@@ -40,7 +40,7 @@ const ROUTES_OF_BOTH = {
   '/version': 'open',
 };
 
-test('every path of a master says who may come', () => {
+test('every master route has the expected realm and permission', () => {
   expect(listed(master)).toEqual({
     ...ROUTES_OF_BOTH,
     '/api/mesoctl/v1/ca': 'open',
@@ -76,7 +76,7 @@ test('every path of a master says who may come', () => {
   });
 });
 
-test('every path of an agent says who may come', () => {
+test('every agent route has the expected realm and permission', () => {
   expect(listed(agent)).toEqual({
     ...ROUTES_OF_BOTH,
     '/api/v1/executor': 'executor: by call',
@@ -91,8 +91,11 @@ test('every path of an agent says who may come', () => {
   });
 });
 
-/** Calls of all APIs that whoever passed the realm may make, whatever rules say. Everything else takes a right, or is filtered. */
-test('calls that need no right are few, and tell or change nothing of the cluster', () => {
+/**
+ * Any caller that the realm admits may make these calls, regardless of ACLs. All others need a permission or are
+ * filtered.
+ */
+test('only the listed calls need no permission', () => {
   const free = [masterNeeds, agentNeeds].map((apis) =>
     Object.fromEntries(
       Object.entries(apis).map(([name, needs]) => [
@@ -122,12 +125,12 @@ test('calls that need no right are few, and tell or change nothing of the cluste
   ]);
 });
 
-describe('the door of a server', () => {
+describe('route-level authorization', () => {
   let started: TestServer | undefined;
   afterEach(async () => started?.server.close(0));
 
   const ann: Caller = { proof: 'token', principal: 'ann', level: 'view' };
-  /** Knows who says `Authorization: ann`, at once or after a while. */
+  /** Returns an authenticator that accepts `Authorization: ann`, asynchronously if `isSlow` is set. */
   const authenticator = (isSlow: boolean): Authenticator => ({
     authenticate({ request }, realm) {
       const proven =
@@ -149,7 +152,7 @@ describe('the door of a server', () => {
     handle: (exchange) => exchange.sendJson(JSON.stringify(exchange.caller)),
   });
 
-  test.each([false, true])('asks who it is before the method and all else of a route (slowly: %s)', async (isSlow) => {
+  test.each([false, true])('authenticates before checking the method (asynchronously: %s)', async (isSlow) => {
     const routes = {
       '/open': route({ realm: 'open', need: 'nothing' }),
       '/state': route({ realm: 'readonly', need: 'filtered' }),
@@ -169,7 +172,7 @@ describe('the door of a server', () => {
     });
   });
 
-  test('refuses with the words of Mesos, and with ours where Mesos has none', async () => {
+  test('denies Mesos actions with the Mesos message, and others with an explanation', async () => {
     const routes = {
       '/flags': route({ realm: 'readonly', need: { at: 'door', action: 'view_flags' } }),
       '/all': route({ realm: 'readonly', need: { at: 'door', allOf: ['view_tasks', 'view_roles'] } }),
@@ -203,7 +206,7 @@ function describeNeed(need: RequiredPermission): string {
   return 'allOf' in need ? `all of ${need.allOf.join(' ')}` : [need.action, need.path].filter(Boolean).join(' ');
 }
 
-test('the web UI, whose pages show everything, is for those from whom nothing is kept', () => {
+test('the unfiltered web UI requires permission to view everything', () => {
   const refusalTo = (acls: object) => {
     const read = parseAcls(acls);
     if (isRejection(read)) throw new Error(read.message);

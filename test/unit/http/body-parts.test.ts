@@ -1,4 +1,4 @@
-// Bodies that are there in parts: the same answer as a whole one, at the speed of its reader.
+// Response bodies that are sent in parts: same content as a single buffer, with backpressure.
 import { connect } from 'node:net';
 import { gunzipSync } from 'node:zlib';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -6,7 +6,7 @@ import { BodyPart } from '../../../src/http/body-parts.js';
 import type { HttpLimits } from '../../../src/http/http-limits.js';
 import { rawClient, startServer, type TestRoute, type TestServer, until } from './fixture.js';
 
-/** More than sockets of this machine hold. */
+/** Large enough that all parts together exceed the socket buffers. */
 const PART_BYTES = 100_000;
 const TEXTS = Array.from(
   { length: 200 },
@@ -40,8 +40,8 @@ async function ask(port: number, request: string): Promise<[head: string, body: 
   return [all.toString('latin1', 0, end), all.subarray(end + 4)];
 }
 
-describe('a body in parts', () => {
-  test('has its length, and comes whole and in order', async () => {
+describe('a response body sent in parts', () => {
+  test('has a Content-Length and arrives complete and in order', async () => {
     const { url } = await start();
     const response = await fetch(`${url}/large`, { headers: { 'accept-encoding': 'identity' } });
     expect(response.headers.get('content-length')).toBe(String(WHOLE.length));
@@ -52,7 +52,7 @@ describe('a body in parts', () => {
     expect([small.headers.get('content-length'), await small.text()]).toEqual(['2', '{}']);
   });
 
-  test('is packed on its way for who asks', async () => {
+  test('is compressed while streaming if the client accepts gzip', async () => {
     const { port } = await start();
     const [head, body] = await ask(port, 'GET /large HTTP/1.0\r\nHost: 1.2.3.4\r\nAccept-Encoding: gzip');
     expect(head).toContain('Content-Encoding: gzip');
@@ -60,7 +60,7 @@ describe('a body in parts', () => {
     expect(gunzipSync(body).equals(WHOLE)).toBe(true);
   });
 
-  test('goes to clients of HTTP/1.0, into a call by name, and not at all for HEAD', async () => {
+  test('supports HTTP/1.0, JSONP and HEAD', async () => {
     const { port } = await start();
     const [, body] = await ask(port, 'GET /large HTTP/1.0\r\nHost: 1.2.3.4');
     expect(body.equals(WHOLE)).toBe(true);
@@ -72,7 +72,7 @@ describe('a body in parts', () => {
     expect(nothing).toHaveLength(0);
   });
 
-  test('waits for its reader, and ends when that reads nothing or too little', async () => {
+  test('is aborted if the client stalls or reads too slowly', async () => {
     const { server, port } = await start({ responseStallMs: 300, minResponseSpeed: 20_000 });
     const open = () => {
       const socket = connect(port, '127.0.0.1');

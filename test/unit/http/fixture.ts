@@ -1,4 +1,4 @@
-// A server with the routes a test wants, a raw client that says exactly what it is told, and a wait with a deadline.
+// HTTP test helpers: a server with custom routes, a raw TCP client, and polling with a deadline.
 import { connect, type Socket } from 'node:net';
 import type { Logger } from '../../../src/base/system/logger.js';
 import { PUBLIC_ACCESS } from '../../../src/http/access.js';
@@ -21,7 +21,7 @@ export interface TestServer {
   readonly url: string;
 }
 
-/** Open to all, unless it says otherwise. */
+/** A route whose `access` defaults to public. */
 export type TestRoute = Omit<Route, 'access'> & Partial<Pick<Route, 'access'>>;
 
 export async function startServer(
@@ -40,7 +40,7 @@ export interface RawClient {
   readonly socket: Socket;
   /** Everything received so far. */
   text(): string;
-  /** Data events so far, each as it arrived. */
+  /** Resolves when the socket closes. */
   readonly ended: Promise<void>;
 }
 

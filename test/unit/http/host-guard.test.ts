@@ -20,7 +20,7 @@ describe('host guard', () => {
     'Marathon.Mesos.:8080',
     'master12.mesos',
     'slave.mesos:5051',
-  ])('lets %s through', (header) => {
+  ])('allows %s', (header) => {
     expect(guard.allows(header)).toBe(true);
   });
 
@@ -41,7 +41,7 @@ describe('host guard', () => {
     expect(guard.allows(header)).toBe(false);
   });
 
-  test('a daemon goes by its hostname and by what --allowed-hosts adds', () => {
+  test("allows the daemon's hostname and the names in --allowed-hosts", () => {
     const flags = { 'allowed-hosts': 'mesos.example, www.example', hostname: 'm1' };
     for (const { config } of [
       loadMasterConfig({ flags, env: {} }),
@@ -57,7 +57,7 @@ describe('host guard', () => {
     }
   });
 
-  test('a request of HTTP/1.0 need not have one', () => {
+  test('allows a request without a Host header, as in HTTP/1.0', () => {
     expect(guard.allows(undefined)).toBe(true);
   });
 });

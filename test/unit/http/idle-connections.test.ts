@@ -167,7 +167,7 @@ describe('idle connections', () => {
     expect(executors.filter(({ calls }) => calls.isOpen)).toHaveLength(200);
   });
 
-  test('of a subscriber are not closed to make room when the server is full', async () => {
+  test('of a subscriber are not evicted at the connection limit', async () => {
     const limits = { maxConnections: 6, keepAliveTimeoutMs: 600_000, headersTimeoutMs: 600_000 };
     const { open, openAndSend, subscribe } = await start('plain', limits);
     const { calls } = await subscribe();

@@ -1,4 +1,4 @@
-// Lanes against `node:http`: a client cannot tell who read its request.
+// The HTTP fast path, which must be indistinguishable from `node:http` for clients.
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
@@ -59,7 +59,7 @@ afterEach(async () => {
   await Promise.all(servers.splice(0).map(({ server }) => server.close(0)));
 });
 
-describe('a lane', () => {
+describe('the HTTP fast path', () => {
   it.each([
     ['calls with and without an answer', post('') + post('a') + post('') + post('b'.repeat(70_000))],
     ['spaces and capitals in headers', post('a', 'HOST:localhost\r\nsTrEaM:   8  \r\nConnection: Keep-Alive\r\n')],
@@ -75,20 +75,20 @@ describe('a lane', () => {
     ['a length and chunks', post('a', `${HEAD}Transfer-Encoding: chunked\r\n`)],
     ['a space before the colon', post('a', `${HEAD}X : y\r\n`)],
     ['a length with a sign', `POST /call HTTP/1.1\r\n${HEAD}Content-Length: +1\r\n\r\na`],
-  ])('answers as node:http does: %s', async (_, text) => {
+  ])('responds like node:http: %s', async (_, text) => {
     const expected = await answersTo(text + LAST, await start({}, { hasLanes: false }));
     expect(expected).toMatch(/^HTTP\/1.1 \d{3} /);
     expect(await answersTo(text + LAST, await start())).toBe(expected);
   });
 
-  it('makes the checks of all requests', async () => {
+  it('applies the Host, Origin and body size checks', async () => {
     const foreign =
       post('a', 'Host: evil.example\r\nStream: 7\r\n') + post('a', `${HEAD}Origin: http://evil.example\r\n`);
     const text = await answersTo(foreign + post('x'.repeat(100_001)) + LAST, await start());
     expect(text.match(/(?<=HTTP\/1.1 )\d+/g)).toEqual(['403', '403', '413', '200']);
   });
 
-  it('keeps the order of requests, and gives the connection away when all are answered', async () => {
+  it('responds in request order, and hands over to node:http after the last response', async () => {
     const { port, server } = await start();
     const client = rawClient(port, post('', HEAD, '/held').repeat(3) + LAST);
     await until('three requests', () => held.length === 3);
@@ -100,7 +100,7 @@ describe('a lane', () => {
     expect(server.fastPathCount).toBe(0);
   });
 
-  it('gives away every byte once, also under TLS and after it has stopped reading', async () => {
+  it('hands over every byte exactly once, under TLS and with reading paused', async () => {
     const secure = { keys: ringOf(newAuthority(), 'master'), plain: 'refused' } as const;
     const started = await startServer(ROUTES, {}, { lane: RULE, secure });
     servers.push(started);
@@ -114,7 +114,7 @@ describe('a lane', () => {
     expect(text.match(/(?<=undefined:)[\d.]+/g)).toEqual(bodies);
   });
 
-  it('stays one after an empty line behind a body', async () => {
+  it('keeps the connection after an empty line that follows a body', async () => {
     const { port, server } = await start();
     const client = rawClient(port, `${post('a')}\r\n`);
     await until('the answer', () => client.text().endsWith('7:a;'));
@@ -123,7 +123,7 @@ describe('a lane', () => {
     expect(server.fastPathCount).toBe(1);
   });
 
-  it('packs a long answer for who asks', async () => {
+  it('compresses a large response if the client accepts gzip', async () => {
     const body = 'x'.repeat(5000);
     const text = await answersTo(post(body, `${HEAD}Accept-Encoding: gzip\r\n`) + LAST, await start());
     const from = text.indexOf('\r\n\r\n') + 4;
@@ -131,12 +131,12 @@ describe('a lane', () => {
     expect(String(gunzipSync(Buffer.from(text.slice(from, from + length), 'latin1')))).toBe(`7:${body};`);
   });
 
-  it('reads no more while a thousand requests wait, and all of them in the end', async () => {
+  it('pauses reading while about 1,000 requests are pending, and then serves all of them', async () => {
     const { port } = await start();
     const client = rawClient(port, post('', HEAD, '/held').repeat(20_000) + LAST);
     for (let answered = 0; answered < 20_000; ) {
       await until('requests', () => held.length >= Math.min(1024, 20_000 - answered));
-      // What one read of the socket brings comes on top.
+      // The requests of one socket read can exceed the limit.
       expect(held.length).toBeLessThan(3000);
       answered += held.length;
       for (const exchange of held.splice(0)) exchange.send({ status: 202 });
@@ -145,7 +145,7 @@ describe('a lane', () => {
     expect([countOf(client.text(), '202 Accepted'), client.text().endsWith('hello')]).toEqual([20_000, true]);
   });
 
-  it('leaves a body to node:http that its budget cannot hold', async () => {
+  it('hands a body that exceeds its budget to node:http', async () => {
     const { port, server } = await start({ maxBodyBytesInFlight: 80_000 });
     const text = post('b'.repeat(50_000));
     const client = rawClient(port, text.slice(0, 20_000));
@@ -155,7 +155,7 @@ describe('a lane', () => {
     expect(client.text()).toContain(`7:${'b'.repeat(50_000)};`);
   });
 
-  it('says at once what is no HTTP', async () => {
+  it('responds with 400 immediately to input that is not HTTP', async () => {
     const server = await start({ headersTimeoutMs: 110_000 });
     for (const junk of ['hello\r\n', 'POST /call HTTP/1.1\r\nHost\n', '\x16\x03\x01'])
       expect(await answersTo(post('a') + junk, server)).toMatch(/7:a;HTTP\/1.1 400 /);
@@ -165,12 +165,12 @@ describe('a lane', () => {
     ['the rest of a head', { headersTimeoutMs: 2000 }, post('a').slice(0, 30), /;HTTP\/1.1 408 /],
     ['the rest of a body', { bodyTimeoutMs: 50 }, post('abc').slice(0, -1), /;HTTP\/1.1 408 /],
     ['the next request', { keepAliveTimeoutMs: 50 }, '', /7:a;$/],
-  ])('does not wait for ever for %s', async (_, limits, rest, expected) => {
+  ])('times out waiting for %s', async (_, limits, rest, expected) => {
     const server = await start({ connectionCheckIntervalMs: 10, ...limits });
     expect(await answersTo(post('a') + rest, server)).toMatch(expected);
   });
 
-  it('cuts a client that reads no answers', async () => {
+  it('disconnects a client that does not read responses', async () => {
     const { port, server } = await start({ connectionCheckIntervalMs: 10, responseStallMs: 50 });
     const { socket } = rawClient(port, post('', HEAD, '/held'));
     socket.pause();
@@ -180,7 +180,7 @@ describe('a lane', () => {
     socket.destroy();
   });
 
-  it('knows that a client is gone which has closed its half', async () => {
+  it('treats a half-closed connection as closed', async () => {
     const { port, server } = await start();
     const { socket } = rawClient(port, post('', HEAD, '/held'));
     await until('the request', () => held.length === 1);
@@ -190,7 +190,7 @@ describe('a lane', () => {
     expect(held[0]?.isClosed).toBe(true);
   });
 
-  it('does not hold up the end of its server when it is idle', async () => {
+  it('does not delay server shutdown when idle', async () => {
     const { port, server } = await start();
     const client = rawClient(port, post('a'));
     await until('the answer', () => client.text().endsWith('7:a;'));
@@ -199,10 +199,10 @@ describe('a lane', () => {
   });
 });
 
-describe('what lanes hold', () => {
+describe('fast path buffering', () => {
   const turn = () => new Promise((resolve) => setImmediate(resolve));
 
-  /** On a socket that gets its bytes from the test. `isRead`: whether the client takes its answers. */
+  /** Creates a fast path connection on a fake socket. `isRead` sets whether the client reads its responses. */
   function laneOf(budget: BodyBudget, { isRead } = { isRead: true }) {
     const stream = new Duplex({ read: () => undefined, write: (_chunk, _encoding, done) => isRead && done() });
     const socket = Object.assign(stream, { destroySoon: () => stream.end() }) as unknown as Socket;
@@ -231,11 +231,11 @@ describe('what lanes hold', () => {
 
   const CALL = post('x'.repeat(1000));
 
-  it('counts requests until they are answered, and waits for that when the budget is spent', async () => {
+  it('charges pending requests to the budget, and pauses when it is exhausted', async () => {
     const budget = new BodyBudget(CALL.length * 2);
     const { answerAll, seen, send } = laneOf(budget);
     for (let sent = 0; sent < 5; sent += 1) await send(CALL);
-    // The third came with the last read.
+    // The third request arrived with the last read before the pause.
     expect([seen.requests.length, budget.heldBytes]).toEqual([3, CALL.length * 2]);
     await answerAll();
     expect(seen.requests).toHaveLength(2);
@@ -243,7 +243,7 @@ describe('what lanes hold', () => {
     expect([seen.isGivenAway, budget.heldBytes]).toEqual([false, 0]);
   });
 
-  it('counts a body by its head, so that none is given away when it is nearly whole', async () => {
+  it('reserves budget for the whole body as soon as the headers arrive', async () => {
     const budget = new BodyBudget(CALL.length * 1.5);
     const [first, second] = [laneOf(budget), laneOf(budget)];
     await first.send(CALL.slice(0, 100));
@@ -254,7 +254,7 @@ describe('what lanes hold', () => {
     expect(budget.heldBytes).toBe(0);
   });
 
-  it('takes no requests that it cannot answer, while its last answers wait for the client', async () => {
+  it('accepts no new requests while closing with unsent responses', async () => {
     const { answerAll, lane, seen, send } = laneOf(new BodyBudget(1_000_000), { isRead: false });
     await send(CALL);
     await answerAll();
@@ -264,10 +264,10 @@ describe('what lanes hold', () => {
   });
 });
 
-describe('the reader of a lane', () => {
+describe('FastPathReader', () => {
   const newReader = () => new FastPathReader({ rule: RULE, maxHeadBytes: 4096, maxBodyBytes: 1_000_000 });
 
-  it('keeps no piece that it is given: a body may come in as many as it has bytes', () => {
+  it('copies input chunks instead of retaining them', () => {
     const reader = newReader();
     const bodies: string[] = [];
     const piece = Buffer.alloc(1);
@@ -276,13 +276,13 @@ describe('the reader of a lane', () => {
     expect(bodies).toEqual(['one by one']);
   });
 
-  it('does not keep a large request for the first byte of the next', () => {
+  it("does not retain a large request's buffer for the first byte of the next", () => {
     const reader = newReader();
     reader.push(Buffer.from(`${post('x'.repeat(500_000))}P`), () => undefined);
     expect(reader.takeHeld().buffer.byteLength).toBeLessThan(100_000);
   });
 
-  it('finds the same requests wherever the bytes are cut', () => {
+  it('parses the same requests at every chunk size', () => {
     const bytes = Buffer.from(`${post('one')}\r\n${post('')}${post(post('inner'))}${LAST}`);
     for (let size = 1; size <= bytes.length; size += 1) {
       const reader = newReader();

@@ -17,8 +17,8 @@ function rebuilt(whole: object, most: number): { readonly pieces: number; readon
   return { pieces, whole: assembly.whole };
 }
 
-describe('a tree in pieces', () => {
-  it('is the same when it is whole again, whatever is in it', () => {
+describe('splitTree and TreeAssembler', () => {
+  it('round-trip any JSON object', () => {
     const trees = fc.dictionary(fc.string(), fc.jsonValue({ maxDepth: 5 }));
     fc.assert(
       fc.property(trees, fc.integer({ min: 1, max: 50 }), (tree, most) => {
@@ -30,7 +30,7 @@ describe('a tree in pieces', () => {
     );
   });
 
-  it('travels in as many as its size asks for', () => {
+  it('use a number of chunks proportional to the size', () => {
     const whole = { a: { list: Array.from({ length: 10_000 }, (_, i) => ({ i })) } };
     const { pieces } = rebuilt(whole, 1_000);
     expect(pieces).toBeGreaterThan(15);
@@ -61,14 +61,14 @@ describe('CallDecoder', () => {
   const bytesOf = (call: master.Call, format: 'json' | 'protobuf' = 'json') =>
     Buffer.from(encodeMessage(format, master.Call, call) as string);
 
-  it.each(['json', 'protobuf'] as const)('reads a large call in %s as a small one', async (format) => {
+  it.each(['json', 'protobuf'] as const)('decodes a large %s call', async (format) => {
     const call = machines(40_000);
     const body = bytesOf(call, format);
     expect(body.length).toBeGreaterThan(256 * 1024);
     expect(await calls.decode({}, format, master.Call, body)).toEqual(call);
   });
 
-  it('leaves the event loop to others between its pieces', async () => {
+  it('yields to the event loop between chunks', async () => {
     const body = bytesOf(machines(300_000));
     let turns = 0;
     let isOver = false;
@@ -82,14 +82,14 @@ describe('CallDecoder', () => {
     expect(turns).toBeGreaterThan(100);
   });
 
-  it('says what is wrong with a large one', async () => {
+  it('reports the position of a syntax error in a large call', async () => {
     const body = Buffer.concat([bytesOf(machines(40_000)), Buffer.from(']')]);
     const answer = await calls.decode({}, 'json', master.Call, body);
     expect(answer).toMatchObject({ code: 'malformed', message: expect.stringContaining('position') });
     expect(isRejection(answer)).toBe(true);
   });
 
-  it('keeps the calls of a connection in order, and lets others pass', async () => {
+  it('keeps the calls of a connection in order without blocking other connections', async () => {
     const order: string[] = [];
     const connection = {};
     const decode = async (name: string, to: object, body: Buffer) => {
@@ -108,7 +108,7 @@ describe('CallDecoder', () => {
     expect(order).toEqual(['other', '1 large', '2 small', '3 large', '4 small']);
   });
 
-  it('ends what waits when the server closes', async () => {
+  it('rejects pending and new large calls after close', async () => {
     const waiting = calls.decode({}, 'json', master.Call, bytesOf(machines(200_000)));
     await new Promise((resolve) => setTimeout(resolve, 1));
     calls.close();

@@ -44,13 +44,13 @@ describe('longest prefix routing', () => {
   });
 
   test.each(['/nothing', '/api', '/metrics', '/masterful/state', '/master/master/state', '/statex', ''])(
-    '%j reaches nothing but the root',
+    '%j matches no route other than the root',
     (path) => {
       expect(router.find(path)?.routePath).toBe(path === '' ? '/' : undefined);
     },
   );
 
-  test("an agent's process name has parentheses", () => {
+  test("matches an agent's process name, including its parentheses", () => {
     const agent = routerOf(['/state'], ['slave(1)']);
     expect(agent.find('/slave(1)/state')?.routePath).toBe('/state');
     expect(agent.find('/slave/state')).toBeUndefined();

@@ -6,7 +6,7 @@ import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';
 import { silentLogger } from './fixture.js';
 
-it('the secret that an executor puts in front of its path is in no log and no answer', async () => {
+it("an executor's secret path prefix appears in neither logs nor responses", async () => {
   const name = new ProcessNames(new Uint8Array(32)).nameFor('container');
   const lines: object[] = [];
   const log = (fields: object) => void lines.push(fields);

@@ -40,8 +40,8 @@ const document: TestRoute = { methods: ['GET', 'POST'], handle: (exchange) => ex
 const large: TestRoute = { methods: ['GET'], handle: (exchange) => exchange.sendJson(`"${'x'.repeat(5000)}"`) };
 const accepted: TestRoute = { methods: ['POST'], handle: (exchange) => exchange.send({ status: 202 }) };
 
-describe('answers', () => {
-  test('content types are exact, lengths present, an empty answer has no content type', async () => {
+describe('HTTP responses', () => {
+  test('responses have an exact content type and a length, and empty ones have no content type', async () => {
     const { url } = await start({ '/doc': document, '/call': accepted });
     const read = await fetch(`${url}/doc`);
     expect(read.headers.get('content-type')).toBe('application/json');
@@ -58,14 +58,14 @@ describe('answers', () => {
     expect([response.status, response.headers.get('content-length'), await response.text()]).toEqual([200, '7', '']);
   });
 
-  test('a wrong method names the right ones', async () => {
+  test('an unsupported method gets 405 with the allowed methods', async () => {
     const { url } = await start({ '/call': accepted });
     const response = await fetch(`${url}/call`);
     expect([response.status, response.headers.get('allow')]).toEqual([405, 'POST']);
     expect(await response.text()).toBe("405 Method Not Allowed. Expecting one of { 'POST' }, but received 'GET'.");
   });
 
-  test('jsonp wraps reads and refuses what is no function name', async () => {
+  test('JSONP wraps only GET responses and rejects an invalid callback name', async () => {
     const { url } = await start({ '/doc': document });
     const wrapped = await fetch(`${url}/doc?jsonp=app.show`);
     expect([wrapped.headers.get('content-type'), await wrapped.text()]).toEqual([
@@ -77,7 +77,7 @@ describe('answers', () => {
     expect(await posted.text()).toBe('{"a":1}');
   });
 
-  test('gzip only for large bodies and only when asked', async () => {
+  test('gzip is used only for large bodies and only if the client accepts it', async () => {
     const { port } = await start({ '/large': large, '/doc': document });
     const ask = async (path: string, accept: string) => {
       const client = rawClient(port, `GET ${path} HTTP/1.1\r\nHost: 1.2.3.4\r\nConnection: close\r\n${accept}\r\n`);
@@ -90,7 +90,7 @@ describe('answers', () => {
     expect(gunzipSync(body).toString()).toBe(`"${'x'.repeat(5000)}"`);
     const plain = (await ask('/large', '')).toString();
     expect(plain).not.toContain('Content-Encoding');
-    // Or a cache between them gives one client what is meant for another.
+    // Without Vary, a shared cache could serve the wrong encoding to a client.
     for (const answer of [zipped.toString('latin1'), plain]) expect(answer).toContain('Vary: Accept-Encoding\r\n');
     for (const refusal of ['gzip;q=0', 'GZIP ; q=0.000, *', '*, gzip;q=0', 'identity, *;q=0', 'gzip;q=', 'xgzip', ''])
       expect((await ask('/large', `Accept-Encoding: ${refusal}\r\n`)).toString()).not.toContain('Content-Encoding');
@@ -99,7 +99,7 @@ describe('answers', () => {
     expect((await ask('/doc', 'Accept-Encoding: gzip\r\n')).toString()).not.toContain('Content-Encoding');
   });
 
-  test('a handler that throws costs a 500 and nothing else', async () => {
+  test('a handler that throws causes a 500 without details, and the server keeps running', async () => {
     const { url } = await start({
       '/sync': {
         methods: ['GET'],
@@ -118,7 +118,7 @@ describe('answers', () => {
     expect((await fetch(`${url}/doc`)).status).toBe(200);
   });
 
-  test('an unknown path is 404, a broken one 400, a foreign host 403', async () => {
+  test('an unknown path gets 404, a malformed path 400 and a foreign Host 403', async () => {
     const { url, port } = await start({ '/doc': document });
     expect((await fetch(`${url}/other`)).status).toBe(404);
     expect((await fetch(`${url}/%ff`)).status).toBe(400);
@@ -134,7 +134,7 @@ describe('answers', () => {
   });
 });
 
-test('a body that comes packed is not packed again', async () => {
+test('an already compressed response is not compressed again', async () => {
   const body = gzipSync(randomBytes(4096));
   const headers = { 'Content-Encoding': 'gzip' };
   const { url } = await start({
@@ -163,7 +163,7 @@ describe('request bodies', () => {
   test.each([
     ['is too large', '/echo', 413],
     ['is too large and has no route', '/nothing', 404],
-  ])('after a body that %s the connection ends, and what was sent behind it is not done', async (_, path, status) => {
+  ])('a body that %s closes the connection and discards pipelined requests', async (_, path, status) => {
     let done = 0;
     const counted: TestRoute = {
       methods: ['POST'],
@@ -181,7 +181,7 @@ describe('request bodies', () => {
     expect([client.text().match(/HTTP\/1.1 \d+/g), done]).toEqual([[`HTTP/1.1 ${status}`], 0]);
   });
 
-  test('content length, chunks and gzip are all read', async () => {
+  test('fixed-length, chunked and gzip bodies are read, and bad encodings are rejected', async () => {
     const { url, port } = await start({ '/echo': echo });
     expect(await (await fetch(`${url}/echo`, { method: 'POST', body: 'hello' })).text()).toBe('hello');
     const chunked = rawClient(
@@ -203,7 +203,7 @@ describe('request bodies', () => {
   });
 
   test.each(['announced', 'chunked', 'compressed'])(
-    'a body that is too large (%s) is 413, read to its end',
+    'an oversized body (%s) gets 413 and releases its budget',
     async (how) => {
       const { url, server } = await start({ '/echo': echo }, { maxBodyBytes: 100_000 });
       const body = Buffer.alloc(3_000_000, 'x');
@@ -219,7 +219,7 @@ describe('request bodies', () => {
     },
   );
 
-  test('all bodies together are bounded', async () => {
+  test('a request gets 503 if bodies in flight exceed the total limit', async () => {
     const { url, port, server } = await start({ '/echo': echo }, { maxBodyBytesInFlight: 1000 });
     const held = rawClient(
       port,
@@ -232,7 +232,7 @@ describe('request bodies', () => {
     expect((await fetch(`${url}/echo`, { method: 'POST', body: 'y'.repeat(500) })).status).toBe(200);
   });
 
-  test('slow headers and slow bodies are 408 and cut', async () => {
+  test('slow headers and slow bodies get 408 and are disconnected', async () => {
     const { port, server } = await start(
       { '/echo': echo },
       { headersTimeoutMs: 150, connectionCheckIntervalMs: 50, bodyTimeoutMs: 150, drainTimeoutMs: 100 },
@@ -246,7 +246,7 @@ describe('request bodies', () => {
     await until('no connection is left', () => server.connectionCount === 0);
   });
 
-  test('100-continue is sent only for a body that may come', async () => {
+  test('100 Continue is sent only for a body within the size limit', async () => {
     const { port } = await start({ '/echo': echo }, { maxBodyBytes: 10, drainTimeoutMs: 50 });
     const head = 'POST /echo HTTP/1.1\r\nHost: 1.2.3.4\r\nConnection: close\r\nExpect: 100-continue\r\n';
     const fits = rawClient(port, `${head}Content-Length: 2\r\n\r\n`);
@@ -259,7 +259,7 @@ describe('request bodies', () => {
     expect(huge.text()).toMatch(/^HTTP\/1.1 413 /);
   });
 
-  test('garbage and long headers are answered, not crashed on', async () => {
+  test('garbage gets 400 and oversized headers get 431', async () => {
     const { port } = await start({ '/echo': echo }, { maxHeaderBytes: 2000 });
     const garbage = rawClient(port, '\x16\x03\x01\x02\x00\x01\r\n\r\n');
     const long = rawClient(port, `GET / HTTP/1.1\r\nHost: 1.2.3.4\r\nX: ${'x'.repeat(5000)}\r\n\r\n`);
@@ -269,7 +269,7 @@ describe('request bodies', () => {
   });
 });
 
-test('requests of one connection go on in their order, however long it takes to find out who sends each', async () => {
+test('pipelined requests are handled in order even if authentication is slow', async () => {
   const order: string[] = [];
   const slow = deferred<AuthenticationOutcome>();
   const note: TestRoute = {
@@ -299,7 +299,7 @@ test('requests of one connection go on in their order, however long it takes to 
   expect(order).toEqual(['1', '2', '3']);
 });
 
-test('a packed body is not overtaken by the next of its connection', async () => {
+test('a gzip request is handled before the next request on its connection', async () => {
   const order: string[] = [];
   const note: TestRoute = {
     methods: ['POST'],
@@ -321,7 +321,7 @@ test('a packed body is not overtaken by the next of its connection', async () =>
   expect(order).toEqual(['1', '2']);
 });
 
-test('a port in use names its owner', async () => {
+test('the PORT_IN_USE error names the process that has the port', async () => {
   const { port } = await start({});
   const server = new HttpServer({ router: new Router([]), hostGuard: createHostGuard([]), logger: silentLogger });
   const error = await server.listen({ ip: '127.0.0.1', port }).catch((thrown: unknown) => thrown);
@@ -331,7 +331,7 @@ test('a port in use names its owner', async () => {
 
 const hasIpv6 = networkInterfaces().lo?.some(({ address }) => address === '::1') ?? false;
 
-test.skipIf(!hasIpv6)('an address in use is written as it would be typed (needs ::1)', async () => {
+test.skipIf(!hasIpv6)('the PORT_IN_USE error puts an IPv6 address in brackets (needs ::1)', async () => {
   const router = new Router([]);
   const first = new HttpServer({ router, hostGuard: createHostGuard([]), logger: silentLogger });
   const second = new HttpServer({ router, hostGuard: createHostGuard([]), logger: silentLogger });

@@ -1,4 +1,4 @@
-// What a browser may ask of a master or an agent on behalf of a page that is not theirs: nothing that acts, no scripts.
+// Cross-site protection of masters and agents: other sites may neither change state nor load responses as scripts.
 import { request as httpRequest } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
@@ -15,7 +15,7 @@ import { silentLogger } from './fixture.js';
 const HOST = '127.0.0.1:5050';
 const OTHER = 'http://other.example';
 
-describe('whose page', () => {
+describe('isForbiddenCrossSite', () => {
   const acts = { acts: true, asScript: false };
   test.each([
     ['no header, as programs send', {}],
@@ -25,7 +25,7 @@ describe('whose page', () => {
     ['the default port of http', { host: 'box', origin: 'http://box:80' }],
     ['another spelling', { host: 'Box:5050', origin: 'http://box:5050' }],
     ['IPv6', { host: '[::1]:5050', origin: 'http://[::1]:5050' }],
-  ])('may act: %s', (_what, headers) => {
+  ])('allows a state-changing request: %s', (_what, headers) => {
     expect(isForbiddenCrossSite({ host: HOST, ...headers }, acts)).toBe(false);
   });
 
@@ -42,7 +42,7 @@ describe('whose page', () => {
     ['no host to compare with', { host: undefined, origin: OTHER }],
     ['what the browser itself calls so', { 'sec-fetch-site': 'cross-site' }],
     ['what the browser calls another origin', { 'sec-fetch-site': 'same-site' }],
-  ])('may not act: %s', (_what, headers) => {
+  ])('forbids a state-changing request: %s', (_what, headers) => {
     expect(isForbiddenCrossSite({ host: HOST, ...headers }, acts)).toBe(true);
   });
 
@@ -57,7 +57,7 @@ describe('whose page', () => {
   });
 });
 
-describe('a browser that does not say which site asks, as over plain HTTP', () => {
+describe('a browser that sends no Sec-Fetch-Site header, as over plain HTTP', () => {
   const browser = {
     host: '10.0.0.5:5050',
     'user-agent': 'Mozilla/5.0 (X11; Linux x86_64) Gecko/20100101 Firefox/140.0',
@@ -69,26 +69,28 @@ describe('a browser that does not say which site asks, as over plain HTTP', () =
     ['a page that hides itself', {}],
     ['nonsense', { referer: 'x' }],
     ['no host to compare with', { host: undefined }],
-  ])('loads no script for %s', (_what, headers) => {
+  ])('may not load scripts: %s', (_what, headers) => {
     expect(isForbiddenCrossSite({ ...browser, ...headers }, script)).toBe(true);
   });
 
-  test('loads scripts for pages of this host, and documents for all', () => {
+  test('may load scripts with a same-host Referer, and documents with any Referer', () => {
     expect(isForbiddenCrossSite({ ...browser, referer: 'http://10.0.0.5:5050/' }, script)).toBe(false);
     expect(isForbiddenCrossSite({ ...browser, referer: 'http://10.0.0.5:8080/ui' }, script)).toBe(false);
     expect(isForbiddenCrossSite({ ...browser, referer: OTHER }, { acts: false, asScript: false })).toBe(false);
   });
 
-  test('changes nothing for another site', () => {
+  test('may not change state with a cross-site Referer', () => {
     const acts = { acts: true, asScript: false };
     expect(isForbiddenCrossSite({ ...browser, referer: `${OTHER}/` }, acts)).toBe(true);
     expect(isForbiddenCrossSite({ ...browser, referer: 'http://10.0.0.5:5050/x' }, acts)).toBe(false);
-    // PowerShell calls itself Mozilla, too.
+    // Allowed without a Referer, because PowerShell's User-Agent also starts with Mozilla.
     expect(isForbiddenCrossSite(browser, acts)).toBe(false);
   });
 });
 
-/** Whoever touches it was reached. Of a site, routes may have these parts beforehand, but not what is in them. */
+/**
+ * Returns a handler context that throws on any property access. Route setup may read `parts`, but not their properties.
+ */
 function unreachableSite<T extends object>(parts: readonly (keyof T)[] = []): T {
   return new Proxy({} as T, {
     get(_site, name) {
@@ -103,7 +105,7 @@ addMasterRoutes(masterRouter, unreachableSite<MasterHandlerContext>(['files', 'v
 const agentRouter = new Router([AGENT_PROCESS_NAME]);
 addAgentRoutes(agentRouter, unreachableSite<AgentHandlerContext>(['files', 'verbosity']));
 
-/** Where a GET only reads. A new path belongs here, or its route says `getActs`. */
+/** Paths on which GET is read-only. A new path must be listed here or set `getActs` on its route. */
 const DOCUMENTS_OF_BOTH = [
   ...['/files/browse', '/files/debug', '/files/download', '/files/read'],
   ...['/flags', '/health', '/help', '/metrics', '/metrics/snapshot', '/state', '/system/stats.json', '/version'],
@@ -153,7 +155,7 @@ describe.each([
         .end();
     });
 
-  test.each(router.paths())('%s refuses what acts for another page', async (path) => {
+  test.each(router.paths())('%s rejects cross-site writes, JSONP and WebSocket upgrades', async (path) => {
     for (const method of ['POST', 'PUT', 'DELETE', 'PATCH', 'OPTIONS']) {
       expect([method, await ask(method, path, { origin: OTHER })]).toEqual([method, 403]);
       expect([method, await ask(method, path, { origin: `http://127.0.0.1:${port}` })]).not.toEqual([method, 403]);
@@ -168,11 +170,11 @@ describe.each([
     expect(upgraded).toContain(path);
   });
 
-  test('other sites may link to documents only', async () => {
+  test('allows cross-site links only if it is read-only', async () => {
     const linked: string[] = [];
     for (const path of router.paths()) {
       const status = await ask('GET', path, { 'sec-fetch-site': 'cross-site', 'sec-fetch-dest': 'document' });
-      // 405: there is no GET.
+      // 405 means that the route does not support GET.
       if (status !== 403 && status !== 405 && router.find(path)?.route.methodCheck !== 'handler') linked.push(path);
     }
     expect(linked).toEqual(documents.toSorted());

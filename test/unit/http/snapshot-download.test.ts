@@ -1,4 +1,4 @@
-// The registry as one file over HTTP: whole, one at a time, and nothing of it stays behind.
+// Registry snapshot downloads: complete, one at a time, and without leftover files.
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,11 +16,14 @@ const PATH = '/api/mesoctl/v1/snapshot';
 let workDir: string;
 let server: TestServer;
 let saved: Buffer;
-/** Taking it waits for this. */
+/** `saveSnapshot` waits for this promise. */
 let gate: Promise<void>;
 let failure: MesoError | undefined;
 let taken: number;
-/** Whole ones that somebody has. Of this test only: the server may know of the last one of a test when the next has begun. */
+/**
+ * Completed downloads. Each test has its own counter, because a completion may be reported after the next test has
+ * started.
+ */
 let received: { count: number };
 
 beforeEach(async () => {
@@ -42,7 +45,7 @@ beforeEach(async () => {
         taken += 1;
         await gate;
         if (failure !== undefined) throw failure;
-        // As the log worker does: never over a file.
+        // Like the log worker, never overwrite a file.
         writeFileSync(path, saved, { flag: 'wx' });
         return { index: 812, sizeBytes: saved.length };
       },
@@ -59,7 +62,7 @@ afterEach(async () => {
 const left = () => readdirSync(join(workDir, 'registry'));
 const get = () => fetch(`${server.url}${PATH}`);
 
-/** A reader may have its last byte before the server knows that. */
+/** Retries the download while it gets 503, because a client can receive the last byte before the server notices. */
 async function statusOnceFree(): Promise<number> {
   const endMs = performance.now() + 10_000;
   for (;;) {
@@ -70,7 +73,7 @@ async function statusOnceFree(): Promise<number> {
 }
 
 describe('GET snapshot', () => {
-  it('is the whole file, with its size and index', async () => {
+  it('returns the whole file, with its size and index', async () => {
     const response = await get();
     expect(response.status).toBe(200);
     expect(response.headers.get('content-type')).toBe('application/octet-stream');
@@ -81,7 +84,7 @@ describe('GET snapshot', () => {
     await until('the server knows that somebody has it', () => received.count === 1);
   });
 
-  it('is taken for one at a time', async () => {
+  it('returns 503 while another snapshot is in progress', async () => {
     let open: () => void = () => undefined;
     gate = new Promise<void>((resolve) => {
       open = resolve;
@@ -96,9 +99,9 @@ describe('GET snapshot', () => {
     expect(taken).toBe(2);
   });
 
-  it('leaves nothing for a reader that does not read and goes, and lets the next one have it', async () => {
+  it('leaves no file and serves the next client after a stalled client disconnects', async () => {
     const slow = rawClient(server.port, `GET ${PATH} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`);
-    // At once: what it reads until somebody looks may be so much that the system takes the rest.
+    // Pause at the first chunk. Otherwise the client may read so much that the rest fits into the socket buffers.
     slow.socket.once('data', () => slow.socket.pause());
     await until('it has begun', () => slow.text().includes('200 OK'));
     expect(left()).toEqual([]);
@@ -108,7 +111,7 @@ describe('GET snapshot', () => {
     await until('only the second has it', () => received.count === 1);
   });
 
-  it('says why none can be taken, and removes what a crash left', async () => {
+  it('reports why a snapshot failed, and removes a partial file left by a crash', async () => {
     writeFileSync(join(workDir, 'registry', 'download.snapshot'), 'half');
     failure = new MesoError('DISK', 'no room left for it');
     const refused = await get();

@@ -51,7 +51,7 @@ afterEach(async () => {
 });
 
 describe('stream writer', () => {
-  test('headers leave at once, chunked, uncompressed, with the exact content type', async () => {
+  test('sends headers immediately, chunked and uncompressed, with the exact content type', async () => {
     const { port, streams } = await start();
     const client = rawClient(port, REQUEST);
     await first(streams);
@@ -65,7 +65,7 @@ describe('stream writer', () => {
     client.socket.destroy();
   });
 
-  test('one record is one chunk, length line and payload together, also when several are written in a turn', async () => {
+  test('writes each record as one chunk, even if several are written in one tick', async () => {
     const { port, streams } = await start();
     const client = rawClient(port, REQUEST);
     const { writer } = await first(streams);
@@ -81,7 +81,7 @@ describe('stream writer', () => {
     expect(body).toBe(`${expected.join('')}0\r\n\r\n`);
   });
 
-  test('large records are chunks like others, and empty ones do not end the stream', async () => {
+  test('writes a large record as one chunk and skips empty records', async () => {
     const { port, streams } = await start();
     const client = rawClient(port, REQUEST);
     const { writer } = await first(streams);
@@ -97,7 +97,7 @@ describe('stream writer', () => {
   test.each([
     ['HEAD', '1.1', ''],
     ['GET', '1.0', 'onetwo'],
-  ])('%s of HTTP/%s gets no chunks', async (method, version, expected) => {
+  ])('does not use chunked encoding for %s over HTTP/%s', async (method, version, expected) => {
     const { port, streams } = await start();
     const client = rawClient(port, `${method} /stream HTTP/${version}\r\nHost: 1.2.3.4\r\nConnection: close\r\n\r\n`);
     const stream = await first(streams);
@@ -110,7 +110,7 @@ describe('stream writer', () => {
     expect(client.text().slice(client.text().indexOf('\r\n\r\n') + 4)).toBe(expected);
   });
 
-  test('end reports once that everything was written', async () => {
+  test('reports "ended" once and rejects writes after end', async () => {
     const { port, streams } = await start();
     const client = rawClient(port, REQUEST);
     const stream = await first(streams);
@@ -137,7 +137,7 @@ describe('stream writer', () => {
     expect(stream.closed).toEqual(['destroyed']);
   });
 
-  test.each(['destroy', 'end'] as const)('a client that goes away by %s is noticed without a write', async (how) => {
+  test.each(['destroy', 'end'] as const)('detects a client disconnect by %s without writing', async (how) => {
     const { port, streams } = await start();
     const client = rawClient(port, REQUEST);
     const stream = await first(streams);
@@ -147,7 +147,7 @@ describe('stream writer', () => {
     expect(stream.writer.write(encodeRecord('x'))).toBe(false);
   });
 
-  test('a reader that stops raises the backlog, then is cut; the queue is bounded', async () => {
+  test('signals a backlog for a paused reader, and disconnects it at the queue limit', async () => {
     const { port, streams, server } = await start();
     const socket = connect(port, '127.0.0.1');
     socket.on('error', () => undefined);
@@ -163,7 +163,7 @@ describe('stream writer', () => {
     socket.destroy();
   });
 
-  test('a reader that goes on in time lowers the backlog again', async () => {
+  test('clears the backlog signal when the reader resumes', async () => {
     const { port, streams } = await start();
     const socket = connect(port, '127.0.0.1');
     socket.on('error', () => undefined);
@@ -178,7 +178,7 @@ describe('stream writer', () => {
     socket.destroy();
   });
 
-  test('a snapshot larger than the bound does not cut its reader, what follows it does', async () => {
+  test('exempts a snapshot from the queue limit, but not later records', async () => {
     const { port, streams } = await start({ maxQueuedBytes: 1_000_000 });
     const socket = connect(port, '127.0.0.1');
     socket.on('error', () => undefined);
@@ -193,7 +193,7 @@ describe('stream writer', () => {
     socket.destroy();
   });
 
-  test('no progress for the stall time cuts the stream', async () => {
+  test('closes the stream after the stall timeout', async () => {
     const { port, streams } = await start({ stallMs: 200 });
     const socket = connect(port, '127.0.0.1');
     socket.on('error', () => undefined);
@@ -201,7 +201,7 @@ describe('stream writer', () => {
     socket.write(REQUEST);
     const stream = await first(streams);
     stream.writer.write(encodeRecord('x'.repeat(20_000_000)));
-    // Records that only queue up behind it are no progress.
+    // Queuing more records is not progress.
     const heartbeat = setInterval(() => stream.writer.write(encodeRecord('x')), 50);
     await until('closed', () => stream.closed.length > 0);
     clearInterval(heartbeat);
@@ -209,7 +209,7 @@ describe('stream writer', () => {
     socket.destroy();
   });
 
-  test('an idle stream with nothing queued is left alone', async () => {
+  test('does not treat an idle stream as stalled', async () => {
     const { port, streams } = await start({ stallMs: 50 });
     const client = rawClient(port, REQUEST);
     const stream = await first(streams);
@@ -223,7 +223,7 @@ describe('stream writer', () => {
     client.socket.destroy();
   });
 
-  test('a reader that does not take the rest after end is cut', async () => {
+  test('disconnects a reader that misses the deadline after end', async () => {
     const { port, streams } = await start({ endDeadlineMs: 100 });
     const socket = connect(port, '127.0.0.1');
     socket.on('error', () => undefined);

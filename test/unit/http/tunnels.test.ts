@@ -1,4 +1,4 @@
-/** Clients without TLS and tokens, through a proxy, at a server that wants both; and the socket of admins. */
+/** Proxy tunnels, which let clients without TLS or tokens reach a secured master, and the local admin socket. */
 import { mkdirSync, mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { Agent, get } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -86,7 +86,7 @@ async function startSecured() {
   };
 }
 
-/** Over one connection, which is kept. */
+/** Returns a function that requests /whoami over a single keep-alive connection. */
 function asker(port: number) {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   endings.push(() => agent.destroy());
@@ -102,7 +102,7 @@ function asker(port: number) {
     });
 }
 
-it('a plain client has the rights of the proxy, in each request, as long as the token counts', async () => {
+it("a plain client acts as the proxy's principal until the token is revoked", async () => {
   const { port, proxy, valid } = await startSecured();
   expect(await asker(port)()).toBe('400 This port speaks HTTPS');
   const ask = asker(proxy);
@@ -113,7 +113,7 @@ it('a plain client has the rights of the proxy, in each request, as long as the 
   expect(await ask()).toBe('401 401 Unauthorized.');
 });
 
-it('tunnels end with the leadership, and what cannot be opened is an answer', async () => {
+it('tunnels close when the master steps down, and the proxy then returns 503', async () => {
   const { proxy, stepDown } = await startSecured();
   const ask = asker(proxy);
   expect(await ask()).toBe('200 fw');
@@ -122,11 +122,11 @@ it('tunnels end with the leadership, and what cannot be opened is an answer', as
   expect(again).toMatch(/^503 127\.0\.0\.1:\d+ opens no tunnel/);
 });
 
-it('whoever may open the socket of a master is an admin, and others are not', async () => {
+it('the admin socket has mode 0600 and issues admin tickets for its own cluster', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-admin-'));
   endings.push(() => rmSync(directory, { recursive: true, force: true }));
   const authority = newAuthority();
-  // Longer than the address of a socket may be.
+  // The path exceeds the length limit of a Unix socket address.
   const path = join(directory, 'x'.repeat(120), 'admin.sock');
   mkdirSync(dirname(path));
   const keys = ringOf(authority, 'master');
@@ -142,9 +142,9 @@ it('whoever may open the socket of a master is an admin, and others are not', as
   const reader = { audience: MASTERS_AUDIENCE, nowMs: Date.now(), authorities: [authority.certificate] };
   expect(await verifyTicket(ticket, reader)).toMatchObject({ principal: 'root', level: 'admin', isRoot: true });
   expect((await resolveClusterAccess({ master: 'm1:5050' }, env)).access).toBeDefined();
-  // Another cluster is not this one.
+  // The socket is not used for another cluster.
   expect((await resolveClusterAccess({ master: 'm9:5050' }, env)).access).toBeUndefined();
-  // The environment wins over the context in use, and who is logged in nowhere needs no login.
+  // The environment overrides the current context, and a context without a login uses the socket.
   mkdirSync(join(directory, 'mesoctl'));
   const settings = join(directory, 'mesoctl/config.yaml');
   writeFileSync(settings, 'current: lab\ncontexts: {lab: {masters: [m7:5050]}}\n');

@@ -1,4 +1,4 @@
-// A level of logging that somebody asked for holds for as long as they said, and takes the log with it.
+// A requested verbosity changes the logger's level for the requested duration.
 import { mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,7 +34,7 @@ it.each<[string, () => { readonly logger: Logger; readonly text: () => string }]
       };
     },
   ],
-])('a log %s says everything for a while', (_whom, create) => {
+])('a logger %s writes debug messages until the raised verbosity expires', (_whom, create) => {
   const { logger, text } = create();
   const verbosity = new Verbosity(logger, 'warn');
   const said = (word: string) => {
@@ -44,7 +44,7 @@ it.each<[string, () => { readonly logger: Logger; readonly text: () => string }]
   expect([verbosity.level, said('before')]).toEqual([0, false]);
   verbosity.set(1, 1_000);
   vi.advanceTimersByTime(900);
-  // The later wish counts alone.
+  // The later request replaces the earlier one.
   verbosity.set(3, 1_000);
   vi.advanceTimersByTime(900);
   expect([verbosity.level, said('during')]).toEqual([3, true]);

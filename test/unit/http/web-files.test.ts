@@ -1,4 +1,4 @@
-/** The files of the web UI as browsers get them. */
+/** Serving the static files of the web UI. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -33,7 +33,7 @@ afterAll(async () => {
   rmSync(directory, { recursive: true });
 });
 
-test('/ leads to the page, which is the same at every path', async () => {
+test('serves the same page at / and every UI path, with a strict CSP', async () => {
   for (const path of ['/', '/ui', '/ui/', '/ui/tasks', '/ui/tasks/a.b-1/web.11d0', '/ui/agents/x%2Fy.js'])
     expect(await (await fetch(url + path)).text()).toContain('<title>page</title>');
   const page = await fetch(`${url}/ui/tasks/f/web.11d0`);
@@ -45,7 +45,7 @@ test('/ leads to the page, which is the same at every path', async () => {
   expect(policy).not.toContain('unsafe');
 });
 
-test('only the terminal may write styles, and only our pages may frame it', async () => {
+test("the terminal's CSP allows inline styles and same-origin framing", async () => {
   const terminal = await fetch(`${url}/ui/terminal?task=f/t`);
   expect(await terminal.text()).toContain('<title>terminal</title>');
   expect(terminal.headers.get('content-security-policy')).toContain(
@@ -53,7 +53,7 @@ test('only the terminal may write styles, and only our pages may frame it', asyn
   );
 });
 
-test('hashed files are kept for ever, come packed, and are missed when they are gone', async () => {
+test('serves hashed assets as immutable and precompressed, and unknown ones as 404', async () => {
   const script = await fetch(`${url}/ui/assets/main-1a2b.js`, { headers: { 'Accept-Encoding': 'gzip, br' } });
   expect(await script.text()).toBe('let all;');
   expect(script.headers.get('content-encoding')).toBe('br');
@@ -63,13 +63,13 @@ test('hashed files are kept for ever, come packed, and are missed when they are 
   expect((await fetch(`${url}/ui/assets/main-old.js`)).status).toBe(404);
 });
 
-test('what a browser has is not sent again', async () => {
+test('returns 304 for a matching ETag', async () => {
   const tag = (await fetch(`${url}/ui/`)).headers.get('etag') ?? '';
   const again = await fetch(`${url}/ui/`, { headers: { 'If-None-Match': tag } });
   expect([again.status, await again.text()]).toEqual([304, '']);
 });
 
-test('a page that a browser opens is announced, one that a program looks at is not', async () => {
+test('calls onPage only for requests that accept HTML', async () => {
   onPage.mockClear();
   await fetch(`${url}/ui/`);
   expect(onPage).not.toHaveBeenCalled();
@@ -77,7 +77,7 @@ test('a page that a browser opens is announced, one that a program looks at is n
   expect(onPage).toHaveBeenCalledOnce();
 });
 
-test('a build without pages says so', async () => {
+test('returns 404 with a build hint if the web UI was not built', async () => {
   const router = new Router([]);
   new WebFiles({ directory: join(directory, 'none'), onPage }).addRoutes(router);
   const other = new HttpServer({ router, hostGuard: createHostGuard([]), logger: silentLogger });

@@ -1,4 +1,4 @@
-/** A registry that tests write, with every fault they want: images of two layers, and answers of their own. */
+/** A fake image registry. Tests add images (two layers by default) and custom handlers that inject faults. */
 import { createHash } from 'node:crypto';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
@@ -29,9 +29,9 @@ export class FakeRegistry {
   readonly #server: Server;
   #name = '';
   readonly #answers = new Map<string, Answer>();
-  /** `METHOD path authorization`, as they came. */
+  /** Received requests in order, as `METHOD path authorization`. */
   readonly asked: string[] = [];
-  /** Asked before every answer; true: it has answered. */
+  /** Runs before every handler. Returns true if it has responded itself. */
   guard: (request: IncomingMessage, response: ServerResponse) => boolean = () => false;
 
   private constructor(tls: TlsFiles | undefined) {
@@ -53,7 +53,7 @@ export class FakeRegistry {
     return registry;
   }
 
-  /** The name of one that is gone: nobody answers there. */
+  /** Returns a local address at which nothing listens. */
   static async nobody(): Promise<string> {
     const registry = await FakeRegistry.start();
     registry.close();

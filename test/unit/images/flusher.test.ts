@@ -1,4 +1,4 @@
-/** Images are pulled again after a crash of the machine, unless they are on the disk for sure. */
+/** After a machine crash, images are pulled again unless they were flushed to disk. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ function passMinute(list: ImageList): void {
   vi.useRealTimers();
 }
 
-test('when an image was used is known after a restart of the agent', async () => {
+test("an image's last-use time survives a restart", async () => {
   const list = await listIn('first');
   list.add('app', image, 1);
   list.markFlushed(list.all());
@@ -40,7 +40,7 @@ test('when an image was used is known after a restart of the agent', async () =>
   await vi.waitFor(async () => expect((await listIn('second')).find('app')?.lastUsedAtMs).toBe(2), { timeout: 30_000 });
 }, 60_000);
 
-test('an image counts after a crash of the machine once its file system was flushed', async () => {
+test('an image stays listed after a reboot only once its file system was flushed', async () => {
   const list = await listIn('first');
   list.add('app', image, 1);
   await list.save();

@@ -1,4 +1,4 @@
-/** What others write: whatever it is, it is read or refused, and nothing else happens. */
+/** Parsers of untrusted registry input either succeed or throw `ImageFailure`. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ImageFailure } from '../../../src/runtime/provision/image-source.js';
@@ -8,7 +8,7 @@ import { parseChallenges } from '../../../src/runtime/provision/registry/challen
 import { findCredentials } from '../../../src/runtime/provision/registry/docker-config.js';
 import { digestOf, OCI } from './fake-registry.js';
 
-/** undefined: refused. */
+/** Returns the result of `read`, or undefined if it throws `ImageFailure`. */
 function tried<T>(read: () => T): T | undefined {
   try {
     return read();
@@ -23,7 +23,7 @@ const manifest = { schemaVersion: 2, config: { ...blob, mediaType: `${OCI}.confi
 const index = { schemaVersion: 2, manifests: [{ ...blob, platform: { os: 'linux', architecture: 'amd64' } }] };
 const config = { os: 'linux', rootfs: { diff_ids: [blob.digest, blob.digest] } };
 
-/** `value` with something else in one place. */
+/** Generates copies of `value` with one part replaced by arbitrary JSON. */
 function spoilt(value: unknown): fc.Arbitrary<unknown> {
   if (typeof value !== 'object' || value === null) return fc.oneof(fc.constant(value), fc.jsonValue());
   const places = Object.entries(value).map(([key, part]) =>
@@ -34,7 +34,7 @@ function spoilt(value: unknown): fc.Arbitrary<unknown> {
 
 const bytesOf = (value: unknown) => Buffer.from(JSON.stringify(value));
 
-test('manifests and configurations', () => {
+test('mutated manifests and configurations are rejected or yield valid digests', () => {
   fc.assert(
     fc.property(fc.oneof(spoilt(manifest), spoilt(index)), spoilt(config), (written, configured) => {
       const found = tried(() => readManifest(bytesOf(written)));
@@ -46,7 +46,7 @@ test('manifests and configurations', () => {
   );
 });
 
-test('names, which mean the same when they are written again', () => {
+test('image references round-trip through their canonical name', () => {
   const piece = fc.stringMatching(/^[a-z0-9.:@/_-]{0,12}$/);
   fc.assert(
     fc.property(
@@ -66,7 +66,7 @@ test('names, which mean the same when they are written again', () => {
   );
 });
 
-test('challenges and credentials', () => {
+test('arbitrary challenges and Docker configurations cause no unexpected errors', () => {
   fc.assert(
     fc.property(fc.string(), fc.jsonValue(), (header, value) => {
       parseChallenges(header);

@@ -1,10 +1,10 @@
-/** Which pull brings a layer that several want, also when pulls are given up. */
+/** Decides which of several concurrent pulls downloads a shared layer, including when pulls are aborted. */
 import { expect, test } from 'vitest';
 import { LayerClaims } from '../../../src/runtime/provision/store/layer-claims.js';
 
 const missing = () => Promise.resolve(false);
 
-test('a layer is for the next when who brought it has ended', async () => {
+test('a layer claim passes to the next waiter when the owning pull finishes', async () => {
   const claims = new LayerClaims();
   const [first, second] = [claims.begin(), claims.begin()];
   expect(await claims.claim(first, 'base', missing)).toBe(false);
@@ -17,7 +17,7 @@ test('a layer is for the next when who brought it has ended', async () => {
   expect(await stored).toBe(true);
 });
 
-test('a layer is not for who was given up while it waited', async () => {
+test('a layer claim skips a pull that was aborted while waiting', async () => {
   const claims = new LayerClaims();
   const [first, second, third] = [claims.begin(), claims.begin(), claims.begin()];
   await claims.claim(first, 'base', missing);

@@ -1,10 +1,10 @@
-/** Names of images, as Mesos reads them. */
+/** Parsing of image references, compatible with Mesos. */
 import { describe, expect, test } from 'vitest';
 import { canonicalName, parseImageReference } from '../../../src/runtime/provision/reference.js';
 
 const SUM = `sha256:${'ab'.repeat(32)}`;
 
-describe('the name of an image', () => {
+describe('parseImageReference', () => {
   test.each([
     ['busybox', undefined, 'busybox', undefined, undefined],
     ['busybox:latest', undefined, 'busybox', 'latest', undefined],
@@ -16,7 +16,7 @@ describe('the name of an image', () => {
     ['[::1]:5000/web:1', '[::1]:5000', 'web', '1', undefined],
     [`registry.lan/web@${SUM}`, 'registry.lan', 'web', undefined, SUM],
     [`web:1@${SUM}`, undefined, 'web', '1', SUM],
-  ])('%s', (name, registry, repository, tag, digest) => {
+  ])('parses %s', (name, registry, repository, tag, digest) => {
     const reference = parseImageReference(name);
     expect(reference).toEqual({ registry, repository, tag, digest });
     expect(canonicalName(reference)).toBe(name === `web:1@${SUM}` ? `web@${SUM}` : name);
@@ -39,11 +39,11 @@ describe('the name of an image', () => {
     ['host.lan:port/web', 'registry'],
     ['a@b.lan/web', 'digest'],
     ['../web', 'registry'],
-  ])('%j is none', (name, what) => {
+  ])('rejects %j', (name, what) => {
     expect(() => parseImageReference(name)).toThrow(what);
   });
 
-  test('has an end', () => {
+  test('rejects a name longer than 512 characters', () => {
     expect(() => parseImageReference('a'.repeat(600))).toThrow('512 characters');
   });
 });

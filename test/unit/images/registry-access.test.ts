@@ -1,4 +1,4 @@
-/** How a registry learns who asks: passwords, tokens that end, servers of tokens, and who learns nothing. */
+/** Registry authentication: passwords, token servers, token expiry, and credentials across redirects. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { collect, type FakeImage, FakeRegistry } from './fake-registry.js';
 
@@ -6,7 +6,7 @@ const { signal } = new AbortController();
 const PAIR = Buffer.from('me:secret').toString('base64');
 let registry: FakeRegistry;
 let image: FakeImage;
-/** What the registry lets in; everybody while it is undefined. */
+/** The Authorization header that the registry accepts. Undefined accepts every request. */
 let accepted: string | undefined;
 let challenge: string | undefined;
 
@@ -31,7 +31,7 @@ const configFor = (name: string, entry: object = { auth: PAIR }) => ({
 const resolve = (options = {}) => registry.open('shop/web:1', options).resolve(signal);
 const tokensAsked = () => registry.asked.filter((line) => line.includes('/token'));
 
-/** Gives `names` one after the other, each of which then counts alone. */
+/** Issues the tokens in `names` in order. Only the latest one is valid. */
 function giveTokens(names: readonly string[], field = 'token'): void {
   let given = 0;
   registry.guard = ((guard) => (request, response) => {
@@ -44,8 +44,8 @@ function giveTokens(names: readonly string[], field = 'token'): void {
   accepted = 'Bearer none yet';
 }
 
-describe('a registry is told', () => {
-  test('a name and a password', async () => {
+describe('registry authentication', () => {
+  test('uses Basic credentials, and suggests a remedy if they are missing or wrong', async () => {
     accepted = `Basic ${PAIR}`;
     challenge = 'Basic realm="shop"';
     expect((await resolve(configFor(registry.name))).digest).toBe(image.digest);
@@ -64,21 +64,21 @@ describe('a registry is told', () => {
     });
   });
 
-  test.each(['token', 'access_token'])('a %s that another server gives', async (field) => {
+  test.each(['token', 'access_token'])('uses the %s field from the token server', async (field) => {
     giveTokens(['one'], field);
     expect((await resolve()).digest).toBe(image.digest);
     const query = 'a=b&scope=repository%3Ashop%2Fweb%3Apull&service=shop+%26+co';
     expect(tokensAsked()).toEqual([`GET /token?${query}`]);
   });
 
-  test('a token that it gets for a password', async () => {
+  test('exchanges a password for a bearer token', async () => {
     giveTokens(['one']);
     await resolve(configFor(registry.name));
     expect(tokensAsked()[0]).toMatch(new RegExp(` Basic ${PAIR}$`));
     expect(registry.asked.at(-1)).toMatch(/ Bearer one$/);
   });
 
-  test('a token that it gets for a longer one, by a form', async () => {
+  test('exchanges an identity token for a bearer token with a form POST', async () => {
     giveTokens(['one'], 'access_token');
     const forms: string[] = [];
     registry.guard = ((guard) => (request, response) => {
@@ -96,7 +96,7 @@ describe('a registry is told', () => {
     });
   });
 
-  test('a new token when the old one has ended, once for all layers', async () => {
+  test('renews an expired token once for all layers', async () => {
     giveTokens(['one', 'two']);
     const source = registry.open('shop/web:1');
     const { layers } = await source.resolve(signal);
@@ -106,7 +106,7 @@ describe('a registry is told', () => {
     expect(tokensAsked()).toHaveLength(2);
   });
 
-  test('where its tokens are, if it says so only at its door', async () => {
+  test('gets the token realm from /v2/ if the challenge has none', async () => {
     giveTokens(['one']);
     const full = challenge;
     challenge = 'Bearer service="x"';
@@ -119,8 +119,8 @@ describe('a registry is told', () => {
   });
 });
 
-describe('who asks is refused', () => {
-  test('after one new token', async () => {
+describe('registry authentication failures', () => {
+  test('gives up if a fresh token is rejected', async () => {
     giveTokens(['one', 'two']);
     registry.guard = ((guard) => (request, response) => {
       const isAnswered = guard(request, response);
@@ -131,7 +131,7 @@ describe('who asks is refused', () => {
     expect(tokensAsked()).toHaveLength(1);
   });
 
-  test('by the server of the tokens', async () => {
+  test('reports a rejection by the token server', async () => {
     accepted = 'Bearer none';
     registry.answer('/token?a=b&scope=repository%3Ashop%2Fweb%3Apull&service=shop+%26+co', (_request, response) =>
       response.writeHead(403).end('{"token":"x"}'),
@@ -142,7 +142,7 @@ describe('who asks is refused', () => {
     });
   });
 
-  test('when nobody gives tokens', async () => {
+  test('reports an unreachable token server', async () => {
     accepted = 'Bearer none';
     const nobody = await FakeRegistry.nobody();
     challenge = `Bearer realm="http://${nobody}/token"`;
@@ -151,7 +151,7 @@ describe('who asks is refused', () => {
     );
   });
 
-  test('with the reason of the registry, as one line', async () => {
+  test("reports the registry's reason as one sanitized, truncated line", async () => {
     registry.guard = (_request, response) => {
       response.writeHead(403).end(JSON.stringify({ errors: [{ message: `pay\n\u001b[31m first${'!'.repeat(999)}` }] }));
       return true;
@@ -160,7 +160,7 @@ describe('who asks is refused', () => {
   });
 });
 
-test('where a registry leads, nobody learns a password or a token', async () => {
+test('sends no credentials to the target of a blob redirect', async () => {
   const store = await FakeRegistry.start();
   try {
     giveTokens(['one']);

@@ -1,4 +1,4 @@
-/** Images from a registry that the test writes: what it says, what it refuses, and which of several is asked. */
+/** Image resolution against a fake registry: manifests, invalid images and mirrors. */
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { ownPlatform } from '../../../src/runtime/provision/platform.js';
 import { collect, descriptorOf, digestOf, FakeRegistry, OCI } from './fake-registry.js';
@@ -18,7 +18,7 @@ afterEach(() => {
 
 const resolve = (name = 'shop/web:1', options = {}) => registry.open(name, options).resolve(signal);
 
-describe('an image is found', () => {
+describe('an image is resolved', () => {
   test('by its tag, with configuration and layers', async () => {
     const image = registry.putImage('shop/web', '1');
     const source = registry.open(`${registry.name}/shop/web:1`);
@@ -29,14 +29,14 @@ describe('an image is found', () => {
     expect(layers).toEqual(image.layers.map(({ bytes }) => bytes));
   });
 
-  test('by its digest, whatever its tag means today', async () => {
+  test('by its digest, even if the tag has moved', async () => {
     const { digest } = registry.putImage('shop/web', '1', ['old']);
     registry.putImage('shop/web', '1', ['new']);
     expect((await resolve(`shop/web:1@${digest}`)).digest).toBe(digest);
     expect((await resolve()).digest).not.toBe(digest);
   });
 
-  test('as latest where the name says no tag, and in the format of Docker', async () => {
+  test('as latest if it has no tag, from a Docker-format manifest', async () => {
     const { config, layers } = registry.putImage('shop/web', 'latest');
     const manifest = {
       config: descriptorOf(config, `${DOCKER}.container.image.v1+json`),
@@ -46,7 +46,7 @@ describe('an image is found', () => {
     expect((await resolve('shop/web')).digest).toBe(digestOf(text));
   });
 
-  test('for the platform of this machine, also in an index within an index', async () => {
+  test('for the host platform, including from a nested index', async () => {
     const { architecture } = ownPlatform();
     const [ours, foreign] = ['ours', 'foreign'].map((tag) => registry.putImage('shop/web', tag, [tag]));
     const entry = (image: typeof ours, platform?: object) => ({
@@ -73,7 +73,7 @@ describe('an image is found', () => {
     );
   });
 
-  test('by the proxy of the environment', async () => {
+  test('through the proxy in http_proxy', async () => {
     const { digest } = registry.putImage('shop/web', '1');
     const defaultRegistry = `http://${await FakeRegistry.nobody()}`;
     const proxied: string[] = [];
@@ -89,8 +89,8 @@ describe('an image is found', () => {
   });
 });
 
-describe('an image is refused', () => {
-  test('that the registry does not have, with what it has', async () => {
+describe('image resolution fails', () => {
+  test('for an unknown tag, and lists the available tags', async () => {
     registry.serve('/v2/shop/web/tags/list', '{"name":"shop/web","tags":["1.8.1","1.8.2","bad tag"]}');
     await expect(resolve('shop/web:1.9')).rejects.toMatchObject({
       message: `not found (404) in ${registry.name}. The repository exists; it has 1.8.2, 1.8.1`,
@@ -115,13 +115,13 @@ describe('an image is refused', () => {
     ['a sealed layer', { layers: [{ ...sampleLayer(), mediaType: `${OCI}.layer.v1.tar+encrypted` }] }, 'unknown kind'],
     ['a layer of negative size', { layers: [{ ...sampleLayer(), size: -1 }] }, 'manifest that is none'],
     ['more layers than are configured', { layers: [sampleLayer(), sampleLayer(), sampleLayer()] }, 'speaks of 2'],
-  ])('of %s', async (_what, change, message) => {
+  ])('for an unusable manifest: %s', async (_what, change, message) => {
     const { manifest } = registry.putImage('shop/web', '1');
     registry.putManifest('shop/web', '1', { ...manifest, ...change });
     await expect(resolve()).rejects.toThrow(message);
   });
 
-  test('that was changed on the way', async () => {
+  test('for corrupted or oversized content', async () => {
     const { config, digest } = registry.putImage('shop/web', '1');
     registry.serve(`/v2/shop/web/blobs/${config.digest}`, Buffer.alloc(config.bytes.length));
     await expect(resolve()).rejects.toThrow(`is damaged in ${registry.name}: ${config.digest}`);
@@ -133,7 +133,7 @@ describe('an image is refused', () => {
     await expect(resolve()).rejects.toThrow('more than 4194304 bytes');
   });
 
-  test('of another system, or with a configuration that is none', async () => {
+  test('for another operating system or an invalid configuration', async () => {
     for (const [text, message] of [
       ['{"os":"windows"}', 'is made for "windows", not for linux'],
       ['{"rootfs":{"diff_ids":["../x","y"]}}', 'has a configuration that is none'],
@@ -146,7 +146,7 @@ describe('an image is refused', () => {
     }
   });
 
-  test('where nobody answers', async () => {
+  test('if the registry is unreachable', async () => {
     const name = await FakeRegistry.nobody();
     await expect(resolve(`${name}/shop/web:1`)).rejects.toThrow(`cannot be had from ${name}: connection refused`);
   });
@@ -163,7 +163,7 @@ describe('mirrors', () => {
 
   const choice = () => ({ mirrors: { [registry.name]: [`http://${nobody}`, `http://${mirror.name}/cache`] } });
 
-  test('are asked first, and for layers as well', async () => {
+  test('are tried first for manifests and layers', async () => {
     const { digest, layers } = mirror.putImage('cache/shop/web', '1');
     const source = registry.open('shop/web:1', choice());
     const found = await source.resolve(signal);
@@ -172,7 +172,7 @@ describe('mirrors', () => {
     expect(registry.asked).toEqual([]);
   });
 
-  test('that lack a layer are helped out by the registry, which goes on where they broke off', async () => {
+  test('fall back to the registry if a layer download is interrupted', async () => {
     const { layers } = registry.putImage('shop/web', '1', ['base'.repeat(1000)]);
     mirror.putImage('cache/shop/web', '1', ['base'.repeat(1000)]);
     const [layer] = layers;
@@ -186,7 +186,7 @@ describe('mirrors', () => {
     expect(registry.asked).toEqual([`GET /v2/shop/web/blobs/${layer?.digest}`]);
   });
 
-  test('learn no password of others, and are named when all fail', async () => {
+  test("do not receive the registry's credentials, and are listed in the error if all fail", async () => {
     const auth = Buffer.from('me:secret').toString('base64');
     const dockerConfigs = [JSON.stringify({ auths: { [registry.name]: { auth } } })];
     await expect(resolve('shop/web:1', { ...choice(), dockerConfigs })).rejects.toThrow(
