@@ -1,5 +1,5 @@
 /**
- * What keeps an agent from starting, and how it says so: flags, isolation that this machine lacks, work directories that
+ * Startup errors of an agent: invalid flags, isolation that this machine does not support, and work directories that
  * are in use, foreign, newer or damaged.
  */
 import { cpSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
@@ -21,11 +21,11 @@ import {
 } from '../harness/cluster.mjs';
 import { mesoctlPath, StartedProcess, sweep, until } from '../harness/process.mjs';
 
-/** Nobody listens there: these agents only start. */
+/** An address without a listener. These agents never need to register. */
 const MASTER = '127.0.0.1:1';
 const START_DEADLINE_MS = 60_000;
 
-/** As a value of --resources. */
+/** Returns a `--resources` value for a disk with the given source. */
 function disk(source: Json): string {
   return JSON.stringify([{ name: 'disk', type: 'SCALAR', scalar: { value: 1 }, disk: { source } }]);
 }
@@ -66,7 +66,7 @@ describe('an agent that cannot start', () => {
     ...args,
   ];
 
-  /** Starts an agent that is expected to exit by itself. */
+  /** Starts an agent that is expected to fail at startup, and returns its exit status and output. */
   async function refusal(...args: string[]): Promise<{ code: number | null; text: string }> {
     starts += 1;
     const started = new StartedProcess({
@@ -105,7 +105,7 @@ describe('an agent that cannot start', () => {
     ['--ip', '0.0.0.0', /--insecure/],
     ['--cgroups-root', '../escape', /--cgroups-root/],
     ['--no-such-flag', 'x', /no-such-flag/],
-  ])('refuses %s "%s" with the name of the flag', async (flag, value, message) => {
+  ])('rejects %s "%s" with a clear error and no stack trace', async (flag, value, message) => {
     const { status: code, stderr: text } = await commands.run(
       joinArgs([...(flag === '--isolation' ? [] : isolation()), flag, value]),
     );
@@ -114,7 +114,7 @@ describe('an agent that cannot start', () => {
     expect([1, 2]).toContain(code);
   });
 
-  it('names the kernel feature, the isolator and the flag that it lacks', async (context) => {
+  it('exits with 78 and names the missing cgroup controller and the flag', async (context) => {
     if (cgroupV2Controllers().includes('memory')) context.skip('this machine has every controller');
     const { code, text } = await refusal('--isolation', 'cgroups/cpu,cgroups/mem');
     expect(code).toBe(78);
@@ -123,7 +123,7 @@ describe('an agent that cannot start', () => {
     expect(readdirSync(scratchDir).filter((name) => name.endsWith('.json'))).toEqual([]);
   });
 
-  it('refuses a work directory that another agent uses, and leaves that one alone', async () => {
+  it('rejects a work directory that is in use, without disturbing the other agent', async () => {
     running = await startAgent({ master: MASTER, scratchDir, name: 'agent' });
     const { code, text } = await refusal(...isolation());
     expect(code).toBe(1);
@@ -133,7 +133,7 @@ describe('an agent that cannot start', () => {
     expect((await running.stop()).code).toBe(0);
   });
 
-  it('refuses the work directory of a newer version, untouched', async () => {
+  it('rejects a work directory of a newer version without changing it', async () => {
     const file = copyCheckpoint();
     const database = new Sqlite(file);
     database.pragma('user_version = 99');
@@ -190,7 +190,7 @@ describe('an agent that cannot start', () => {
   }
 });
 
-describe('with a registered agent', () => {
+describe('a registered agent', () => {
   let cluster: Cluster;
   let otherMaster: Daemon;
   let first: Daemon;
@@ -205,7 +205,7 @@ describe('with a registered agent', () => {
     if (otherMaster !== undefined) await sweep(otherMaster.scratchDir);
   });
 
-  it('a second agent at its address exits and names the owner, which stays active', async () => {
+  it('stays active when a second agent claims its address, and the second agent exits', async () => {
     const ask = async () => {
       const { text } = await postJson(`${cluster.master.url}/api/v1`, { type: 'GET_AGENTS' });
       return JSON.parse(text).get_agents.agents ?? [];
@@ -232,7 +232,7 @@ describe('with a registered agent', () => {
     expect(await ask()).toMatchObject([{ active: true, agent_info: { id } }]);
   });
 
-  it('a master of another cluster rejects it, and the agent logs what to do', async () => {
+  it('is rejected by a master of another cluster, and logs the fix', async () => {
     await first.stop();
     const moved = await startAgent({ master: otherMaster.address, scratchDir: cluster.scratchDir, name: first.name });
     try {

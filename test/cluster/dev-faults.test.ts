@@ -11,7 +11,7 @@ const ROUNDS = [
   'rescind@80s,leader@90s,agent@130s',
 ];
 
-it('lets a scheduler meet a new leader, a lost agent and offers that are taken back', {
+it('dev --fault exposes a scheduler to rescinded offers, a leader change and a lost agent', {
   timeout: 300_000,
 }, async () => {
   const faults = ['--agents', '2', '--fault', ROUNDS.join(',')];

@@ -1,4 +1,4 @@
-/** Old scheduler drivers say who they are, by CRAM-MD5: at a master with --credentials, and in a secured cluster. */
+/** CRAM-MD5 authentication of v0 scheduler drivers, at a master with `--credentials` and in a secured cluster. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { tmpdir } from 'node:os';
@@ -44,7 +44,7 @@ async function isHeard(driver: FakeDriver, value: string): Promise<void> {
   await driver.update(value, 'TASK_LOST');
 }
 
-describe('a master that demands credentials of frameworks', () => {
+describe('a master that requires framework authentication', () => {
   let master: Daemon;
   beforeAll(async () => {
     const args = ['--credentials', credentials, '--authenticate-frameworks'];
@@ -59,7 +59,7 @@ describe('a master that demands credentials of frameworks', () => {
     return frameworks.find((one) => one.id === id.value)?.principal;
   };
 
-  it('row 41: registers who has the secret, under that principal, and answers a repetition', async () => {
+  it('registers an authenticated driver under its principal, and answers a repeated registration', async () => {
     const driver = await start(master);
     expect(await driver.authenticate('chronos', 'tick')).toBe('Completed');
     await driver.register();
@@ -68,7 +68,7 @@ describe('a master that demands credentials of frameworks', () => {
     expect(await principalOf(driver)).toBe('chronos');
   });
 
-  it('takes the answer from a process at another port, and a secret with the line end of its file', async () => {
+  it('accepts a SASL response from another port, and a secret with a trailing newline', async () => {
     const [driver, beside] = [await start(master), await LibprocessPeer.start({ id: 'sasl(1)', form: 'mesos-go' })];
     onTestFinished(() => beside.close());
     expect(await driver.authenticate('aurora', 'dawn\n', beside)).toBe('Completed');
@@ -78,7 +78,7 @@ describe('a master that demands credentials of frameworks', () => {
   it.each([
     ['chronos', 'tock'],
     ['nobody', ''],
-  ])('rows 41 and 42: refuses %s with %j, and its registration', async (principal, secret) => {
+  ])('rejects principal %s with secret %j, and then its registration', async (principal, secret) => {
     const driver = await start(master);
     expect(await driver.authenticate(principal, secret)).toBe('Failed');
     driver.askToRegister();
@@ -86,14 +86,14 @@ describe('a master that demands credentials of frameworks', () => {
     await logged(master, 'a driver is not authenticated');
   });
 
-  it('row 43: asks anew when an exchange begins again, and the old answer fails', async () => {
+  it('issues a new challenge when the exchange restarts, and rejects the response to the old one', async () => {
     const driver = await start(master);
     const [old, next] = [await driver.challenge(), await driver.challenge()];
     expect(next).not.toEqual(old);
     expect(await driver.answer(old, 'aurora', 'dawn')).toBe('Failed');
   });
 
-  it('holds a registration until the exchange has ended', async () => {
+  it('delays a registration until authentication completes', async () => {
     const driver = await start(master);
     const challenge = await driver.challenge();
     driver.askToRegister();
@@ -109,7 +109,7 @@ describe('a master that demands credentials of frameworks', () => {
     expect(await driver.error()).toMatch(/principal 'chronos'.*'aurora'/);
   });
 
-  it('forgets a driver that has gone: the next at its address proves itself', async () => {
+  it('requires authentication from a new driver at the address of one that exited', async () => {
     const first = await FakeDriver.start(master.address);
     await first.authenticate('chronos', 'tick');
     await first.register();
@@ -120,7 +120,7 @@ describe('a master that demands credentials of frameworks', () => {
     expect(await second.error()).toContain('is not authenticated');
   });
 
-  it('does not hear another connection in the name of a driver, and does not answer it', async () => {
+  it("ignores messages that another connection sends under a driver's UPID", async () => {
     const [driver, other] = [await start(master), await start(master)];
     await driver.authenticate('chronos', 'tick');
     await driver.register();
@@ -139,7 +139,7 @@ describe('a master that demands credentials of frameworks', () => {
         encodeProtobuf(internal.UnregisterFrameworkMessage, { framework_id: driver.id }),
       ],
     ] as const;
-    // With a credential of its own for that UPID.
+    // The other connection authenticates for that UPID with its own credential.
     other.send(internal.AuthenticateMessage, { pid: driver.pid });
     await other.peer.next(internal.AuthenticationMechanismsMessage);
     other.send(internal.AuthenticationStartMessage, { mechanism: 'CRAM-MD5' });
@@ -153,17 +153,17 @@ describe('a master that demands credentials of frameworks', () => {
     expect(await principalOf(driver)).toBe('chronos');
   });
 
-  it('tells who guesses to wait, with an error after which drivers try again', async () => {
+  it('rate-limits failed logins with a retryable error', async () => {
     const driver = await start(master);
-    // Wrong ones count for a minute.
+    // The rate limiter remembers failed attempts for a minute.
     const guess = async () => (await driver.authenticate('guesser', 'guess')) === 'Error';
     await until('the brake', guess, { pollMs: 1 });
     expect(driver.peer.all(internal.AuthenticationFailedMessage).length).toBeGreaterThanOrEqual(10);
   });
 });
 
-describe('a master that knows no credentials', () => {
-  it('lets a driver in that has some, and says so', async () => {
+describe('a master without --credentials', () => {
+  it('admits a driver that presents credentials, and logs that they were not checked', async () => {
     const master = await startOwnMaster([]);
     const driver = await start(master, { info: { principal: 'marathon' } });
     expect(await driver.authenticate('marathon', 'whatever')).toBe('Completed');
@@ -183,7 +183,10 @@ describe('a secured cluster', () => {
   });
   afterAll(() => cluster?.stop());
 
-  /** As with LIBPROCESS_SSL_ENABLED: it takes nothing in clear, and wants the master's certificate. */
+  /**
+   * Starts a driver that behaves as with LIBPROCESS_SSL_ENABLED: it accepts no plaintext and requires the master's
+   * certificate.
+   */
   function startEncrypted(
     { authorities, master }: Pick<SecuredCluster, 'authorities' | 'master'>,
     options: FakeDriverOptions = {},
@@ -206,20 +209,20 @@ describe('a secured cluster', () => {
     return { secret: created_token?.secret ?? '', id: created_token?.token.id ?? '' };
   }
 
-  it('lets no driver in without a credential, whatever the flags say', async () => {
+  it('rejects an unauthenticated driver even with --no-authenticate-frameworks', async () => {
     const driver = await startEncrypted(cluster);
     driver.askToRegister();
     expect(await driver.error()).toContain('is not authenticated');
   });
 
-  it('takes nothing in clear', async () => {
+  it('rejects plaintext messages with 400', async () => {
     const driver = await start(cluster.master);
     driver.askToRegister();
     await until('the answer', () => driver.peer.answers.length > 0);
     expect([driver.peer.answers, driver.peer.connections]).toEqual([[400], 0]);
   });
 
-  it('binds a driver as its account is bound', async () => {
+  it('restricts a driver to the roles of its account', async () => {
     const { secret } = await tokenOf('bound', ['web']);
     const driver = await startEncrypted(cluster, { info: { role: 'batch' } });
     await driver.authenticate('bound', secret);
@@ -227,7 +230,7 @@ describe('a secured cluster', () => {
     expect(await driver.error()).toContain('batch');
   });
 
-  it('runs tasks for the token of an account, also after a restart, until the token is deleted', async () => {
+  it('serves a driver with an account token across a master restart, until the token is deleted', async () => {
     const { id, secret } = await tokenOf('marathon');
     const driver = await startEncrypted(cluster, { info: { failover_timeout: 3600 } });
     expect(await driver.authenticate('marathon', secret)).toBe('Completed');
@@ -252,7 +255,7 @@ describe('a secured cluster', () => {
     expect(cluster.master.log()).not.toContain(secret);
   });
 
-  it('does not take back in clear who came so while security was optional', async () => {
+  it('does not reconnect to a plaintext driver after security changes from optional to required', async () => {
     const master = await startOwnMaster(['--security', 'optional', '--credentials', credentials]);
     const driver = await start(master, { info: { failover_timeout: 3600 } });
     await driver.authenticate('chronos', 'tick');
@@ -263,7 +266,7 @@ describe('a secured cluster', () => {
     await logged(strict, 'it speaks no TLS');
   });
 
-  it('with --ssl-support-downgrade answers in clear, and with --ssl-verify-server-cert no unknown certificate', async () => {
+  it('allows plaintext with --ssl-support-downgrade, and rejects an unknown CA with --ssl-verify-server-cert', async () => {
     const args = ['--security', 'required', '--credentials', credentials];
     const master = await startOwnMaster([...args, '--ssl-support-downgrade', '--ssl-verify-server-cert']);
     const plain = await start(master);

@@ -1,4 +1,4 @@
-/** Frameworks on the old scheduler driver at a real master with real agents. */
+/** Frameworks that use the v0 scheduler driver, against a real master with real agents. */
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { encodeProtobuf } from '../../src/wire/codec.js';
@@ -21,8 +21,8 @@ import { until } from '../harness/process.mjs';
 
 const { auditLog, cluster, metric, read, registered, shown, start, tearDown, untilShown } = sharedDriverCluster();
 
-describe('registration', () => {
-  it('row 1: dials the driver back, and tells it its id and who the master is', async () => {
+describe('v0 driver registration', () => {
+  it('connects back to the driver and sends its framework id and the master info', async () => {
     const driver = await start();
     driver.askToRegister();
     const { framework_id, master_info } = await driver.peer.next(internal.FrameworkRegisteredMessage);
@@ -38,7 +38,7 @@ describe('registration', () => {
     await until('a line of the audit log', () => readFileSync(auditLog(), 'utf8').includes('"action":"SUBSCRIBE"'));
   });
 
-  it('row 16: answers a repeated registration with the same id', async () => {
+  it('answers a repeated registration with the same id', async () => {
     const driver = await start();
     const framework = driver.info;
     await driver.register();
@@ -48,7 +48,7 @@ describe('registration', () => {
     expect((await read('/frameworks')).frameworks).toHaveLength(1);
   });
 
-  it('row 17: refuses a first registration with an id, and a later one without', async () => {
+  it('rejects a registration with an id, and a reregistration without one', async () => {
     const driver = await start();
     driver.send(internal.RegisterFrameworkMessage, { framework: { ...driver.info, id: { value: 'mine' } } });
     expect(await driver.error()).toBe("Registering with 'id' already set");
@@ -56,13 +56,13 @@ describe('registration', () => {
     expect(await driver.error()).toBe("Re-registering without an 'id'");
   });
 
-  it('says what is wrong with a FrameworkInfo', async () => {
+  it('reports the invalid role of a FrameworkInfo', async () => {
     const driver = await start({ info: { role: '/x' } });
     driver.askToRegister();
     expect(await driver.error()).toContain('/x');
   });
 
-  it('row 18: a successor takes the framework, and the offers go without a rescind', async () => {
+  it('fails over to a new driver and drops the old offers without rescinding them', async () => {
     const first = await registered();
     const offer = await first.offer();
     const second = await registered({ info: first.info });
@@ -72,7 +72,7 @@ describe('registration', () => {
     expect(await shown(second)).toMatchObject({ pid: second.pid });
   });
 
-  it('row 19: an old instance that comes back loses', async () => {
+  it('rejects an old instance that reregisters without failover', async () => {
     const first = await registered();
     const offer = await first.offer();
     const old = await start({ info: first.info });
@@ -83,7 +83,7 @@ describe('registration', () => {
     expect(await shown(first)).toMatchObject({ pid: first.pid, offers: [{ id: offer.id.value }] });
   });
 
-  it('row 20: the same driver again hears of its offers, then that it is re-registered', async () => {
+  it('rescinds offers before it confirms the reregistration of the same driver', async () => {
     const driver = await registered();
     await driver.offer();
     const before = driver.heard.length;
@@ -96,7 +96,7 @@ describe('registration', () => {
     await running(driver, 'after');
   });
 
-  it('row 22: a framework that an operator tore down hears so, and cannot return', async () => {
+  it('notifies a framework that an operator tore down, and rejects its reregistration', async () => {
     const driver = await registered();
     await tearDown(driver.id.value);
     expect(await driver.error()).toBe('Framework has been removed');
@@ -104,7 +104,7 @@ describe('registration', () => {
     expect(await driver.error()).toBe('Framework has been removed');
   });
 
-  it('row 31: reads the SUBSCRIBE of a driver with its own numbers', async () => {
+  it("decodes a driver's SUBSCRIBE call with the v0 field numbers", async () => {
     const driver = await start({ info: { roles: ['a', 'b'], capabilities: [{ type: 'MULTI_ROLE' }] } });
     const subscribe = { framework_info: driver.info, force: true, suppressed_roles: ['a'] };
     driver.peer.send(driver.master, internal.SubscribeCall, { type: 'SUBSCRIBE', subscribe }, 'mesos.scheduler.Call');
@@ -118,8 +118,8 @@ describe('registration', () => {
   });
 });
 
-describe('links', () => {
-  it('row 23: a driver that ends loses its offers, and its framework after failover_timeout', async () => {
+describe('v0 driver connections', () => {
+  it('removes the offers of an exited driver, and its framework after failover_timeout', async () => {
     const patient = await registered({ info: FOR_EVER });
     await patient.offer();
     const hasty = await registered({ info: { failover_timeout: 0.2 } });
@@ -129,7 +129,7 @@ describe('links', () => {
     expect(await shown(patient)).toMatchObject({ pid: patient.pid, offers: [] });
   });
 
-  it('row 24: a connection that closes is dialled again, and the framework stays', async () => {
+  it('reconnects when the connection closes, and keeps the framework', async () => {
     const driver = await registered();
     await driver.offer();
     driver.peer.dropInbound();
@@ -137,13 +137,13 @@ describe('links', () => {
     await running(driver, 'after');
   });
 
-  it('ends a driver that believes itself connected and is not', async () => {
+  it('sends an error to a driver that makes calls while it is not registered', async () => {
     const driver = await start({ info: { id: { value: 'of-another-time' } } });
     driver.kill('any');
     expect(await driver.error()).toBe('Framework disconnected');
   });
 
-  it('says why a driver that cannot be dialled does not get in', async () => {
+  it('logs and does not register a driver that the master cannot connect back to', async () => {
     const [driver, gone] = [await start(), await start()];
     await gone.close();
     registerAs(driver, gone.pid);
@@ -151,7 +151,7 @@ describe('links', () => {
     expect((await read('/frameworks')).frameworks).toEqual([]);
   });
 
-  it('rows 9 and 10: answers, logs and ignores an unknown message and one that is no protobuf', async () => {
+  it('answers unknown and undecodable messages with 202, logs them and continues', async () => {
     const driver = await start();
     driver.peer.sendBody(driver.master, 'mesos.internal.NoSuchMessage', Buffer.from('x'));
     driver.peer.sendBody(driver.master, internal.KillTaskMessage.fullName, Buffer.from([0xff, 0xff]));
@@ -162,15 +162,15 @@ describe('links', () => {
   });
 });
 
-/** `driver` writes what a process at `pid` would. */
+/** Sends a registration over the driver's connection, with `pid` as the sender. */
 function registerAs({ info, master, peer }: FakeDriver, pid: string): void {
   const type = internal.RegisterFrameworkMessage;
   const body = encodeProtobuf(type, { framework: info });
   peer.socketTo(master).write(requestBytes('libmesos', { from: pid, to: master }, type.fullName, body));
 }
 
-describe('tasks', () => {
-  it('rows 27, 35: a task is launched and killed; its updates have a uuid and a pid', async () => {
+describe('v0 driver tasks', () => {
+  it('launches and kills a task, and sends updates with a uuid and a pid', async () => {
     const driver = await registered();
     const updates = [await running(driver, 't'), await driver.update('t', 'TASK_STARTING')];
     for (const { pid, update } of updates) {
@@ -182,7 +182,7 @@ describe('tasks', () => {
     await driver.update('t', 'TASK_KILLED');
   });
 
-  it('row 28: a launch of nothing declines, for as long as it says', async () => {
+  it("treats an empty launch as a decline for the filter's duration", async () => {
     const driver = await registered();
     const offer = await driver.offer();
     const declinedAt = performance.now();
@@ -191,7 +191,7 @@ describe('tasks', () => {
     expect(performance.now() - declinedAt).toBeGreaterThan(990);
   });
 
-  it('row 29: launches by a call, in order also behind a large one', async () => {
+  it('launches through ACCEPT, and keeps the order of calls after a large one', async () => {
     const driver = await registered();
     const offer = await driver.offer();
     const task_infos = [{ ...commandTask(offer, 't', 'sleep 600'), data: new Uint8Array(400_000) }];
@@ -205,7 +205,7 @@ describe('tasks', () => {
     expect((await driver.update('t', 'TASK_RUNNING')).update.uuid).toHaveLength(16);
   });
 
-  it('row 30: a large launch uses two offers of one agent', async () => {
+  it('combines two offers of one agent in a large launch', async () => {
     const driver = await registered();
     const all = await driver.offer();
     driver.launch([all], [commandTask(all, 'first', 'sleep 600', 1)]);
@@ -217,7 +217,7 @@ describe('tasks', () => {
     await driver.update('both', 'TASK_FINISHED');
   });
 
-  it('rows 32, 33, 34: an update comes again unless its own driver acknowledges it with its uuid', async () => {
+  it('resends an update unless its own driver acknowledges it with its uuid', async () => {
     const [driver, other] = [await registered(), await start()];
     driver.acknowledges = false;
     const offer = await driver.offer();
@@ -234,7 +234,7 @@ describe('tasks', () => {
     expect([...driver.heard, ...other.heard]).not.toContain('FrameworkErrorMessage');
   });
 
-  it('row 37: reconciliation tells each task once, with an empty uuid and no pid', async () => {
+  it('reports each task once per reconciliation, with an empty uuid and no pid', async () => {
     const driver = await registered();
     await running(driver, 'a');
     await running(driver, 'b');
@@ -257,7 +257,7 @@ describe('tasks', () => {
     ]);
   });
 
-  it('row 38: a driver that is aborted loses its offers to others, and keeps its tasks', async () => {
+  it('gives the offers of an aborted driver to others, and keeps its tasks', async () => {
     const driver = await registered();
     await running(driver, 't');
     await driver.offer();
@@ -269,7 +269,7 @@ describe('tasks', () => {
     expect(await shown(driver)).toMatchObject({ connected: true, offers: [], tasks: [{ state: 'TASK_RUNNING' }] });
   });
 
-  it('row 39: a driver that stops ends its framework and its tasks', async () => {
+  it('removes the framework and kills its tasks when the driver stops', async () => {
     const driver = await registered({ info: FOR_EVER });
     await running(driver, 't');
     driver.unregister();
@@ -279,7 +279,7 @@ describe('tasks', () => {
     expect(driver.heard).not.toContain('FrameworkErrorMessage');
   });
 
-  it('row 40: an operation with an id is an error', async () => {
+  it('rejects an operation that has an id', async () => {
     const driver = await registered({ info: { role: 'a' } });
     const offer = await driver.offer();
     const operations: mesos.Offer_Operation[] = [{ type: 'RESERVE', id: { value: 'o' }, reserve: {} }];
@@ -288,7 +288,7 @@ describe('tasks', () => {
     await untilShown(driver, 'without offers', ({ offers }) => offers.length === 0);
   });
 
-  it('rows 26, 36: each offer has a pid; of an agent that is lost a driver hears in the oldest words', async () => {
+  it('sends a pid with each offer, and TASK_LOST and LostSlaveMessage for a gone agent', async () => {
     const agent = await cluster().addAgent({ resources: 'cpus:7;mem:512' });
     await until('two agents', async () => (await read('/slaves')).slaves.length === 2);
     const driver = await registered();
@@ -310,8 +310,8 @@ function cpusOf({ resources = [] }: mesos.Offer): number | undefined {
   return resources.find(({ name }) => name === 'cpus')?.scalar?.value;
 }
 
-describe('flags', () => {
-  it('row 14: a driver is dialled where it comes from, and where it says only if the master is told to', async () => {
+describe('v0 driver flags', () => {
+  it('connects to the peer address, or to the claimed one with --no-require-peer-address-ip-match', async () => {
     const dialledBy = async (master: Daemon) => {
       const driver = await start({}, master);
       registerAs(driver, driver.pid.replace('127.0.0.1', 'localhost'));
@@ -327,7 +327,7 @@ describe('flags', () => {
     }
   });
 
-  it('--no-v0-drivers keeps them out', async () => {
+  it('answers drivers with 404 under --no-v0-drivers', async () => {
     const master = await startMaster({ args: ['--no-v0-drivers'] });
     try {
       const driver = await start({ form: 'mesos-go' }, master);

@@ -1,7 +1,8 @@
-// A scheduler that may be killed with -9 at any moment: everything it must remember is in an append-only log, one JSON
-// object a line, read again at the next start. Plain JSON over node:http (test/harness/api.mjs), no code of the project.
+// A scheduler that can be killed with SIGKILL at any time. Its state is an append-only log with one JSON object per
+// line, which it replays at startup. It uses plain JSON over node:http (test/harness/api.mjs) and no product code.
 // Usage: node durable-scheduler.mjs MASTER_URL LOG_FILE TASKS_FILE
-// Lines: {kind: framework, id} | {kind: launch, taskId, agentId} | {kind: status, taskId, state, uuid, message, source, reason}
+// Lines: {kind: framework, id} | {kind: launch, taskId, agentId} | {kind: status, taskId, state, uuid, message, source,
+// reason}
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -39,7 +40,7 @@ function frameworkInfo() {
 }
 
 async function onStatus(scheduler, status) {
-  // Written before it is acknowledged: an update that was acknowledged is never sent again.
+  // Persist the update first, because an acknowledged update is never resent.
   remember({
     kind: 'status',
     taskId: status.task_id.value,

@@ -7,7 +7,7 @@ import { findProcesses, until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 
 describe('mesoctl emulate', () => {
-  it('loses no task with its leaders or its drains, and reports when it is interrupted', async () => {
+  it('loses no task during leader kills and drains, and writes its report on SIGINT', async () => {
     const directory = scratch();
     const csv = join(scratch(), 'series.csv');
     const chart = join(scratch(), 'series.svg');

@@ -1,5 +1,5 @@
-// A scheduler's own test, as `mesoctl dev --local --fault` runs it: launches one task, keeps all other offers, and prints what it hears of
-// faults, in their order. It exits with status 0 when it has seen all faults and its task is back.
+// A scheduler test for `mesoctl dev --local --fault`. It launches one task, holds all other offers, and prints the
+// events that it receives in order. It exits with status 0 when it has seen all faults and its task is running again.
 import { SchedulerClient, takeScalars } from 'mesoctl/client';
 
 /** The task must have run before it is lost, but it may start at any point among the other events. */
@@ -57,7 +57,7 @@ for await (const event of client.events()) {
   else if (event.type === 'UPDATE') {
     record(event.status.state);
     await client.acknowledge(event.status).catch(ignoreLeaderChange);
-    // Its offer was taken back first.
+    // The offer was rescinded before the launch.
     if (event.status.state === 'TASK_DROPPED') isLaunched = false;
     if (EXPECTED.every((pattern) => pattern.test(history))) {
       await client.teardown();

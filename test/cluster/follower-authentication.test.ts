@@ -78,7 +78,7 @@ test('a browser can sign in at the leader and at a follower, and both accept its
       [m1, m2],
       [m2, m1],
     ] as const) {
-      // What the leader has decided comes to the other a moment later.
+      // The follower applies the new user shortly after the leader.
       let answer = await asked.ask('POST', '/api/mesoctl/v1/login', JSON_TYPE, shown);
       await until('the user is known', async () => {
         if (answer.status !== 200) answer = await asked.ask('POST', '/api/mesoctl/v1/login', JSON_TYPE, shown);

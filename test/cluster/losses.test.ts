@@ -311,7 +311,7 @@ afterAll(async () => {
 
 const step = createSteps();
 
-describe('a leader is lost', () => {
+describe('loss of the leader', () => {
   for (const { how, lose, restore, stream } of LEADER_LOSSES)
     step(`by ${how}: the stream is ${stream}, and tasks keep running`, async () => {
       await until(
@@ -337,7 +337,7 @@ describe('a leader is lost', () => {
     });
 });
 
-describe('an agent is lost', () => {
+describe('loss of an agent', () => {
   for (const { how, lose, restore, aware, other, isRemoved, back } of AGENT_LOSSES)
     step(`by ${how}: tasks are ${aware.split(' ')[0]}, or ${other.split(' ')[0]} without PARTITION_AWARE`, async () => {
       await launchAll();
@@ -355,7 +355,7 @@ describe('an agent is lost', () => {
     });
 });
 
-describe('a framework loses its subscription while the leader stays', () => {
+describe('loss of a subscription without a leader change', () => {
   step('by a failover: ERROR and a complete response, as in Master::failoverFramework', async () => {
     const before = frameworks.map(({ scheduler }) => scheduler);
     const errors: Json[] = [];

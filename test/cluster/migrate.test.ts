@@ -10,7 +10,7 @@ import { until } from '../harness/process.mjs';
 const host = new CommandHost();
 afterAll(host.stop);
 
-it('prints a line for each of several masters, which find each other', async () => {
+it('migrate check prints one command per master, and the started masters form one cluster', async () => {
   const scratch = makeScratch();
   const mesos = await startOld(cluster('1.9.0', [], { agents: [], flags: { quorum: '2' } }));
   const others = (await freePorts(2)).map((port) => `127.0.0.1:${port}`);

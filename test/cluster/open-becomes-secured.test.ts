@@ -1,4 +1,4 @@
-/** An open cluster becomes a secured one in the steps of docs/security.md#from-an-open-cluster, under tasks that run all the time. */
+/** Secures an open cluster with the steps of docs/security.md#from-an-open-cluster while its tasks keep running. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
@@ -14,16 +14,16 @@ const mesoctl = commands.run;
 afterAll(commands.stop);
 
 const TASKS = ['t1', 't2'];
-/** Says once that it begins, and then that it goes on. */
+/** Prints `begins` once, then `on` periodically. */
 const SCRIPT = 'echo begins; while :; do echo on; sleep 0.2; done';
 const CLI_POLL = { pollMs: 200 };
 
 let cluster: Cluster;
 let masters: string;
 let framework: SdkScheduler;
-/** Somebody who has never logged in. */
+/** The environment of a user who has never logged in. */
 let anybody: Readonly<Record<string, string>>;
-/** Root, on the first master. */
+/** The environment of root on the first master. */
 let admin: Readonly<Record<string, string>>;
 
 async function must(args: readonly string[], env = admin): Promise<string> {
@@ -64,7 +64,7 @@ async function restartAll(daemons: readonly Daemon[], args: readonly string[] = 
   for (const daemon of daemons) await daemon.restart(args);
 }
 
-describe('an open cluster becomes a secured one', () => {
+describe('securing an open cluster', () => {
   const step = createSteps();
 
   beforeAll(async () => {
@@ -102,7 +102,7 @@ describe('an open cluster becomes a secured one', () => {
     const args = ['--security', 'optional', '--security-file', file];
     const [first, ...others] = cluster.masters;
     await restartAll(first === undefined ? [] : [first], args);
-    // Asked of one that is open: the other wants to know who asks for this.
+    // Send the request to a master that is still open, because the secured one requires authentication for it.
     await until('the leader has reconnected to m1 and hands over', async () => {
       const { status, stderr } = await mesoctl(
         ['--master', others[0]?.address ?? '', 'master', 'transfer', 'm1'],

@@ -1,4 +1,4 @@
-// One suite for every implementation of Registry: what the master relies on, whatever is below.
+// The contract that the master relies on, run against every implementation of `Registry`.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,11 +21,11 @@ function openMemory(store: MemoryRegistryStore): TestedRegistry {
   };
 }
 
-/** What the tests do with it. */
+/** The subset of `Registry` that these tests use. */
 type TestedRegistry = Pick<Registry, 'propose' | 'close'> & { lead(): Promise<Pick<Leading, 'term' | 'registry'>> };
 
 interface Harness {
-  /** A registry over the same storage each time: calling it twice is a restart. */
+  /** Opens a registry on the same storage each time, so a second call simulates a restart. */
   open(): TestedRegistry;
   cleanUp(): void;
 }
@@ -104,7 +104,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
     expect(after.term).toBeGreaterThan(before.term);
   });
 
-  test('everything proposed survives a restart, times to the nanosecond', async () => {
+  test('keeps all proposed changes across a restart, with nanosecond timestamps', async () => {
     const { first, restart } = start();
     await first.lead();
     const precise = 1_790_000_000_123_456_789n;
@@ -133,7 +133,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
     expect(state.tombstones.get('f3')?.nanoseconds).toBe(9);
   });
 
-  test('a refused operation changes nothing and does not hurt its neighbours', async () => {
+  test('a rejected operation changes nothing and does not affect the rest of its batch', async () => {
     const { first, restart } = start();
     await first.lead();
     const results = await first.propose([
@@ -153,7 +153,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
     expect(state.frameworks.size + state.gone.size + state.unreachable.size).toBe(0);
   });
 
-  test('the life of an agent: admitted, unreachable, reachable, gone; gone is for ever and keeps its first time', async () => {
+  test('moves an agent through admitted, unreachable, reachable and gone; gone and its timestamp are final', async () => {
     const { first, restart } = start();
     await first.lead();
     expect(ok(await first.propose([admit('a'), unreachable('a'), unreachable('a')]))).toEqual([true, true, false]);
@@ -171,7 +171,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
     expect(state.gone.get('a')?.nanoseconds).toBe(5);
   });
 
-  test('an agent that was pruned while away is admitted when it returns', async () => {
+  test('readmits an unreachable agent that returns after it was pruned', async () => {
     const { first, restart } = start();
     await first.lead();
     await first.propose([admit('a'), admit('b'), unreachable('a'), gone('b')]);
@@ -183,7 +183,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
     expect(state.gone.size).toBe(0);
   });
 
-  test('a removed framework cannot come back, and registering takes the disconnection away', async () => {
+  test('never readmits a removed framework, and clears the disconnection time on update', async () => {
     const { first, restart } = start();
     await first.lead();
     const admitFramework = (id: string) => ({ admit_framework: { framework_info: framework(id) } });
@@ -216,7 +216,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
     expect(state.agents.size).toBe(300);
   });
 
-  test('weights are there until they are changed', async () => {
+  test('persists the latest weight of each role, and rejects a weight of 0', async () => {
     const { first, restart } = start();
     await first.lead();
     const weigh = (role: string, weight: number) => ({ update_weights: { weight_infos: [{ role, weight }] } });
@@ -241,7 +241,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
   const begin = (...ids: readonly mesos.MachineID[]) => ({ start_maintenance: { machine_ids: [...ids] } });
   const stop = (...ids: readonly mesos.MachineID[]) => ({ stop_maintenance: { machine_ids: [...ids] } });
 
-  test('the life of a drain: draining, drained, kept through unreachable and back, ended by reactivation', async () => {
+  test('keeps the drain state while an agent is unreachable, and clears it on reactivation', async () => {
     const { first, restart } = start();
     await first.lead();
     const results = await first.propose([
@@ -274,7 +274,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
     expect(state.minimumCapabilities).toEqual(new Set(['AGENT_DRAINING']));
   });
 
-  test('whoever leaves takes its drain along, and only those who are there can be drained', async () => {
+  test('drops the drain state of removed, gone and pruned agents, and rejects drain operations on them', async () => {
     const { first, restart } = start();
     await first.lead();
     const all = ['removed', 'gone', 'pruned', 'back'];
@@ -296,7 +296,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
     expect([...state.deactivated.keys()]).toEqual(['back']);
   });
 
-  test('maintenance: scheduled machines are draining, then down, then out of the schedule', async () => {
+  test('moves scheduled machines from DRAINING to DOWN, then out of the maintenance schedule', async () => {
     const { first, restart } = start();
     await first.lead();
     const [one, two, three] = [machine('One'), machine('two'), machine('three')];
@@ -314,7 +314,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
       windows: [[one], [two, three]],
     });
     const second = open[0] as TestedRegistry;
-    // 'one' is down and has to stay; 'three' leaves; case of a hostname does not matter.
+    // Machine 'one' is down and must stay in the schedule; 'three' is removed. Hostnames are case-insensitive.
     const four = machine('four');
     const changes = [scheduleOf([two, four]), scheduleOf([machine('ONE'), two, four]), stop(two), stop(four)];
     expect(ok(await second.propose(changes))).toEqual([false, true, true, false]);
@@ -324,7 +324,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
     expect(await modes()).toEqual({ machines: {}, windows: undefined });
   });
 
-  test('maintenance that makes no sense is refused and changes nothing', async () => {
+  test('rejects invalid maintenance operations without changing the schedule', async () => {
     const { first, restart } = start();
     await first.lead();
     await first.propose([scheduleOf([machine('a')], [machine('b')]), begin(machine('b'))]);
@@ -338,7 +338,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
       begin(machine('a'), machine('a')),
       begin(machine('a'), machine('b')),
       begin(machine('a'), machine('c')),
-      // Both hostname and ip count.
+      // A machine is identified by both its hostname and its IP address.
       begin(machine('a', '192.0.2.2')),
       stop(machine('b'), machine('a')),
       stop(),
@@ -352,7 +352,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
     expect(state.schedule?.windows).toHaveLength(2);
   });
 
-  test('quotas are there until they are empty; with them, masters need QUOTA_V2', async () => {
+  test('persists quotas, removes empty ones, and requires QUOTA_V2 of masters', async () => {
     const { first, restart } = start();
     await first.lead();
     const quota = (role: string, limits?: Record<string, mesos.Value_Scalar>, guarantees = limits) => ({
@@ -376,7 +376,7 @@ describe.each(HARNESSES)('registry on %s', (_name, createHarness) => {
   });
 });
 
-test('a closed registry refuses proposals, and its cluster has one id through restarts', async () => {
+test('a closed registry rejects proposals, and the cluster id survives a restart', async () => {
   const workDir = mkdtempSync(join(tmpdir(), 'mesoctl-registry-'));
   try {
     const first = new SoloRegistry(workDir, master);
@@ -391,7 +391,7 @@ test('a closed registry refuses proposals, and its cluster has one id through re
   }
 });
 
-test('a directory that another master holds is refused, through the threads', async () => {
+test('a registry fails with WORK_DIR_LOCKED when another master uses its directory', async () => {
   const workDir = mkdtempSync(join(tmpdir(), 'mesoctl-registry-'));
   const first = new SoloRegistry(workDir, master);
   const second = await first.lead().then(() => new SoloRegistry(workDir, master));

@@ -1,4 +1,7 @@
-/** All masters are lost with their disks, one is restored from a snapshot: agents come back as who they are, and their tasks never notice. */
+/**
+ * All masters and their disks are lost, and one master is restored from a snapshot. Agents reregister with their ids,
+ * and their tasks keep running.
+ */
 import { rmSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
@@ -37,7 +40,7 @@ async function agentsOf(url: string): Promise<readonly string[]> {
   return slaves.filter(({ active }: Json) => active).map(({ id }: Json) => id);
 }
 
-/** One task on every agent, each running until `end` exists. */
+/** Launches one task on each agent. The tasks run until the file `end` exists. */
 async function runOnAll(scheduler: TestScheduler, count: number, end: string): Promise<readonly string[]> {
   const isOn = new Set<string>();
   await until(
@@ -59,10 +62,12 @@ async function runOnAll(scheduler: TestScheduler, count: number, end: string): P
   return ids;
 }
 
-/** Each update has to be acknowledged before the next one of its task comes. */
+/** Updates that were already acknowledged. A task's next update arrives only after the acknowledgement. */
 const acknowledged = new Set<Json>();
 
-/** `reason`: any, where none is given. */
+/**
+ * Acknowledges updates until the task reaches `state`, and returns that status. Without `reason`, any reason matches.
+ */
 async function statusOf(scheduler: TestScheduler, id: string, state: string, reason?: string): Promise<Json> {
   const isIt = ({ update }: Json) =>
     update?.status.task_id.value === id &&
@@ -89,7 +94,7 @@ it(
     const snapshot = join(cluster.scratchDir, 'registry.snapshot');
     const masters = ['--master', leader.address];
     expect(await mesoctl(['master', 'snapshot', 'save', snapshot, ...masters])).toMatchObject({ status: 0 });
-    // The snapshot does not know this one.
+    // This agent is not in the snapshot.
     await cluster.addAgent();
     const before = await until('two agents', async () => {
       const ids = await agentsOf(leader.url);
@@ -128,7 +133,7 @@ it(
     expect([...(await agentsOf(url))].sort()).toEqual([...before].sort());
     const again = await TestScheduler.subscribe(url, { ...FRAMEWORK, id: first.frameworkId });
     await again.call({ type: 'RECONCILE', reconcile: { tasks: [] } });
-    // An update whose acknowledgement went with the masters may come before the answer.
+    // An update whose acknowledgement was lost with the masters may arrive before the reconciliation response.
     for (const id of tasks) await statusOf(again, id, 'TASK_RUNNING', 'REASON_RECONCILIATION');
     writeFileSync(end, '');
     for (const id of tasks) await statusOf(again, id, 'TASK_FINISHED');

@@ -17,7 +17,7 @@ import { until } from '../harness/process.mjs';
 
 const { cluster, metric, read, registered, shown, start, untilShown } = sharedDriverCluster();
 
-it('row 12: takes 20,000 acknowledgements of a driver that reads no answer', async () => {
+it('processes 20,000 acknowledgements from a driver that reads no responses', async () => {
   const driver = await registered();
   const before = await metric('messages_status_update_acknowledgement');
   const { agent_id: slave_id } = await driver.offer();
@@ -33,8 +33,8 @@ it('row 12: takes 20,000 acknowledgements of a driver that reads no answer', asy
   expect(await metric('messages_status_update_acknowledgement')).toBe(before + 20_000);
 });
 
-describe('a change of leader', () => {
-  it('rows 21, 25: after a master restart a live driver resumes without registering, and a new instance finds its tasks', async () => {
+describe('v0 drivers and leader changes', () => {
+  it('after a master restart, a live driver resumes without registering and a new instance finds its tasks', async () => {
     const moved = await registered({ info: FOR_EVER });
     await running(moved, 'kept');
     moved.call({ type: 'SUPPRESS' });
@@ -61,7 +61,7 @@ describe('a change of leader', () => {
     expect(await shown(successor)).toMatchObject({ tasks: [{ id: 'kept', state: 'TASK_RUNNING' }] });
   });
 
-  it('row 15: a follower registers no driver, and the leader does', async () => {
+  it('only the leader registers a driver', async () => {
     const masters = await startMasters(2);
     try {
       const leader = await until('a leader', async () => {

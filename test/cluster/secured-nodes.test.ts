@@ -1,4 +1,7 @@
-/** Certificates change and end while a secured cluster is at work: three masters and ten agents, all in this process. */
+/**
+ * Certificate rotation and revocation in a running secured cluster. Its three masters and ten agents all run in this
+ * process.
+ */
 import { X509Certificate } from 'node:crypto';
 import { once, setMaxListeners } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -41,7 +44,7 @@ let token = '';
 
 const addresses = () => masters.map(({ address }) => `${address.ip}:${address.port}`);
 
-/** The link and the certificate of an agent, and nothing behind them. */
+/** A fake agent that has only a master link and a certificate. */
 class Agent {
   readonly losses: string[] = [];
   isRegistered = false;
@@ -69,7 +72,7 @@ class Agent {
         },
         onLost: (reason) => this.losses.push(reason),
         onRefused: () => undefined,
-        // At once: a cluster of this size is not told to take its time.
+        // Renew immediately: the master does not ask a cluster of this size to spread out renewals.
         onKeys: () => keys.renewWithin(0),
       },
     });
@@ -95,7 +98,7 @@ class Agent {
 }
 
 async function administer(call: api.Call): Promise<api.Response> {
-  // Another one for each call: a ticket counts no longer than the authority of whoever signed it.
+  // Use a new client for each call, because a ticket is valid only as long as the CA of its signer.
   const root = await new SecuredAddress(present(masters[0], 'three masters'), join(scratch, 'm1')).admin();
   try {
     return await root.callExtension(call);
@@ -118,7 +121,7 @@ function send(address: string, path: string, { body = {}, trust }: { body?: obje
   });
 }
 
-/** What a master shows to nodes that connect now. */
+/** Returns the serial number of the certificate that a master currently presents to nodes. */
 async function serialOf(address: string): Promise<string> {
   const [host = '', port] = address.split(':');
   const socket = connect({ host, port: Number(port), servername: 'mesoctl.internal', rejectUnauthorized: false });
@@ -138,7 +141,7 @@ beforeAll(async () => {
     return startMaster({ ...masterConfig(join(scratch, name)), ...own }, silentLogger, { isNew: true });
   };
   masters.push(...(await Promise.all(NAMES.map(start))));
-  // On a busy machine an election takes longer than a client waits.
+  // On a busy machine, an election can outlast the client's timeout.
   await until('a leader', () => administer({ type: 'LIST_NODES' }).catch(() => undefined));
   await createToken();
   await Promise.all(Array.from({ length: AGENTS }, (_, at) => Agent.join(6001 + at)));
@@ -151,7 +154,7 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-it('another authority ends no stream, and then the old one counts no more', async () => {
+it('CA rotation closes no stream or link, and afterwards nodes need the new CA', async () => {
   const before = await Promise.all(addresses().map(serialOf));
   const old = agents.map(({ identity }) => identity);
   const root = await new SecuredAddress(present(masters[0], 'three masters'), join(scratch, 'm1')).admin();
@@ -173,16 +176,17 @@ it('another authority ends no stream, and then the old one counts no more', asyn
   await until('agents that believe the new authority alone', () =>
     agents.every(({ identity }) => identity.authorities.length === 1),
   );
-  // The old one names the old authority.
+  // The old join token pins the old CA.
   await createToken();
   await Agent.join(7001);
   await until('an event on the old stream', () => events.includes('AGENT_ADDED'));
-  // The stream would come back by itself, and say so.
+  // A closed stream would reconnect automatically and emit these events.
   expect(events.filter((type) => type === 'SUBSCRIBED' || type === 'DISCONNECTED')).toEqual(['SUBSCRIBED']);
   expect(agents.flatMap(({ losses }) => losses)).toEqual([]);
 
   for (const address of addresses()) {
-    // A node that has heard of nothing believes no master. For a client the old one vouches.
+    // A node that missed the rotation trusts no master. A client still does, because the old CA cross-signs the new
+    // one.
     const authorities = [authority.certificate];
     const keys = ringOf(authority, 'agent');
     await expect(send(address, '/health', { trust: { keys, authorities, role: 'master' } })).rejects.toThrow(
@@ -195,7 +199,7 @@ it('another authority ends no stream, and then the old one counts no more', asyn
   root.close();
 });
 
-it('a revoked agent is cut off at once, and gets no other certificate', async () => {
+it('a revoked agent is disconnected and cannot renew its certificate', async () => {
   const agent = present(agents[0], 'ten agents');
   const { certificate, key } = agent.identity;
   const node = present(unverifiedNodeName(new X509Certificate(certificate)), 'a node').id;

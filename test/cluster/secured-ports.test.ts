@@ -1,4 +1,4 @@
-// The ports of a real master of a secured cluster, as nodes and strangers find them.
+// The ports of a real master in a secured cluster, as seen by nodes and by unauthenticated clients.
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -56,7 +56,7 @@ async function upgrade(options: ConnectionOptions = {}) {
   return { status: String(answer).split(' ')[1], session };
 }
 
-/** An agent with nothing behind it. `id`: it says to be that one. */
+/** Starts a fake agent that has only a master link. With `at.id`, it reregisters under that agent id. */
 function startAgent(identity: NodeIdentity, at: { readonly port: number; readonly id?: string }) {
   const frames: link.MasterFrame[] = [];
   const said: string[] = [];
@@ -84,7 +84,7 @@ function startAgent(identity: NodeIdentity, at: { readonly port: number; readonl
   return { frames, said, client };
 }
 
-it('a plain request is told that the port speaks HTTPS, and is served where that is allowed', async () => {
+it('a plaintext request gets 400, unless the master has --ssl-support-downgrade', async () => {
   const refused = await fetch(`http://${master.address}/state`);
   expect([refused.status, await refused.text()]).toEqual([400, 'This port speaks HTTPS']);
   const downgrading = await startMaster({ args: [...WITH_TLS, '--ssl-support-downgrade'] });
@@ -97,7 +97,7 @@ it('a plain request is told that the port speaks HTTPS, and is served where that
   }
 });
 
-it('an open cluster speaks HTTPS with certificates of its operator, and agents verify them', async () => {
+it("an open cluster serves HTTPS with the operator's certificates, and an agent registers over it", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'mesoctl-own-tls-'));
   const file = (name: string, text: string) => {
     writeFileSync(join(folder, name), text, { mode: 0o600 });
@@ -140,14 +140,14 @@ it('a master that listens only on loopback speaks plain HTTP and creates no keys
   }
 });
 
-it('the agent link without certificate is 401, also over a resumed session', async () => {
+it('an agent link without a client certificate gets 401, also on a resumed TLS session', async () => {
   expect((await upgrade(shown(identityOf(authority, 'agent')))).status).toBe('101');
   const nobody = await upgrade();
   expect(nobody.status).toBe('401');
   expect((await upgrade({ session: nobody.session })).status).toBe('401');
 });
 
-it('the Raft port is closed to the certificate of an agent before anybody says Hello', async () => {
+it('the Raft port rejects an agent certificate before the Hello exchange', async () => {
   const raft = present(splitAddress(String(master.ready.raftAddress)), 'a master has a Raft port');
   const socket = await connectTo(raft.port, shown(identityOf(authority, 'agent')));
   let answer = '';
@@ -159,7 +159,7 @@ it('the Raft port is closed to the certificate of an agent before anybody says H
   expect(answer).not.toContain(String(master.ready.id));
 });
 
-it('an agent that comes back with the certificate of another one is turned away, and that one goes on', async () => {
+it("reregistration with another agent's certificate is rejected, and the real agent stays connected", async () => {
   const real = startAgent(identityOf(authority, 'agent'), { port: 1001 });
   await until('the registration', () => real.frames.some(({ registered }) => registered !== undefined));
   const id = real.frames.find(({ registered }) => registered)?.registered?.agent_id.value ?? '';

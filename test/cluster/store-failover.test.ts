@@ -29,7 +29,7 @@ async function leader(): Promise<Daemon> {
   return found;
 }
 
-test('a watch resumes when the leader dies under load: the last value of each key, and none older after a newer', {
+test("a store watch resumes after the leader is killed, and delivers each key's final value in revision order", {
   tags: ['no-rerun'],
 }, async () => {
   const stop = new AbortController();
@@ -60,7 +60,7 @@ test('a watch resumes when the leader dies under load: the last value of each ke
     for (let i = 0; !isOver; i++) {
       const value = i % 7 === 6 ? undefined : Buffer.from(`${writer}.${i}`);
       await store.write([{ key: `k/${writer}/${i % 10}`, value }]).catch((error: unknown) => {
-        // It may have happened: only the final content of the store is compared.
+        // A failed write may still have been applied, so only the final content of the store is compared.
         if (!(error instanceof MesoError)) throw error;
       });
     }

@@ -32,7 +32,7 @@ async function check(...args: string[]) {
   return { status, ...JSON.parse(stdout) };
 }
 
-it('says that a cluster of this release is done, and who is first for a later one', async () => {
+it('upgrade check reports DONE for this release, and lists the standby masters first for a later one', async () => {
   const done = await until('the agent is counted', async () => {
     const said = await check(...PATIENT);
     return said.agents?.releases.length === 1 && said;
@@ -52,13 +52,13 @@ it('says that a cluster of this release is done, and who is first for a later on
   expect(await check('S0', '--to', LATER)).toMatchObject({ status: 6, verdict: 'WAIT' });
 });
 
-it('refuses what is no version and no machine', async () => {
+it('upgrade check rejects an invalid version and an unknown machine', async () => {
   expect(await run('upgrade', 'check', '--to', 'latest')).toMatchObject({ status: 2, stdout: '' });
   const { status, stderr } = await run('upgrade', 'check', 'nobody', ...PATIENT);
   expect({ status, stderr }).toEqual({ status: 3, stderr: expect.stringContaining('The masters are m1, m2, m3.') });
 });
 
-it('waits for a master that is away, whose release is not known meanwhile', async () => {
+it('upgrade check waits for an unreachable master, whose version is unknown until it returns', async () => {
   const leading = await leader();
   const standby = cluster.masters.find((master) => master !== leading) ?? leading;
   await standby.kill();

@@ -31,7 +31,7 @@ beforeAll(async () => {
 
 afterAll(() => cluster?.stop());
 
-test.concurrent('what is set is in the next instance, and in the history with its message', async () => {
+test.concurrent('app set applies to the next instance, and app history shows the change and its message', async () => {
   const small = ['--cpus', '0.01', '--mem', '32'];
   const command = 'echo "$MODE/$OLD"; exec sleep 1000';
   const started = await app('run', 'shop/web', ...small, '-e', 'OLD=1', '-m', 'first', '--', command);
@@ -63,7 +63,7 @@ test.concurrent('what is set is in the next instance, and in the history with it
   expect((await app('history', 'web')).stdout).toMatch(/^VERSION +AGE +BY +CHANGE +MESSAGE\n\S+ +\S+ +- +env -OLD /);
 });
 
-test.concurrent('exec says where the command belongs', async () => {
+test.concurrent('app exec without -- shows the correct usage', async () => {
   expect(await app('exec', 'web', 'ls')).toMatchObject({
     status: 2,
     stderr: expect.stringContaining('mesoctl app exec web -- ls'),

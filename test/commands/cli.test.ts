@@ -1,4 +1,7 @@
-/** The command line against real daemons: live output, exit statuses, Ctrl-C, --detach, nothing that fits, no master. */
+/**
+ * The CLI against real daemons: live output, exit statuses, Ctrl-C, `--detach`, tasks that fit no agent, and
+ * unreachable masters.
+ */
 
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +16,7 @@ import { findProcesses, isAlive, mesoctlPath, projectRoot, until } from '../harn
 const commands = new CommandHost();
 afterAll(commands.stop);
 
-describe('without a cluster', () => {
+describe('the CLI without a cluster', () => {
   it('help without arguments fits 24 lines, examples first', async () => {
     const { status, stdout, stderr } = await mesoctl([]);
     expect(status).toBe(0);
@@ -36,14 +39,14 @@ describe('without a cluster', () => {
     },
   );
 
-  it('fits 100 columns, nouns with their verbs', async () => {
+  it('help fits 100 columns and lists each topic with its commands', async () => {
     const { stdout } = await commands.run([]);
     expect(stdout.split('\n').filter((line) => line.length > 100)).toEqual([]);
     expect(stdout).toMatch(/\n {2}task {8}launch .*kill/);
   });
 
   it.each([[['doctor']], [['task', 'launch', '--help']], [['completion', 'bash']]])(
-    'says that the disk is full, %j',
+    '%j reports a full disk in one line when stdout cannot be written',
     (args) => {
       const { status, stderr } = spawnSync('sh', ['-c', 'exec "$@" > /dev/full', 'sh', mesoctlPath, ...args], {
         encoding: 'utf8',
@@ -63,7 +66,7 @@ describe('without a cluster', () => {
     [['help', 'exit-codes'], '\n  5         no leader is reachable'],
     [['help', 'environment'], '\n  MESOCTL_MASTER '],
     [['help', 'task', 'launch'], 'USAGE  mesoctl task launch'],
-  ])('%j explains', async (args, text) => {
+  ])('%j prints help', async (args, text) => {
     const { status, stdout, stderr } = await commands.run(args);
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
     expect(stdout).toContain(text);
@@ -79,7 +82,7 @@ describe('without a cluster', () => {
     [['dev', 'now'], 'unexpected argument: now', 'dev'],
     [['why', '--cpu', '2'], 'there is no flag --cpu. Did you mean --cpus?', 'why'],
     [['task', 'list', '--watch=no'], '--watch=no: --watch takes no value but true and false', 'task list'],
-  ])('%j: says what was meant, asks nothing', async (args, message, help) => {
+  ])('%j prints a usage error with a hint, and does not prompt', async (args, message, help) => {
     const { status, stdout, stderr } = await commands.run(args);
     expect(status).toBe(2);
     expect(stdout).toBe('');
@@ -90,7 +93,7 @@ describe('without a cluster', () => {
     [['task', 'show'], 2, 'TASK is missing'],
     [['agent', 'drain', '--yes'], 2, 'AGENT is missing'],
     [['simulate', '--agents', '1', '--duration', '1m'], 0, ''],
-  ])('%j leaves the stdin of a loop alone', async (args, status, message) => {
+  ])('%j does not take missing arguments from stdin', async (args, status, message) => {
     const run = await new CliRun(args, { MESOCTL_MASTER: '127.0.0.1:1' }, undefined, 'node-17\n').done;
     expect(run).toMatchObject({ status, stderr: expect.stringContaining(message) });
   });
@@ -100,7 +103,7 @@ describe('without a cluster', () => {
     [['exec', 'web', 'ls'], 'write the task, then -- and then the command', 'mesoctl task exec web -- ls'],
     [['delete', 'web'], 'there is no command "delete"', 'mesoctl task kill TASK'],
     [['stop'], 'no task named', 'mesoctl task kill'],
-  ])('%j: names what does the work', async (args, message, help) => {
+  ])('%j suggests the correct command', async (args, message, help) => {
     const { status, stdout, stderr } = await commands.run(args);
     expect([status, stdout]).toEqual([2, '']);
     expect(stderr).toContain(`Error: ${message}`);
@@ -135,7 +138,7 @@ describe('without a cluster', () => {
     expect(stderr).toContain('NO_MASTER 5');
   });
 
-  it('Node reads no certificates when it starts, and finds them named when it runs', () => {
+  it('the launcher hides NODE_EXTRA_CA_CERTS during Node startup and restores it afterwards', () => {
     const dir = mkdtempSync(join(tmpdir(), 'mesoctl-certificates-'));
     const spy = join(dir, 'spy.cjs');
     writeFileSync(
@@ -153,7 +156,7 @@ describe('without a cluster', () => {
     expect(JSON.parse(stderr)).toEqual(['none', '/their/certificates']);
   });
 
-  it('doctor speaks JSON', async () => {
+  it('doctor prints its report as JSON and as text', async () => {
     const { stdout, stderr } = await mesoctl(['doctor', '--json']);
     expect(stderr).toBe('');
     const report = JSON.parse(stdout);
@@ -210,7 +213,7 @@ describe('task launch', () => {
     expect(await run.done).toMatchObject({ status: 0, stdout: 'first\nsecond\n' });
   });
 
-  it('loses no byte over rotations and at the end', async () => {
+  it('loses no output across log rotations or at exit', async () => {
     const { status, stdout } = await launching('--', 'sh', '-c', 'seq 1 100000; printf end').done;
     expect(status).toBe(0);
     const expected = `${Array.from({ length: 100_000 }, (_, i) => `${i + 1}\n`).join('')}end`;
@@ -221,11 +224,11 @@ describe('task launch', () => {
   it.each([
     ['SIGKILL', 'kill -KILL $$', 137],
     ['SIGSEGV', 'kill -SEGV $$', 139],
-  ])('ends with 128 plus the number of %s', async (_, script, status) => {
+  ])('exits with 128 plus the signal number for %s', async (_, script, status) => {
     expect(await launch('--', 'sh', '-c', script)).toMatchObject({ status });
   });
 
-  it('ends with 125 when the program cannot be run, saying why', async () => {
+  it('exits with 125 and names the program when it cannot be run', async () => {
     const { status, stdout, stderr } = await launch('--', 'no-such-program-anywhere');
     expect(status).toBe(125);
     expect(stdout).toBe('');
@@ -245,7 +248,7 @@ describe('task launch', () => {
     expect(findProcesses(pidFile)).toEqual([]);
   });
 
-  it('a second Ctrl-C leaves at once', async () => {
+  it('exits on a second Ctrl-C without waiting for the task', async () => {
     const run = launching('--', 'sh', '-c', `trap '' TERM; echo ready; sleep 100; echo ${scratch}`);
     await run.shows('stdout', 'ready');
     run.child.kill('SIGINT');
@@ -255,7 +258,7 @@ describe('task launch', () => {
     expect(run.stderr).toContain('leaving');
   });
 
-  it('ends the task when nobody reads the output any more', async () => {
+  it('kills the task and exits with 141 when stdout is closed', async () => {
     const run = launching('--', 'sh', '-c', `while :; do echo ${scratch}/unread; sleep 0.01; done`);
     await run.shows('stdout', 'unread');
     run.child.stdout?.destroy();
@@ -263,7 +266,7 @@ describe('task launch', () => {
     expect(findProcesses(`${scratch}/unread`)).toEqual([]);
   });
 
-  it('ends the task when the output has no room, and says so', () => {
+  it('kills the task and reports the error when stdout is on a full disk', () => {
     const words = ['task', 'launch', '--', 'sh', '-c', `while :; do echo ${scratch}/full; sleep 0.01; done`];
     const { status, stderr } = spawnSync('sh', ['-c', 'exec "$@" > /dev/full', 'sh', mesoctlPath, ...words], {
       encoding: 'utf8',
@@ -274,7 +277,7 @@ describe('task launch', () => {
   });
 
   // A launch explains its wait only after 5 s, so these two tests wait at the same time.
-  it.concurrent('says why nothing fits after 5 s, and gives up at --timeout with exit 7', async () => {
+  it.concurrent('explains after 5 s why no agent fits, and exits with 7 at --timeout', async () => {
     const { status, stdout, stderr } = await launch('--cpus', '64', '--timeout', '7secs', '--', 'true');
     expect(status).toBe(7);
     expect(stdout).toBe('');
@@ -330,7 +333,7 @@ describe('task launch', () => {
     });
   });
 
-  it('kill ends tasks of a launch that left, and of one that waits', async () => {
+  it('task kill terminates both detached and attached tasks', async () => {
     const { stdout } = await launch(
       '--detach',
       '--name',
@@ -365,7 +368,7 @@ describe('task launch', () => {
     expect(frameworks.filter(({ framework_info }) => framework_info.name.endsWith(' server'))).toEqual([]);
   });
 
-  it('and the example framework run side by side', async () => {
+  it('the example framework runs its tasks on the same cluster', async () => {
     const example = spawnSync(
       process.execPath,
       [
@@ -384,7 +387,7 @@ describe('task launch', () => {
     expect(example.stdout).toMatch(/7 of 8 tasks finished\n$/);
   });
 
-  it('goes on through a restart of the master', async () => {
+  it('keeps following the task across a master restart', async () => {
     const gate = join(scratch, 'restart');
     const run = launching(
       '--',

@@ -1,4 +1,7 @@
-/** The program without node_modules and without the supervisor: a client of any cluster, which says so where more is asked of it. */
+/**
+ * An installation without node_modules and without the supervisor. It works as a client of any cluster, and commands
+ * that need more fail with a clear error.
+ */
 import { execFile, spawnSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -23,12 +26,14 @@ const root = join(home, 'a copy');
 const program = join(root, 'bin/run.js');
 const env = { HOME: home, XDG_CONFIG_HOME: home, XDG_CACHE_HOME: home, XDG_STATE_HOME: home, TMPDIR: home };
 
-/** Runs what follows with mounts of its own, after `script`. */
+/** Returns a command prefix that runs `script`, then the rest of the command, in a private mount namespace. */
 const mounting = (script: string): Words => ['unshare', '-m', 'sh', '-c', `${script} && exec "$@"`, root];
 const canMount = spawnSync('unshare', ['-m', 'mount', '-t', 'tmpfs', 'none', '/proc']).status === 0;
 
 const LINUX: Words = [process.execPath];
-/** As near to macOS as Linux comes: it says that it is, and for root it has no /proc. */
+/**
+ * A Node command that approximates macOS: `process.platform` is `darwin`, and /proc is hidden if the test may mount.
+ */
 const LAPTOP: Words = [
   ...(canMount ? mounting('mount -t tmpfs none /proc') : []),
   process.execPath,
@@ -73,7 +78,7 @@ afterAll(async () => {
   rmSync(home, { recursive: true, force: true });
 });
 
-it('loads all of every command, but for those that run daemons or look at their machine', async () => {
+it('every command loads completely, except those that need SQLite or the supervisor', async () => {
   const { stdout, stderr } = await run([...LAPTOP, join(projectRoot, 'test/commands/load-commands.mjs'), root]);
   expect(stderr).toBe('');
   const lacks = Object.entries(JSON.parse(stdout) as Record<string, Words>);
@@ -89,7 +94,7 @@ it('loads all of every command, but for those that run daemons or look at their 
   });
 });
 
-it('needs no cluster for help, completion, a simulation and an authority', async () => {
+it('help, completion, simulate and security init work without a cluster', async () => {
   expect(await must('--help')).toContain('task');
   expect(await mustInOwnProcess('completion', 'zsh')).toContain('__complete');
   expect(JSON.parse(await must('simulate', '--agents', '5', '--duration', '1m', '--json'))).toHaveProperty(
@@ -98,7 +103,7 @@ it('needs no cluster for help, completion, a simulation and an authority', async
   await must('security', 'init', '--out', 'cluster.pem');
 });
 
-describe('with a secured cluster', () => {
+describe('a client-only installation with a secured cluster', () => {
   let cluster: SecuredCluster;
 
   beforeAll(async () => {
@@ -112,7 +117,7 @@ describe('with a secured cluster', () => {
   });
   afterAll(() => cluster?.stop());
 
-  it('keeps contexts', async () => {
+  it('adds, selects and removes contexts', async () => {
     await must('context', 'add', 'other', '--master', cluster.addresses, '--use');
     await must('context', 'use', 'lab');
     await must('context', 'remove', 'other');
@@ -124,7 +129,7 @@ describe('with a secured cluster', () => {
     expect(await must('task', 'launch', '--', 'echo', 'hello')).toBe('hello\n');
   });
 
-  it('launches a task that stays, looks into it and kills it', async () => {
+  it('launches a detached task, and runs logs, exec, get and kill on it', async () => {
     await must('task', 'launch', '--detach', '--name', 'stays', '--', 'sh', '-c', 'echo up; exec sleep 1000');
     const [id = ''] = /^stays\S*/m.exec(await must('task', 'list', '-o', 'name')) ?? [];
     await until('its output', async () => (await must('task', 'logs', id)) === 'up\n', { pollMs: 100 });
@@ -142,13 +147,13 @@ describe('with a secured cluster', () => {
     expect(await must('job', 'run', 'once', '--', 'echo', 'done')).toContain('done');
   });
 
-  it('lists, and uses the store', async () => {
+  it('runs list commands, and writes and reads the store', async () => {
     await Promise.all(['agent', 'master', 'quota', 'user'].map((noun) => must(noun, 'list')));
     await mustInOwnProcess('store', 'set', 'mine', 'key');
     expect(await must('store', 'show', 'mine', 'key')).toContain('from stdin');
   });
 
-  it('saves a snapshot, and verifies it', async () => {
+  it('saves a registry snapshot', async () => {
     expect(await must('master', 'snapshot', 'save', 'registry.snapshot')).toMatch(/^Saved the registry/);
   });
 
@@ -161,7 +166,7 @@ describe('with a secured cluster', () => {
   });
 });
 
-describe('what needs more than a client has', () => {
+describe('commands that a client-only installation cannot run', () => {
   const workDir = join(home, 'work');
   const MASTER = ['master', 'start', '--port', '0', '--work-dir', workDir];
   const DAEMONS: readonly (readonly [string, Words, number])[] = [
@@ -186,11 +191,11 @@ describe('what needs more than a client has', () => {
     },
   );
 
-  it('master start does not ask for Linux', async () => {
+  it('master start requires SQLite but not Linux', async () => {
     expectRefusal(await onLaptop(...MASTER), 78, /needs SQLite/);
   });
 
-  it('doctor says the same', async () => {
+  it('doctor reports that agents need Linux', async () => {
     const { status, stdout } = await onLaptop('doctor', '--json');
     expect([status, stdout]).toEqual([1, expect.stringContaining('run agents on Linux')]);
   });
@@ -217,7 +222,7 @@ describe('what needs more than a client has', () => {
         });
     }
 
-    it('says that it was not built', async () => {
+    it('reports that the addon is not built, and suggests npm rebuild', async () => {
       install((path) => !path.endsWith('.node'));
       expectRefusal(await run([...LINUX, program, ...MASTER]), 78, /is not built for linux.*\nTry: npm rebuild/);
     });

@@ -1,4 +1,4 @@
-/** Contexts as people use them: against a real master, by the built command. */
+/** Contexts, tested with the built CLI against a real master. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ afterAll(async () => {
 });
 
 describe('a context', () => {
-  it('says where commands go, before and after the command, and by the environment', async () => {
+  it('is selected by the configuration, by -c or by MESOCTL_CONTEXT', async () => {
     const ids = async (result: Promise<CliResult>) => (await result).stdout.split('\n').filter((id) => id === 'web.1');
     expect(await ids(run('task', 'list', '-o', 'name'))).toEqual(['web.1']);
     expect(await ids(run('-c', 'audit', 'task', 'list', '-o', 'name'))).toEqual(['web.1']);
@@ -38,18 +38,18 @@ describe('a context', () => {
     expect(await lab.commands.run(['task', 'list'], env)).toMatchObject({ status: 3, stdout: '' });
   });
 
-  it('is offered to who types -c', async () => {
+  it('is offered by shell completion after -c and context use', async () => {
     const complete = (...words: string[]) => mesoctl(['__complete', 'fish', ...words], { XDG_CONFIG_HOME: home });
     expect((await complete('task', 'list', '-c', 'a')).stdout).toContain('audit');
     expect((await complete('context', 'use', '')).stdout).toMatch(/prod[\s\S]*audit/);
   });
 
-  it('is not what sh -c means', async () => {
+  it('is not selected by the -c of sh -c', async () => {
     const { status, stderr } = await run('task', 'exec', 'web.1', 'sh', '-c', 'echo hi');
     expect({ status, stderr }).toEqual({ status: 2, stderr: expect.stringContaining('mesoctl task exec web.1 -- sh') });
   });
 
-  it('is asked for by its name, which --yes does not know', async () => {
+  it('with --ask-name requires --confirm with its name, and rejects --yes', async () => {
     const refused = await run('task', 'kill', 'web.2', '--yes');
     expect(refused).toMatchObject({ status: 2, stdout: '' });
     expect(refused.stderr).toContain('Kill 1 task on prod (cluster lab)? --yes does not answer this');
@@ -58,7 +58,7 @@ describe('a context', () => {
     expect((await run('task', 'kill', 'web.2', '--confirm', 'prod')).status).toBe(0);
   });
 
-  it('that is read-only refuses changes, and lets look', async () => {
+  it('with --readonly rejects changes and allows dry runs', async () => {
     for (const args of [
       ['task', 'kill', 'web.1'],
       ['task', 'exec', 'web.1', '--', 'true'],
@@ -74,7 +74,7 @@ describe('a context', () => {
     expect((await run('task', 'kill', 'web.1', '--dry-run', '-c', 'audit')).stdout).toContain('would kill web.1');
   });
 
-  it('is what top shows first, in its colour', async () => {
+  it('appears first in the header of top, in its colour', async () => {
     const top = new PtyProgram({
       command: process.execPath,
       args: [mesoctlPath, 'top'],
@@ -88,7 +88,7 @@ describe('a context', () => {
 });
 
 describe('context test', () => {
-  it('tells who leads, and what to do about who does not answer', async () => {
+  it('shows the leader, and prints a hint for a master that does not respond', async () => {
     const { status, stdout, stderr } = await run(
       'context',
       'test',
@@ -103,14 +103,14 @@ describe('context test', () => {
     expect(schemaErrors('context-test', json)).toEqual([]);
   });
 
-  it('fails where no leader answers, or something else does', async () => {
+  it('exits with 5 when no master responds or the address belongs to an agent', async () => {
     expect(await run('context', 'test', '--master', nobody)).toMatchObject({ status: 5 });
     const [agent] = lab.cluster.agents;
     const { status, stdout } = await run('context', 'test', '--master', agent?.address ?? '');
     expect({ status, stdout }).toEqual({ status: 5, stdout: expect.stringContaining('REFUSES') });
   });
 
-  it('is what a command that finds nobody asks for', async () => {
+  it('is suggested by a command that reaches no master', async () => {
     await run('context', 'add', 'away', '--master', nobody);
     const { status, stderr } = await run('-c', 'away', 'task', 'list');
     expect(status).toBe(5);
@@ -118,7 +118,7 @@ describe('context test', () => {
   });
 });
 
-it('loses no change of several commands at once', async () => {
+it('concurrent context add commands lose no context', async () => {
   const names = Array.from({ length: 8 }, (_, i) => `at-once-${i}`);
   const results = await Promise.all(
     names.map((name) => mesoctl(['context', 'add', name, '--master', nobody], { XDG_CONFIG_HOME: home })),

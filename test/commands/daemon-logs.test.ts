@@ -1,4 +1,4 @@
-/** Logs of daemons, by the built command against real daemons. */
+/** `agent logs` and `master logs`, tested with the built CLI against real daemons. */
 import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { CliRun } from '../e2e/cli-process.js';
 import { type Cluster, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
 
-describe('logs of daemons', () => {
+describe('daemon logs', () => {
   let cluster: Cluster;
   let here: string;
   let log: string;
@@ -24,7 +24,7 @@ describe('logs of daemons', () => {
   });
   const start = (...args: string[]) => new CliRun([...args, '--master', cluster.master.address]);
 
-  it('are followed over a rotation until Ctrl-C', async () => {
+  it('are followed across a log rotation until Ctrl-C', async () => {
     const agents = JSON.parse((await start('agent', 'list', '--json').done).stdout);
     const run = start('agent', 'logs', agents[0].id, '-f', '--tail', '1');
     await run.shows('stdout', 'three\n');
@@ -38,7 +38,7 @@ describe('logs of daemons', () => {
     expect(run.stderr).toContain('the file began anew');
   });
 
-  it('are those of the leading master, too', async () => {
+  it('are printed for the leading master by master logs', async () => {
     writeFileSync(log, 'of the master\n');
     expect(await start('master', 'logs').done).toMatchObject({ status: 0, stdout: 'of the master\n', stderr: '' });
   });

@@ -32,7 +32,7 @@ describe('mesoctl dev --local', () => {
     expect(await startDev([...args]).done).toMatchObject({ status, stderr: expect.stringContaining(problem) });
   });
 
-  it('passes a signal on to a local command, and cleans up after agents that are away', async () => {
+  it('forwards SIGTERM to the command, and shuts down while an agent is killed', async () => {
     const script = 'trap "exit 5" TERM; echo ready; while :; do sleep 0.1; done';
     const dev = startDev(['--fault', 'agent@0s,leader@1h', '--local', '--', 'sh', '-c', script]);
     await dev.shows('stdout', 'ready');

@@ -1,4 +1,4 @@
-/** `mesoctl emulate` as people run it, small. */
+/** `mesoctl emulate` with small clusters. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -8,7 +8,7 @@ import { findProcesses, until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 
 describe('mesoctl emulate', () => {
-  it('starts as many tasks as it is told, on agents that run more than one round, and leaves nothing behind', async () => {
+  it('starts the requested number of tasks, writes its reports, and cleans up', async () => {
     const directory = scratch();
     const reports = scratch();
     const [csv, chart] = [join(reports, 'series.csv'), join(reports, 'series.svg')];
@@ -40,7 +40,7 @@ describe('mesoctl emulate', () => {
     expect(record.tasks.started).toBeGreaterThanOrEqual(80);
   });
 
-  it('runs a secured cluster, ends after its last kill, and tells the pauses of the leader', async () => {
+  it("runs a secured cluster, stops after the last leader kill, and reports the leader's pauses", async () => {
     const kill = ['--kill-leader', '1secs', '--kills', '1', '--rate', '50', '--labels', '2'];
     const { exitCode, stdout } = await emulate(
       ...SMALL,
@@ -64,7 +64,7 @@ describe('mesoctl emulate', () => {
     });
   });
 
-  it('tells what one more of each kind costs at each size of a ladder', async () => {
+  it('reports the marginal cost of an agent, a framework and a task with --ladder', async () => {
     const directory = scratch();
     const { exitCode, stdout } = await emulate(
       '--ladder',
@@ -82,7 +82,7 @@ describe('mesoctl emulate', () => {
     expect(Math.min(task.heap_bytes, framework.heap_bytes, agent.traffic_bytes)).toBeGreaterThan(100);
   });
 
-  it('leaves a cluster that it is given empty, and refuses one that has agents', async () => {
+  it('leaves an existing cluster empty afterwards, and rejects one that has agents', async () => {
     const master = await startMaster({ scratchDir: scratch() });
     onTestFinished(async () => void (await master.stop()));
     const count = async () => {
@@ -116,20 +116,20 @@ describe('mesoctl emulate', () => {
       deadlineMs: 110_000,
       pollMs: 100,
     });
-    // Stopped, so that both signals are there before it can act on the first.
+    // Stop the process first, so that both signals are pending before it can handle either.
     for (const signal of ['SIGSTOP', ...signals, 'SIGCONT'] as const) running.kill(signal);
     await running;
     await until('no process', () => findProcesses(directory).length === 0, { deadlineMs: 110_000, pollMs: 100 });
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  it('says why a master takes none of its tasks', async () => {
+  it('exits with 6 when the master rejects its tasks', async () => {
     const acls = JSON.stringify({ run_tasks: [{ principals: { type: 'ANY' }, users: { type: 'NONE' } }] });
     const { exitCode, stderr } = await emulate(...SMALL, '--work-dir', scratch(), '--', '--acls', acls);
     expect([exitCode, stderr]).toEqual([6, expect.stringContaining('refuses an emulated task')]);
   });
 
-  it('says what a master says of a wrong flag', async () => {
+  it("shows the master's error for an invalid master flag", async () => {
     const { exitCode, stderr } = await emulate('--work-dir', scratch(), '--', '--allocation-interval', 'often');
     expect([exitCode, stderr]).toEqual([2, expect.stringContaining('--allocation-interval')]);
   });

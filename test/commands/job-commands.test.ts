@@ -1,4 +1,4 @@
-/** Jobs from the command line: once and now, by the clock, and what is told of their runs. */
+/** The `job` commands: immediate runs, schedules, and the reports about runs. */
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ let env: Record<string, string>;
 
 beforeAll(async () => {
   directory = mkdtempSync(join(tmpdir(), 'mesoctl-jobs-'));
-  // Under a root master, jobs run as nobody and must be able to see files here.
+  // Under a root master, jobs run as the user `nobody`, which needs access to this directory.
   chmodSync(directory, 0o755);
   const agent = { args: ['--max-log-size', '64KB', '--max-log-files', '1'] };
   cluster = await startCluster({ agents: 1, agent, master: { args: ['--services'] } });
@@ -36,7 +36,7 @@ afterAll(async () => {
 
 const job = (...args: string[]) => mesoctl(['job', ...args], env);
 
-test('a run has the output and the exit status of its command, and is kept', async () => {
+test('job run returns the output and exit status of the command, and the run stays in the history', async () => {
   expect(await job('run', 'once', '--', 'sh', '-c', 'echo done; exit 3')).toMatchObject({
     status: 3,
     stdout: 'done\n',
@@ -80,7 +80,7 @@ test('job run exits with 125 if the command succeeds and some of its output is l
   await job('delete', 'lossy');
 });
 
-test('a program that is not there is told in a sentence', async () => {
+test('job run reports a missing program in one sentence', async () => {
   expect(await job('run', 'bad', '--', './nope')).toMatchObject({
     status: 1,
     stderr: 'Error: bad failed: ./nope: no such file or directory.\nTry: mesoctl job show bad    TASK_FAILED 1\n',
@@ -112,7 +112,7 @@ test('a run continues after the command is interrupted', async () => {
   expect((await job('logs', 'slow')).stdout).toBe('begun\nended\n');
 });
 
-test('a schedule prints when it comes next, and keeps what is not said', async () => {
+test('job schedule prints the next start times, and keeps settings that are not given', async () => {
   const first = await job('schedule', 'report', '--cron', '0 2 * * *', '--timezone', 'Asia/Tokyo', '--', './report');
   expect(first).toMatchObject({ status: 0, stderr: 'report runs by itself, next at:\n' });
   expect(first.stdout).toMatch(/^(\d{4}-\d\d-\d\d 02:00:00 \+09:00\n){3}$/);
@@ -126,7 +126,7 @@ test('a schedule prints when it comes next, and keeps what is not said', async (
   expect(await job('schedule', 'report', '--cron', '0 0 31 2 *')).toMatchObject({ status: 2 });
 });
 
-test('runs are stopped, and retried with what they were given', async () => {
+test('job stop stops runs, and job retry reuses their command and environment', async () => {
   const command = 'echo $WORD; sleep 1000';
   expect(await job('run', 'long', '--', 'true')).toMatchObject({ status: 0 });
   expect(await job('retry', 'long')).toMatchObject({ status: 6, stderr: expect.stringContaining('has not failed') });
@@ -157,7 +157,7 @@ test('a job is suspended and resumed', async () => {
   expect((await job('resume', 'yearly')).stderr).toMatch(/^yearly runs by itself, next at \d{4}-02-29 01:00:00 /);
 });
 
-test('files hold jobs beside apps', async () => {
+test('app deploy accepts job files and validates their schedules', async () => {
   const path = join(directory, 'report.yaml');
   writeFileSync(
     path,
@@ -182,7 +182,7 @@ test('files hold jobs beside apps', async () => {
   );
 });
 
-test('a run is followed to its end when another process takes over, at another port', async () => {
+test('job run keeps following a run when the services process restarts on another port', async () => {
   const run = new CliRun(['job', 'run', 'watched', '--', 'echo begun; sleep 1000'], env);
   await run.shows('stdout', 'begun\n');
   await killServices(cluster.master);

@@ -1,4 +1,5 @@
-// Loads all that each command of the installation in argv[2] may come to load, at once or later. Prints by command what of it is not there.
+// Loads every module that each command of the installation in argv[2] can load, eagerly or lazily. Prints the missing
+// dependencies of each command as JSON.
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { dirname, join, resolve } from 'node:path';

@@ -1,4 +1,4 @@
-/** A secured cluster as people meet it: the first admin, a login, every kind of command about tasks, and clients without TLS. */
+/** A secured cluster from the user's side: the first admin, logins, task commands, and clients without TLS. */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { userInfo } from 'node:os';
@@ -18,9 +18,9 @@ let home: string;
 let cluster: SecuredCluster;
 let master: Daemon;
 let agent: Daemon;
-/** Whoever owns the master. */
+/** The environment of the master's owner, who uses the admin socket. */
 let admin: Readonly<Record<string, string>>;
-/** Somebody who logs in. */
+/** The environment of a user who logs in with a token. */
 let ann: Readonly<Record<string, string>>;
 
 async function must(args: readonly string[], env: Readonly<Record<string, string>>): Promise<string> {
@@ -52,11 +52,11 @@ beforeAll(async () => {
 });
 afterAll(() => cluster?.stop());
 
-it('beside a master a token is enough to come as somebody else', async () => {
+it("a token takes precedence over the admin socket on a master's host", async () => {
   expect(await must(['whoami'], { ...admin, MESOCTL_TOKEN_FILE: join(home, 'ann.token') })).toMatch(/^ann\b/m);
 });
 
-describe('whoever has logged in', () => {
+describe('a logged-in user', () => {
   it('launches, reads and kills tasks, including with commands that call the agent', async () => {
     expect(await must(['task', 'launch', '--mem', '32', '--', 'echo', 'hello'], ann)).toBe('hello');
     const id = await must(['task', 'launch', '--mem', '32', '-d', '--', 'sh', '-c', 'echo out; sleep 600'], ann);
@@ -71,7 +71,7 @@ describe('whoever has logged in', () => {
     await must(['task', 'kill', id, '--yes'], ann);
   });
 
-  it.each([['user list'], ['master add m9=127.0.0.1:1']])('may not "%s", which takes an admin', async (words) => {
+  it.each([['user list'], ['master add m9=127.0.0.1:1']])('is denied "%s", which requires an admin', async (words) => {
     const { status, stderr } = await mesoctl(words.split(' '), ann);
     expect({ status, stderr }).toEqual({
       status: 4,
@@ -79,7 +79,7 @@ describe('whoever has logged in', () => {
     });
   });
 
-  it('has done so by password, if there is one', async () => {
+  it('can log in with a password, and is rejected with a wrong one', async () => {
     const password = 'correct horse battery\n';
     const eve = { XDG_CONFIG_HOME: join(home, 'eve'), XDG_STATE_HOME: join(home, 'eve') };
     await cluster.administer({ type: 'SET_USER', set_user: { name: 'eve', create: true, level: 'VIEW' } });
@@ -94,7 +94,7 @@ describe('whoever has logged in', () => {
     expect(await must(['whoami'], eve)).toContain('eve');
   });
 
-  it('hears of a token that has ended, and of one that is deleted', async () => {
+  it('gets an authentication error for an expired or deleted token', async () => {
     const ca = join(home, 'ann/mesoctl', `${await must(['context', 'show', '-o', 'name'], ann)}.pem`);
     const env = { ...ann, MESOCTL_CA_FILE: ca, MESOCTL_TOKEN_FILE: join(home, 'short') };
     writeFileSync(env.MESOCTL_TOKEN_FILE, await must(['token', 'create', '--ttl', '1secs'], ann));
@@ -109,7 +109,7 @@ describe('whoever has logged in', () => {
     expect(await list()).toMatchObject({ status: 4, stderr: expect.stringContaining('mesoctl login') });
   });
 
-  it('lends the login to a framework that knows neither TLS nor tokens', async () => {
+  it('runs a framework without TLS or token support through mesoctl proxy', async () => {
     const proxy = new CliRun(['proxy', '--listen', '127.0.0.1:0'], ann);
     onTestFinished(() => void proxy.child.kill('SIGKILL'));
     await proxy.shows('stderr', 'has the rights of ann (operate)');
@@ -124,7 +124,7 @@ describe('whoever has logged in', () => {
       exit: { code: 0 },
       log: expect.stringContaining('subscribed as'),
     });
-    // It takes each piece of a stream for one record.
+    // That framework treats each HTTP chunk as exactly one record.
     for (const piece of await firstPieces(proxy.stdout.trim(), 2)) {
       const [, length, record = ''] = /^(\d+)\n(.*)$/s.exec(piece) ?? [];
       expect(Buffer.byteLength(record)).toBe(Number(length));
@@ -134,7 +134,7 @@ describe('whoever has logged in', () => {
   });
 });
 
-/** Of the stream of a new framework: chunks as the connection brings them. */
+/** Subscribes a new framework and returns at least `count` raw HTTP chunks of its event stream. */
 async function firstPieces(address: string, count: number): Promise<readonly string[]> {
   const [host = '', port] = address.replace(/^http:\/\//, '').split(':');
   const framework_info = { user: userInfo().username, name: 'pieces' };
@@ -165,14 +165,14 @@ async function firstPieces(address: string, count: number): Promise<readonly str
   }
 }
 
-it('the join token of an agent that runs is in no list of processes', () => {
+it('a running agent hides its join token from the process list', () => {
   const shown = readFileSync(`/proc/${agent.pid}/cmdline`, 'utf8');
   expect(shown).toContain('agent join');
   expect(shown).toContain('--token ...');
   expect(shown).not.toContain('mcj_');
 });
 
-it('an agent whose join token has ended is told since when, and what to type', async () => {
+it('agent join reports when its token expired and how to create a new one', async () => {
   const token = await createToken({ join: 'AGENT', ttl_seconds: 0.01 });
   const endMs = Date.now() + 10;
   await until('the token has ended', () => Date.now() > endMs);
@@ -182,7 +182,7 @@ it('an agent whose join token has ended is told since when, and what to type', a
   expect(stderr).toContain('mesoctl token create --join agent');
 });
 
-it('an agent with a token of another cluster says nothing to this one', async () => {
+it('agent join fails with TLS_UNKNOWN_CA for a token of another cluster', async () => {
   const token = await createToken({ join: 'AGENT' });
   const other = `${token.slice(0, token.lastIndexOf('.'))}.${'A'.repeat(43)}`;
   const work = join(home, 'stranger');

@@ -1,4 +1,7 @@
-/** `mesoctl maintenance` by the built command against a real master and agent: a window, an answer, a machine down and up again. */
+/**
+ * `mesoctl maintenance`, tested with the built CLI against a real master and agent: windows, inverse offer responses,
+ * and taking a machine down and up.
+ */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { currentUserName } from '../../src/base/system/account.js';
@@ -46,13 +49,13 @@ afterAll(async () => {
 });
 
 describe('mesoctl maintenance', () => {
-  it('has nothing to show at first', async () => {
+  it('shows an empty schedule initially', async () => {
     const none = { status: 0, stdout: '', stderr: 'No maintenance is scheduled.\n' };
     expect(await run('show')).toMatchObject(none);
     expect(await json('show')).toEqual({ windows: [] });
   });
 
-  it('schedules by hostname or id of the agent, first in a dry run', async () => {
+  it('schedules by hostname or agent id, and changes nothing in a dry run', async () => {
     const words = ['schedule', 'node-1.example', '--start', 'in 2h', '--duration', '4h'];
     expect((await run(...words, '--dry-run')).stdout).toMatch(
       /^would schedule node-1\.example \(127\.0\.0\.1\): from /,
@@ -67,7 +70,7 @@ describe('mesoctl maintenance', () => {
     expect((await run('show', '-o', 'name')).stdout).toBe('node-1.example\n');
   });
 
-  it('shows tasks, and what frameworks answer', async () => {
+  it('shows task counts and the responses to inverse offers', async () => {
     const asked = () => shop.events.flatMap(({ inverse_offers }) => inverse_offers?.inverse_offers ?? []).at(-1);
     await until('it is asked to leave', () => asked() !== undefined);
     const inverse_offer_ids = [asked()?.id];

@@ -1,4 +1,7 @@
-/** The commands about masters, as built, against a server that answers as a leading master does: every form, and one error each. */
+/**
+ * The built `master` commands against a fake leading master: every output format, and at least one error for each
+ * command.
+ */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,7 +33,7 @@ afterEach(async () => {
 const run = (...args: string[]) => commands.run(args, { MESOCTL_MASTER: masters.address });
 
 describe('master list', () => {
-  it('is a table that fits 80 columns, JSON by its schema, YAML and names', async () => {
+  it('prints a table that fits 80 columns, schema-valid JSON, YAML and names', async () => {
     const table = await run('master', 'list');
     expect(table).toMatchObject({ status: 0, stderr: '' });
     const [head = '', ...rows] = table.stdout.trimEnd().split('\n');
@@ -44,12 +47,12 @@ describe('master list', () => {
   });
 });
 
-describe('changes', () => {
+describe('membership and leadership changes', () => {
   it.each([
     ['master-add', ['add', 'm4=10.0.0.4:5060'], /^Added m4 /],
     ['master-remove', ['remove', 'm3', '--confirm', 'm3'], /^Removed m3 /],
     ['master-transfer', ['transfer', 'm3'], /^m3 leads now; m2 did before\n$/],
-  ])('%s in words and as JSON', async (schema, args, text) => {
+  ])('%s supports --dry-run, text output and JSON output', async (schema, args, text) => {
     const before = masters.members;
     expect((await run('master', ...args, '--dry-run')).stdout).toMatch(/^would /);
     expect(masters.changes).toEqual([]);
@@ -63,7 +66,7 @@ describe('changes', () => {
     expect(masters.changes.length).toBe(2);
   });
 
-  it('a removal asks on a terminal, and takes the name only', async () => {
+  it("master remove prompts on a terminal and accepts only the master's name", async () => {
     const ask = (answer: string) => {
       const program = new PtyProgram({
         command: process.execPath,
@@ -82,7 +85,7 @@ describe('changes', () => {
     expect(masters.changes).toEqual(['REMOVE_MEMBER m3']);
   });
 
-  it('Ctrl-C stops waiting and says what goes on', async () => {
+  it('Ctrl-C stops master add and reports that the leader keeps waiting', async () => {
     masters.isMute = true;
     const waiting = new CliRun(['master', 'add', 'm4=10.0.0.4:5060'], { MESOCTL_MASTER: masters.address });
     await masters.changed;
@@ -95,8 +98,8 @@ describe('changes', () => {
   });
 });
 
-describe('snapshots', () => {
-  it('are saved and restored, in words and as JSON', async () => {
+describe('master snapshot', () => {
+  it('saves with text and JSON output, and writes nothing in a restore dry run', async () => {
     const fixture = new LogFixture();
     const source = join(scratch, 'source');
     const store = fixture.openMember();
@@ -122,7 +125,7 @@ describe('snapshots', () => {
   });
 });
 
-describe('errors', () => {
+describe('errors of master commands', () => {
   it.each([
     [['master', 'list', '--columns', 'nothing'], 2, 'BAD_INPUT', '"nothing"'],
     [['master', 'add', 'm4'], 2, 'BAD_INPUT', 'NAME=HOST:PORT'],

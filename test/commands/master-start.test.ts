@@ -1,4 +1,4 @@
-// How a master starts, refuses to start and ends.
+// Master startup, startup errors and shutdown.
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,7 +34,7 @@ afterEach(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-describe('refusals', () => {
+describe('master startup errors', () => {
   test.each([
     ['a reachable address without security', { ip: '0.0.0.0', security: 'off' }, 'ADDRESS_NOT_ALLOWED'],
     ['a name as address', { ip: 'localhost' }, 'BAD_INPUT'],
@@ -42,13 +42,13 @@ describe('refusals', () => {
     ['broken minimal resources', { minAllocatableResources: 'cpus' }, 'BAD_INPUT'],
     ['a ready file in no directory', { readyFile: '/no/such/dir/file' }, 'BAD_INPUT'],
     ['an address of another machine', { ip: '192.0.2.1', insecure: true }, 'BAD_INPUT'],
-  ] as const)('%s', async (_what, over, code) => {
+  ] as const)('rejects %s and leaves no socket open', async (_what, over, code) => {
     const before = openHandles();
     await expect(start(over)).rejects.toMatchObject({ code });
     await until('nothing is left open', () => (openHandles().TCPSocketWrap ?? 0) <= (before.TCPSocketWrap ?? 0));
   });
 
-  test('wrong rules and credentials end the command with status 2, and a word about what is wrong', async () => {
+  test('exits with 2 and names the error in invalid ACLs or credentials', async () => {
     const file = join(scratch, 'credentials');
     writeFileSync(file, 'old pw x', { mode: 0o600 });
     const rule = (action: string, object: string) =>
@@ -66,20 +66,20 @@ describe('refusals', () => {
     }
   });
 
-  test('a port in use names its owner', async () => {
+  test('names the process that holds a port in use', async () => {
     const first = await start();
     const error = await start({ port: first.address.port, workDir: join(scratch, 'other') }).catch((e: unknown) => e);
     expect(error).toMatchObject({ code: 'PORT_IN_USE' });
     expect(messageOf(error)).toContain(`pid ${process.pid}`);
   });
 
-  test('a work directory in use names its owner, and the first master does not notice', async () => {
+  test('rejects a work directory in use without disturbing the first master', async () => {
     const first = await start();
     await expect(start()).rejects.toMatchObject({ code: 'WORK_DIR_LOCKED' });
     expect((await ask(first.address.port, { method: 'GET', path: '/state' })).status).toBe(200);
   });
 
-  test('a damaged registry names the file and the repair', async () => {
+  test('names the file of a damaged registry', async () => {
     await (await start()).stop();
     const file = join(scratch, 'work/registry/registry.sqlite');
     writeFileSync(file, 'not a database, not at all');
@@ -89,8 +89,8 @@ describe('refusals', () => {
   });
 });
 
-describe('life', () => {
-  test('the ready file says where, and goes with the master', async () => {
+describe('master lifecycle', () => {
+  test('writes its addresses to the ready file, and removes the file on stop', async () => {
     const readyFile = join(scratch, 'ready.json');
     const handle = await start({ readyFile });
     const ready = JSON.parse(readFileSync(readyFile, 'utf8'));
@@ -135,7 +135,7 @@ describe('life', () => {
     back.disconnect();
   });
 
-  test('an abort ends it gracefully: streams end, waiting calls are told, the port is free', async () => {
+  test('closes streams and links and frees its port on abort', async () => {
     const abort = new AbortController();
     const [port = 0] = await freePorts(1);
     const handle = await start({ port }, abort.signal);
@@ -158,7 +158,7 @@ describe('life', () => {
     expect(again.address.port).toBe(port);
   });
 
-  test('a whitelist of names decides who is offered', async () => {
+  test('reports WHITELIST as the reason when an agent is not on the whitelist', async () => {
     const whitelist = join(scratch, 'whitelist');
     writeFileSync(whitelist, 'somebody.else\n');
     const { address } = await start({ whitelist });

@@ -1,4 +1,7 @@
-/** `mesoctl migrate check` against servers: a Mesos that answers as one, a cluster of ours, and what is neither; and a cluster that is started as it says. */
+/**
+ * `mesoctl migrate check` against a fake Mesos master, a mesoctl cluster and unrelated servers. One test starts a
+ * cluster with the printed commands.
+ */
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -22,7 +25,7 @@ async function serve(listener: RequestListener): Promise<string> {
 }
 
 describe('migrate check', () => {
-  it('prints lines that start a cluster which runs the same tasks', async () => {
+  it('prints commands that start a working cluster with the same agent attributes', async () => {
     const scratch = makeScratch();
     const [port = 0] = await freePorts(1);
     const old = cluster('1.9.0', [framework(1, 'jobs', [task(1, 1)])], {
@@ -57,7 +60,7 @@ describe('migrate check', () => {
     expect((await host.run(['task', 'launch', '--mem', '32', '--', 'exit 3'], env)).status).toBe(3);
   });
 
-  it('asks for documents and nothing else, and says no by its exit status', async () => {
+  it('sends only GET requests, hides secrets, and exits with 6 for an incompatible cluster', async () => {
     const mesos = await startOld(clusterOf111());
     const { status, stdout } = await host.run(['migrate', 'check', `http://${mesos.master}/`]);
     expect(status).toBe(6);
@@ -86,7 +89,7 @@ describe('migrate check of a mesoctl cluster', () => {
     expect(wrong).toMatchObject({ status: 1, stdout: '', stderr: expect.stringContaining('is an agent of Mesos') });
   });
 
-  it('is right about the drivers of frameworks and executors', async () => {
+  it('reports driver support that matches what masters and agents accept', async () => {
     const isTaken = async (url: string, message: string) => {
       const headers = { 'Libprocess-From': 'driver(1)@127.0.0.1:1' };
       return (await fetch(`${url}/mesos.internal.${message}`, { method: 'POST', headers })).status === 202;
@@ -98,8 +101,8 @@ describe('migrate check of a mesoctl cluster', () => {
   });
 });
 
-describe('what is no master of Mesos', () => {
-  it('is told with its exit status', async () => {
+describe('migrate check of an address that is not a leading Mesos master', () => {
+  it('reports a closed port, a web page, a 401 and a truncated response with their exit statuses', async () => {
     const [closed] = await freePorts(1);
     const page = await serve((_, response) => void response.end('<html>hello'));
     const strict = await serve((_, response) => void response.writeHead(401, { 'WWW-Authenticate': 'Basic' }).end());
@@ -123,7 +126,7 @@ describe('what is no master of Mesos', () => {
     }
   });
 
-  it('may be a master that does not lead: its answer leads on', async () => {
+  it("follows a follower's redirect to the leader", async () => {
     const mesos = await startOld(clusterOf10());
     const follower = await serve((request, response) => {
       if (request.url === '/flags') return void response.end(JSON.stringify({ flags: clusterOf10().flags }));

@@ -1,4 +1,4 @@
-/** One fact is one number, wherever it stands: the command line, the snapshot of `top`, the metrics, a page of the web UI. */
+/** The CLI, `top --once`, the metrics and the web UI must all report the same numbers. */
 
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import { currentUserName } from '../../src/base/system/account.js';
@@ -28,7 +28,7 @@ async function metrics(): Promise<Readonly<Record<string, number>>> {
   return (await (await fetch(`${cluster.master.url}/metrics/snapshot`)).json()) as Record<string, number>;
 }
 
-/** What Prometheus is told: by name and labels as they are written. */
+/** Returns the Prometheus samples, keyed by name and labels exactly as they are exposed. */
 async function scraped(url: string): Promise<Readonly<Record<string, number>>> {
   const lines = (await (await fetch(`${url}/metrics`)).text()).split('\n').filter((line) => !/^(#|$)/.test(line));
   return Object.fromEntries(
@@ -57,7 +57,7 @@ beforeAll(async () => {
     task('web.2', 'sleep 1000'),
     task('etl.1', 'exit 3'),
   ]);
-  // A task that has ended counts as one that is there until its framework has heard of it.
+  // A terminal task is counted as active until its framework acknowledges the update.
   await scheduler.runToEnd('etl.1');
   await until('two tasks that run', async () => {
     const seen = await metrics();
@@ -70,8 +70,8 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-describe('one fact', () => {
-  it('is the same in lists, master show, top --once and the metrics', async () => {
+describe('cluster figures', () => {
+  it('agree between lists, master show, top --once and the metrics', async () => {
     const seen = await metrics();
     expect(seen).toMatchObject({ 'master/mem_used': 64, 'master/tasks_failed': 1, 'master/slaves_active': 1 });
 
@@ -98,7 +98,7 @@ describe('one fact', () => {
     expect(Number(share)).toBeCloseTo((role?.dominant_share ?? Number.NaN) * 100, 1);
   });
 
-  it('is the same for Prometheus, from the master and from the agent', async () => {
+  it('agree with the Prometheus metrics of the master and the agent', async () => {
     const [framework] = await json<
       readonly { readonly id: string; readonly tasks: number; readonly tasks_failed: number }[]
     >('framework', 'list');
@@ -128,7 +128,7 @@ describe('one fact', () => {
     });
   });
 
-  it('is the same on a page of a browser', async () => {
+  it('agree with the web UI', async () => {
     const link = connectTab(cluster.master.port);
     const totals = link.open({ part: 'totals' }, () => undefined);
     await vi.waitFor(

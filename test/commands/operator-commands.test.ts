@@ -1,4 +1,6 @@
-/** Looking at a cluster and changing it, by the built command against real daemons: every command, in every form. */
+/**
+ * Commands that inspect and change a cluster, in every output format, tested with the built CLI against real daemons.
+ */
 
 import { existsSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -24,7 +26,7 @@ beforeAll(async () => {
 afterAll(() => lab?.stop());
 afterEach(endAllPrograms);
 
-/** The command on a terminal of that width. */
+/** Starts the CLI on a terminal of the given width. */
 function onTerminal(columns: number, args: readonly string[], env: Readonly<Record<string, string>> = {}): PtyProgram {
   return new PtyProgram({
     command: process.execPath,
@@ -35,7 +37,7 @@ function onTerminal(columns: number, args: readonly string[], env: Readonly<Reco
 }
 
 describe.each(NOUNS)('%s list', (noun) => {
-  it('is a table that fits 80 columns', async () => {
+  it('prints a table that fits 80 columns', async () => {
     const { status, stdout, stderr } = await lab.run(noun, 'list');
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
     const [head = '', ...rows] = stdout.trimEnd().split('\n');
@@ -45,7 +47,7 @@ describe.each(NOUNS)('%s list', (noun) => {
     expect(stdout).not.toContain('1970');
   });
 
-  it('is JSON by its schema, and the same as YAML', async () => {
+  it('prints schema-valid JSON, and matching YAML and names', async () => {
     const { status, stdout } = await lab.run(noun, 'list', '-o', 'json');
     expect(status).toBe(0);
     const rows = JSON.parse(stdout);
@@ -57,7 +59,7 @@ describe.each(NOUNS)('%s list', (noun) => {
     expect(names).toEqual(rows.map((row: { id?: string; name: string }) => row.id ?? row.name));
   });
 
-  it('has more columns and whole ids with -o wide, none with --no-header', async () => {
+  it('prints more columns and full ids with -o wide, and no header with --no-header', async () => {
     const [table, wide, bare] = await Promise.all([
       lab.run(noun, 'list'),
       lab.run(noun, 'list', '-o', 'wide'),
@@ -68,7 +70,7 @@ describe.each(NOUNS)('%s list', (noun) => {
     if (noun === 'offer' || noun === 'agent') expect(wide.stdout).toMatch(/\n[0-9a-f]{8}-[0-9a-f-]{27}-[SO]\d+ /);
   });
 
-  it('tells what it does not know: a column, a field', async () => {
+  it('rejects an unknown field in --sort, --columns and --filter', async () => {
     for (const args of [
       ['--sort', '-nothing'],
       ['--columns', 'nothing'],
@@ -81,8 +83,8 @@ describe.each(NOUNS)('%s list', (noun) => {
   });
 });
 
-describe('lists', () => {
-  it('sort, filter, limit, choose columns', async () => {
+describe('list commands', () => {
+  it('support --sort, --filter, --limit and --columns', async () => {
     const bad = await lab.run('task', 'list', '--columns', 'task,state,why', '--filter', 'state=FAILED', '--no-header');
     expect(bad.stdout).toMatch(/^bad\.1 +FAILED +exit 3\n$/);
     const names = (await lab.run('task', 'list', '-o', 'name', '--sort', '-task', '--limit', '2')).stdout;
@@ -90,7 +92,7 @@ describe('lists', () => {
     expect((await lab.run('task', 'list', '--filter', 'no-such-thing', '--json')).stdout).toBe('[]\n');
   });
 
-  it('have names that help does not list', async () => {
+  it('have aliases that help does not list', async () => {
     const { stdout } = await lab.run('task', 'list', '-o', 'name');
     for (const words of [['ps'], ['ls'], ['tasks'], ['tasks', 'list'], ['task', 'ls'], ['tasks', 'ls']])
       expect((await lab.run(...words, '-o', 'name')).stdout).toBe(stdout);
@@ -98,7 +100,7 @@ describe('lists', () => {
     expect((await lab.run('--help')).stdout).not.toMatch(/\bps\b|\btasks list/);
   });
 
-  it('of a cluster without anything are empty arrays, exit 0', async () => {
+  it('print an empty result and exit with 0 on an empty cluster', async () => {
     const master: Daemon = await startMaster();
     try {
       for (const noun of NOUNS.filter((one) => one !== 'role')) {
@@ -116,7 +118,7 @@ describe('lists', () => {
   });
 });
 
-describe('show', () => {
+describe('show commands', () => {
   it.each([
     ['task', 'bad.1', 'task-show', /^bad\.1 FAILED \S+ ago: exit 3\n/],
     ['task', 'b', 'task-show', /^bad\.1 FAILED/],
@@ -124,7 +126,7 @@ describe('show', () => {
     ['framework', 'shop', 'framework-show', /^shop ACTIVE for /],
     ['framework', '0001', 'framework-show', /^jobs ACTIVE for /],
     ['master', undefined, 'master-show', /^lab is led by 127\.0\.0\.1:\d+, term \d+\n/],
-  ])('%s %s', async (noun, reference, schema, headline) => {
+  ])('%s show %s prints text, JSON, YAML and the id', async (noun, reference, schema, headline) => {
     const words = [noun, 'show', ...(reference === undefined ? [] : [reference])];
     const { status, stdout, stderr } = await lab.run(...words);
     expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
@@ -138,7 +140,7 @@ describe('show', () => {
     expect(name).toBe(`${record.id ?? record.master_id}\n`);
   });
 
-  it('tells every status of a task, and what each role has of an agent', async () => {
+  it('include the status history of a task and the roles on an agent', async () => {
     const task = (await lab.json('task', 'show', 'bad.1')) as { statuses: { state: string }[]; agent_id: string };
     expect(task.statuses.map(({ state }) => state)).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_FAILED']);
     const roles = [];
@@ -147,7 +149,7 @@ describe('show', () => {
     expect(roles.map(({ role }) => role)).toContain('web');
   });
 
-  it('the counts of master show are those of the lists', async () => {
+  it('master show reports counts that match the lists', async () => {
     const master = (await lab.json('master', 'show')) as { [name: string]: { total: number } & number };
     expect(master.agents?.total).toBe(2);
     expect(master.offers).toBe(((await lab.json('offer', 'list')) as unknown[]).length);
@@ -182,7 +184,7 @@ describe('show', () => {
     expect(JSON.parse(json.stderr).error).toMatchObject({ code, exit });
   });
 
-  it('a master of Apache Mesos is told from ours', async () => {
+  it('recognize an Apache Mesos master by its missing extension API', async () => {
     const mesos = createServer((_, response) => response.writeHead(404).end()).listen(0, '127.0.0.1');
     try {
       await until('a server', () => mesos.listening);
@@ -200,7 +202,7 @@ describe('show', () => {
 });
 
 describe('task logs', () => {
-  it('prints bytes and nothing else, of a task that runs and of one that ended', async () => {
+  it('prints only the log content, for running and terminal tasks', async () => {
     expect(await lab.run('task', 'logs', 'bad.1')).toMatchObject({ status: 0, stdout: 'before the end\n', stderr: '' });
     const { stdout, stderr } = await lab.run('task', 'logs', 'web.1', '--stderr');
     expect(stdout).toMatch(/^err 0\nerr 1\n/);
@@ -210,13 +212,13 @@ describe('task logs', () => {
     expect(both.stderr).toMatch(/^err 0\n/);
   });
 
-  it('--tail is the last lines', async () => {
+  it('prints the last lines with --tail', async () => {
     const { stdout } = await lab.run('task', 'logs', 'web.1', '--tail', '2');
     expect(stdout).toMatch(/^out \d+\nout \d+\n$/);
     expect((await lab.run('task', 'logs', 'bad.1', '--tail', '0')).stdout).toBe('');
   });
 
-  it('-f follows over rotations to the end of the task, and says so', async () => {
+  it('-f follows across log rotations and reports how the task ended', async () => {
     const gate = `${lab.scratch}/gate`;
     await lab.launch(
       'long.1',
@@ -235,7 +237,7 @@ describe('task logs', () => {
     expect(stderr).toBe('mesoctl: task long.1 ended: FAILED (exit 4)\n');
   });
 
-  it('-f goes on over a restart of the agent', async () => {
+  it('-f continues across an agent restart without losing lines', async () => {
     const task = (await lab.json('task', 'show', 'web.1')) as { agent_address: string };
     const agent = lab.cluster.agents.find(({ address }) => address === task.agent_address);
     const run = lab.start('task', 'logs', '-f', 'web.1');
@@ -250,7 +252,7 @@ describe('task logs', () => {
     expect(lines).toEqual(lines.map((_, i) => `out ${i}`));
   });
 
-  it.each([[['events']], [['task', 'list', '-w']]])('%j ends with its reader', async (args) => {
+  it.each([[['events']], [['task', 'list', '-w']]])('%j exits with 141 when stdout is closed', async (args) => {
     const piped = lab.start(...args);
     let count = 0;
     const happen = () => lab.launch(`heard.${args.length}${count++}`, 'exit 0');
@@ -261,7 +263,7 @@ describe('task logs', () => {
     expect(await piped.done).toMatchObject({ status: 141 });
   });
 
-  it('-f ends quietly with its reader, and on Ctrl-C says what goes on', async () => {
+  it('-f exits quietly when stdout is closed, and reports on Ctrl-C that the task keeps running', async () => {
     const piped = lab.start('task', 'logs', '-f', 'web.1');
     await piped.shows('stdout', 'out 0');
     piped.child.stdout?.destroy();
@@ -274,7 +276,7 @@ describe('task logs', () => {
   });
 });
 
-describe('logs of daemons', () => {
+describe('daemon logs', () => {
   it.each([['agent', 'S0'], ['master']])(
     '%s logs points to the journal when the daemon has no log file',
     async (noun, ...args) => {
@@ -285,15 +287,15 @@ describe('logs of daemons', () => {
   );
 });
 
-describe('watching', () => {
-  it('into a pipe is a line for each change, as JSON an object', async () => {
+describe('watch mode', () => {
+  it('prints one line or JSON object per change into a pipe', async () => {
     const lines = lab.start('task', 'list', '-w', '--filter', 'task=watched.1');
     const objects = lab.start('task', 'list', '-w', '--json', '--filter', 'task=watched.1');
     const events = lab.start('events', '--kind', 'task', '--filter', 'watched.1');
     const wire = lab.start('events', '--json', '--kind', 'task');
     const limited = lab.start('events', '--kind', 'task', '--limit', '1');
     await lines.shows('stdout', 'TASK');
-    // Nothing shows that a stream without news is open: the master counts them.
+    // An idle stream prints nothing, so wait for the master's subscriber count.
     await until(
       'five streams are open',
       async () => {
@@ -331,7 +333,7 @@ describe('watching', () => {
     for (const line of wire.stdout.trimEnd().split('\n')) expect(JSON.parse(line)).toHaveProperty('type');
   });
 
-  it('on a terminal paints the list over, and gives the terminal back', async () => {
+  it('redraws the list on a terminal, and restores the terminal on exit', async () => {
     const program = onTerminal(80, ['agent', 'list', '-w']);
     await program.waitForText('lab: 2 agents, problems first');
     program.resize(60, 10);
@@ -344,13 +346,13 @@ describe('watching', () => {
   });
 });
 
-describe('on a terminal', () => {
+describe('commands on a terminal', () => {
   it.each([
     [['task', 'list']],
     [['agent', 'list', '-o', 'wide']],
     [['framework', 'show', 'jobs', '-o', 'name']],
     [['role', 'list', '--json']],
-  ])('%j prints what a pipe gets, but for colour', async (args) => {
+  ])('%j prints the same as into a pipe, apart from colour', async (args) => {
     const ages = /\b\d+[smhd]\b/g;
     const plain = (await lab.run(...args)).stdout.replaceAll(ages, 'AGE').replaceAll(/ +/g, ' ');
     for (const env of [{ NO_COLOR: '1' }, { FORCE_COLOR: '1' }]) {
@@ -364,7 +366,7 @@ describe('on a terminal', () => {
     }
   });
 
-  it('the least important columns go first, the name is cut in the middle', async () => {
+  it('drop the least important columns to fit a narrow terminal', async () => {
     const program = onTerminal(50, ['framework', 'list']);
     expect(await program.exited).toMatchObject({ code: 0 });
     for (const line of program.raw.replaceAll(SGR, '').split('\r\n')) expect(line.length).toBeLessThanOrEqual(50);
@@ -372,7 +374,7 @@ describe('on a terminal', () => {
     expect(program.raw).not.toContain('OLDEST');
   });
 
-  it('asks before many, and no is no', async () => {
+  it('prompt before changing several tasks, and do nothing on "n" or Ctrl-C', async () => {
     const program = onTerminal(80, ['task', 'kill', '--filter', 'framework=shop state=RUNNING']);
     await program.waitForText('Kill 2 tasks on lab? [y/N]');
     expect(await program.screen()).toContain('web.2 RUNNING');
@@ -388,8 +390,8 @@ describe('on a terminal', () => {
   });
 });
 
-describe('changing', () => {
-  it('does nothing where nobody can answer, and in a dry run', async () => {
+describe('task kill and framework teardown', () => {
+  it('change nothing without a terminal for the prompt, or in a dry run', async () => {
     for (const args of [
       ['task', 'kill', 'web.1', 'web.2'],
       ['task', 'kill', '--filter', 'framework=shop'],
@@ -408,7 +410,7 @@ describe('changing', () => {
     expect(findProcesses(`${lab.scratch}/web2`)).not.toEqual([]);
   });
 
-  it('kills a task of another framework, whose scheduler hears of it', async () => {
+  it('task kill kills a task of another framework, whose scheduler receives TASK_KILLED', async () => {
     const { status, stdout } = await lab.run('task', 'kill', 'web.2', '--json');
     expect(status).toBe(0);
     const results = JSON.parse(stdout);
@@ -423,7 +425,7 @@ describe('changing', () => {
     });
   });
 
-  it('--no-wait returns when it is told; ids come from stdin', async () => {
+  it('task kill --no-wait reads task ids from stdin', async () => {
     await lab.launch('many.1', 'exec sleep 1000');
     await lab.launch('many.2', 'exec sleep 1000');
     const list = await lab.run('task', 'list', '-o', 'name', '--filter', 'task=many', '--sort', 'task');
@@ -439,7 +441,7 @@ describe('changing', () => {
     await Promise.all([lab.shop.runToEnd('many.1'), lab.shop.runToEnd('many.2')]);
   });
 
-  it('gives up waiting at --timeout; Ctrl-C stops waiting only', async () => {
+  it('task kill exits with 7 at --timeout, and the task is still killed', async () => {
     const trapped = `${lab.scratch}/trapped`;
     await lab.launch('stubborn.1', `trap '' TERM; : > ${trapped}; exec sleep 1000`);
     await until('the task ignores SIGTERM', () => existsSync(trapped));
@@ -449,7 +451,7 @@ describe('changing', () => {
     await lab.shop.runToEnd('stubborn.1');
   });
 
-  it('tears a framework down with its tasks', async () => {
+  it('framework teardown removes a framework and its tasks', async () => {
     const { status, stdout } = await lab.run('framework', 'teardown', 'shop', '--yes');
     expect(status).toBe(0);
     expect(stdout).toMatch(/^Tore down shop \(\S+\); 1 task ends with it\n$/);
@@ -459,9 +461,9 @@ describe('changing', () => {
   });
 });
 
-// Last: the schedulers of this cluster do not come back.
-describe('a master that is killed and starts again', () => {
-  it('is followed on, saying so', async () => {
+// This suite comes last because the schedulers of this cluster do not resubscribe.
+describe('a master restart', () => {
+  it('makes a watch report its retries instead of exiting', async () => {
     const run = lab.start('agent', 'list', '-w', '-o', 'name');
     await until('both agents', () => run.stdout.split('\n').length === 3);
     await lab.cluster.master.kill();

@@ -1,4 +1,4 @@
-/** `mesoctl quota` by the built command against a real master: what it prints, its JSON, its errors. */
+/** The text output, JSON output and errors of `mesoctl quota`, tested with the built CLI against a real master. */
 
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { currentUserName } from '../../src/base/system/account.js';
@@ -47,7 +47,7 @@ afterAll(async () => {
 });
 
 describe('mesoctl quota', () => {
-  it('has nothing to list at first', async () => {
+  it('lists no quotas initially', async () => {
     expect(await quota('list')).toMatchObject({
       status: 0,
       stdout: '',
@@ -56,7 +56,7 @@ describe('mesoctl quota', () => {
     expect(await quota('list', '--json', '-q')).toMatchObject({ status: 0, stdout: '[]\n', stderr: '' });
   });
 
-  it('sets, at any level of the roles, and shows what is met', async () => {
+  it('sets quotas of parent and child roles, and shows how much of each guarantee is met', async () => {
     const words = ['eng', '--guarantee', 'cpus=4', '--limit', 'cpus=4,mem=1G'];
     expect(await out('set', ...words, '--dry-run')).toBe(
       'would set the quota of eng: guarantee cpus 4; limit cpus 4, mem 1G\n',
@@ -87,7 +87,7 @@ describe('mesoctl quota', () => {
     [['set', 'eng', '--limit', 'mem=32'], "role 'eng' uses 64 mem, more than the limit of 32"],
     [['set', 'ops', '--guarantee', 'cpus=64'], 'guarantees of 68 cpus are more than the 4'],
     [['remove', 'eng'], 'role eng would guarantee 0 cpus'],
-  ])('%j is refused, asked or done', async (words, text) => {
+  ])('%j is rejected, with and without --dry-run', async (words, text) => {
     for (const more of [[], ['--dry-run']]) {
       const { status, stdout, stderr } = await quota(...words, ...more);
       expect({ status, stdout }).toEqual({ status: 6, stdout: '' });
@@ -98,7 +98,7 @@ describe('mesoctl quota', () => {
     expect(schemaErrors('error', JSON.parse(json.stderr))).toEqual([]);
   });
 
-  it('--force overcomes use and capacity', async () => {
+  it('sets a limit below current usage with --force', async () => {
     expect(await out('set', 'eng', '--limit', 'mem=32', '--force')).toContain('limit cpus 4, mem 32M (was ');
     expect(await out('list')).toMatch(/\neng +mem +64M +0M +- +- +32M +32M above the limit\n/);
   });
@@ -117,7 +117,7 @@ describe('mesoctl quota', () => {
     expect(stderr).toMatch(new RegExp(`${code} ${exit}\\n$`));
   });
 
-  it('removes several at once', async () => {
+  it('removes several quotas in one command', async () => {
     const changes = JSON.parse(await out('remove', 'eng', 'eng/web', '--yes', '--json'));
     expect(schemaErrors('quota-remove', changes)).toEqual([]);
     expect(changes).toMatchObject([{ role: 'eng', after: null }, { role: 'eng/web' }]);

@@ -1,4 +1,4 @@
-/** `mesoctl simulate` as its users run it: files, pipes, exit statuses, the agents of a living master. */
+/** `mesoctl simulate` as a command: scenario files, stdin, exit statuses, and the agents of a running master. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ beforeAll(() => {
 afterAll(() => rmSync(scratch, { recursive: true }));
 
 describe('mesoctl simulate', () => {
-  it('prints the same bytes twice, and they are as documented', async () => {
+  it('prints identical, schema-valid JSON in two runs', async () => {
     const first = await commands.run([...SMALL, '--json']);
     // On a slow machine the command logs its progress.
     expect(first).toMatchObject({ status: 0, stderr: expect.stringMatching(/^(Simulating .*\n)*$/) });
@@ -39,7 +39,7 @@ describe('mesoctl simulate', () => {
     expect(stdout).toContain('piped: 1 agent, 1 framework, 60s of virtual time, seed 1');
   });
 
-  it('says what is wrong, with the exit status of it', async () => {
+  it('reports an invalid scenario, a missing file and an unreachable master with their exit statuses', async () => {
     const file = join(scratch, 'wrong.yaml');
     writeFileSync(file, 'agents:\n  - resources: cpus:2\nframeworks:\n  - name: a\n    task: x\n');
     const wrong = await commands.run(['simulate', file]);
@@ -61,7 +61,7 @@ describe('mesoctl simulate --master', () => {
   });
   afterAll(() => cluster?.stop());
 
-  it('takes the agents of the cluster and leaves it alone', async () => {
+  it('simulates the agents of the cluster without registering a framework', async () => {
     const { address } = cluster.master;
     const { status, stdout } = await commands.run(['simulate', '--master', address, '--duration', '10m', '--json']);
     expect(status).toBe(0);

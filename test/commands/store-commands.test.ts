@@ -1,4 +1,4 @@
-// `mesoctl store` against a real master: each command once as a process, all else in this one.
+// `mesoctl store` against a real master. Each command runs once as a subprocess; all other cases run in this process.
 import { spawnSync } from 'node:child_process';
 import { Readable } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -54,7 +54,7 @@ async function keysOf(namespace: string): Promise<readonly string[]> {
   return session.console.stdout.split('\n').slice(0, -1);
 }
 
-test('the largest value comes back byte for byte, and is changed only at the revision that is named', async () => {
+test('a value of the maximum size round-trips exactly, and --if-revision guards set and delete', async () => {
   const value = Buffer.from(Array.from({ length: 256 * 1024 }, (_, i) => i % 256));
   await set('bytes', 'other', '');
   const { revision } = printed('store-set', run('set bytes a/b --if-revision 0 --json', value).stdout);
@@ -75,7 +75,7 @@ test('the largest value comes back byte for byte, and is changed only at the rev
   expect((await show('bytes', 'other')).stdout).toBe('');
 });
 
-test('input without an end is refused', async () => {
+test('store set rejects unbounded input at the size limit', async () => {
   function* endless() {
     for (;;) yield Buffer.alloc(4096);
   }
@@ -83,7 +83,7 @@ test('input without an end is refused', async () => {
   await expect(setting).rejects.toMatchObject({ code: 'BAD_INPUT', message: expect.stringContaining('256 KiB') });
 });
 
-test('a terminal gets text, and nothing that would steer it', async () => {
+test('store show prints text on a terminal, and rejects escape sequences and binary values', async () => {
   await set('seen', 'text', 'grün\tblau');
   expect(await show('seen', 'text', { columns: 80 })).toMatchObject({
     stdout: 'grün\tblau\n',
@@ -95,7 +95,7 @@ test('a terminal gets text, and nothing that would steer it', async () => {
   }
 });
 
-test('a list has more keys than one answer of the master', async () => {
+test('store list pages through more keys than fit in one response', async () => {
   const keys = Array.from({ length: 1_010 }, (_, i) => `k${1_000 + i}`);
   const changes = keys.map((key) => ({ key, value: Buffer.alloc(1) }));
   await client.callExtension({ type: 'STORE_WRITE', store_write: { namespace: 'many', changes } });
@@ -106,7 +106,7 @@ test('a list has more keys than one answer of the master', async () => {
   await expect(deleteKeys({ namespace: 'many', keys }, FLAGS, session)).rejects.toThrow('can be deleted at once');
 });
 
-test('several keys go together or not at all, after a question', async () => {
+test('store delete removes several keys atomically after confirmation', async () => {
   for (const key of ['a', 'b', 'c']) await set('several', key, '1');
   const remove = (keys: readonly string[], answer: string, flags = FLAGS) =>
     deleteKeys({ namespace: 'several', keys }, flags, sessionOf({ canAsk: true, answers: [answer] }));
@@ -118,7 +118,7 @@ test('several keys go together or not at all, after a question', async () => {
   expect(await keysOf('several')).toEqual(['c']);
 });
 
-test('what apps and jobs keep is not changed without a question', async () => {
+test('changing the services namespace requires confirmation', async () => {
   await expect(set('services', 'k', '1')).rejects.toThrow('can be lost');
   expect(await keysOf('services')).toEqual([]);
   await set('services', 'k', '1', { yes: true });

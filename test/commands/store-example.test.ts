@@ -1,4 +1,5 @@
-// The framework in docs/frameworks.md that keeps its state in the masters, as it stands there: of two one schedules, and the other goes on when it is killed.
+// Runs the example of docs/frameworks.md that keeps its state in the masters' store, unmodified. One of two instances
+// holds the lease, and the other takes over when it is killed.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -34,7 +35,7 @@ function start(name: string, program: string): StartedProcess {
   return started;
 }
 
-test('one of two schedules, and the other goes on with the same framework when it is killed', async () => {
+test('the standby scheduler takes over the same framework when the lease holder is killed', async () => {
   const page = readFileSync(join(projectRoot, 'docs/frameworks.md'), 'utf8');
   const code = page.split('```').find((part) => part.startsWith('ts\n') && part.includes('store.lease('));
   const program = join(directory, 'mine.mjs');

@@ -1,4 +1,4 @@
-/** Files of tasks, by the built command against real daemons. */
+/** `task files` and `task get`, tested with the built CLI against real daemons. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
@@ -12,7 +12,10 @@ import { type OperatorCluster, startOperatorCluster } from '../e2e/operator-fixt
 import { mesoctlPath, until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 
-/** What a task may leave behind: names that mean harm to shells and terminals, links out, things that are no files. */
+/**
+ * A script that fills the sandbox with awkward entries: names that are unsafe in shells and terminals, symlinks that
+ * leave the sandbox, and special files.
+ */
 const MAKE = `
 mkdir -p out/deep run && cd out
 head -c 3000000 /dev/urandom > data.bin; cp data.bin deep/'two words $(touch owned)'
@@ -38,7 +41,7 @@ afterAll(async () => {
 const sumOf = (path: string) => execFileSync('sha256sum', [path], { encoding: 'utf8' }).split(' ')[0];
 
 describe('task files', () => {
-  it('lists like ls -l, and by its schema', async () => {
+  it('lists files like ls -l, and as schema-valid JSON', async () => {
     const { status, stdout } = await lab.run('task', 'files', 'files.1', 'out');
     expect(status).toBe(0);
     expect(stdout).toMatch(/^MODE +USER +SIZE +AGE +PATH\n/);
@@ -57,7 +60,7 @@ describe('task files', () => {
     );
   });
 
-  it('is what a TAB offers', async () => {
+  it('completes sandbox paths in the shell', async () => {
     const env = {
       MESOCTL_MASTER: lab.cluster.master.address,
       MESOCTL_COMPLETION_TIMEOUT: '20secs',
@@ -72,7 +75,7 @@ describe('task files', () => {
     expect(await offers('../')).toEqual(['words']);
   });
 
-  it('knows one file, an ended task, and what is not there', async () => {
+  it('handles a single file, a terminal task, a missing path and a path outside the sandbox', async () => {
     expect((await lab.run('task', 'files', 'files.1', 'out/go', '-o', 'name')).stdout).toBe('out/go\n');
     expect((await lab.run('task', 'files', 'bad.1')).stdout).toContain(' stdout\n');
     const { status, stderr } = await lab.run('task', 'files', 'files.1', 'out/no');
@@ -85,7 +88,7 @@ describe('task files', () => {
 });
 
 describe('task get', () => {
-  it('copies a file as it is, to a name, a directory, or stdout', async () => {
+  it('copies a file unchanged to a file, a directory or stdout', async () => {
     const wanted = readFileSync(await fetch('sum'), 'utf8').split(' ')[0];
     expect(sumOf(await fetch('out/data.bin'))).toBe(wanted);
     const into = `${here}/into/`;
@@ -108,7 +111,7 @@ describe('task get', () => {
     return target;
   }
 
-  it('copies a directory without leaving its own, and says what it leaves out', async () => {
+  it('copies a directory with sanitized names, and reports the entries that it skips', async () => {
     const target = join(here, 'tree');
     const { status, stderr, stdout } = await lab.run('task', 'get', 'files.1', 'out', '-o', target);
     expect({ status, stdout }).toEqual({ status: 0, stdout: `5 files in ${target}: 8.6M\n` });
@@ -123,7 +126,7 @@ describe('task get', () => {
     expect(readFileSync(join(target, 'bad_[2J_name'), 'latin1')).toBe('ab\0c');
   });
 
-  it('goes on where it was when the agent was restarted', async () => {
+  it('resumes a download after an agent restart', async () => {
     const run = lab.start('task', 'get', 'files.1', 'big', '-o', '-', '-q');
     const hash = createHash('sha256');
     let bytes = 0;
@@ -144,7 +147,7 @@ describe('task get', () => {
     });
   });
 
-  it('ends without a word when nobody reads on', async () => {
+  it('exits silently with 141 when stdout is closed', async () => {
     const run = lab.start('task', 'get', 'files.1', 'big', '-o', '-');
     const stdout = run.child.stdout ?? expect.fail('no stdout');
     await once(stdout, 'data');
@@ -152,7 +155,7 @@ describe('task get', () => {
     expect(await run.done).toMatchObject({ status: 141, stderr: '' });
   });
 
-  it('says when stdout takes no more', async () => {
+  it('reports a full disk on stdout', async () => {
     const run = `exec "$0" task get files.1 big -o - --master "$1" > /dev/full`;
     const { status, stderr } = spawnSync('sh', ['-c', run, mesoctlPath, lab.cluster.master.address], {
       encoding: 'utf8',
@@ -160,7 +163,7 @@ describe('task get', () => {
     expect({ status, stderr }).toEqual({ status: 141, stderr: expect.stringContaining('no space left') });
   });
 
-  it('replaces nothing, leaves nothing half, and says why', async () => {
+  it('reports each error without overwriting files or leaving partial ones', async () => {
     const mine = join(here, 'mine');
     writeFileSync(mine, 'mine');
     for (const [args, status, text] of [

@@ -35,7 +35,7 @@ async function check(...args: string[]) {
   return { status, ...JSON.parse(stdout) };
 }
 
-it('--version has the release with its commit', async () => {
+it('--version prints the product version, the platform and the Node version', async () => {
   expect((await run('--version')).stdout).toBe(`mesoctl/${OWN} linux-${process.arch} node-${process.version}\n`);
 });
 
@@ -43,7 +43,7 @@ it('reports that a master of this release needs no upgrade', async () => {
   expect(await check(...PATIENT)).toMatchObject({ status: 0, verdict: 'DONE', target: OWN });
 });
 
-it("says that a driver's address has closed the way back, also when it is gone", async () => {
+it('reports that masters cannot be downgraded once a v0 driver has registered, even after its teardown', async () => {
   const driver = await FakeDriver.start(cluster.master.address, { info: { failover_timeout: 3600 } });
   const operator = new OperatorClient({ masters: cluster.master.address });
   const holding = (contents: string) =>
@@ -63,7 +63,7 @@ it("says that a driver's address has closed the way back, also when it is gone",
   }
 });
 
-it('reads a secured cluster, which masters of the first release cannot open', async () => {
+it('reports that the masters of a secured cluster cannot be downgraded', async () => {
   const env = { MESOCTL_ADMIN_SOCKET: join(secured.master.workDir, 'security/admin.sock') };
   const said = await until('its certificates are kept', async () => {
     const { stdout } = await commands.run(['upgrade', 'check', '--json', ...PATIENT], env);

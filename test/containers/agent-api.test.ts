@@ -1,6 +1,6 @@
 /**
- * The agent's own API: state, containers and files by virtual path, none of which leads out of a sandbox; and that many
- * short tasks leave nothing behind. See docs/protocol.md#agent-calls.
+ * The agent API: state, containers, and files by virtual path, which must never lead out of a sandbox. Also checks that
+ * many short tasks leak nothing. See docs/protocol.md#agent-calls.
  */
 import { readdirSync, readFileSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -49,7 +49,7 @@ describe('the API of an agent', () => {
     callAgent(agent, { type: 'READ_FILE', read_file: { path, offset: 0, ...more } });
   const list = (path: string) => callAgent(agent, { type: 'LIST_FILES', list_files: { path } });
 
-  it('tells its tasks, executors and frameworks', async () => {
+  it('reports its tasks, executors and frameworks', async () => {
     const { get_state: state } = (await callAgent(agent, { type: 'GET_STATE' })).body;
     expect(state.get_tasks.launched_tasks).toMatchObject([{ task_id: { value: task.id }, state: 'TASK_RUNNING' }]);
     expect(state.get_executors.executors).toMatchObject([{ executor_info: { executor_id: { value: task.id } } }]);
@@ -58,7 +58,7 @@ describe('the API of an agent', () => {
     ]);
   });
 
-  it('tells its containers with process and usage', async () => {
+  it('reports its containers with pid and resource usage', async () => {
     const [container, ...more] = (await callAgent(agent, { type: 'GET_CONTAINERS' })).body.get_containers.containers;
     expect(more).toEqual([]);
     expect(container).toMatchObject({
@@ -128,7 +128,7 @@ describe('the API of an agent', () => {
   });
 
   it.each(['/etc/passwd', '/', '', '..', '/frameworks/../../checkpoint', '/proc/self/environ'])(
-    'shows nothing at %j',
+    'rejects reading and listing %j, and hides the work directory',
     async (path) => {
       for (const { status } of [await read(path), await list(path)]) expect([400, 404]).toContain(status);
       const { workDir } = agent;
@@ -137,7 +137,7 @@ describe('the API of an agent', () => {
     },
   );
 
-  it('is not led astray by a task that swaps files for links all the time', async () => {
+  it('stays inside the sandbox while a task keeps replacing a file with symlinks', async () => {
     const swap = 'while :; do ln -sfn /etc/passwd x; ln -sfn stdout x; rm -f x; echo mine > x; done';
     const swapper = await framework.start(`echo ready; ${swap}`);
     await swapper.reaches('TASK_RUNNING');
@@ -153,7 +153,7 @@ describe('the API of an agent', () => {
     await swapper.ended();
   });
 
-  it('answers calls it cannot understand with 400 or 501', async () => {
+  it('answers invalid calls with 400 and unsupported calls with 501', async () => {
     expect((await callAgent(agent, 'no json')).status).toBe(400);
     expect((await callAgent(agent, {})).status).toBe(400);
     expect((await callAgent(agent, { type: 'READ_FILE' })).status).toBe(400);
@@ -186,9 +186,9 @@ describe('the API of an agent', () => {
   });
 });
 
-/** Collected sandboxes: an agent with next to no patience. */
-describe('an agent that collects at once', () => {
-  it('deletes the sandboxes of ended tasks, and only those', async () => {
+/** Sandbox garbage collection with a very short `--gc-delay`. */
+describe('sandbox garbage collection', () => {
+  it('deletes only the sandboxes of terminal tasks', async () => {
     const cluster = await startAgentCluster(['--gc-delay', '1secs', '--disk-watch-interval', '1secs']);
     try {
       const framework = await Framework.subscribe(cluster);

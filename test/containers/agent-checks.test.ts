@@ -1,6 +1,7 @@
 /**
- * Checks and health checks of a real agent: by a command in the container of the task, by HTTP and TCP against a server of this test, which
- * tasks share the network with. See docs/protocol.md#checks-of-tasks; its rules are in test/unit/agent/checks.test.ts.
+ * Checks and health checks on a real agent. Commands run in the task's container; HTTP and TCP checks call a server in
+ * this test, whose network the tasks share. See docs/protocol.md#checks-of-tasks. test/unit/agent/checks.test.ts tests
+ * the rules.
  */
 import { readdirSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -14,7 +15,7 @@ import { until } from '../harness/process.mjs';
 
 const QUICK = { delay_seconds: 0, interval_seconds: 0.1, grace_period_seconds: 0 };
 
-describe('checks of tasks', () => {
+describe('task checks', () => {
   let cluster: Cluster;
   let framework: Framework;
   let answer = 200;
@@ -38,7 +39,7 @@ describe('checks of tasks', () => {
     return task;
   }
 
-  /** The newest status, once it is as asked. */
+  /** Acknowledges updates until a status satisfies `isSo`, and returns that status. */
   async function tells(task: Task, what: string, isSo: (status: Json) => boolean): Promise<Json> {
     return until(
       what,
@@ -50,7 +51,7 @@ describe('checks of tasks', () => {
     );
   }
 
-  it('tell what a command in the container of the task finds, and keep nothing of it', async () => {
+  it("report the exit code of a command in the task's container, and clean up after it", async () => {
     const seen = 'pwd; ps | grep -c "[s]leep 1000"; echo $MESOS_TASK_ID $DEEP >&2; test -e ready || exit 4';
     const environment = { variables: [{ name: 'DEEP', value: '1' }] };
     const command = { command: { value: `(${seen}) > seen 2>&1 || exit 4`, environment } };
@@ -70,7 +71,7 @@ describe('checks of tasks', () => {
     await until('nothing is left of the runs', () => readdirSync(logs).length === 0);
   });
 
-  it('by HTTP end a task that is unhealthy three times', async () => {
+  it('kill a task after three failed HTTP health checks', async () => {
     answer = 200;
     const task = await start({ health_check: { ...QUICK, type: 'HTTP', http: { port: port(), path: '/ready' } } });
     await tells(task, 'healthy', ({ healthy }) => healthy === true);
@@ -82,7 +83,7 @@ describe('checks of tasks', () => {
     ]);
   });
 
-  it('by TCP, and by a command whose time is over', async () => {
+  it('pass a TCP health check, and fail a command that times out', async () => {
     const open = await start({ health_check: { ...QUICK, type: 'TCP', tcp: { port: port() } } });
     await tells(open, 'healthy', ({ healthy }) => healthy === true);
     await open.kill();
@@ -95,7 +96,7 @@ describe('checks of tasks', () => {
     expect(findMarked('sleep\x001001')).toEqual([]);
   });
 
-  it('go on after kill -9 of the agent, with the failures that were counted', async () => {
+  it('resume with their failure count after kill -9 of the agent', async () => {
     answer = 200;
     const health_check = {
       ...QUICK,

@@ -1,6 +1,7 @@
 /**
- * Every call of the agent's API, good and bad, in JSON and protobuf, and its older documents key by key, with a real agent that runs a task.
- * What the calls do is tested elsewhere (test/containers/agent-api.test.ts and others). See docs/protocol.md#agent-calls.
+ * The wire contract of a real agent that runs a task: every API call, valid and invalid, in JSON and protobuf, and
+ * every key of the v0 endpoints. Other files, such as test/containers/agent-api.test.ts, test what the calls do. See
+ * docs/protocol.md#agent-calls.
  */
 import { rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,7 +19,7 @@ import { until } from '../harness/process.mjs';
 
 const logFile = join(tmpdir(), `mesoctl-agent-log-${process.pid}`);
 
-/** Of the task; filled in when it runs. */
+/** The task's container id, filled in once the task runs. */
 const parent = { value: '' };
 const sandbox = { path: '' };
 const stdout = { path: '', offset: 0, length: 5 };
@@ -27,7 +28,7 @@ const command = { value: 'sleep 1000' };
 const [first, second] = ['first', 'second'].map((value) => ({ value, parent }));
 const provider = { type: 'org.example.disk', name: 'a' };
 
-/** In this order: some need what others did. */
+/** A valid request for each call. The order matters, because some calls depend on earlier ones. */
 const GOOD: Readonly<Record<Exclude<agent.Call_Type, 'UNKNOWN' | Streaming>, GoodCall>> = {
   GET_HEALTH: {},
   GET_FLAGS: {},
@@ -63,7 +64,7 @@ const GOOD: Readonly<Record<Exclude<agent.Call_Type, 'UNKNOWN' | Streaming>, Goo
 const STREAMING = ['ATTACH_CONTAINER_INPUT', 'ATTACH_CONTAINER_OUTPUT', 'LAUNCH_NESTED_CONTAINER_SESSION'] as const;
 type Streaming = (typeof STREAMING)[number];
 
-describe('the API of an agent', () => {
+describe('the agent API contract', () => {
   let cluster: Cluster;
   const url = () => agentOf(cluster).url;
   const calls = new CallsOf(() => `${url()}/api/v1`, agent.Call, agent.Response);
@@ -84,18 +85,18 @@ describe('the API of an agent', () => {
     rmSync(logFile);
   });
 
-  test('every call of the schema is here', () => {
+  test('covers every call type of the schema', () => {
     expect(Object.keys(GOOD).concat(STREAMING).sort()).toEqual(calls.types.toSorted());
   });
 
-  test('methods and types of content are checked, and there is no call UNKNOWN', () => calls.hasItsManners());
+  test('validates the HTTP method and content types, and rejects the call type UNKNOWN', () => calls.hasItsManners());
 
-  test.each(Object.entries(GOOD))('%s', async (type, good) => {
+  test.each(Object.entries(GOOD))('%s rejects invalid requests and answers a valid one', async (type, good) => {
     await calls.isRefusedWhenBad(type, good);
     await calls.isGood(type, good);
   });
 
-  test('calls that stream: a session, its input, and its output to somebody else', async () => {
+  test('streams the input of a session, and its output to two clients', async () => {
     const container_id = { value: 'session', parent };
     const launch_nested_container_session = { container_id, command: { value: 'cat' } };
     const session = await calls.ask({ type: 'LAUNCH_NESTED_CONTAINER_SESSION', launch_nested_container_session });
@@ -119,27 +120,30 @@ describe('the API of an agent', () => {
     expect((await calls.ask(opening)).status).toBe(415);
   });
 
-  test.each(Object.entries(AGENT_DOCUMENTS))('%s', async (path, document) => {
-    for (const prefix of ['', '/slave(1)']) {
-      const reply = await fetch(`${url()}${prefix}${path}`);
-      expect([reply.status, reply.headers.get('content-type')]).toEqual([200, 'application/json']);
-      expect(document.safeParse(await reply.json()).error?.issues ?? []).toEqual([]);
-    }
-    const script = await fetch(`${url()}${path}${path.includes('?') ? '&' : '?'}jsonp=f`);
-    expect([script.headers.get('content-type'), await script.text()]).toEqual([
-      'text/javascript',
-      expect.stringMatching(/^f\(.*\);$/s),
-    ]);
-  });
+  test.each(Object.entries(AGENT_DOCUMENTS))(
+    '%s matches its schema, and supports the /slave(1) prefix and JSONP',
+    async (path, document) => {
+      for (const prefix of ['', '/slave(1)']) {
+        const reply = await fetch(`${url()}${prefix}${path}`);
+        expect([reply.status, reply.headers.get('content-type')]).toEqual([200, 'application/json']);
+        expect(document.safeParse(await reply.json()).error?.issues ?? []).toEqual([]);
+      }
+      const script = await fetch(`${url()}${path}${path.includes('?') ? '&' : '?'}jsonp=f`);
+      expect([script.headers.get('content-type'), await script.text()]).toEqual([
+        'text/javascript',
+        expect.stringMatching(/^f\(.*\);$/s),
+      ]);
+    },
+  );
 
-  test('its log can be read, and says more when it is asked to', async () => {
+  test('serves the agent log, and logs requests at a raised logging level', async () => {
     const read = async () => (await fetch(`${url()}/files/read?path=/slave/log&offset=0`)).json();
     expect(await read()).toEqual({ offset: 0, data: 'this agent is ready\n' });
     expect(await (await fetch(`${url()}/logging/toggle`)).text()).toBe('1\n');
     await until('its log has this request', () => cluster.logs().includes('/logging/toggle'));
   });
 
-  test('/health and /files', async () => {
+  test('serves /health and the /files endpoints', async () => {
     const get = async (path: string) => {
       const reply = await fetch(`${url()}${path}`);
       return [reply.status, await reply.text()];

@@ -1,6 +1,6 @@
 /**
- * How tasks of a real agent are ended: kill policies, what a task does against it, limits of time, frameworks that go.
- * No process of a task may survive its end. See docs/protocol.md#how-tasks-end.
+ * Task termination on a real agent: kill policies, tasks that resist a kill, time limits, and framework teardown. No
+ * process may outlive its task. See docs/protocol.md#how-tasks-end.
  */
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ const trap = (onTerm: string) => `trap '${onTerm}' TERM; echo ready; while :; do
 const secs = (statusAfter: { timestamp: number }, statusBefore: { timestamp: number }) =>
   statusAfter.timestamp - statusBefore.timestamp;
 
-describe('ending tasks', () => {
+describe('task termination', () => {
   let cluster: Cluster;
   let framework: Framework;
 
@@ -34,7 +34,7 @@ describe('ending tasks', () => {
     return task;
   }
 
-  it('sends SIGTERM first, says TASK_KILLING, and calls the end killed whatever the exit code', async () => {
+  it('sends SIGTERM first, and reports TASK_KILLING and TASK_KILLED even for exit status 0', async () => {
     const task = await startReady(trap('echo got TERM; exit 0'));
     await task.kill();
     expect(await task.ended()).toMatchObject({ state: 'TASK_KILLED', message: 'Command exited with status 0' });
@@ -42,7 +42,7 @@ describe('ending tasks', () => {
     expect(task.stdout).toContain('got TERM');
   });
 
-  it('says TASK_KILLING only to those who know the word', async () => {
+  it('does not send TASK_KILLING to a framework without that capability', async () => {
     const plain = await framework.makeRoom({ capabilities: [] });
     onTestFinished(() => framework.takeBack(plain));
     const task = await plain.start('sleep 100');
@@ -52,9 +52,10 @@ describe('ending tasks', () => {
     expect(task.states()).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLED']);
   });
 
-  it('sends SIGKILL after the grace of the call, else of the task, else three seconds', async () => {
+  it('sends SIGKILL after the grace period of the call, of the task, or the default of 3 s', async () => {
     const stubborn = trap('echo no');
-    // Whichever grace is taken by mistake is too short, or never over. That it is no longer than asked shows in test/unit/agent/tasks.test.ts.
+    // A wrongly chosen grace period is either too short or never expires. test/unit/agent/tasks.test.ts checks the
+    // upper bound.
     const policy = (graceSecs: number) => ({ kill_policy: { grace_period: { nanoseconds: graceSecs * 1e9 } } });
     const tasks = [
       await startReady(stubborn, policy(FOR_EVER_SECS)),
@@ -72,7 +73,7 @@ describe('ending tasks', () => {
     for (const [i, graceSecs] of [4, 4, 3].entries()) expect(took[i]).toBeGreaterThanOrEqual(graceSecs - 0.02);
   });
 
-  it('lets a second kill shorten the grace and never lengthen it', async () => {
+  it('lets a second kill shorten the grace period but not extend it', async () => {
     const shortened = await startReady(trap('echo no'));
     const kept = await startReady(trap('echo no'));
     await shortened.kill(FOR_EVER_SECS);
@@ -87,7 +88,7 @@ describe('ending tasks', () => {
     }
   });
 
-  it('kills at once with a grace of zero', async () => {
+  it('sends SIGKILL immediately with a grace period of zero', async () => {
     const task = await startReady(trap('echo got TERM; exit 0'));
     await task.kill(0);
     expect((await task.ended()).message).toBe('Command terminated with signal Killed');
@@ -103,7 +104,7 @@ describe('ending tasks', () => {
     ],
     ['stopped processes', (mark: string) => `sh -c 'kill -STOP $$; # ${mark}' & echo ready; sleep 100`],
     ['a task that left its cgroup', (mark: string) => `${leaveCgroup}; echo ready; sh -c '${loop(mark)}'`],
-  ])('leaves nothing of %s', async (_what, command) => {
+  ])('leaves no process behind: %s', async (_what, command) => {
     const mark = `mark-${Math.random()}`;
     const task = await startReady(command(mark));
     if (!(await endsSoon(task))) {
@@ -116,16 +117,17 @@ describe('ending tasks', () => {
     expect(findMarked(task.containerId)).toEqual([]);
   });
 
-  it('kills a task that has not begun, and one that was never there', async () => {
+  it('never runs the command of a task that is killed during its launch', async () => {
     let inTime = 0;
-    // A quick agent has begun them all before the kills come, now and then.
+    // A fast agent sometimes starts all tasks before the kills arrive.
     for (let round = 0; inTime === 0 && round < 20; round++) {
       const tasks = await framework.startAll(Array.from({ length: 20 }, () => 'touch ran; sleep 100'));
       await Promise.all(tasks.map((task) => task.kill()));
       for (const task of tasks) {
         const end = await task.ended();
         expect(end.state).toBe('TASK_KILLED');
-        // One that had been let go when the kill came is not reported as running any more, and has run.
+        // A task whose command was already released when the kill arrived has run, although it never reports
+        // TASK_RUNNING.
         if (end.reason !== 'REASON_TASK_KILLED_DURING_LAUNCH') continue;
         inTime += 1;
         if (task.containerId !== undefined) expect(existsSync(join(task.sandbox, 'ran'))).toBe(false);
@@ -151,7 +153,7 @@ describe('ending tasks', () => {
     expect((await framework.run('true', { info: ample })).end.state).toBe('TASK_FINISHED');
   });
 
-  it('kills the tasks of a framework that is torn down, those that do not want to as well', async () => {
+  it('kills the tasks of a torn-down framework, including those that ignore SIGTERM', async () => {
     const mark = `mark-${Math.random()}`;
     const other = await framework.makeRoom({});
     onTestFinished(() => framework.takeBack(other));
@@ -165,13 +167,19 @@ describe('ending tasks', () => {
 
 const loop = (mark: string) => `trap "" TERM HUP INT; while :; do sleep 0.05; done # ${mark}`;
 
-/** A double fork, a session of its own, one that ignores signals, and one whose parent is gone. */
+/**
+ * Returns a script that starts daemons which ignore signals: one by a double fork, one in a new session, and one
+ * orphan.
+ */
 function escapes(mark: string): string {
   const daemon = `sh -c '${loop(mark)}'`;
   return `(${daemon} &) ; setsid ${daemon} & (setsid sh -c "nohup ${daemon} >/dev/null 2>&1 &"); sleep 0.2`;
 }
 
-/** A task that is root can move itself and its init: through the mount below the view of its own cgroup. */
+/**
+ * A script with which a root task moves itself and its init out of their cgroup. It uses the mount hidden under the
+ * container's cgroup view.
+ */
 const leaveCgroup =
   "m=$(awk '/ - cgroup2 / { print $5; exit }' /proc/self/mountinfo); umount $m; for p in $$ 1; do echo $p > $m/cgroup.procs; done";
 

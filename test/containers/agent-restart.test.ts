@@ -1,6 +1,6 @@
 /**
- * What an agent and its processes may lose: SIGTERM, kill -9 of the agent, of its launcher, of a supervisor, in the middle
- * of launches too; and an agent that leaves for good. See docs/protocol.md#agent-recovery.
+ * Agent recovery after SIGTERM, and after SIGKILL of the agent, its launcher or a supervisor, also during launches.
+ * Also covers an agent that unregisters. See docs/protocol.md#agent-recovery.
  */
 import { existsSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ import { isAlive, until } from '../harness/process.mjs';
 /** Runs until the file "stop" is in its sandbox. */
 const untilStop = (end: string) => `while [ ! -e stop ]; do sleep 0.05; done; ${end}`;
 
-describe('restarts', () => {
+describe('agent recovery', () => {
   let cluster: Cluster;
   let framework: Framework;
 
@@ -37,7 +37,7 @@ describe('restarts', () => {
     return task;
   }
 
-  /** It runs before its shell has come to the trap. */
+  /** Starts a task and waits for its SIGTERM trap, because TASK_RUNNING can arrive before the shell installs it. */
   async function startTrapping(onTerm: string): Promise<Task> {
     const task = await startRunning(`trap '${onTerm}' TERM; echo ready; while :; do sleep 0.05; done`);
     await task.prints('ready');
@@ -48,7 +48,7 @@ describe('restarts', () => {
     writeFileSync(join(task.sandbox, 'stop'), '');
   }
 
-  it('keeps tasks through SIGTERM, and takes over those that run and those that ended meanwhile', async () => {
+  it('recovers running tasks after SIGTERM, and reports those that exited during the downtime', async () => {
     const agent = agentOf(cluster);
     const running = await startRunning(untilStop('echo still; exit 7'));
     const ending = await startRunning(untilStop('exit 137'));
@@ -76,7 +76,7 @@ describe('restarts', () => {
     expect(running.states().filter((state) => state === 'TASK_RUNNING')).toHaveLength(1);
   });
 
-  it('goes on with a kill that kill -9 of the agent interrupted', async () => {
+  it('completes a task kill that was interrupted by kill -9 of the agent', async () => {
     const agent = agentOf(cluster);
     const task = await startTrapping('');
     await task.kill(2);
@@ -89,19 +89,19 @@ describe('restarts', () => {
     });
   });
 
-  it('does not disturb a task that cleans up', async () => {
+  it('does not signal a task again during its grace period', async () => {
     const task = await startTrapping(`echo cleaning; ${untilStop('exit 0')}`);
     await task.kill(3600);
     await task.prints('cleaning');
     await agentOf(cluster).restart();
-    // An agent that runs tasks is done with those that it took over.
+    // Once the agent runs new tasks, it has finished recovering the old ones.
     await framework.run('true');
     end(task);
     expect(await task.ended()).toMatchObject({ state: 'TASK_KILLED', message: 'Command exited with status 0' });
     expect(task.stdout).toBe('ready\ncleaning\n');
   });
 
-  it('loses and doubles no task when it is killed with -9 amid launches', async () => {
+  it('neither loses nor duplicates tasks after kill -9 during launches', async () => {
     const agent = agentOf(cluster);
     const tasks = await framework.startAll(
       Array.from({ length: 20 }, (_, i) => `echo x >> runs; sleep 0.2; exit ${i}`),
@@ -111,7 +111,7 @@ describe('restarts', () => {
     await agent.restart();
     for (const [i, task] of tasks.entries()) {
       const status = await task.ended();
-      // A launch that the agent had not written down is unknown to it: the master says so.
+      // The agent has no record of a launch that it had not checkpointed, so the master reports that task.
       if (status.reason === 'REASON_RECONCILIATION') continue;
       expect(status).toMatchObject({ message: `Command exited with status ${i}` });
       const runs = readdirSync(join(task.sandbox, '..')).filter((name) => name !== 'latest');
@@ -120,7 +120,7 @@ describe('restarts', () => {
     }
   });
 
-  it('starts its launcher again when that is killed with -9; tasks and their exit codes stay', async () => {
+  it('restarts a killed launcher, and keeps tasks and their exit codes', async () => {
     const agent = agentOf(cluster);
     const before = await startRunning(untilStop('exit 5'));
     const launcher = launcherOf(agent);
@@ -132,7 +132,7 @@ describe('restarts', () => {
     expect(await before.ended()).toMatchObject({ message: 'Command exited with status 5' });
   });
 
-  it('kills what a killed supervisor leaves, and says signal 9', async () => {
+  it('kills the remaining processes of a killed supervisor, and reports SIGKILL', async () => {
     const mark = `mark-${Math.random()}`;
     const task = await startRunning(`trap "" TERM HUP; setsid sh -c 'while :; do sleep 0.05; done # ${mark}' & wait`);
     await until('its child is there', () => findMarked(mark).length > 0);
@@ -144,7 +144,7 @@ describe('restarts', () => {
     expect(findMarked(mark)).toEqual([]);
   });
 
-  it('says the same of a supervisor that was killed while the agent was down', async () => {
+  it('reports SIGKILL for a supervisor that was killed while the agent was down', async () => {
     const agent = agentOf(cluster);
     const task = await startRunning('sleep 1000');
     const { supervisor, init } = processesOf(task);
@@ -158,7 +158,7 @@ describe('restarts', () => {
     });
   });
 
-  it('sends an update that nobody acknowledged again, after ten seconds and after a restart', async () => {
+  it('resends an unacknowledged update after ten seconds and after a restart', async () => {
     const agent = agentOf(cluster);
     framework.acknowledges = false;
     onTestFinished(() => {
@@ -172,7 +172,7 @@ describe('restarts', () => {
     await agent.stop();
     const sent = starting().length;
     await agent.restart();
-    // At once, not after ten seconds more: before the first update of a task that is launched now.
+    // The agent must resend immediately, not ten seconds later, so the update precedes the first one of a new task.
     const later = await framework.start('true');
     await later.reaches('TASK_STARTING');
     expect(starting().length).toBeGreaterThan(sent);
@@ -184,7 +184,7 @@ describe('restarts', () => {
     expect(new Set(task.states())).toEqual(new Set(['TASK_STARTING', 'TASK_RUNNING', 'TASK_FAILED']));
   });
 
-  it('kills its tasks at SIGUSR1, leaves the cluster, and comes back as another agent', async () => {
+  it('kills its tasks and unregisters on SIGUSR1, and restarts with a new agent id', async () => {
     const agent = agentOf(cluster);
     const task = await startTrapping('');
     const agentId = task.statuses()[0].agent_id.value;

@@ -1,6 +1,6 @@
 /**
- * What a command task of a real agent gets: its command line, environment, user, working directory, output files and
- * namespaces; and what it is refused, with the field's name.
+ * Command tasks on a real agent: command line, environment, user, working directory, output files and namespaces.
+ * Unsupported fields are rejected by name.
  */
 import { existsSync, readdirSync, readlinkSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
@@ -11,13 +11,13 @@ import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 
-/** Nothing here looks secrets up. */
+/** A secret reference, which this cluster cannot resolve. */
 const SECRET = { type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: 'x' } } };
 
 const NOBODY = 65534;
 const FLAG_VARIABLES = { FROM_FLAG: 'flag', OVERRIDDEN: 'flag', MESOS_SANDBOX: 'lie', MESOS_FRAMEWORK_ID: 'lie' };
 
-describe('command tasks', () => {
+describe('a command task', () => {
   let cluster: Cluster;
   let framework: Framework;
 
@@ -66,14 +66,14 @@ describe('command tasks', () => {
     ['kill -15 $$', 'Command terminated with signal Terminated'],
     ['ulimit -c 0; kill -11 $$', 'Command terminated with signal Segmentation fault'],
     ['ulimit -c unlimited; kill -6 $$', 'Command terminated with signal Aborted (core dumped)'],
-  ])('tells exit codes from signals: %s', async (command, message) => {
+  ])('distinguishes exit codes from signals: %s', async (command, message) => {
     const { end } = await framework.run(`cd /tmp/. && cd - >/dev/null; ${command}`);
-    // Whether a core is dumped is the machine's to decide (core_pattern, disk).
+    // Whether a core is dumped depends on the machine (core_pattern, disk space).
     expect(end.state).toBe('TASK_FAILED');
     expect([message, message.replace(' (core dumped)', '')]).toContain(end.message);
   });
 
-  it('has the environment that Mesos promises, its own on top, and nothing of the agent', async () => {
+  it("gets the Mesos variables and its own, but not the agent's environment", async () => {
     const variables = [
       { name: 'OVERRIDDEN', value: 'task' },
       { name: 'EMPTY', value: '' },
@@ -119,7 +119,7 @@ describe('command tasks', () => {
     expect(task.stdout.match(/^MESOS_ALLOCATION_ROLE=.*/gm)).toEqual([expect.not.stringContaining('admin')]);
   });
 
-  it('runs as the user asked for, in a sandbox of its own, away from the directories of the agent', async () => {
+  it("runs as the requested user, who owns the sandbox but cannot access the agent's state", async () => {
     const { workDir } = agentOf(cluster);
     const script = [
       'id -u; id -g; id -G; stat -c "%u %g %a" .; cd "$MESOS_SANDBOX" && touch mine && echo entered',
@@ -145,7 +145,7 @@ describe('command tasks', () => {
     expect(task.stdout).toBe('nobody\n');
   });
 
-  it('drops a task of an unknown user', async () => {
+  it('is dropped if its user does not exist', async () => {
     const { task, end } = await framework.run({ user: 'no-such-user', value: 'touch ran' });
     expect(end).toMatchObject({ source: 'SOURCE_AGENT', reason: 'REASON_EXECUTOR_TERMINATED' });
     expect(end.message).toContain('"no-such-user" does not exist');
@@ -159,21 +159,21 @@ describe('command tasks', () => {
     [{ shell: true }, /command\.value/],
     [{ shell: false, value: '' }, /command\.value/],
     [{ value: 'true a\0b' }, /NUL/],
-  ])('fails what cannot be executed, %#', async (command, message) => {
+  ])('fails to launch if its command cannot be executed, case %#', async (command, message) => {
     const { task, end } = await framework.run(command);
     expect(end).toMatchObject({ state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' });
     expect(end.message).toMatch(message);
     expect(task.states()).not.toContain('TASK_RUNNING');
   });
 
-  it('takes ids up to the longest file name, and fails longer ones instead of losing them', async () => {
+  it('runs with an id of 255 characters, and fails with a longer one', async () => {
     const fits = await framework.run('true', { id: 'i'.repeat(255) });
     expect(fits.end.state).toBe('TASK_FINISHED');
     const { end } = await framework.run('true', { id: 'j'.repeat(256) });
     expect(['TASK_ERROR', 'TASK_FAILED']).toContain(end.state);
   });
 
-  it('keeps stdout and stderr apart, rotates both and keeps as many old files as it was told', async () => {
+  it('has separate stdout and stderr logs, rotated up to --max-log-files', async () => {
     const lines = 'i=1000; while [ $i -lt 2900 ]; do echo "out $i"; echo "err $i" >&2; i=$((i+1)); done';
     const { task } = await framework.run(lines);
     const files = ['stderr', 'stderr.1', 'stderr.2', 'stdout', 'stdout.1', 'stdout.2'];
@@ -190,7 +190,7 @@ describe('command tasks', () => {
     }
   });
 
-  it('serves a rotated log to clients of Mesos as one file, and to mesoctl file by file', async () => {
+  it('has its rotated log served as one file to Mesos clients, and per file to mesoctl', async () => {
     const { task } = await framework.run('seq 10000 11499');
     const whole = Array.from({ length: 1500 }, (_, i) => `${10_000 + i}\n`).join('');
     const path = `${task.sandbox}/stdout`;
@@ -209,7 +209,7 @@ describe('command tasks', () => {
     expect(Buffer.from((await client.readFile(path, 0)).data).toString()).toBe(task.file('stdout'));
   });
 
-  it('does not hold up a task that closes its output, or another one beside a flood', async () => {
+  it("is not blocked by closing its output or by another task's output flood", async () => {
     const flood = await framework.start('exec cat /dev/zero');
     await flood.reaches('TASK_RUNNING');
     const { end } = await framework.run('exec >&- 2>&-; sleep 0.1; exit 4');
@@ -220,7 +220,7 @@ describe('command tasks', () => {
     expect((await flood.ended()).state).toBe('TASK_KILLED');
   });
 
-  it('sees its own processes only, is not pid 1, and has host name, ipc, mounts and cgroup of its own', async () => {
+  it('has its own pid, mount, IPC, UTS and cgroup namespaces, and is not pid 1', async () => {
     const script = [
       'echo "pid $$"; ps -e -o comm= > ps; echo $(cat ps)',
       'hostname; ipcmk -M 64 >/dev/null; ipcs -m | grep -c 0x; touch /dev/shm/agent-test; ls /dev/shm',
@@ -245,7 +245,7 @@ describe('command tasks', () => {
     expect(named.task.stdout).toBe('asked-for\n');
   });
 
-  it('shows a directory of its sandbox at another place, read-only', async () => {
+  it('can mount a sandbox directory read-only at another path', async () => {
     const volumes = [{ mode: 'RO', container_path: 'shown', host_path: 'data' }];
     const { task } = await framework.run('echo x > data/a && cat shown/a; touch shown/b 2>&1', {
       info: mesos({ volumes }),
@@ -253,12 +253,12 @@ describe('command tasks', () => {
     expect(task.stdout).toMatch(/^x\n.*Read-only file system\n$/);
   });
 
-  it('leaves no descriptor open in a task, and gives it default signals', async () => {
+  it('inherits no extra file descriptors and no blocked or ignored signals', async () => {
     const { task } = await framework.run('ls /proc/self/fd | tr "\\n" " "; grep -E "^Sig(Blk|Ign)" /proc/self/status');
     expect(task.stdout).toBe(`0 1 2 3 SigBlk:\t${'0'.repeat(16)}\nSigIgn:\t${'0'.repeat(16)}\n`);
   });
 
-  it('runs a task with fields that have no effect, and lists them in its statuses', async () => {
+  it('runs despite ignored fields, which its status lists as labels', async () => {
     const info = mesos({
       docker: { image: 'alpine' },
       network_infos: [{ port_mappings: [{ host_port: 31000, container_port: 80 }] }],
@@ -295,7 +295,7 @@ describe('command tasks', () => {
         },
       },
     ],
-  ])('refuses %s by name, and runs nothing', async (field, info: Json) => {
+  ])('is rejected without running, with an error that names %s', async (field, info: Json) => {
     const { task, end } = await framework.run('touch ran', { info });
     expect(['TASK_FAILED', 'TASK_ERROR']).toContain(end.state);
     expect(end.message).toContain(field);

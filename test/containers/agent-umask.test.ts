@@ -1,4 +1,4 @@
-/** What agents make has the same modes whichever umask they were started with. */
+/** The modes of the files that an agent creates do not depend on the umask that it was started with. */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, statSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import { type Cluster, cleanEnvironment, startCluster } from '../harness/cluster
 import { mesoctlPath } from '../harness/process.mjs';
 
 const under = (umask: string) => ['sh', '-c', `umask ${umask} && exec "$@"`, 'sh'];
-/** By its path, so through all directories above it. */
+/** Accesses the sandbox by its absolute path, which needs permission on every parent directory. */
 const USE_SANDBOX = 'umask > "$MESOS_SANDBOX/own" && cat "$MESOS_SANDBOX/own"';
 
 function dev(...args: readonly string[]) {

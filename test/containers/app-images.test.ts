@@ -1,4 +1,6 @@
-/** Apps in images, as definitions of Marathon have them: type DOCKER, said or not, on agents that have no Docker engine. */
+/**
+ * Apps with images, defined as in Marathon with an explicit or implicit type DOCKER, on agents without Docker Engine.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,7 +13,7 @@ import { FakeEngine } from '../harness/fake-engine.js';
 import { until } from '../harness/process.mjs';
 import { tar } from '../unit/fetcher/archives.js';
 
-describe('apps in images', () => {
+describe('apps with images', () => {
   let api: string;
   let cluster: Cluster;
   let images: string;
@@ -50,7 +52,7 @@ describe('apps in images', () => {
     rmSync(images, { recursive: true, force: true });
   });
 
-  test('run without an engine, and clients read the type that they wrote', async () => {
+  test('run without Docker Engine, and keep the type DOCKER in the API', async () => {
     const cmd = 'read it </etc/release; echo "$it, $MARATHON_APP_DOCKER_IMAGE"; while :; do busybox sleep 1; done';
     const app = { id: '/web', cmd, cpus: 0.1, mem: 32, container: { docker: { image: 'web:1.0' } } };
     await ask(api, '/v2/apps', app);
@@ -78,7 +80,7 @@ describe('apps in images', () => {
     expect((await mesoctl(['app', 'restart', 'db'], env)).stderr).toContain('SIGKILL after the grace period of 1s');
   });
 
-  test('get the options of job run, and its words as arguments of the ENTRYPOINT', async () => {
+  test('get the options of job run, and its arguments after the ENTRYPOINT', async () => {
     const flags = ['--image', 'db:1', '--user', '70:71', '--workdir', '/etc', '--hostname', 'db1'];
     const script = 'echo $(busybox id -u) $(busybox id -g) $PWD $(busybox hostname)';
     expect(await mesoctl(['job', 'run', 'who', ...flags, '--', 'sh', '-c', script], env)).toMatchObject({
@@ -99,7 +101,7 @@ describe('apps in images', () => {
     });
   });
 
-  test('wait for an engine where only that will do, and say so', async () => {
+  test('wait for an agent with Docker Engine if their parameters need one, and why explains it', async () => {
     const docker = { image: 'web:1.0', parameters: [{ key: 'sysctl', value: 'net.core.somaxconn=1024' }] };
     await ask(api, '/v2/apps', {
       id: '/sysctl',

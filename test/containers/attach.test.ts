@@ -1,11 +1,11 @@
-/** Tasks with a terminal of their own, and with input: `task launch -i -t`, `task attach`. */
+/** Tasks with a terminal or with stdin: `task launch -i -t` and `task attach`. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { type CliResult, CliRun } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 
-describe('tasks with streams of their own', () => {
+describe('interactive tasks', () => {
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await startCluster({ agents: 1 });
@@ -25,7 +25,7 @@ describe('tasks with streams of their own', () => {
   const inTerminal = (verb: string, ...words: readonly string[]) =>
     new PtyProgram({ command: process.execPath, args: [mesoctlPath, ...args(verb, ...words)] });
 
-  it('task launch -it is a program in this terminal, from its first word to its exit status', async () => {
+  it('task launch -it connects the terminal from the first output to the exit status', async () => {
     const shell = inTerminal('launch', '-it', '--env', 'PS1=> ', '--', 'sh', '-c', 'echo first; stty size; exec sh');
     await shell.waitForText('first');
     await shell.waitForText('24 80');
@@ -35,15 +35,15 @@ describe('tasks with streams of their own', () => {
     expect((await shell.exited).code).toBe(3);
   });
 
-  it('task launch -t shows what is over before anybody can look', async () => {
+  it('task launch -t prints the output of a task that exits immediately', async () => {
     expect(await run('launch', ['-t', '--', 'echo', 'short'])).toMatchObject({ status: 0, stdout: 'short\r\n' });
   });
 
-  it('task launch -i passes its input on to the end', async () => {
+  it('task launch -i forwards stdin up to EOF', async () => {
     expect(await run('launch', ['-i', '--', 'sort'], 'b\na\n')).toMatchObject({ status: 0, stdout: 'a\nb\n' });
   });
 
-  it('task launch -i ends a task that waits for input which was lost with the agent', async () => {
+  it('task launch -i exits with 141 and reports lost input after an agent restart', async () => {
     const launched = inTerminal('launch', '-i', '--', 'sed', '-u', 's/^/got /');
     launched.type('some\r');
     await launched.waitForText('got some');
@@ -52,7 +52,7 @@ describe('tasks with streams of their own', () => {
     expect(await launched.screen()).toContain('some of the input');
   });
 
-  it('task attach finds the terminal as it was left, over a restart of the agent', async () => {
+  it('task attach resumes the same shell after an agent restart', async () => {
     const launched = await run('launch', ['-dt', '--name', 'console', '--env', 'PS1=> ', '--', 'sh']);
     expect(launched.status).toBe(0);
     const first = inTerminal('attach', 'console');
@@ -75,7 +75,7 @@ describe('tasks with streams of their own', () => {
     expect((await watcher.done).status).toBe(4);
   });
 
-  it('a terminal in use goes on with the next agent', async () => {
+  it('an attached terminal reconnects after an agent restart', async () => {
     const shell = inTerminal('launch', '-it', '--name', 'lasting', '--env', 'PS1=> ', '--', 'sh');
     await shell.waitForText('> ');
     const second = inTerminal('attach', 'lasting');
@@ -89,7 +89,7 @@ describe('tasks with streams of their own', () => {
     expect((await shell.exited).code).toBe(3);
   });
 
-  it('task attach has a program paint anew, in the size that the terminal has here', async () => {
+  it('task attach sends SIGWINCH with the size of the local terminal', async () => {
     const script = 'trap "stty size" WINCH; while :; do sleep 0.05; done';
     await run('launch', ['-dt', '--name', 'painter', '--', 'sh', '-c', script]);
     for (const times of [1, 2]) {
@@ -101,7 +101,7 @@ describe('tasks with streams of their own', () => {
     await run('kill', ['painter']);
   });
 
-  it('task attach says where there is nothing to attach to', async () => {
+  it('task attach rejects a task without a terminal, and suggests task exec', async () => {
     await run('launch', ['-d', '--name', 'plain', '--', 'sleep', '1000']);
     expect(await run('attach', ['plain'])).toMatchObject({
       status: 6,

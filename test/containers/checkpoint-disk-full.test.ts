@@ -1,4 +1,7 @@
-/** A full disk: the checkpoint writes on in room of its own, also after a restart, and then waits; nothing is lost. */
+/**
+ * On a full disk, the checkpoint keeps writing into its reserved space, also after a restart. When that is used up,
+ * commits wait and nothing is lost.
+ */
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, mkdtempSync, rmSync, statfsSync, truncateSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -19,7 +22,7 @@ describe('a checkpoint on a full disk', { timeout: 240_000 }, () => {
   };
   const put = (name: string) =>
     store.commit([{ kind: 'put-task', task: task('f', `${name}-${'x'.repeat(100)}`) }], 'machine');
-  /** Twenty transactions, one after the other. */
+  /** Commits twenty transactions sequentially. */
   const putMany = async (name: string) => {
     for (let i = 0; i < 20; i++) await Promise.all(Array.from({ length: 5 }, (_, j) => put(`${name}-${i}-${j}`)));
   };
@@ -35,7 +38,7 @@ describe('a checkpoint on a full disk', { timeout: 240_000 }, () => {
     waits = [];
     await open();
     const freeBytes = () => statfsSync(dir).bavail * statfsSync(dir).bsize;
-    // A thirty-second part in the log, as much in the database.
+    // The checkpoint reserves 1/32 of the disk in its log, and the same amount in the database.
     await until('it has made its room', () => freeBytes() < 30 * 1024 * 1024 && put('first').then(() => true), {
       deadlineMs: 60_000,
     });
@@ -50,7 +53,7 @@ describe('a checkpoint on a full disk', { timeout: 240_000 }, () => {
     }
   });
 
-  it('has room for what it must write down, also after it was closed', async () => {
+  it('keeps committing into its reserved space, also after it is reopened', async () => {
     fill();
     await putMany('a');
     await store.close();
@@ -78,7 +81,7 @@ describe('a checkpoint on a full disk', { timeout: 240_000 }, () => {
     },
   );
 
-  it('waits when that is used up, and goes on when there is room', async () => {
+  it('waits when the reserved space is used up, and resumes when space is freed', async () => {
     fill();
     let written = 0;
     const all = Promise.all(Array.from({ length: 5_000 }, (_, i) => put(`${i}`).then(() => written++)));
@@ -92,7 +95,7 @@ describe('a checkpoint on a full disk', { timeout: 240_000 }, () => {
     expect((await open()).tasks).toHaveLength(5_001);
   });
 
-  it('does not keep an agent from ending', async () => {
+  it('closes while commits are waiting, and rejects them', async () => {
     fill();
     const refused = Promise.allSettled(Array.from({ length: 5_000 }, (_, i) => put(`${i}`)));
     await until('it waits', () => waits.length > 0, { deadlineMs: 120_000 });

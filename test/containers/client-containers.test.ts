@@ -1,6 +1,6 @@
 /**
- * Containers that clients launch by an agent's API, with a real agent that is killed and started again: their files, their ends, and what
- * mesoctl tells of them.
+ * Containers that clients launch through the agent API, on a real agent that is killed and restarted: fetched files,
+ * exit statuses, and `agent show`.
  */
 
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,7 @@ import type { Cluster } from '../harness/cluster.mjs';
 import { postAhead } from '../harness/post-ahead.js';
 import { until } from '../harness/process.mjs';
 
-describe('containers of clients', () => {
+describe('containers launched through the agent API', () => {
   let cluster: Cluster;
   let framework: Framework;
   let uris: Json[];
@@ -36,7 +36,7 @@ describe('containers of clients', () => {
     return status === 200 ? JSON.parse(text).wait_container : status;
   };
 
-  it('have their files, and are gone when their end was told', async () => {
+  it('fetch their URIs, and are removed once WAIT_CONTAINER has reported their exit', async () => {
     const id = { value: 'job' };
     expect(await launch(id, { value: 'cat greeting; exit 3', uris })).toMatchObject({ status: 200 });
     expect(await wait(id)).toEqual({ exit_status: 3 << 8 });
@@ -46,7 +46,7 @@ describe('containers of clients', () => {
     expect(missing).toMatchObject({ status: 400, text: expect.stringContaining('greeting-not') });
   });
 
-  it('are known to the next agent, and shown by agent show', async () => {
+  it('are recovered after an agent restart, and listed by agent show', async () => {
     const mark = `8${process.pid}.5`;
     expect(await launch({ value: 'plugin' }, { value: `sleep ${mark}; true` })).toMatchObject({ status: 200 });
     await agentOf(cluster).kill();
@@ -60,13 +60,13 @@ describe('containers of clients', () => {
     expect(findMarked(mark)).toEqual([]);
   });
 
-  it('are known or gone, wherever in their launch the agent is killed', async () => {
+  it('are either recovered or destroyed when the agent is killed during their launch', async () => {
     const idsOf = (text: string): string[] =>
       (JSON.parse(text).get_containers.containers ?? []).map((container: Json) => container.container_id.value);
     for (let round = 0; round < 6; round++) {
       const mark = `7${process.pid}.${round}`;
       const ids = Array.from({ length: 12 }, (_, i) => `c${round}-${i}`);
-      // With an end, or that of c0-1 would be found in that of c0-10.
+      // The trailing semicolon keeps the command of c0-1 from matching that of c0-10.
       const commandOf = (value: string) => `sleep ${mark}; : ${value};`;
       const answered: string[] = [];
       const launches = ids.map(async (value) => {
@@ -88,8 +88,8 @@ describe('containers of clients', () => {
     }
   });
 
-  // What an executor of a framework does that runs its tasks in containers.
-  it('are launched by a task in its own container, and end with it', async () => {
+  // The task acts like a custom executor that runs its tasks in nested containers.
+  it("can be nested in a task's container, and are killed with the task", async () => {
     const mark = `9${process.pid}.5`;
     const script = `
       const parent = { value: process.cwd().split('/').pop() };

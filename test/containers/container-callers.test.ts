@@ -1,6 +1,6 @@
 /**
- * From which container a connection comes: real tasks connect to a server of this test, which asks the kernel. See
- * src/runtime/callers/container-callers.ts.
+ * Finds the container that a connection comes from. Real tasks connect to a server in this test, which queries the
+ * kernel. See src/runtime/callers/container-callers.ts.
  */
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { join } from 'node:path';
@@ -41,7 +41,7 @@ describe('a connection', () => {
     }));
   }
 
-  /** The next one, and the container that it comes from. */
+  /** Runs `connect`, and returns the next accepted socket and the id of the container that it comes from. */
   async function nextCaller(connect: () => Promise<unknown>): Promise<{ socket: Socket; from: string | undefined }> {
     const before = sockets.length;
     await connect();
@@ -59,7 +59,7 @@ describe('a connection', () => {
     return task;
   }
 
-  it('is of the container that its program runs in', async () => {
+  it('is attributed to the container that opened it', async () => {
     const other = await started('sleep 1000');
     let task: Task | undefined;
     const { from } = await nextCaller(async () => {
@@ -69,7 +69,7 @@ describe('a connection', () => {
     expect(from).not.toBe(other.containerId);
   });
 
-  it('is found, too, when the program speaks IPv6 to an IPv4 address', async () => {
+  it('is attributed to its container when it uses an IPv4-mapped IPv6 address', async () => {
     let task: Task | undefined;
     const script = `require('net').connect(${port}, '::ffff:127.0.0.1')`;
     const { from } = await nextCaller(async () => {
@@ -78,14 +78,14 @@ describe('a connection', () => {
     expect(from).toBe(task?.containerId);
   });
 
-  it('from outside of all containers is nobody', async () => {
+  it('is attributed to no container when it comes from the host', async () => {
     const { from, socket } = await nextCaller(async () => connect(port, '127.0.0.1').on('error', () => undefined));
     expect(from).toBeUndefined();
     socket.destroy();
   });
 });
 
-it('a connection from a network of its own is of the container that has it', async () => {
+it('a connection from a private network namespace is attributed to the container that owns it', async () => {
   const host = await FakeHost.open();
   const cluster = await startCluster({ agents: 0, master: { launcher: host.launcher } });
   try {

@@ -1,4 +1,4 @@
-/** Volumes and secrets of tasks with a real agent: what the task gets, and what everybody else can read of it. */
+/** Task volumes and secrets on a real agent: what the task sees, and what APIs and logs reveal. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -7,7 +7,7 @@ import { mesoctl } from '../e2e/cli-process.js';
 import { get, postJson } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 
-describe('volumes of tasks', () => {
+describe('task volumes', () => {
   let cluster: Cluster;
   let data: string;
   beforeAll(async () => {
@@ -20,7 +20,7 @@ describe('volumes of tasks', () => {
     rmSync(data, { recursive: true, force: true });
   });
 
-  it('are asked for on the command line', async () => {
+  it('can be requested with task launch --volume', async () => {
     const launch = (...args: readonly string[]) =>
       mesoctl(['task', 'launch', '--master', cluster.master.address, ...args, '--', 'cat data/file; touch data/new']);
     const { stderr, stdout } = await launch('--volume', `${data}:data:ro`);
@@ -28,7 +28,7 @@ describe('volumes of tasks', () => {
     expect((await launch('-v', 'orders:data')).stderr).toContain('--volume-driver');
   });
 
-  it('show files of the machine, and secrets that nobody else can read', async () => {
+  it('expose host files and secrets to the task, and keep the secrets out of APIs and logs', async () => {
     const framework = await Framework.subscribe(cluster);
     const secret = { type: 'VALUE', value: { data: Buffer.from('xyzzy').toString('base64') } };
     const environment = { variables: [{ name: 'TOKEN', type: 'SECRET', secret }] };

@@ -1,4 +1,4 @@
-/** Starts, asks and kills the agent of agent-process.ts. */
+/** Starts, controls and kills the test agent in agent-process.ts. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type {
@@ -15,7 +15,7 @@ export type Recovered = RecoveredContainer & { readonly containerId: string };
 interface AgentEvent {
   readonly event: 'ready' | 'starting' | 'launched' | 'failed' | 'recovered' | 'status' | 'terminated';
   readonly checkpoint?: ContainerCheckpoint;
-  /** Of one that was launched. */
+  /** Set in `launched` events. */
   readonly containerId?: string;
   readonly recovered?: readonly Recovered[];
   readonly termination?: ContainerTermination;
@@ -27,10 +27,10 @@ interface AgentEvent {
 export class AgentProcess {
   readonly events: AgentEvent[] = [];
   readonly #child: ChildProcess;
-  /** Settles with it. */
+  /** Resolves when the process exits. */
   readonly ended: Promise<void>;
 
-  /** `launcher`: what it is started by, with arguments. */
+  /** `launcher` is a command prefix that the process is started under. */
   constructor(settings: object, launcher: readonly string[] = []) {
     const [program, ...args] = [...launcher, process.execPath, AGENT_PROGRAM, JSON.stringify(settings)];
     this.#child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] });

@@ -1,4 +1,4 @@
-/** One container by the launcher alone: exactly what its plan says, with no isolator and no agent behind it. */
+/** Runs one container directly through the launcher, exactly as its plan says, without isolators or an agent. */
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +11,7 @@ const CLONE_NEWUSER = 0x1000_0000;
 const CLONE_NEWPID = 0x2000_0000;
 const ALL_IDS = '0 0 4294967295';
 
-/** What `launcher` needs of a log. */
+/** A minimal logger for the launcher that discards errors. */
 const SILENT = { error: () => undefined } as never;
 
 export const IN_USER_NAMESPACE: Partial<LaunchPlan> = {
@@ -23,12 +23,12 @@ export interface BareContainer {
   readonly recordDir: string;
   readonly initPid: number;
   readonly supervisorPid: number;
-  /** What it has printed until now. */
+  /** Returns the container's output so far. */
   output(name: 'stdout' | 'stderr'): string;
   readonly ended: Promise<void>;
 }
 
-/** In a directory of its own below `dir`. */
+/** Starts a container whose sandbox is a new subdirectory of `dir`. */
 export async function startBare(
   dir: string,
   argv: readonly string[],
