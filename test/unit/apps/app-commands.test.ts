@@ -14,7 +14,7 @@ import { reportOf, specOf, VERSION } from './fixtures.js';
 
 const NOW = Date.parse(VERSION) / 1000 + 60;
 
-describe('an app is named', () => {
+describe('app lookup by name', () => {
   const apps = ['/web', '/shop/web', '/shop/db', '/data/cache-db'].map((id) => ({ id }));
 
   test.each([
@@ -22,9 +22,9 @@ describe('an app is named', () => {
     ['/shop/web', '/shop/web'],
     ['shop/db', '/shop/db'],
     ['db', '/shop/db'],
-  ])('"%s" is %s', (name, id) => expect(findApp(apps, name).id).toBe(id));
+  ])('resolves "%s" to %s', (name, id) => expect(findApp(apps, name).id).toBe(id));
 
-  test('by an end that only one has', () => {
+  test('rejects an ambiguous suffix or an unknown name', () => {
     expect(() => findApp([...apps, { id: '/test/db' }], 'db')).toThrow('2 apps end in "db": shop/db, test/db');
     expect(() => findApp(apps, 'weeb')).toThrow('there is no app "weeb". Did you mean "web"?');
     expect(() => findApp(apps, '/db')).toThrow('there is no app "/db"');
@@ -36,11 +36,11 @@ test.each([
   [true, true, ['stdout', 'stderr']],
   [true, false, ['stdout']],
   [false, true, ['stderr']],
-])('with --stdout %s and --stderr %s logs are of %j', (stdout, stderr, names) =>
+])('with --stdout %s and --stderr %s, selects the logs %j', (stdout, stderr, names) =>
   expect(logNamesOf({ stdout, stderr })).toEqual(names),
 );
 
-describe('what a file changes', () => {
+describe('description of a definition change', () => {
   const change = (before: object, after: object) => describeChange(reportOf(before), specOf(after)).text;
 
   test.each<[object, object, string]>([
@@ -54,9 +54,9 @@ describe('what a file changes', () => {
       { portDefinitions: [{ name: 'http' }] },
       'nothing changes.',
     ],
-  ])('%j to %j', (before, after, text) => expect(change(before, after)).toBe(text));
+  ])('describes the change from %j to %j', (before, after, text) => expect(change(before, after)).toBe(text));
 
-  test('a new app is new', () => {
+  test('describes an app that does not exist yet as new', () => {
     expect(describeChange(undefined, specOf({ instances: 2 }))).toEqual({ text: 'new, 2 instances.', isAny: true });
   });
 });
@@ -65,7 +65,7 @@ describe('flags of app run', () => {
   const app = (input: object) =>
     buildAppDefinition('/web', { words: ['./serve'], env: [], role: '*', health: {}, ...input }, { HOME: '/root' });
 
-  test('are what the API takes', () => {
+  test('build a definition that the API accepts', () => {
     const json = app({
       ports: ['http', 'admin:9000'],
       instances: 2,
@@ -97,7 +97,7 @@ describe('flags of app run', () => {
     expect(readApp(json, { isPartial: false })).toMatchObject({ id: '/web', args: ['./serve'] });
   });
 
-  test('an image with a port of its own', () => {
+  test('put an image with a published port on the bridge network', () => {
     const json = app({ words: [], image: 'redis:7', publish: ['6379'] });
     expect(json).toMatchObject({
       networks: [{ mode: 'container/bridge' }],
@@ -138,33 +138,33 @@ const instance = {
   isReady: false,
 } as const;
 
-describe('what is shown', () => {
+describe('output of the app commands', () => {
   const bad = reportOf(
     { id: '/shop/web' },
     { state: 'degraded', ready: 0, lastFailure: failure, instances: [instance] },
   );
 
-  test('problems stand first', () => {
+  test('lists apps with problems first', () => {
     const rows = appRows([reportOf({ id: '/a' }), reportOf({ id: '/z' }, { state: 'waiting' }), bad]);
     expect(rows.map(({ report }) => report.id)).toEqual(['/shop/web', '/z', '/a']);
     const cells = APP_COLUMNS.map((column) => rows[0] && column.text(rows[0], plainRowContext(NOW)));
     expect(cells).toEqual(['shop/web', 'degraded', '0/1', '1', '128M', '-', '60s']);
   });
 
-  test('JSON is as its schemas say', () => {
+  test('matches the JSON schemas', () => {
     expect(schemaErrors('app-list', [appRecord(bad), appRecord(reportOf({}))])).toEqual([]);
     expect(schemaErrors('app-change', appRecord(bad))).toEqual([]);
     expect(schemaErrors('app-show', JSON.parse(JSON.stringify(appDetailRecord(bad))))).toEqual([]);
   });
 
-  test('one app tells what is wrong with it', () => {
+  test('shows the last failure and the unhealthy instances of a degraded app', () => {
     const text = describeApp(bad, NOW);
     expect(text).toMatch(/^shop\/web degraded, 0 of 1 ready\n/);
     expect(text).toContain('last failure  exit 3 on node-1, 60s ago');
     expect(text).toMatch(/7f3a0000 {2}not ready {2}bad {5}node-1 {2}31000 /);
   });
 
-  test('what people and agents wrote does not reach into the terminal', () => {
+  test('contains no control characters from text that users or agents supplied', () => {
     const by = { principal: 'ann', message: 'quick\u001b]0;title\u0007 fix' };
     const versions = [{ version: VERSION, by }, { version: VERSION }];
     const place = { ...instance.place, host: 'node\u001b[2J' };
@@ -174,7 +174,7 @@ describe('what is shown', () => {
     expect(describeChange(report, specOf({ cmd: 'true\u001b[2J', env })).text).not.toMatch(/\p{Cc}/u);
   });
 
-  test('why says what to do first', () => {
+  test('explains the state of an app and suggests a command', () => {
     expect(explainState(bad)).toMatchObject({
       summary: '0 of 1 instances of shop/web are ready; one on node-1 does not pass its checks: GET /health: 503.',
       commands: ['mesoctl app logs shop/web'],

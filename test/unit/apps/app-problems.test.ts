@@ -1,4 +1,4 @@
-/** What the commands say about an app that is not as it should be, and when they accept a deployment. */
+/** Tests how the commands report an app with problems, and when they consider a deployment successful. */
 import { describe, expect, test } from 'vitest';
 import { appRecord } from '../../../src/cli/app/app-rows.js';
 import { describeChange } from '../../../src/cli/app/describe-change.js';

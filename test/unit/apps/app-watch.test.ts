@@ -5,12 +5,12 @@ import type { ServicesStreamEvent } from '../../../src/services/client/services-
 import type { AppReport } from '../../../src/services/http/reports.js';
 import { reportOf } from './fixtures.js';
 
-/** Services whose stream says and ends when a test wants it. */
+/** Fake services API whose event stream the test feeds and closes. */
 class FakeServices implements WatchedServices {
   report: AppReport | undefined = reportOf({ instances: 3 }, { ready: 0 });
   looks = 0;
   streams = 0;
-  /** Of the next look. */
+  /** Error with which the next call of `app` rejects. */
   failure: MesoError | undefined;
   #queue: (ServicesStreamEvent | 'end')[] = [];
   #wake: () => void = () => undefined;
@@ -50,7 +50,7 @@ const status = (taskStatus: string, message = ''): ServicesStreamEvent => ({
 });
 const whenReady = ({ report }: AppObservation): true | undefined => (report?.ready === 3 ? true : undefined);
 
-test('looks again only when something of the app happened', async () => {
+test('fetches the app again only after an event about that app', async () => {
   const services = new FakeServices();
   const watch = await AppWatch.open(services, new AbortController().signal);
   const ready = watch.until('/web', whenReady);
@@ -62,7 +62,7 @@ test('looks again only when something of the app happened', async () => {
   watch.close();
 });
 
-test('a stream that broke is opened again, and what happened meanwhile is seen', async () => {
+test('reopens a closed event stream and picks up the changes that it missed', async () => {
   const services = new FakeServices();
   const watch = await AppWatch.open(services, new AbortController().signal);
   const ready = watch.until('/web', whenReady);
@@ -74,7 +74,7 @@ test('a stream that broke is opened again, and what happened meanwhile is seen',
   watch.close();
 });
 
-test('several wait for their apps at once', async () => {
+test('supports several concurrent waiters', async () => {
   const services = new FakeServices();
   const watch = await AppWatch.open(services, new AbortController().signal);
   const all = [1, 2, 3].map(() => watch.until('/web', whenReady));
@@ -84,7 +84,7 @@ test('several wait for their apps at once', async () => {
   watch.close();
 });
 
-test('counts starts that failed, and knows that one ran', async () => {
+test('counts failed starts and records that a task reached TASK_RUNNING', async () => {
   const services = new FakeServices();
   const watch = await AppWatch.open(services, new AbortController().signal);
   const failed = watch.until('/web', ({ starts }) => (starts.failed === 2 ? starts : undefined));
@@ -108,7 +108,7 @@ test('counts containers of a pod that fail together as one start', async () => {
   watch.close();
 });
 
-test('ends with its signal', async () => {
+test('rejects a pending wait when its signal is aborted', async () => {
   const leaving = new AbortController();
   const watch = await AppWatch.open(new FakeServices(), leaving.signal);
   const ready = watch.until('/web', whenReady);
@@ -116,7 +116,7 @@ test('ends with its signal', async () => {
   await expect(ready).rejects.toThrow('enough');
 });
 
-test('looks at thousands of apps some at a time', async () => {
+test('limits concurrent requests to 32 when waiting for 1,000 apps', async () => {
   const services = new FakeServices();
   services.report = reportOf({ instances: 3 });
   let [now, most] = [0, 0];

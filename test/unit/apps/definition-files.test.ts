@@ -8,7 +8,7 @@ import { readPod } from '../../../src/services/spec/read-pod.js';
 
 const sample = (name: string): string => readFileSync(new URL(`../../fixtures/apps/${name}`, import.meta.url), 'utf8');
 
-/** The words of what is wrong, a line each. */
+/** Returns the validation errors for `text`, one per line of the error message. */
 function faults(text: string): string[] {
   try {
     readDefinitions(text, 'web.yaml');
@@ -19,7 +19,7 @@ function faults(text: string): string[] {
   return [];
 }
 
-describe('files that describe apps and jobs', () => {
+describe('app and job definition files', () => {
   test.each(['\uFEFF---\n', '---\n\uFEFF', '\uFEFF# the second\r\n---\r\n'])(
     'may have a byte order mark before each document: %j',
     (between) => {
@@ -31,7 +31,7 @@ describe('files that describe apps and jobs', () => {
     },
   );
 
-  test('have short forms, and text stays text', () => {
+  test('expand short forms and keep number-like environment values as strings', () => {
     const [web, report] = readDefinitions(sample('web.yaml'), 'web.yaml');
     expect(web?.json).toEqual({
       id: '/shop/web',
@@ -75,7 +75,7 @@ describe('files that describe apps and jobs', () => {
     });
   });
 
-  test('may hold a group as Marathon has it, whose dependencies are those of its apps', () => {
+  test('may contain a Marathon group, whose apps inherit its dependencies', () => {
     const definitions = readDefinitions(sample('group.json'), 'group.json');
     expect(definitions.map(({ id, json }) => [id, json.dependencies])).toEqual([
       ['/shop/data/db', undefined],
@@ -83,7 +83,7 @@ describe('files that describe apps and jobs', () => {
     ]);
   });
 
-  test('as Windows and other hands save them are the same', () => {
+  test('tolerate CRLF, non-breaking spaces, empty documents and loosely typed values', () => {
     const text = sample('web.yaml');
     const clean = readDefinitions(text, 'web.yaml');
     expect(readDefinitions(text.replaceAll('\n', '\r\n'), 'web.yaml')).toEqual(clean);
@@ -93,7 +93,7 @@ describe('files that describe apps and jobs', () => {
     expect(app?.json).toMatchObject({ id: '/web', cpus: 0.5, env: { A: '' } });
   });
 
-  test('are expanded once, however often', () => {
+  test('yield the same spec when an expanded definition is read again', () => {
     const [web] = readDefinitions(sample('web.yaml'), 'web.yaml');
     const [again] = readDefinitions(JSON.stringify(web?.json), 'again.json');
     const spec = readApp(web?.json, { isPartial: false });
@@ -101,7 +101,7 @@ describe('files that describe apps and jobs', () => {
     expect(readApp(again?.json, { isPartial: false })).toEqual(spec);
   });
 
-  test('an image with ports has a network of its own', () => {
+  test('put an image with ports on the bridge network', () => {
     const [nginx] = readDefinitions('{id: web, image: nginx, ports: {http: 80}}', 'web.yaml');
     expect(nginx?.json).toMatchObject({
       networks: [{ mode: 'container/bridge' }],
@@ -109,7 +109,7 @@ describe('files that describe apps and jobs', () => {
     });
   });
 
-  test('an unknown key is told with its place and the nearest name', () => {
+  test('report an unknown key with its position and the closest known key', () => {
     expect(faults('id: web\ncmd: x\nmemory: 64\n')).toEqual([
       'web.yaml line 3, column 1: there is no "memory" here. Did you mean "mem"?',
     ]);
@@ -137,11 +137,11 @@ describe('files that describe apps and jobs', () => {
     ],
     ['hello', /line 1, column 1: here belongs an app/],
     ['a: *b', /line 1/],
-  ])('%j is told with its place', (text, words) => {
+  ])('report the position of the error in %j', (text, words) => {
     expect(faults(text)).toEqual([expect.stringMatching(words)]);
   });
 
-  test('a pod has short forms, too, and needs what its group needs', () => {
+  test('expand the short forms of a pod, which inherits the dependencies of its group', () => {
     const text = `
       id: shop
       dependencies: [/db]
@@ -164,7 +164,7 @@ describe('files that describe apps and jobs', () => {
     });
   });
 
-  test('all that is wrong is told at once', () => {
+  test('report all validation errors at once', () => {
     expect(faults('- {id: a, cmd: x, cpu: 1}\n- {id: b, cmd: x, mem: -1}\n')).toHaveLength(2);
   });
 });
@@ -174,7 +174,7 @@ describe('large files and aliases', () => {
     Array.from({ length: count }, (_, at) => line(at)).join('\n');
 
   // In quadratic time this takes many minutes.
-  test('reads 30,000 variables that YAML takes for numbers', () => {
+  test('reads 30,000 variables that YAML parses as numbers', () => {
     const [app] = readDefinitions(`id: a\ncmd: x\nenv:\n${lines(30_000, (at) => `  V${at}: 0${at}`)}`, 'web.yaml');
     expect(app?.json.env).toMatchObject({ V0: '00', V29999: '029999' });
   });

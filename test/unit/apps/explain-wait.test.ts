@@ -1,4 +1,4 @@
-/** Why an app waits, where the master only knows that its scheduler has declined an offer. */
+/** Tests the explanation of a waiting app when the master knows only that the scheduler declined an offer. */
 import { expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { explainAppPlacement, withSchedulerReasons } from '../../../src/cli/app/explain-wait.js';
@@ -15,20 +15,20 @@ function explain(reason: OfferRejectionCount['reason'], ...reasons: extension.Re
   return withSchedulerReasons(answer, { spec: appSpec('/web'), wait: { count: 1, since: 0, delayLeftMs: 0, offers } });
 }
 
-test('it is told by the rule that the offer broke', () => {
+test('explains a waiting app by the reason for which the scheduler declined offers', () => {
   expect(explain('UnfulfilledConstraint', FILTERED)).toMatchObject({
     summary: 'Of 3 offers 3 do not meet its constraints.',
     first_step: 'Add an agent that meets its constraints, or loosen them.',
   });
 });
 
-test('what the master knows of other agents is told, too', () => {
+test("appends the master's reasons for the other agents", () => {
   expect(explain('AgentMaintenance', IN_USE, FILTERED).summary).toBe(
     'Of 3 offers 3 are of agents that go into maintenance. Elsewhere: 2 agents have their cpus in use.',
   );
 });
 
-test('where no agent has room the master has the word', () => {
+test("keeps the master's summary if no agent has free capacity", () => {
   expect(explain('AgentMaintenance', IN_USE).summary).toBe('of the master');
 });
 

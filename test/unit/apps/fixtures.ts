@@ -11,7 +11,7 @@ export function specOf(json: object): AppSpec {
   return spec;
 }
 
-/** One that runs as it is wanted. */
+/** Builds the report of a running app whose instances are all ready. */
 export function reportOf(json: object, more: Partial<AppReport> = {}): AppReport {
   const spec = specOf(json);
   return {

@@ -1,4 +1,4 @@
-/** From flags, files and Marathon's JSON to the task that an agent gets for an image. */
+/** Tests how flags, files and Marathon JSON for an image translate into the task that an agent receives. */
 import { describe, expect, test } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { seededRandom } from '../../../src/base/random.js';
@@ -104,7 +104,7 @@ describe('a new definition', () => {
     ["Marathon's type DOCKER", () => app({ container: DOCKER, args })],
     ['job run', () => job({ run: buildJobRunSpec({ ...INPUT, words: args }, {}) })],
     ["Metronome's docker", () => job({ run: { docker: DOCKER.docker, args } })],
-  ])('of %s has Docker semantics with either containerizer, and its words replace CMD', (_, define) => {
+  ])('from %s has Docker semantics with either containerizer, and its arguments replace CMD', (_, define) => {
     for (const hasEngine of [false, true])
       expect(launch(define(), { hasEngine })).toMatchObject({
         hostUser: 'root',
@@ -205,7 +205,7 @@ describe('a definition with Mesos semantics', () => {
       expect(launch(spec)).toMatchObject(UNCHANGED);
   });
 
-  test('is switched by imageSemantics, which an option of docker run asks for', () => {
+  test('must be switched with imageSemantics before it accepts an option of docker run', () => {
     expect(() => set(stored, { workdir: '/srv' })).toThrow('set imageSemantics (--image-semantics) to docker');
     const switched = app(file('image: "db:1", imageSemantics: docker'), stored);
     expect(needsNewTasks(stored, switched)).toBe(true);

@@ -8,7 +8,7 @@ const taskOf = (uuid: string, incarnation = 1) => `${idOf(uuid)}._app.${incarnat
 const instance = (uuid: string, facts: object) => ({ id: idOf(uuid), taskId: taskOf(uuid), ...facts });
 const failure = (taskId: string) => ({ lastFailure: { taskId } }) as AppReport;
 
-it('a task is read once the masters have told of it, and not while it is on its way to them', () => {
+it('reads the logs of a task only after the master has reported its status', () => {
   const [place, task] = [{ host: 'a1' }, { state: 'TASK_STARTING' }];
   const instances = [instance('aa', {}), instance('bb', { place }), instance('cc', { place, task })];
   const report = { instances } as unknown as AppReport;
@@ -17,14 +17,14 @@ it('a task is read once the masters have told of it, and not while it is on its 
   expect(logTasksOf(report, 'b')).toEqual([]);
 });
 
-it('a task that failed between two looks is read, one that had failed before is not', () => {
+it('includes a task that failed between two polls, but not one that failed earlier', () => {
   const [before, now] = [failure(taskOf('aa', 1)), failure(taskOf('aa', 2))];
   expect(failedSince(before, before, undefined)).toEqual([]);
   expect(failedSince(before, now, undefined)).toEqual([{ taskId: taskOf('aa', 2), label: 'aa' }]);
   expect(failedSince(before, now, 'bb')).toEqual([]);
 });
 
-it('of a pod each container is read that has been told of, also one that has ended', () => {
+it('reads the logs of every reported container of a pod, including terminated ones', () => {
   const place = { host: 'a1', containers: ['init', 'web', 'late'] };
   const facts = { incarnation: 2, place, task: {}, containers: [{ name: 'web' }], ends: [{ name: 'init' }] };
   expect(logTasksOf({ instances: [instance('aa', facts)] } as unknown as AppReport, 'a')).toEqual([

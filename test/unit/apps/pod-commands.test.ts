@@ -1,4 +1,4 @@
-/** What the commands of apps make of a pod. */
+/** Tests how the app commands handle pods. */
 import { expect, test } from 'vitest';
 import { describeChange } from '../../../src/cli/app/describe-change.js';
 import { instanceTaskId, refuseUnknownContainer } from '../../../src/cli/app/pod-containers.js';
@@ -37,13 +37,13 @@ const instanceOf = (uuid: string, isHealthy: boolean): Instance & { readonly tas
 
 const report = reportOf({}, { spec: podOf(INIT, WEB), instances: [instanceOf('a', true), instanceOf('b', false)] });
 
-test('show tells how each container is', () => {
+test('app show lists the state of each container of a pod', () => {
   const text = describeApp(report, 0);
   expect(text).toMatch(/init +2 finished +0\.1 +16M +fill pages\n/);
   expect(text).toMatch(/web +1 running, 1 unhealthy +0\.5 +64M +nginx\n/);
 });
 
-test('a change names the containers, and not what follows from them', () => {
+test('a pod change names the changed containers and omits derived fields', () => {
   const larger = { ...WEB, resources: { cpus: 1, mem: 128 } };
   expect(describeChange(report, podOf({ ...INIT, name: 'log' }, larger)).text).toMatch(
     /^containers -init web \+log\. Restarts 1 instance/,
@@ -52,7 +52,7 @@ test('a change names the containers, and not what follows from them', () => {
   expect(describeChange(report, podOf(WEB, INIT)).isAny).toBe(true);
 });
 
-test('a container is the one that is named, or the first that has not ended', () => {
+test('selects the named container of a pod, or by default the first that has not terminated', () => {
   const instance = instanceOf('a', true);
   expect([instanceTaskId(instance, undefined), instanceTaskId(instance, 'init')]).toEqual([
     'web.instance-a.web.1',
@@ -62,7 +62,7 @@ test('a container is the one that is named, or the first that has not ended', ()
   expect(() => refuseUnknownContainer(reportOf({}), 'log')).toThrow('it is no pod');
 });
 
-test('import takes the pods of groups, and says what is against one', () => {
+test('app import plans the pods of a group and explains why an invalid pod is rejected', () => {
   const pod = { id: '/web', version: VERSION, containers: [INIT, WEB], secrets: {}, volumes: [] };
   const kept = {
     id: '/kept',

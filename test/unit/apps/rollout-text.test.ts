@@ -1,4 +1,4 @@
-/** The words for a change that is under way. */
+/** Tests the description of a rollout in progress. */
 import { expect, it } from 'vitest';
 import type { Rollout } from '../../../src/services/core/model.js';
 import { rolloutText } from '../../../src/views/fields/services/app.js';
@@ -7,6 +7,6 @@ it.each([
   [undefined, 'It starts for the first time'],
   ['v2', 'The number of its instances changes'],
   ['v1', 'A new version takes over'],
-])('from %s to v2', (from, text) => {
+])('describes a rollout from version %s to v2', (from, text) => {
   expect(rolloutText({ from, to: 'v2', state: 'rolling' } as Rollout)).toBe(text);
 });

@@ -1,4 +1,6 @@
-/** `why app` for an instance whose health check gets no answer while the master still takes its agent for connected. */
+/**
+ * Tests `why app` for an instance whose health check times out while the master still considers its agent connected.
+ */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';

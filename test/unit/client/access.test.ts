@@ -24,8 +24,8 @@ const agentAnswer: Handler = (_, response) =>
     .writeHead(200, { 'Content-Type': 'application/json' })
     .end(encodeJson(agent.Response, { type: 'GET_STATE', get_state: {} }));
 
-describe('access of the SDK', () => {
-  it('is shown to followers and to the leader, as it is at the moment', async () => {
+describe('SDK credentials', () => {
+  it('sends the current token to followers and to the leader', async () => {
     const leader = await fakeNode((_, response) => {
       response.writeHead(200, { 'Content-Type': 'application/json' });
       response.end(encodeJson(master.Response, { type: 'GET_AGENTS', get_agents: { agents: [] } }));
@@ -47,7 +47,7 @@ describe('access of the SDK', () => {
     expect(leader.seen.map(({ headers }) => headers.authorization)).toEqual(['Bearer mct_a.1', 'Bearer mct_b.2']);
   });
 
-  it('goes with a subscription and with each call of a scheduler', async () => {
+  it('authenticates the subscription and every call of a scheduler', async () => {
     const server = await fakeNode(({ call }, response) => {
       if (call.type !== 'SUBSCRIBE') return void response.writeHead(202).end();
       openStream(response);
@@ -77,7 +77,7 @@ describe('access of the SDK', () => {
     expect(new Set(shown)).toEqual(new Set([`Basic ${Buffer.from('fw:secret').toString('base64')}`]));
   });
 
-  it('fetches one ticket for an agent, and never shows it the token', async () => {
+  it('fetches one ticket for an agent and never sends the token to the agent', async () => {
     const node = await fakeNode(agentAnswer);
     const masterNode = await fakeNode(({ call }, response) => {
       const { agent_id: id } = call.get_ticket as { agent_id: string };
@@ -99,7 +99,7 @@ describe('access of the SDK', () => {
     expect(new Set(node.seen.map(({ headers }) => headers.authorization))).toEqual(new Set(['Bearer for-a-1']));
   });
 
-  it('shows agents of a cluster without tickets a principal, but no token', async () => {
+  it('sends agents a password but never a token if the cluster issues no tickets', async () => {
     const node = await fakeNode(agentAnswer);
     const masterNode = await fakeNode((_, response) => void response.writeHead(409).end('this cluster is open'));
     const seenWith = async (value: string) => {
@@ -115,7 +115,7 @@ describe('access of the SDK', () => {
     expect(await seenWith(bearer('mct_a.1'))).toBeUndefined();
   });
 
-  it('asks nothing where there is none', () => {
+  it('provides no agent credentials if the client has none', () => {
     const operator = new OperatorClient({ masters: '127.0.0.1:1' });
     open.unshift(operator);
     expect(operator.accessToAgent('a-1')).toBeUndefined();
@@ -138,7 +138,7 @@ describe('access of the SDK', () => {
     ],
     [400, 'This port speaks HTTPS\n', undefined, 'TLS_REQUIRED', 'speaks HTTPS'],
     [429, 'too many wrong passwords', undefined, 'OVERLOADED', 'too many wrong passwords'],
-  ])('tells of %i %s', async (status, text, challenge, code, message) => {
+  ])('maps the response %i %s to an error code', async (status, text, challenge, code, message) => {
     const headers = challenge === undefined ? {} : { 'WWW-Authenticate': challenge };
     const server = await fakeNode((_, response) => void response.writeHead(status, headers).end(text));
     const client = new OperatorClient({ masters: server.address });

@@ -6,7 +6,7 @@ const ACCEPTED = 'HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n';
 const CHUNKED = 'HTTP/1.1 400 Bad Request\r\nTransfer-Encoding: chunked\r\n\r\n';
 const withText = (text: string) => `HTTP/1.1 400 Bad Request\r\nContent-Length: ${text.length}\r\n\r\n${text}`;
 
-/** With texts that look like the usual answer. */
+/** Sample responses. Some have a body that looks like the common 202 response. */
 const ANSWERS: readonly (readonly [bytes: string, status: number, text: string])[] = [
   [ACCEPTED, 202, ''],
   [ACCEPTED.replace('202', '200'), 200, ''],
@@ -17,7 +17,7 @@ const ANSWERS: readonly (readonly [bytes: string, status: number, text: string])
   [`${CHUNKED}${ACCEPTED.length.toString(16)}\r\n${ACCEPTED}\r\n0\r\n\r\n`, 400, ACCEPTED],
 ];
 
-it('reads the same answers however their bytes are cut', () => {
+it('parses the same responses however the bytes are split into chunks', () => {
   const sizes = fc.array(fc.integer({ min: 1, max: 200 }), { minLength: 1 });
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...ANSWERS), { maxLength: 30, size: 'max' }), sizes, (sent, cuts) => {
@@ -34,6 +34,6 @@ it('reads the same answers however their bytes are cut', () => {
   );
 });
 
-it('says that bytes are no answer', () => {
+it('returns an error for bytes that are not an HTTP response', () => {
   expect(new HttpResponseReader(() => undefined).push(Buffer.from(`${ACCEPTED}hello\r\n\r\n`))).toBeInstanceOf(Error);
 });

@@ -1,4 +1,4 @@
-/** Calls that follow each other over one connection, against a server that answers byte by byte as told. */
+/** Tests pipelined calls on one connection, against a server whose response bytes the test controls. */
 import { createServer, type Server, type Socket } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
 import { CallPipeline, type PipelinedResponse } from '../../../src/client/call-pipeline.js';
@@ -6,7 +6,7 @@ import { until } from '../../harness/process.mjs';
 
 const ACCEPTED = 'HTTP/1.1 202 Accepted\r\nContent-Length: 0\r\n\r\n';
 
-/** Takes requests whose bodies are one word each, and answers when it is told to. */
+/** Server that records requests with one-word bodies and leaves the responses to the test. */
 class WordServer {
   readonly words: string[] = [];
   readonly sockets: Socket[] = [];
@@ -67,7 +67,7 @@ const outcomeOf = (call: Promise<PipelinedResponse>) =>
   call.then(statusOf, (error: { maybeSeen?: boolean }) => (error.maybeSeen === true ? 'maybe seen' : 'unseen'));
 
 describe('CallPipeline', () => {
-  it('sends calls without waiting for answers, and gives each its own', async () => {
+  it('sends calls without waiting and matches each response to its call', async () => {
     const server = new WordServer();
     const { send } = await pipeTo(server);
     const answers = Promise.all(['a', 'b', 'c'].map(send));
@@ -79,7 +79,7 @@ describe('CallPipeline', () => {
     expect(server.sockets).toHaveLength(1);
   });
 
-  it('writes the calls of one turn at once', async () => {
+  it('combines the calls of one event-loop tick into one write', async () => {
     const server = new WordServer();
     server.onWord = (socket) => socket.write(ACCEPTED);
     const { send } = await pipeTo(server);
@@ -91,7 +91,7 @@ describe('CallPipeline', () => {
     expect([server.words.slice(1), reads.length]).toEqual([words, 1]);
   });
 
-  it('sends again only what the server said that it will not look at', async () => {
+  it('resends only the calls that follow a response with Connection: close', async () => {
     const server = new WordServer();
     server.onWord = (socket) => {
       if (server.words.length === 3) socket.end(ACCEPTED.replace('\r\n\r\n', '\r\nConnection: close\r\n\r\n'));
@@ -102,7 +102,7 @@ describe('CallPipeline', () => {
     expect(server.words).toEqual(['a', 'b', 'c', 'b', 'c']);
   });
 
-  it('does not know of what had left when the connection is lost, and goes on with the next', async () => {
+  it('reports in-flight calls as possibly delivered when the connection drops, then reconnects', async () => {
     const server = new WordServer();
     server.onWord = (socket) => {
       if (server.words.length === 2) socket.destroy();
@@ -114,10 +114,10 @@ describe('CallPipeline', () => {
     expect(server.words).toEqual(['a', 'b', 'c']);
   });
 
-  it('counts the time of a call from when it left and the answer before it came', async () => {
+  it('starts the timeout of a call once it is sent and the previous response has arrived', async () => {
     const server = new WordServer();
     const { send } = await pipeTo(server, 2_000);
-    // Ten answers in a row take far longer together than one may take.
+    // Together, the ten responses take longer than the timeout of one call.
     server.onWord = (socket) => {
       if (server.words.length === 10) for (let i = 1; i <= 10; i++) setTimeout(() => socket.write(ACCEPTED), i * 300);
     };
@@ -126,7 +126,7 @@ describe('CallPipeline', () => {
     expect(await outcomeOf(send('and no answer'))).toBe('maybe seen');
   });
 
-  it('gives up what waits when the server takes calls and says nothing', async () => {
+  it('fails in-flight and queued calls when the server never responds', async () => {
     const server = new WordServer();
     const { send, state } = await pipeTo(server, 500);
     const outcomes = await Promise.all(Array.from({ length: 1_002 }, (_, i) => outcomeOf(send(String(i)))));
@@ -135,7 +135,7 @@ describe('CallPipeline', () => {
     expect(state.silences).toBe(1);
   });
 
-  it('answers what was made before it ends', async () => {
+  it('completes pending calls after end() and rejects new ones', async () => {
     const server = new WordServer();
     const { pipe, send, state } = await pipeTo(server);
     const answer = outcomeOf(send('a'));
@@ -148,7 +148,7 @@ describe('CallPipeline', () => {
     expect(state.isClosed).toBe(true);
   });
 
-  it('says that nobody listens', async () => {
+  it('reports a call as undelivered when the connection is refused', async () => {
     const server = new WordServer();
     const { send } = await pipeTo(server);
     server.close();

@@ -1,4 +1,4 @@
-// The streams of a program in a container, with an agent that the test plays itself.
+// Tests the I/O streams of a container process against a fake agent.
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it, vi } from 'vitest';
@@ -25,7 +25,7 @@ afterEach(() => {
   return new Promise((resolve) => server.close(resolve));
 });
 
-it('an agent that is silent for three heartbeats is lost', async () => {
+it('fails with CONNECTION_LOST when the agent misses three heartbeats', async () => {
   const io: agent.ProcessIO = { type: 'DATA', data: { type: 'STDOUT', data: Buffer.from('$ ') } };
   const address = await startAgent((response) =>
     response.writeHead(200).write(encodeRecord(encodeMessage('protobuf', agent.ProcessIO, io))),
@@ -42,7 +42,7 @@ it('an agent that is silent for three heartbeats is lost', async () => {
   await lost;
 });
 
-it('says that somebody else gives the input', async () => {
+it('reports that another client is attached to the input', async () => {
   const address = await startAgent((response) => response.writeHead(409).end());
   let input: SessionInput | undefined;
   const failure = await new Promise((resolve) => {

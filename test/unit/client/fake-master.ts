@@ -1,4 +1,4 @@
-/** An HTTP server that answers as told: a master or an agent for the clients under test. */
+/** Scripted HTTP server that acts as a master or an agent for the clients under test. */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import { decodeProtobuf } from '../../../src/wire/codec.js';
@@ -15,7 +15,10 @@ export interface Seen {
 
 export type Handler = (seen: Seen, response: ServerResponse) => void | Promise<void>;
 
-/** Takes JSON, and calls of the scheduler and extension APIs as protobuf; records every request; `close` cuts all connections. */
+/**
+ * Records every request. Accepts JSON, and protobuf for the scheduler and extension APIs. `close` destroys all
+ * connections.
+ */
 export class FakeMaster {
   readonly seen: Seen[] = [];
   readonly sockets = new Set<Socket>();
@@ -42,7 +45,7 @@ export class FakeMaster {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** Types of the calls that came, in order. */
+  /** Types of the received calls, in order. */
   get types(): unknown[] {
     return this.seen.map(({ call }) => call.type);
   }
@@ -70,7 +73,10 @@ export class FakeMaster {
   }
 }
 
-/** Protobuf is taken for a call of the extension API at its path, elsewhere for one of the scheduler API. */
+/**
+ * Decodes a request body. Protobuf is decoded as an extension call on that API's path, and as a scheduler call
+ * elsewhere.
+ */
 function callOf(body: Buffer, { headers, url }: IncomingMessage): Record<string, unknown> {
   if (headers['content-type'] === 'application/x-protobuf')
     return {
@@ -96,7 +102,7 @@ export function subscribedRecord(
   });
 }
 
-/** Head of the answer to SUBSCRIBE. */
+/** Writes the response headers for SUBSCRIBE. */
 export function openStream(response: ServerResponse, streamId = 'stream-1'): void {
   response.writeHead(200, { 'Content-Type': 'application/json', 'Mesos-Stream-Id': streamId });
   response.flushHeaders();

@@ -4,11 +4,11 @@ import { MesoError } from '../../../src/base/error.js';
 import { type FileSource, LogFollower } from '../../../src/client/log-follower.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
-/** A sandbox whose stdout is rotated as the supervisor does it. */
+/** Fake sandbox that rotates stdout in the same way as the supervisor. */
 class Sandbox implements FileSource {
   files: { bytes: Buffer; mtime: number }[] = [{ bytes: Buffer.alloc(0), mtime: 0 }];
   written = Buffer.alloc(0);
-  /** Called before each answer: what happens in between. */
+  /** Hook that runs before each response, to change the files between requests. */
   between: () => void = () => undefined;
   #time = 1;
   #isTruncated = false;
@@ -47,7 +47,7 @@ class Sandbox implements FileSource {
     const index = name === 'stdout' ? 0 : Number(name.slice('stdout.'.length));
     const file = this.files[index];
     if (file === undefined) return Promise.reject(new MesoError('NOT_FOUND', name));
-    // Small parts, so that a file takes several reads.
+    // Return small chunks, so that a file takes several reads.
     return Promise.resolve({ sizeBytes: file.bytes.length, data: file.bytes.subarray(offset, offset + 7) });
   }
 }
@@ -71,7 +71,7 @@ const actions = fc.array(
   },
 );
 
-/** Four bytes that never come again, as in real output with line numbers or times. */
+/** Returns a unique four-byte block, like real output with line numbers or timestamps. */
 function blockOf(number: number): Buffer {
   const bytes = Buffer.alloc(4);
   bytes.writeUInt32BE(number);
@@ -90,10 +90,10 @@ function play(sandbox: Sandbox, script: readonly (number | 'rotate')[]): void {
 }
 
 describe('LogFollower', () => {
-  it('gives every byte once and in order while files rotate under it', async () => {
+  it('delivers every byte once and in order while the files are rotated', async () => {
     await fc.assert(
       fc.asyncProperty(actions, async (script) => {
-        // Empty files of one size and time cannot be told apart; real ones are never rotated empty.
+        // Empty files with the same mtime are indistinguishable. The supervisor never rotates an empty file.
         const clean = script.filter(
           (action, i) => action !== 'rotate' || (script[i - 1] !== 'rotate' && script[i - 1] !== 0),
         );
@@ -111,7 +111,7 @@ describe('LogFollower', () => {
     );
   });
 
-  it('says so when old files went before they were read, and goes on with what is there', async () => {
+  it('reports a gap when rotated files are deleted unread, and continues with the remaining files', async () => {
     await fc.assert(
       fc.asyncProperty(actions, fc.integer({ min: 1, max: 3 }), async (script, keep) => {
         const sandbox = new Sandbox(keep);
@@ -128,7 +128,7 @@ describe('LogFollower', () => {
         skipped = (await readAll(follower, out)) || skipped;
         const kept = Buffer.concat(sandbox.files.map(({ bytes }) => bytes).reverse());
         const got = Buffer.concat(out);
-        // What is still there when all is over has been delivered, at the end.
+        // The output must end with the content of the remaining files.
         expect(got.subarray(Math.max(0, got.length - kept.length)).equals(kept)).toBe(true);
         expect(got.length).toBeLessThanOrEqual(sandbox.written.length);
         expect(skipped || got.equals(sandbox.written)).toBe(true);
@@ -137,7 +137,7 @@ describe('LogFollower', () => {
     );
   });
 
-  it('begins the given number of bytes before the end, whatever the files are', async () => {
+  it('starts lastBytes before the end, across rotated files', async () => {
     await fc.assert(
       fc.asyncProperty(actions, fc.nat(400), async (script, lastBytes) => {
         const sandbox = new Sandbox(1000);
@@ -156,7 +156,7 @@ describe('LogFollower', () => {
     );
   });
 
-  it('passes over all but the newest bytes when asked to, and says how many', async () => {
+  it('skips to the newest bytes on request and returns the number skipped', async () => {
     await fc.assert(
       fc.asyncProperty(actions, fc.nat(400), fc.nat(60), async (script, keep, stepsBefore) => {
         const sandbox = new Sandbox(1000);
@@ -175,12 +175,12 @@ describe('LogFollower', () => {
         expect(rest.equals(sandbox.written.subarray(got.length + passed))).toBe(true);
         if (passed > 0) expect(rest.length).toBe(keep);
       }),
-      // Two rotations within one step once made it read a file again that it had read.
+      // Regression example: two rotations within one step made the follower read a file twice.
       { numRuns: 1000, examples: [[[1, 0, 0, 'rotate', 0, 'rotate'], 0, 2]] },
     );
   });
 
-  it('knows its file again by its last bytes when everything older is gone', async () => {
+  it('recognizes its rotated file by the last bytes read when all older files are deleted', async () => {
     const sandbox = new Sandbox(1);
     const follower = new LogFollower(sandbox, 'stdout');
     sandbox.write(Buffer.from('one'));
@@ -195,7 +195,7 @@ describe('LogFollower', () => {
     expect(Buffer.concat(out).toString()).toBe('onetwo-a two-b three');
   });
 
-  it('starts over, saying so, in a file that was emptied in place', async () => {
+  it('restarts from the beginning of a truncated file and reports a gap', async () => {
     const sandbox = new Sandbox(1);
     const follower = new LogFollower(sandbox, 'stdout');
     sandbox.write(Buffer.from('before'));

@@ -28,7 +28,7 @@ function operatorOf(masters: string, timeoutMs?: number): OperatorClient {
 }
 
 describe('OperatorClient', () => {
-  it('calls and decodes, at the leader', async () => {
+  it('follows a redirect, decodes the response and remembers the leader', async () => {
     const leader = await fakeMaster((_, response) => {
       response.writeHead(200, { 'Content-Type': 'application/json' });
       response.end(encodeJson(master.Response, { type: 'GET_AGENTS', get_agents: { agents: [] } }));
@@ -43,7 +43,7 @@ describe('OperatorClient', () => {
     expect(leader.seen[0]?.path).toBe('/api/v1');
   });
 
-  it('asks why at the extension API', async () => {
+  it('sends WHY to the extension API', async () => {
     const server = await fakeMaster(
       (_, response) => void response.writeHead(200).end('{"type":"WHY","why":{"summary":"no agents"}}'),
     );
@@ -51,7 +51,7 @@ describe('OperatorClient', () => {
     expect(server.seen[0]).toMatchObject({ path: '/api/mesoctl/v1', call: { type: 'WHY', why: { role: 'dev' } } });
   });
 
-  it('does not repeat a call that changes something', async () => {
+  it('does not retry a mutating call after the connection drops', async () => {
     const server = await fakeMaster((_, response) => void response.destroy());
     const client = operatorOf(server.address);
     await expect(client.teardown({ value: 'fw' })).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
@@ -59,7 +59,7 @@ describe('OperatorClient', () => {
     await expect(client.getState()).rejects.toMatchObject({ code: 'NO_MASTER' });
   });
 
-  it('gives up on an answer that does not come, or does not end', async () => {
+  it('times out on a response that never starts or never finishes', async () => {
     const silent = await fakeMaster(() => undefined);
     await expect(operatorOf(silent.address, 50).getState()).rejects.toMatchObject({ code: 'NO_MASTER' });
     const endless = await fakeMaster((_, response) => {
@@ -75,12 +75,12 @@ describe('OperatorClient', () => {
     expect(code).toBe('CONNECTION_LOST');
   });
 
-  it('says so when the answer cannot be read', async () => {
+  it('fails with PROTOCOL when the response cannot be decoded', async () => {
     const server = await fakeMaster((_, response) => void response.writeHead(200).end('<html>'));
     await expect(operatorOf(server.address).getState()).rejects.toMatchObject({ code: 'PROTOCOL' });
   });
 
-  it('follows the event stream over a lost connection', async () => {
+  it('resubscribes to the event stream after the connection drops', async () => {
     const server = await fakeMaster((_, response) => {
       response.writeHead(200);
       response.write(
@@ -110,7 +110,7 @@ describe('the extension API through OperatorClient', () => {
       },
     });
 
-  it('watches, and finds the new leader when the old one falls silent', async () => {
+  it('resumes a watch at the new leader when the old one stops sending heartbeats', async () => {
     const next = await fakeMaster((_, response) => void response.writeHead(200).write(subscribedTo('next')));
     let leads = true;
     const old = await fakeMaster((seen, response) => {
@@ -131,7 +131,7 @@ describe('the extension API through OperatorClient', () => {
     expect((await events.next()).done).toBe(true);
   });
 
-  it('hands on at once what arrived at once, also what came before an event that cannot be read', async () => {
+  it('yields events that arrive together as one batch, even if a malformed event follows', async () => {
     const heartbeat = extensionRecord({ type: 'HEARTBEAT', time: 2 });
     const server = await fakeMaster((_, response) => {
       const records = [subscribedTo('m'), heartbeat, encodeRecord('{"type":')].map((record) => Buffer.from(record));
@@ -145,7 +145,7 @@ describe('the extension API through OperatorClient', () => {
     expect((await batches.next()).done).toBe(true);
   });
 
-  it('ends after the snapshot where nothing more was asked for', async () => {
+  it('finishes a snapshot_only watch after the snapshot', async () => {
     const server = await fakeMaster((_, response) => {
       response.writeHead(200);
       response.write(subscribedTo('m'));
@@ -159,7 +159,7 @@ describe('the extension API through OperatorClient', () => {
     expect(server.seen).toHaveLength(1);
   });
 
-  it('gives up where there is no master, unless it is to wait for one', async () => {
+  it('fails with NO_MASTER when no master is reachable, unless waitForMaster is set', async () => {
     const gone = await FakeMaster.start(() => undefined);
     const { address } = gone;
     await gone.close();
@@ -171,7 +171,7 @@ describe('the extension API through OperatorClient', () => {
     expect((await waiting.next()).done).toBe(true);
   });
 
-  it('survives an event of a newer master', async () => {
+  it('yields an unknown event type from a newer master as UNKNOWN', async () => {
     const server = await fakeMaster((_, response) => {
       response.writeHead(200);
       response.write(subscribedTo('m'));
@@ -184,7 +184,7 @@ describe('the extension API through OperatorClient', () => {
     abort.abort();
   });
 
-  it('kills once, and says why not', async () => {
+  it('does not retry killTask, and reports the reason for a rejection', async () => {
     const lost = await fakeMaster((_, response) => void response.destroy());
     const request = { task_id: { value: 't' } };
     await expect(operatorOf(lost.address).killTask(request)).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
@@ -199,7 +199,7 @@ describe('the extension API through OperatorClient', () => {
     }
   });
 
-  it('finds', async () => {
+  it('sends FIND and returns its result', async () => {
     const server = await fakeMaster(
       (_, response) => void response.writeHead(200).end('{"type":"FIND","find":{"total":3}}'),
     );

@@ -1,10 +1,10 @@
-/** What is said of a 403 that gives no reason. */
+/** Tests the error for a 403 response that gives no reason. */
 import { expect, it } from 'vitest';
 import { errorOfBufferedResponse } from '../../../src/client/response-error.js';
 
 const answer = (text: string) => ({ status: 403, address: { host: 'm1', port: 5050 }, text });
 
-it('a refusal without a reason leads to who one is there', () => {
+it('suggests whoami only for a 403 that gives no reason', () => {
   expect(errorOfBufferedResponse(answer('403 Forbidden.'), 'KILL_TASK')).toMatchObject({
     code: 'NOT_ALLOWED',
     suggestions: ['mesoctl whoami'],

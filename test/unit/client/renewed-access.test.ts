@@ -1,4 +1,4 @@
-/** Tickets that a master refuses before their time, as after a clock step or the rotation of the CA. */
+/** Tests tickets that a master rejects before they expire, for example after a clock step or a CA rotation. */
 import { expect, onTestFinished, test } from 'vitest';
 import { OperatorClient } from '../../../src/client/operator-client.js';
 import { AutoRenewingAccess } from '../../../src/client/renewed-access.js';

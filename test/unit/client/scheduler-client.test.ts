@@ -26,7 +26,7 @@ function clientOf(masters: string, options: Partial<SchedulerClientOptions> = {}
   return client;
 }
 
-/** Subscribes and answers calls with 202. */
+/** Returns a handler that accepts subscriptions and all other calls. */
 function accepting(onSubscribe: (response: ServerResponse) => void): Handler {
   return ({ call }, response) => {
     if (call.type !== 'SUBSCRIBE') {
@@ -51,7 +51,7 @@ async function codeOf(promise: Promise<unknown>): Promise<string> {
   );
 }
 
-describe('subscribing', () => {
+describe('SchedulerClient subscription', () => {
   it('delivers typed events however the bytes are split', async () => {
     const bytes = Buffer.concat([
       subscribedRecord(),
@@ -108,7 +108,7 @@ describe('subscribing', () => {
     expect(follower.types).toEqual(['SUBSCRIBE']);
   });
 
-  it('passes over the dead and waits through 503', async () => {
+  it('skips an unreachable master and retries on 503', async () => {
     const dead = await FakeMaster.start(() => undefined);
     const deadAddress = dead.address;
     await dead.close();
@@ -138,7 +138,7 @@ describe('subscribing', () => {
     expect(error).toMatchObject({ code: 'NO_MASTER', details: { tried: [{ address, reason: 'refused' }] } });
   });
 
-  it('gives up on masters without a leader at the deadline, and on masters that point at each other', async () => {
+  it('fails with NO_LEADER at the deadline when masters redirect to each other', async () => {
     const a = await fakeMaster((_, response) => void response.writeHead(307, { Location: `//${b.address}/` }).end());
     const b = await fakeMaster((_, response) => void response.writeHead(307, { Location: `//${a.address}/` }).end());
     const client = clientOf(a.address, { leaderTimeoutMs: 300 });
@@ -160,7 +160,7 @@ describe('subscribing', () => {
     expect((error as Error).message).toContain('because');
   });
 
-  it('throws what an ERROR event says and does not come back', async () => {
+  it('throws the message of an ERROR event and does not resubscribe', async () => {
     const master = await fakeMaster(
       accepting((response) => {
         response.write(subscribedRecord());
@@ -183,7 +183,7 @@ describe('subscribing', () => {
   });
 });
 
-describe('losing the connection', () => {
+describe('SchedulerClient after a connection loss', () => {
   it('reconnects with the framework id and the suppressed roles, and a new stream id', async () => {
     let subscriptions = 0;
     const master = await fakeMaster(({ call }, response) => {
@@ -210,7 +210,7 @@ describe('losing the connection', () => {
     expect(master.seen.at(-1)?.headers['mesos-stream-id']).toBe('stream-2');
   });
 
-  it('takes five missed heartbeats for a loss', async () => {
+  it('reconnects after five missed heartbeats', async () => {
     const master = await fakeMaster(
       accepting((response) => response.write(subscribedRecord({ heartbeatSeconds: 0.02 }))),
     );
@@ -221,7 +221,7 @@ describe('losing the connection', () => {
     expect(await next(events)).toMatchObject({ type: 'SUBSCRIBED' });
   });
 
-  it('leaves a master that takes calls and does not answer, and asks the others first', {
+  it('disconnects from a master that does not answer calls, and tries the other masters first', {
     timeout: 40_000,
   }, async () => {
     const hanging = await fakeMaster(({ call }, response) => {
@@ -239,12 +239,13 @@ describe('losing the connection', () => {
     expect([hanging.types, other.types]).toEqual([['SUBSCRIBE', 'REVIVE'], ['SUBSCRIBE']]);
   });
 
-  it('leaves a silent master as soon as another one says that it leads, and not before', async () => {
+  it('leaves an unresponsive master only once another master claims leadership', async () => {
     const silent = await fakeMaster(({ call }, response) => {
       if (call.type === 'SUBSCRIBE') openStream(response);
       if (call.type === 'SUBSCRIBE') response.write(subscribedRecord({ masterId: 'old' }));
     });
-    // The silent one by another name, a master that follows a third, and one that leads.
+    // Successive /leader responses: the unresponsive master under another address, a follower of a third master, and a
+    // new leader.
     const words = [
       ['old', true],
       ['third', false],
@@ -265,14 +266,15 @@ describe('losing the connection', () => {
     expect(await next(events)).toMatchObject({ subscribed: { master_info: { id: 'new' } } });
   });
 
-  it('stays with a slow leader that a master follows, although a deposed one still says that it leads', async () => {
+  it('stays with a slow leader that has a follower, even if a deposed master claims leadership', async () => {
     let answer: ServerResponse | undefined;
     const slow = await fakeMaster(({ call }, response) => {
       if (call.type === 'SUBSCRIBE') openStream(response);
       if (call.type === 'SUBSCRIBE') response.write(subscribedRecord({ masterId: 'slow' }));
       else answer = response;
     });
-    // Both answer together, the follower first: no deadline lets the other be heard alone.
+    // Both respond together, the follower first, so no timeout can leave the client with only the deposed master's
+    // response.
     const asked = new Map<string, () => void>();
     const saying = (id: string, self: boolean) =>
       fakeMaster((_, response) => {
@@ -297,7 +299,7 @@ describe('losing the connection', () => {
     expect([event, slow.types]).toEqual([undefined, ['SUBSCRIBE', 'REVIVE']]);
   });
 
-  it('does not take a slow consumer for a silent master', async () => {
+  it('does not mistake a slow consumer for missed heartbeats', async () => {
     let response: ServerResponse | undefined;
     const master = await fakeMaster(
       accepting((stream) => {
@@ -308,12 +310,12 @@ describe('losing the connection', () => {
     const events = clientOf(master.address).events();
     await next(events);
     response?.write(schedulerRecord({ type: 'HEARTBEAT' }));
-    // Longer than five heartbeats: the time is the consumer's.
+    // The consumer pauses for more than five heartbeat intervals.
     await new Promise((resolve) => setTimeout(resolve, 200));
     expect(await next(events)).toEqual({ type: 'HEARTBEAT' });
   });
 
-  it('subscribes again after bytes that are no event stream', async () => {
+  it('resubscribes after malformed bytes in the event stream', async () => {
     let stream: ServerResponse | undefined;
     const master = await fakeMaster(
       accepting((response) => {
@@ -328,7 +330,7 @@ describe('losing the connection', () => {
     expect(await next(events)).toMatchObject({ type: 'SUBSCRIBED' });
   });
 
-  it('waits longer after each failure, up to the limit', async () => {
+  it('backs off exponentially up to the limit', async () => {
     let subscriptions = 0;
     const master = await fakeMaster(({ call }, response) => {
       subscriptions += 1;
@@ -352,21 +354,24 @@ describe('losing the connection', () => {
   });
 });
 
-describe('ending', () => {
-  it.each(['close', 'signal', 'teardown'] as const)('by %s ends the events and the connections', async (how) => {
-    const master = await fakeMaster(accepting((response) => response.write(subscribedRecord())));
-    const abort = new AbortController();
-    const client = clientOf(master.address, { signal: abort.signal });
-    const events = client.events();
-    await next(events);
-    const rest = events.next();
-    if (how === 'close') client.close();
-    else if (how === 'signal') abort.abort();
-    else await client.teardown();
-    expect(await rest).toEqual({ done: true, value: undefined });
-    expect(master.types.includes('TEARDOWN')).toBe(how === 'teardown');
-    await expect.poll(() => master.sockets.size).toBe(0);
-  });
+describe('SchedulerClient shutdown', () => {
+  it.each(['close', 'signal', 'teardown'] as const)(
+    'by %s finishes the event iterator and closes the connections',
+    async (how) => {
+      const master = await fakeMaster(accepting((response) => response.write(subscribedRecord())));
+      const abort = new AbortController();
+      const client = clientOf(master.address, { signal: abort.signal });
+      const events = client.events();
+      await next(events);
+      const rest = events.next();
+      if (how === 'close') client.close();
+      else if (how === 'signal') abort.abort();
+      else await client.teardown();
+      expect(await rest).toEqual({ done: true, value: undefined });
+      expect(master.types.includes('TEARDOWN')).toBe(how === 'teardown');
+      await expect.poll(() => master.sockets.size).toBe(0);
+    },
+  );
 
   it('by leaving the loop closes the stream', async () => {
     const master = await fakeMaster(accepting((response) => response.write(subscribedRecord())));
@@ -377,7 +382,7 @@ describe('ending', () => {
   });
 });
 
-describe('calls', () => {
+describe('SchedulerClient calls', () => {
   async function subscribed(handler?: Handler) {
     const standard = accepting((response) => response.write(subscribedRecord()));
     const master = await fakeMaster((seen, response) =>
@@ -389,7 +394,7 @@ describe('calls', () => {
     return { master, client };
   }
 
-  it('carry framework id and stream id and look as the API wants them', async () => {
+  it('carry the framework id and stream id in the format of the scheduler API', async () => {
     const { master, client } = await subscribed();
     const status = { task_id: { value: 't' }, agent_id: { value: 'S1' }, state: 'TASK_RUNNING' as const };
     await client.acknowledge(status);
@@ -433,14 +438,14 @@ describe('calls', () => {
     );
   });
 
-  it('that are refused tell why', async () => {
+  it("fail with the master's reason when they are rejected", async () => {
     const { client } = await subscribed((_, response) => void response.writeHead(400).end('Framework cannot be found'));
     const error = await client.revive().catch((thrown: unknown) => thrown);
     expect(error).toMatchObject({ code: 'BAD_INPUT' });
     expect((error as Error).message).toContain('Framework cannot be found');
   });
 
-  it('that may have arrived and cannot be repeated have an unknown outcome', async () => {
+  it('fail with OUTCOME_UNKNOWN if they may have arrived and are not idempotent', async () => {
     const { client } = await subscribed((_, response) => void response.destroy());
     expect(await codeOf(client.launch([{ value: 'O1' }], []))).toBe('OUTCOME_UNKNOWN');
     expect(await codeOf(client.kill({ value: 't' }))).toBe('CONNECTION_LOST');

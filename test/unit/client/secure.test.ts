@@ -1,4 +1,4 @@
-/** The SDK with clusters that show certificates: who is believed, and what is said to whom. */
+/** Tests the SDK over TLS: which certificates it trusts and which peers receive its credentials. */
 import type { Server } from 'node:http';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
@@ -58,7 +58,7 @@ function accessTo(authority: CertificateAuthority) {
   return { authorities: [authority.certificate], authorization: () => bearer('mct_a.1') };
 }
 
-it('speaks to masters of the cluster, by kept connections and its own, and to agents', async () => {
+it("operator, agent and scheduler clients connect over TLS to nodes of the cluster's CA", async () => {
   const authority = newAuthority();
   const master = await startNode(authority, 'master');
   const operator = new OperatorClient({ masters: master.address, format: 'json', access: accessTo(authority) });
@@ -88,7 +88,7 @@ it('speaks to masters of the cluster, by kept connections and its own, and to ag
   expect(master.shown).toHaveLength(4);
 });
 
-it('says nothing to a master of another authority, nor to an agent that poses as one', async () => {
+it('sends no request to a master of another CA or to an agent that poses as a master', async () => {
   const [ours, theirs] = [newAuthority(), newAuthority()];
   for (const node of [await startNode(theirs, 'master'), await startNode(ours, 'agent')]) {
     const client = new OperatorClient({ masters: node.address, access: accessTo(ours) });
@@ -97,13 +97,13 @@ it('says nothing to a master of another authority, nor to an agent that poses as
       code: 'TLS_UNKNOWN_CA',
       suggestions: [`mesoctl login ${node.address}`],
     });
-    // What cannot be repeated was not begun either.
+    // The non-idempotent call was never sent, so its error is not OUTCOME_UNKNOWN.
     await expect(client.teardown({ value: 'f' })).rejects.toMatchObject({ code: 'TLS_UNKNOWN_CA' });
     expect(node.shown).toEqual([]);
   }
 });
 
-it('sends nobody to log in whose clock is wrong', async () => {
+it('suggests checking the clocks instead of logging in when a certificate has expired', async () => {
   const authority = newAuthority();
   const master = await startNode(authority, 'master', { days: -0.01 });
   const client = new OperatorClient({ masters: master.address, access: accessTo(authority) });
@@ -114,7 +114,7 @@ it('sends nobody to log in whose clock is wrong', async () => {
   });
 });
 
-it('believes whom its access names when it connects: an authority may have followed another', async () => {
+it('reads the trusted CAs at each connection, so that a CA rotation takes effect', async () => {
   const [old, next] = [newAuthority(), newAuthority()];
   const master = await startNode(next, 'master');
   let { authorities } = accessTo(old);
@@ -130,7 +130,7 @@ it('believes whom its access names when it connects: an authority may have follo
   await client.getAgents();
 });
 
-it('says that a port speaks HTTPS, or no TLS', async () => {
+it('fails with TLS_REQUIRED when a plaintext client calls an HTTPS port', async () => {
   const authority = newAuthority();
   const master = await startNode(authority, 'master');
   const plain = new OperatorClient({ masters: master.address });
@@ -138,7 +138,7 @@ it('says that a port speaks HTTPS, or no TLS', async () => {
   await expect(plain.getAgents()).rejects.toMatchObject({ code: 'TLS_REQUIRED' });
 });
 
-it('says that a master speaks no TLS, and nothing to it', async () => {
+it('reports a master without TLS and sends it no request', async () => {
   const shown: unknown[] = [];
   const server = createHttpServer({}, ({ headers }, response) => {
     shown.push(headers.authorization);
@@ -153,7 +153,7 @@ it('says that a master speaks no TLS, and nothing to it', async () => {
   expect(shown).toEqual([]);
 });
 
-it('a scheduler gets to a master whose handshakes take longer than unreachable ones are waited for', async () => {
+it('a scheduler subscribes even if the TLS handshake takes longer than unreachableTimeoutMs', async () => {
   const authority = newAuthority();
   const master = await startNode(authority, 'master');
   const busy = createServer((socket) => {

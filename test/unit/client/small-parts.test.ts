@@ -9,7 +9,7 @@ import { formatAddress, parseAddress, parseAddresses, parseLocation } from '../.
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
 
-describe('addresses', () => {
+describe('address parsing', () => {
   it.each([
     ['m1', { host: 'm1', port: 5050 }],
     ['m1:80', { host: 'm1', port: 80 }],
@@ -18,7 +18,7 @@ describe('addresses', () => {
     ['[fe80::1%eth0]:1', { host: 'fe80::1%eth0', port: 1 }],
     ['http://m1:5050/', { host: 'm1', port: 5050 }],
     ['https://m1:5050', { host: 'm1', port: 5050 }],
-  ])('%s', (text, address) => {
+  ])('parses "%s" and round-trips it', (text, address) => {
     expect(parseAddress(text)).toEqual(address);
     expect(parseAddress(formatAddress(address))).toEqual(address);
   });
@@ -30,7 +30,7 @@ describe('addresses', () => {
     },
   );
 
-  it('come in lists, each once', () => {
+  it('deduplicates a list, and rejects an empty or oversized one', () => {
     expect(parseAddresses('a, b:1,a:5050,')).toEqual([
       { host: 'a', port: 5050 },
       { host: 'b', port: 1 },
@@ -39,7 +39,7 @@ describe('addresses', () => {
     expect(isRejection(parseAddresses(Array.from({ length: 65 }, (_, i) => `h${i}`).join()))).toBe(true);
   });
 
-  it('come in Location headers', () => {
+  it('extracts the address from a Location header', () => {
     expect(parseLocation('//10.0.0.2:5050/api/v1/scheduler')).toEqual({ host: '10.0.0.2', port: 5050 });
     expect(parseLocation('http://m2/master')).toEqual({ host: 'm2', port: 5050 });
     expect(parseLocation('//[::1]:5/x?y')).toEqual({ host: '::1', port: 5 });
@@ -49,7 +49,7 @@ describe('addresses', () => {
 });
 
 describe('back-off', () => {
-  it('doubles, is jittered, is bounded, and starts over', () => {
+  it('doubles with jitter up to the limit, and can be reset', () => {
     const backOff = new BackOff({ firstMs: 100, maxMs: 1000 }, seededRandom(1));
     const waits = Array.from({ length: 50 }, () => backOff.nextMs());
     waits.forEach((wait, i) => {
@@ -62,7 +62,7 @@ describe('back-off', () => {
     expect(backOff.nextMs()).toBeLessThanOrEqual(100);
   });
 
-  it('pauses end at once with their signal', async () => {
+  it('interrupts a pause when its signal is aborted', async () => {
     const abort = new AbortController();
     const waiting = pause(60_000, abort.signal);
     abort.abort();
@@ -81,7 +81,7 @@ describe('takePorts', () => {
   const reserved = { reservations: [{ type: 'DYNAMIC' as const, role: 'dev' }] };
   const offered = [ports(31000, 31001), ports(80, 80, reserved)];
 
-  it('takes those that are named, and any for the others, reserved ones first', () => {
+  it('takes the requested ports and picks the unspecified ones, reserved ports first', () => {
     expect(takePorts(offered, [undefined, 31000, undefined])).toEqual({
       ports: [80, 31000, 31001],
       resources: [ports(80, 80, reserved), ports(31000, 31000), ports(31001, 31001)],
@@ -90,13 +90,13 @@ describe('takePorts', () => {
     expect(takePorts([], [])).toEqual({ ports: [], resources: [] });
   });
 
-  it('takes any of those that are free, not always the same', () => {
+  it('picks free ports at random', () => {
     const last = { next: () => 0.999 };
     expect(takePorts(offered, [undefined, undefined, 31001], last)?.ports).toEqual([80, 31000, 31001]);
     expect(takePorts([ports(1, 2), ports(5, 9)], [undefined], last)?.ports).toEqual([2]);
   });
 
-  it('takes nothing when one is missing', () => {
+  it('returns undefined when a port is unavailable', () => {
     expect(takePorts(offered, [8080])).toBeUndefined();
     expect(takePorts(offered, [undefined, undefined, undefined, undefined])).toBeUndefined();
     expect(takePorts([ports(1, 9, { revocable: {} })], [undefined])).toBeUndefined();
@@ -112,7 +112,7 @@ describe('takeScalars', () => {
   });
   const reserved = { reservations: [{ type: 'DYNAMIC' as const, role: 'dev' }] };
 
-  it('takes reserved resources first and keeps their form', () => {
+  it('takes reserved resources first and preserves their metadata', () => {
     const offered = [
       scalar('cpus', 2, { allocation_info: { role: 'dev' } }),
       scalar('cpus', 1, reserved),
@@ -126,20 +126,20 @@ describe('takeScalars', () => {
     expect(availableScalar(offered, 'cpus')).toBe(3);
   });
 
-  it('takes nothing when one amount is missing', () => {
+  it('returns undefined when any resource is insufficient', () => {
     expect(takeScalars([scalar('cpus', 4), scalar('mem', 10)], { cpus: 1, mem: 11 })).toBeUndefined();
     expect(takeScalars([], { cpus: 0.1 })).toBeUndefined();
     expect(takeScalars([], {})).toEqual([]);
   });
 
-  it('takes revocable resources when it is asked to, and no others', () => {
+  it('takes revocable resources only with onLoan, and then no others', () => {
     const offered = [scalar('cpus', 1), scalar('cpus', 4, { revocable: {} })];
     expect(takeScalars(offered, { cpus: 2 })).toBeUndefined();
     expect(takeScalars(offered, { cpus: 2 }, { onLoan: true })).toEqual([scalar('cpus', 2, { revocable: {} })]);
     expect(takeScalars(offered, { cpus: 5 }, { onLoan: true })).toBeUndefined();
   });
 
-  it('leaves volumes, revocable and shared resources alone', () => {
+  it('ignores volumes, revocable and shared resources', () => {
     const offered = [
       scalar('disk', 100, { disk: { persistence: { id: 'v' } } }),
       scalar('disk', 100, { revocable: {} }),
@@ -149,18 +149,18 @@ describe('takeScalars', () => {
     expect(availableScalar(offered, 'disk')).toBe(0);
   });
 
-  it('counts in thousandths', () => {
+  it('rounds amounts to thousandths', () => {
     expect(takeScalars([scalar('cpus', 0.3)], { cpus: 0.1 + 0.2 })).toEqual([scalar('cpus', 0.3)]);
   });
 });
 
 describe('findProcessEnd', () => {
-  it('reads it also where more is said', () => {
+  it('parses a message with trailing details', () => {
     const message = "Command terminated with signal Terminated: task 'a' of its group has failed";
     expect(findProcessEnd({ message })).toEqual({ kind: 'signaled', signal: 15 });
   });
 
-  it('reads what our own agent writes, for every wait status', () => {
+  it("parses the agent's message for every wait status", () => {
     for (let code = 0; code < 256; code++)
       expect(findProcessEnd({ message: `Command ${describeWaitStatus(code << 8)}` })).toEqual({
         kind: 'exited',
@@ -174,13 +174,13 @@ describe('findProcessEnd', () => {
         });
   });
 
-  it('does not guess', () => {
+  it('returns undefined for an unrecognized message', () => {
     expect(findProcessEnd({ message: undefined })).toBeUndefined();
     expect(findProcessEnd({ message: 'Failed to launch container: no such file' })).toBeUndefined();
     expect(findProcessEnd({ message: 'Command terminated with signal Nonsense' })).toBeUndefined();
   });
 
-  it('knows which states are final', () => {
+  it('distinguishes terminal task states with isTerminal', () => {
     expect(isTerminal('TASK_FINISHED')).toBe(true);
     expect(isTerminal('TASK_KILLING')).toBe(false);
     expect(isTerminal('TASK_UNREACHABLE')).toBe(false);

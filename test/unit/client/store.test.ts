@@ -1,4 +1,4 @@
-// The SDK of the store: what is asked again, what is not, and how long a lease is believed to be ours.
+// Tests the store SDK: which calls it retries, and how long it considers a lease held.
 import type { ServerResponse } from 'node:http';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
@@ -12,7 +12,7 @@ import { FakeMaster } from './fake-master.js';
 const answer = (response: ServerResponse, message: api.Response) =>
   void response.writeHead(200, { 'Content-Type': 'application/x-protobuf' }).end(encodeProtobuf(api.Response, message));
 
-describe('calls', () => {
+describe('Store client', () => {
   const open: { close(): unknown }[] = [];
   afterEach(async () => {
     for (const each of open.splice(0)) await each.close();
@@ -26,7 +26,7 @@ describe('calls', () => {
     return { master, store };
   }
 
-  test('a write that came too fast is made a second later', async () => {
+  test('retries a rate-limited write', async () => {
     const { master, store } = await storeOf(
       (response) => void response.writeHead(429, { 'Retry-After': '1' }).end('too fast'),
       (response) => answer(response, { type: 'STORE_WRITE', store_written: { revision: 5 } }),
@@ -36,13 +36,13 @@ describe('calls', () => {
     expect(master.seen.map(({ call }) => call.store_write)).toEqual([sent, sent]);
   });
 
-  test('one that may have happened is not', async () => {
+  test('does not retry a write whose outcome is unknown', async () => {
     const { master, store } = await storeOf((response) => void response.writeHead(504).end('nobody knows'));
     await expect(store.write([{ key: 'k', value: undefined }])).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
     expect(master.seen).toHaveLength(1);
   });
 
-  test('a long list comes in several answers', async () => {
+  test('fetches a long list page by page', async () => {
     const page = (key: string, more: boolean) => (response: ServerResponse) =>
       answer(response, {
         type: 'STORE_READ',
@@ -60,7 +60,7 @@ describe('a lease', () => {
   beforeEach(() => void vi.useFakeTimers());
   afterEach(() => void vi.useRealTimers());
 
-  /** Whoever answers, and after how long. */
+  /** Starts acquiring a lease. `answers` controls the master's responses and their delays. */
   function take(answers: (call: api.Call) => Promise<api.Response>) {
     const client = { callExtension: answers };
     const waiting: string[] = [];
@@ -77,7 +77,7 @@ describe('a lease', () => {
   const later = <T>(ms: number, value: T) => new Promise<T>((resolve) => setTimeout(() => resolve(value), ms));
   const refused = () => Promise.reject(new MesoError('REFUSED', 'somebody else has it'));
 
-  test('is ours for four fifths of its time, counted from when we asked', async () => {
+  test('is held for four fifths of its TTL, measured from when the request was sent', async () => {
     let calls = 0;
     const { lease } = take(() => (++calls === 1 ? later(900, given(1)) : new Promise(() => undefined)));
     await vi.advanceTimersByTimeAsync(900);
@@ -89,7 +89,7 @@ describe('a lease', () => {
     expect(lost.aborted).toBe(true);
   });
 
-  test('a renewal counts from when it was sent, too', async () => {
+  test('is extended from the time at which the renewal was sent', async () => {
     let calls = 0;
     const { lease } = take(() => {
       calls += 1;
@@ -97,21 +97,21 @@ describe('a lease', () => {
       return calls === 2 ? later(900, given(1)) : new Promise(() => undefined);
     });
     const { lost } = await lease;
-    // Sent after one second.
+    // The renewal is sent after one second.
     await vi.advanceTimersByTimeAsync(4_999);
     expect(lost.aborted).toBe(false);
     await vi.advanceTimersByTimeAsync(2);
     expect(lost.aborted).toBe(true);
   });
 
-  test('who looks at it sees at once that time went by, also while no timer could run', async () => {
+  test('is reported as lost after it expires, even if no timer has run', async () => {
     const { lease } = take(() => Promise.resolve(given(1)));
     const held = await lease;
     vi.setSystemTime(Date.now() + 4_001);
     expect(held.lost.aborted).toBe(true);
   });
 
-  test('is lost at once when the master says so, and others are asked as long as they refuse', async () => {
+  test('is requested again after a rejection, and is lost as soon as a renewal is rejected', async () => {
     const answers = [refused, () => Promise.resolve(given(3)), refused];
     const { lease, waiting } = take(() => (answers.shift() ?? refused)());
     await vi.advanceTimersByTimeAsync(500);
@@ -121,7 +121,7 @@ describe('a lease', () => {
     expect(lost.aborted).toBe(true);
   });
 
-  test('what asking again cannot mend is thrown', async () => {
+  test('fails to be acquired on a non-retryable error', async () => {
     const { lease } = take(() => Promise.reject(new MesoError('NOT_ALLOWED', 'it belongs to somebody else')));
     await expect(lease).rejects.toMatchObject({ code: 'NOT_ALLOWED' });
   });

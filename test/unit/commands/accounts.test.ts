@@ -1,4 +1,4 @@
-/** `user`, `token`, `whoami` and `security`: what is asked, what is printed where, and what a refusal says. */
+/** Tests the requests, output and errors of `user`, `token`, `whoami` and `security`. */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { AccountSession } from '../../../src/cli/account/account-calls.js';
@@ -78,7 +78,7 @@ describe('users', () => {
     expect(console.stderr).toMatch(/other teams' sandboxes.*--run-as/);
   });
 
-  it('are created with a token, which alone is on stdout', async () => {
+  it('are created with a token, which is the only output on stdout', async () => {
     const { calls, console, session } = setUp({ ...created, SET_USER: { users: [{ ...ANN, run_as: [] }] } });
     await createUser({ ...SETTINGS, role: 'web, db/%' }, session);
     expect(console.stdout).toBe(`${SECRET}\n`);
@@ -90,7 +90,7 @@ describe('users', () => {
     ]);
   });
 
-  it('are JSON by its schema', async () => {
+  it('are printed as JSON that matches the schemas', async () => {
     const { console, session } = setUp({ ...created, LIST_USERS: { users: [ANN] } });
     await createUser({ ...SETTINGS, json: true }, session);
     expect(schemaErrors('user-create', JSON.parse(console.stdout))).toEqual([]);
@@ -104,7 +104,7 @@ describe('users', () => {
     expect(schemaErrors('user-show', await printed((to) => changeUser({ ...SETTINGS, json: true }, to)))).toEqual([]);
   });
 
-  it('change in what is named, and passwords are typed twice', async () => {
+  it('are updated only in the given fields, and a new password must be typed twice', async () => {
     const { calls, session } = setUp(created, { canAsk: true, answers: ['correct horse', 'correct horse'] });
     await changeUser({ ...SETTINGS, level: undefined, runAs: '', password: true }, session);
     expect(calls[0]?.set_user).toEqual({
@@ -122,7 +122,7 @@ describe('users', () => {
     expect(differing.calls).toEqual([]);
   });
 
-  it('are deleted after a question, by their whole name', async () => {
+  it('are deleted only by exact name and after confirmation', async () => {
     const one = setUp({ LIST_USERS: { users: [ANN] } }, { canAsk: true, answers: ['n', 'y'] });
     const options = { name: 'ann', yes: false, noInput: false };
     expect(await deleteUser(options, one.session)).toBe(1);
@@ -134,7 +134,7 @@ describe('users', () => {
     });
   });
 
-  it('who may only look run tasks as nobody, and are told so', async () => {
+  it('with level view are shown as unable to run tasks', async () => {
     const vic: User = { ...ANN, name: 'vic', level: 'VIEW', run_as: undefined };
     const { console, session } = setUp({
       SET_USER: { users: [vic] },
@@ -147,7 +147,7 @@ describe('users', () => {
     expect(console.stdout.slice(shown)).toMatch(/vic +view +any +-/);
   });
 
-  it('are refused in the words of the master', async () => {
+  it("cannot be listed without permission, and the error is the master's reason", async () => {
     const reason = 'ann (operate) may not see all accounts: that takes level admin';
     const refusal = new MesoError('NOT_ALLOWED', `m1:5050 refused LIST_USERS: ${reason}`, {
       details: { reason, status: 403 },
@@ -163,7 +163,7 @@ describe('tokens', () => {
     LIST_TOKENS: { tokens: [TOKEN] },
   };
 
-  it('are alone on stdout, with the command to paste on stderr', async () => {
+  it('are the only output on stdout, with the join command on stderr', async () => {
     const token: Token = { id: 'z1', join: 'AGENT', expires_at: NOW_S + 86_400, uses_left: 1 };
     const { calls, console, session } = setUp({ CREATE_TOKEN: { created_token: { secret: 'mcj_z1.s.p', token } } });
     await createToken({ ...NEW_TOKEN, join: 'agent', ttl: 'never', uses: 0 }, session);
@@ -172,14 +172,14 @@ describe('tokens', () => {
     expect(calls[0]?.create_token).toMatchObject({ join: 'AGENT', ttl_seconds: 0, uses: 0 });
   });
 
-  it('are not asked for where flags do not fit', async () => {
+  it('are not requested when the flags are invalid or conflict', async () => {
     const { calls, session } = setUp(answers);
     for (const wrong of [{ join: 'agent', user: 'ann' }, { uses: 2 }, { replace: 'S1' }, { ttl: 'soon' }] as const)
       await expect(createToken({ ...NEW_TOKEN, ...wrong }, session)).rejects.toMatchObject({ code: 'BAD_INPUT' });
     expect(calls).toEqual([]);
   });
 
-  it('are JSON by its schema', async () => {
+  it('are printed as JSON that matches the schemas', async () => {
     const made = setUp(answers);
     await createToken({ ...NEW_TOKEN, json: true }, made.session);
     expect(schemaErrors('token-create', JSON.parse(made.console.stdout))).toEqual([]);
@@ -188,7 +188,7 @@ describe('tokens', () => {
     expect(schemaErrors('token-list', JSON.parse(listed.console.stdout))).toEqual([]);
   });
 
-  it('are deleted by id or as found, and no secret is sent', async () => {
+  it('are deleted by id or full token, without sending the secret', async () => {
     const { calls, session } = setUp(answers);
     await deleteTokens([SECRET, 'a1b2c3d4e5'], session);
     expect(calls.map(({ delete_token }) => delete_token?.id)).toEqual(['a1b2c3d4e5', 'a1b2c3d4e5']);
@@ -197,7 +197,7 @@ describe('tokens', () => {
 });
 
 describe('whoami', () => {
-  it('says who, or that nobody is asked', async () => {
+  it("prints the caller's account, or that the cluster requires no authentication", async () => {
     const known = setUp({ WHOAMI: { whoami: { principal: 'ann', level: 'OPERATE', security: 'required' } } });
     await whoAmI('table', known.session);
     expect(known.console.stdout).toBe('NAME  LEVEL    ROLES  RUN AS  EXPIRES\nann   operate  any    any     never\n');
@@ -228,7 +228,7 @@ describe('security', () => {
   const client = { address: '10.0.0.9', what: 'GET /state', seen_at: NOW_S - 60 };
   const nodes = { authorities: [authority], nodes: [node], open_clients: [client], open_clients_total: 3 };
 
-  it('shows authorities, nodes, and who comes without', async () => {
+  it('shows CA fingerprints and the clients without TLS or credentials', async () => {
     const { console, session } = setUp({ LIST_NODES: { nodes } });
     await showSecurity('table', session);
     expect(console.stdout).toContain('9F:2B:9F:2B');
@@ -238,7 +238,7 @@ describe('security', () => {
     expect(schemaErrors('security-show', JSON.parse(json.console.stdout))).toEqual([]);
   });
 
-  it('waits until all connected nodes know a new authority', async () => {
+  it('waits until all connected nodes have the new CA after a rotation', async () => {
     const done = setUp({ ROTATE_AUTHORITY: { nodes }, LIST_NODES: { nodes } });
     await rotateClusterCa({ wait: true, finish: false }, done.session);
     expect(done.console.stderr).toContain('All connected nodes know it.');
@@ -254,13 +254,13 @@ describe('security', () => {
     ).rejects.toThrow();
   });
 
-  it('says where the authority so far is not to be trusted', async () => {
+  it('passes distrust of the old CA to the rotation call', async () => {
     const { calls, session } = setUp({ ROTATE_AUTHORITY: { nodes } });
     await rotateClusterCa({ wait: false, finish: false, distrust: true }, session);
     expect(calls).toEqual([{ type: 'ROTATE_AUTHORITY', rotate_authority: { distrust: true } }]);
   });
 
-  it('says where the names of nodes are when there is none of that name', async () => {
+  it('suggests security show when the node to revoke is unknown', async () => {
     const { session } = setUp({});
     const client = {
       master: undefined,
@@ -270,7 +270,7 @@ describe('security', () => {
     await expect(revoked).rejects.toMatchObject({ code: 'NOT_FOUND', suggestions: ['mesoctl security show'] });
   });
 
-  it('revokes after a question', async () => {
+  it('revokes a node after confirmation', async () => {
     const { calls, console, session } = setUp({}, { canAsk: true, answers: ['y'] });
     expect(await revokeNode({ reference: 'n1', yes: false, noInput: false }, session)).toBe(0);
     expect(console.stderr).toContain('token create --join agent --replace AGENT_ID');

@@ -1,4 +1,4 @@
-/** `agent drain`, `deactivate`, `reactivate`, `gone`: what is asked, what is sent, what is said. */
+/** Tests the prompts, calls and output of `agent drain`, `deactivate`, `reactivate` and `gone`. */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { type AgentChange, type ChangeAgentOptions, changeAgent } from '../../../src/cli/agent/change-agent.js';
@@ -29,7 +29,7 @@ function setUp(options: FakeConsoleOptions = {}, tasks = 3, things: FakeThings =
 }
 
 describe('agent drain', () => {
-  it('asks with what is killed, then drains', async () => {
+  it('prompts with the number of tasks to kill, then drains', async () => {
     const { cluster, console, run } = setUp({ canAsk: true, answers: ['y'] });
     expect(await run({ ...DRAIN, maxGraceMs: 90_500 })).toBe(0);
     expect(console.stderr).toBe(`  3 tasks are killed\nDrain ${NAME} on prod? [y/N] `);
@@ -39,7 +39,7 @@ describe('agent drain', () => {
     expect(console.stdout).toBe(`${NAME} drains: 3 tasks left\n`);
   });
 
-  it('does not ask where nothing runs, or with --yes', async () => {
+  it('does not prompt for an idle agent or with --yes', async () => {
     const idle = setUp({}, 0);
     expect(await idle.run(DRAIN)).toBe(0);
     expect(idle.console.stdout).toBe(`${NAME} drains: it runs nothing\n`);
@@ -48,7 +48,7 @@ describe('agent drain', () => {
     expect(busy.cluster.calls).toHaveLength(1);
   });
 
-  it('does nothing when the answer is no, in a dry run, and where nobody can answer', async () => {
+  it('does nothing if the user declines, in a dry run, or with --no-input', async () => {
     const { cluster, console, run } = setUp({ canAsk: true, answers: ['n'] });
     expect(await run(DRAIN)).toBe(1);
     expect(await run(DRAIN, { dryRun: true })).toBe(0);
@@ -58,13 +58,13 @@ describe('agent drain', () => {
     expect(cluster.calls).toEqual([]);
   });
 
-  it('says in a dry run what the master has against it', async () => {
+  it("reports the master's rejection in a dry run", async () => {
     const { cluster, run } = setUp();
     cluster.judge = () => Promise.reject(new MesoError('BAD_INPUT', 'm2:5050 refused CHECK: in the schedule'));
     await expect(run(DRAIN, { dryRun: true })).rejects.toMatchObject({ code: 'REFUSED' });
   });
 
-  it('warns before the question and in a dry run if Singularity has tasks on the agent', async () => {
+  it('warns before the prompt and in a dry run if Singularity has tasks on the agent', async () => {
     const frameworks = [frameworkOf(1, { name: 'singularity-prod' }), frameworkOf(2, { name: 'marathon' })];
     const tasks = [
       taskOf('here'),
@@ -94,7 +94,7 @@ describe('agent drain', () => {
     expect(cluster.calls).toHaveLength(1);
   });
 
-  it('with --mark-gone wants the name', async () => {
+  it('requires the host name as confirmation with --mark-gone', async () => {
     const change = { ...DRAIN, markGone: true };
     const { cluster, console, run } = setUp({ canAsk: true, answers: ['node-1'] });
     await expect(run(change, { yes: true })).rejects.toMatchObject({
@@ -108,7 +108,7 @@ describe('agent drain', () => {
 });
 
 describe('agent gone', () => {
-  it('wants the name, typed or given', async () => {
+  it('requires the host name, typed at the prompt or passed with --confirm', async () => {
     const { cluster, console, run } = setUp({ canAsk: true, answers: ['node-2'] });
     expect(await run({ kind: 'gone' })).toBe(1);
     await expect(run({ kind: 'gone' }, { confirm: 'node-2' })).rejects.toMatchObject({ code: 'BAD_INPUT' });
@@ -120,7 +120,7 @@ describe('agent gone', () => {
 });
 
 describe('agent deactivate and reactivate', () => {
-  it('do not ask', async () => {
+  it('run without a confirmation prompt', async () => {
     const { cluster, console, run } = setUp();
     expect([await run({ kind: 'deactivate' }), await run({ kind: 'reactivate' })]).toEqual([0, 0]);
     expect(cluster.calls.map(({ type }) => type)).toEqual(['DEACTIVATE_AGENT', 'REACTIVATE_AGENT']);
@@ -130,8 +130,8 @@ describe('agent deactivate and reactivate', () => {
   });
 });
 
-describe('every change of an agent', () => {
-  it.each(['deactivate', 'reactivate', 'gone'] as const)('%s --json is as its schema says', async (kind) => {
+describe('commands that change an agent', () => {
+  it.each(['deactivate', 'reactivate', 'gone'] as const)('%s --json matches the schema', async (kind) => {
     const { console, run } = setUp();
     await run({ kind }, { json: true, confirm: 'node-1' });
     const result = JSON.parse(console.stdout);
@@ -139,7 +139,7 @@ describe('every change of an agent', () => {
     expect(result).toEqual({ id: ID, hostname: 'node-1', change: kind, tasks: 3, dry_run: false });
   });
 
-  it('that the master refuses is a matter of state', async () => {
+  it('report a rejection by the master as REFUSED', async () => {
     const { cluster, run } = setUp();
     cluster.refusal = new MesoError('BAD_INPUT', 'm2:5050 refused REACTIVATE_AGENT: Agent is not deactivated');
     await expect(run({ kind: 'reactivate' })).rejects.toMatchObject({
@@ -149,7 +149,7 @@ describe('every change of an agent', () => {
     });
   });
 
-  it('whose answer is lost says so', async () => {
+  it('report a lost response as OUTCOME_UNKNOWN', async () => {
     const { cluster, run } = setUp();
     cluster.refusal = new MesoError('OUTCOME_UNKNOWN', 'lost');
     await expect(run({ kind: 'deactivate' })).rejects.toMatchObject({
@@ -158,7 +158,7 @@ describe('every change of an agent', () => {
     });
   });
 
-  it('of nobody, or of several, is none', async () => {
+  it('send nothing for an unknown or ambiguous agent', async () => {
     const { cluster, run } = setUp();
     await expect(run({ kind: 'gone' }, { reference: 'node-9' })).rejects.toMatchObject({ code: 'NOT_FOUND' });
     await expect(run({ kind: 'gone' }, { reference: 'node-' })).rejects.toMatchObject({ code: 'AMBIGUOUS' });

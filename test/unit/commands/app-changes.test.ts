@@ -1,4 +1,4 @@
-/** What `app set` sends, which instance `app exec` takes, and what `app import` says of users. */
+/** Tests what `app set` sends, which instance `app exec` selects, and the notes of `app import` about Unix users. */
 import { describe, expect, test } from 'vitest';
 import { type AppEditInput, parseAppEdit } from '../../../src/cli/app/app-edit.js';
 import { differenceText } from '../../../src/cli/app/describe-change.js';
@@ -40,11 +40,11 @@ describe('app set', () => {
     [{ words: ['./other', '--fast'] }, 'cmd ./serve -> none, args'],
     [{ label: ['team-', 'tier=a=b'] }, 'labels -team +tier'],
     [{ env: ['ABSENT-', 'KEPT=1'] }, ''],
-  ])('%j changes that and nothing else', (input, text) => {
+  ])('changes only the fields given in %j', (input, text) => {
     expect(differenceText(web, set(input))).toBe(text);
   });
 
-  test('sets, passes on and removes variables, in their order', () => {
+  test('sets, inherits and removes environment variables in flag order', () => {
     const { env } = set({ env: ['MODE=fast-', 'OLD-', 'OWN', 'GONE=1', 'GONE-'] });
     expect(env).toEqual({ KEPT: '1', MODE: 'fast-', OWN: 'mine' });
   });
@@ -71,13 +71,13 @@ describe('app exec', () => {
   const [ready, alsoReady] = [instanceOf('/web', 30), instanceOf('/web', 31)];
   const all = { id: '/web', instances: [waiting, notReady, alsoReady, ready] };
 
-  test('takes one that is ready, else one that runs', () => {
+  test('prefers a ready instance and falls back to a running one', () => {
     expect(chooseInstance(all, undefined)).toBe(ready);
     expect(chooseInstance({ ...all, instances: [waiting, notReady] }, undefined)).toBe(notReady);
     expect(() => chooseInstance({ ...all, instances: [waiting] }, undefined)).toThrow('no instance of web runs');
   });
 
-  test('takes the one that is named, or none', () => {
+  test('selects the named instance, and rejects an ambiguous, waiting or unknown one', () => {
     expect(chooseInstance(all, '0000002')).toBe(notReady);
     expect(() => chooseInstance(all, '0000003')).toThrow('2 instances of web begin with');
     expect(() => chooseInstance(all, '0000001')).toThrow('it is waiting');
@@ -102,7 +102,7 @@ describe('app import', () => {
     expect(notesOf([{ id: 'report', run: { cmd: 'true', docker } }])).toEqual([]);
   });
 
-  test('but not where it does, or the app or the engine has a user', () => {
+  test('omits the note about root if the default user is root, or the app has a user or is privileged', () => {
     expect(notesOf(appWith({ type: 'DOCKER', docker }), 'root')).toEqual([]);
     expect(notesOf(appWith({ type: 'DOCKER', docker }, { user: 'www' }))).toEqual([]);
     expect(notesOf(appWith({ type: 'DOCKER', docker: { ...docker, privileged: true } })).join()).not.toContain('root');
@@ -115,7 +115,7 @@ describe('app import', () => {
     ]);
   });
 
-  test('a schedule that never comes keeps only its own job out', () => {
+  test('rejects only the job whose schedule never fires', () => {
     const job = (id: string, cron: string) => ({ id, run: { cmd: 'true' }, schedules: [{ id: 'a', cron }] });
     const here = { apps: [], groups: [], jobs: [], defaultUser: 'root', nowMs: 0 };
     const found = extractDefinitions([job('never', '0 0 31 2 *'), job('daily', '0 0 * * *')], 'there');

@@ -42,7 +42,7 @@ function reportOf(reservation: Partial<ReservationStatus>, more: Partial<AppRepo
   };
 }
 
-it('says where an instance waits for its volumes, and what is in the way', () => {
+it('reports on which agent an instance waits for its volumes, and why', () => {
   const report = reportOf({ obstacle: 'draining' });
   expect(explainVolumes(report)).toMatchObject({
     summary: 'Instance 7f3a0000 of db waits for its volumes on node-1, which is drained or deactivated.',
@@ -58,7 +58,7 @@ it('does not blame the agent for a back-off', () => {
   expect(explainVolumes(reportOf({}, { wait: { ...wait, delayLeftMs: 5000 } }))).toBeUndefined();
 });
 
-it('says why volumes could not be made', () => {
+it('reports why volumes could not be created', () => {
   const failure = { appId: '/db', taskId: `${ID}._app.1`, host: 'node-1', message: '', version: VERSION, at: 0 };
   const more = { instances: [], lastFailure: { ...failure, state: 'TASK_ERROR' } } as const;
   expect(explainVolumes(reportOf({ state: 'failed', reason: 'no space left' }, more))?.summary).toBe(
@@ -66,7 +66,7 @@ it('says why volumes could not be made', () => {
   );
 });
 
-it('warns of the data before an app is deleted in top or in a browser', () => {
+it('warns of data loss before an app with volumes is deleted in top or the web UI', () => {
   expect(appChangePrompt(appRow(reportOf({})), { action: 'delete' }).about).toContain(
     'All data in its persistent volumes',
   );

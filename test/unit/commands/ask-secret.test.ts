@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { promptSecret } from '../../../src/cli/account/prompt-secret.js';
 import { FakeConsole } from './support/fake-console.js';
 
-it('keys are hidden before the question invites to type a secret', async () => {
+it('disables terminal echo before it prompts for a secret', async () => {
   const order: string[] = [];
   class Terminal extends FakeConsole {
     override readSecret(): Promise<string | undefined> {

@@ -16,8 +16,8 @@ import { CommandFailure } from '../../../src/cli/errors/command-failure.js';
 import { formatFailure, formatFailureJson, toFailureReport } from '../../../src/cli/errors/failure.js';
 import { formatTable } from '../../../src/cli/output/table.js';
 
-describe('arguments', () => {
-  it('moves global flags behind the command, and nothing else', () => {
+describe('argument parsing', () => {
+  it('moves only leading global flags behind the command', () => {
     expect(moveLeadingFlags(['--master', 'm:1', '--json', 'task', 'launch', '--', '--master', 'x'])).toEqual([
       'task',
       'launch',
@@ -34,13 +34,13 @@ describe('arguments', () => {
     expect(moveLeadingFlags(['task', '--json'])).toEqual(['task', '--json']);
   });
 
-  it('knows dashes that a text processor joined', () => {
+  it('restores hyphens that a word processor replaced with dashes', () => {
     const typed = ['task', 'launch', '—cpus', '1', '–d', '–mem=64', '—', 'echo', '—x'];
     expect(normalizeDashes(typed)).toEqual(['task', 'launch', '--cpus', '1', '-d', '--mem=64', '--', 'echo', '—x']);
     expect(normalizeDashes(['a–b', '— x', '--', '—'])).toEqual(['a–b', '— x', '--', '—']);
   });
 
-  it('takes the spellings of Mesos', () => {
+  it('accepts the Mesos spelling of flags', () => {
     const booleans = new Set(['insecure', 'root-submissions']);
     const words = [
       '--agent_ping_timeout=5secs',
@@ -66,14 +66,14 @@ describe('arguments', () => {
     expect(normalizeFlagSpelling(flags, names, { canNegate: false })).toEqual(['web', '--dry-run', '--no-header']);
   });
 
-  it('sees --json and --debug before -- only', () => {
+  it('ignores --json and --debug after --', () => {
     expect(wantsJson(['x', '--json'])).toBe(true);
     expect(wantsJson(['x', '-o', 'json'])).toBe(true);
     expect(wantsJson(['x', '--', '--json'])).toBe(false);
     expect(wantsDebug(['x', '--', '--debug'])).toBe(false);
   });
 
-  it('finds masters: flag, environment, default', () => {
+  it('takes the masters from the flag, then the environment, then the default', () => {
     expect(resolveMasterAddresses('a,b:1', { MESOCTL_MASTER: 'c' })).toEqual([
       { host: 'a', port: 5050 },
       { host: 'b', port: 1 },
@@ -87,32 +87,32 @@ describe('arguments', () => {
   });
 });
 
-describe('failures', () => {
+describe('failure reports', () => {
   const shown = (thrown: unknown, debug = false) => {
     const failure = toFailureReport(thrown);
     if (failure === undefined) throw new Error('no failure');
     return formatFailure(failure, { debug });
   };
 
-  it('show what failed, what to try, code and exit', () => {
+  it('show the message, suggestions, error code and exit status', () => {
     const error = new MesoError('NO_MASTER', 'no master answers.', { suggestions: ['a', 'b'] });
     expect(shown(error)).toBe('Error: no master answers.\nTry: a   or   b    NO_MASTER 5\n');
     expect(shown(new MesoError('DISK', 'disk is full'))).toBe('Error: disk is full    DISK 1\n');
   });
 
-  it('keep their lines, and nothing that a terminal obeys', () => {
+  it('keep line breaks and replace control characters', () => {
     const error = new MesoError('REFUSED', 'one\ntwo \u001b[2J\u202e');
     expect(shown(error)).toBe('Error: one\ntwo ?[2J?    REFUSED 6\n');
   });
 
-  it('carry a status of their own where they have one', () => {
+  it('use the exit status of a CommandFailure', () => {
     expect(toFailureReport(new CommandFailure('TASK_FAILED', 'x', 137))).toMatchObject({
       code: 'TASK_FAILED',
       exitStatus: 137,
     });
   });
 
-  it('of the command line are usage errors', () => {
+  it('classify command-line errors as USAGE', () => {
     expect(toFailureReport(new Errors.CLIError('Nonexistent flag: --x'))).toMatchObject({
       code: 'USAGE',
       exitStatus: 2,
@@ -124,14 +124,14 @@ describe('failures', () => {
     });
   });
 
-  it('that are ours say so, with the stack only on demand', () => {
+  it('classify bugs as INTERNAL and show the stack only with --debug', () => {
     const error = new AssertionError('a bug');
     expect(shown(error)).toContain('INTERNAL 1');
     expect(shown(error)).not.toContain('command-line.test');
     expect(shown(error, true)).toContain('command-line.test');
   });
 
-  it('are nothing when a command just ends', () => {
+  it('are not created for a plain exit', () => {
     expect(toFailureReport(new Errors.ExitError(3))).toBeUndefined();
   });
 
@@ -147,7 +147,7 @@ describe('failures', () => {
 });
 
 describe('output', () => {
-  it('of tables keeps its columns', () => {
+  it('aligns the columns of a table', () => {
     expect(
       formatTable(
         ['NAME', 'STATE'],
@@ -159,7 +159,7 @@ describe('output', () => {
     ).toEqual(['NAME         STATE', 'a-long-name  -', 'b            ok']);
   });
 
-  it('of the log is a line for people', () => {
+  it('formats log entries as human-readable lines', () => {
     const lines: string[] = [];
     const options = {
       level: 'info' as const,

@@ -1,4 +1,4 @@
-/** What a service manager hears of a daemon that cannot start. */
+/** Tests the exit status that a service manager sees when a daemon cannot start. */
 import { describe, expect, it } from 'vitest';
 import { MesoError, type MesoErrorCode } from '../../../src/base/error.js';
 import { withDaemonExitStatus } from '../../../src/cli/daemon/daemon-failure.js';
@@ -15,7 +15,7 @@ describe('exit status of a daemon', () => {
     ['PORT_IN_USE', 1],
     ['WORK_DIR_LOCKED', 1],
     ['BAD_INPUT', 2],
-  ])('%s: %d', async (code, status) => {
+  ])('for %s is %d', async (code, status) => {
     const error = new MesoError(code, 'no', { suggestions: ['this'], details: { a: 1 } });
     const thrown: unknown = await withDaemonExitStatus(() => Promise.reject(error)).catch((reason: unknown) => reason);
     expect(toFailureReport(thrown)).toMatchObject({ code, message: 'no', exitStatus: status, suggestions: ['this'] });

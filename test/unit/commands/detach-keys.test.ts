@@ -1,4 +1,5 @@
-// Ctrl-p Ctrl-q leaves; everything else is the program's, a lone Ctrl-p of a shell's history as soon as another key follows.
+// Ctrl-p Ctrl-q detaches, and all other input goes to the program. A lone Ctrl-p (shell history) is forwarded when the
+// next key arrives.
 import { expect, it } from 'vitest';
 import { DetachKeys } from '../../../src/cli/task/detach-keys.js';
 
@@ -10,7 +11,7 @@ it.each([
   [['\u0010', 'x'], '\u0010x', false],
   [['\u0010'], '', false],
   [['\u0011'], '\u0011', false],
-])('%j gives %j', (typed, given, leaves) => {
+])('DetachKeys forwards the input %j as %j', (typed, given, leaves) => {
   const keys = new DetachKeys();
   const results = typed.map((text) => keys.push(Buffer.from(text)));
   expect(results.map(({ data }) => data.toString()).join('')).toBe(given);

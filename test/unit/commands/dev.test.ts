@@ -1,4 +1,4 @@
-/** What `mesoctl dev --local --fault` is asked for, and what it says of what happens. */
+/** Tests the input validation and progress messages of `mesoctl dev --local --fault`. */
 import { describe, expect, it } from 'vitest';
 import { parseFaults } from '../../../src/cli/dev/fault-plan.js';
 import { runFaults } from '../../../src/cli/dev/run-faults.js';
@@ -8,7 +8,7 @@ import type { DevFaults } from '../../../src/daemon/dev/dev-faults.js';
 const TASK = { words: ['true'], cpus: '0.1', mem: '256', disk: '0', env: ['A=b'], role: '*' };
 
 describe('planned faults', () => {
-  it('come in the order of their times, as often as they are named', () => {
+  it('are sorted by time and may repeat', () => {
     const plan = parseFaults('leader@10s, agent@1m,rescind@500ms,agent@0s');
     expect(plan.map(({ atMs, kind }) => [kind, atMs])).toEqual([
       ['agent', 0],
@@ -28,7 +28,7 @@ describe('planned faults', () => {
     expect(() => parseFaults(text)).toThrow(message);
   });
 
-  it('are told when they happen, when they fail, and when it is over before', async () => {
+  it('are reported when they are injected, when they fail, and when the run stops first', async () => {
     const said: string[] = [];
     const faults = {
       rescindOffers: () => Promise.resolve(),
@@ -48,7 +48,7 @@ describe('planned faults', () => {
 });
 
 describe('a local command', () => {
-  it('is needed, and is no task', () => {
+  it('is required and rejects flags that apply only to tasks', () => {
     expect(() => validateLocalCommand(undefined)).toThrow(/nothing to run/);
     expect(() => validateLocalCommand({ ...TASK, mem: '1G', health: { tcp: '80' } })).toThrow(
       /^--mem, --health-\*: only for tasks/,

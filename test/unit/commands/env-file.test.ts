@@ -1,4 +1,4 @@
-/** Files of environment variables as people save them. */
+/** Tests the syntax and encodings of environment files. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ describe('--env-file', () => {
     ['P=a=b=c', ['P=a=b=c']],
     ["G='Let\\'s go' # on\nH='C:\\'\nI='x\\ty'", ["G=Let's go", 'H=C:\\', 'I=x\\ty']],
     ['', []],
-  ])('%j', (text, pairs) => {
+  ])('parses %j', (text, pairs) => {
     expect(parseEnvFile(text)).toEqual(pairs);
   });
 
@@ -31,7 +31,7 @@ describe('--env-file', () => {
     expect(isRejection(parsed) && parsed.message).toContain(where);
   });
 
-  it('is read whatever wrote it; --env wins, and of several files the last', async () => {
+  it('reads UTF-8 and UTF-16; later files override earlier ones and --env overrides all', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'mesoctl-env-'));
     const save = (name: string, bytes: Buffer) => {
       writeFileSync(join(dir, name), bytes);

@@ -1,4 +1,4 @@
-/** What `task exec` says when it cannot get into a task; that it can is for test/containers/exec.test.ts. */
+/** Tests the errors of `task exec`. test/containers/exec.test.ts covers the successful cases. */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
@@ -10,7 +10,7 @@ import { FakeConsole } from './support/fake-console.js';
 const server = createServer();
 afterEach(() => new Promise((resolve) => server.close(resolve)));
 
-/** An agent that answers every call so. */
+/** Starts a fake agent that answers every call with `status` and `text`. */
 async function agentThatSays(status: number, text: string): Promise<api.Agent> {
   server.removeAllListeners('request').on('request', (request, response) => {
     request.resume().on('end', () => response.writeHead(status, { 'content-type': 'text/plain' }).end(text));
@@ -49,9 +49,9 @@ function exec(agent: api.Agent, task: Partial<api.Task> = {}, more: object = {})
 
 it.each([
   [501, 'This agent does not support the call LAUNCH_NESTED_CONTAINER_SESSION yet'],
-  // What 650408f says.
+  // The response of release 650408f.
   [406, "Expecting 'Accept' to allow application/json or application/x-protobuf"],
-])('says that the agent is older than the call, answered %i', async (status, text) => {
+])('task exec reports that the agent needs an upgrade when it responds with %i', async (status, text) => {
   const agent = await agentThatSays(status, text);
   await expect(exec(agent)).rejects.toMatchObject({
     code: 'REFUSED',
@@ -59,7 +59,7 @@ it.each([
   });
 });
 
-it('says what the agent refuses', async () => {
+it("task exec reports the agent's reason for a rejection", async () => {
   const agent = await agentThatSays(400, 'there is no user ann');
   await expect(exec(agent)).rejects.toMatchObject({
     code: 'LAUNCH_FAILED',
@@ -70,7 +70,7 @@ it('says what the agent refuses', async () => {
 it.each([
   [{ state: 'TASK_FINISHED' as const }, {}, 'REFUSED', 'web.1 does not run: it is FINISHED'],
   [{}, { state: 'UNREACHABLE' as const }, 'AGENT_UNREACHABLE', 'web.1 is on node-1, which cannot be reached'],
-])('%j on %j: %s', async (task, agent, code, message) => {
+])('task exec in task %j on agent %j fails with %s', async (task, agent, code, message) => {
   await expect(exec(agentOf(1, agent), task)).rejects.toMatchObject({ code, message });
 });
 
@@ -78,6 +78,6 @@ it.each([
   [{ words: [] }, 'mesoctl task exec -it web -- sh'],
   [{ words: [], misplaced: ['ls', '-l', '/tmp'] }, 'mesoctl task exec web -- ls -l /tmp'],
   [{ words: [], misplaced: ['cat a | wc'] }, "mesoctl task exec web -- 'cat a | wc'"],
-])('%j: shows how it is written', async (more, suggestion) => {
+])('task exec suggests the correct syntax for %j', async (more, suggestion) => {
   await expect(exec(agentOf(1), {}, more)).rejects.toMatchObject({ code: 'BAD_INPUT', suggestions: [suggestion] });
 });

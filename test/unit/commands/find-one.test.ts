@@ -1,4 +1,4 @@
-/** From what the user wrote to the one thing that is meant. */
+/** Tests how a reference that the user typed resolves to one task, agent or framework. */
 import { describe, expect, it } from 'vitest';
 import {
   AGENT_REFERENCE,
@@ -29,15 +29,15 @@ const find = (of: ReferenceKind, reference: string, frameworkId?: string) =>
   resolveReference(cluster, of, reference, { signal, frameworkId });
 
 describe('resolveReference', () => {
-  it.each(['web.7f3a', 'web.7', '7f3a'])('knows a task by %s', async (reference) => {
+  it.each(['web.7f3a', 'web.7', '7f3a'])('finds a task by %s', async (reference) => {
     expect((await find(TASK_REFERENCE, reference)).task?.task_id.value).toBe('web.7f3a');
   });
 
-  it.each([`${PREFIX}-S17`, 'S17', 'node-17'])('knows an agent by %s', async (reference) => {
+  it.each([`${PREFIX}-S17`, 'S17', 'node-17'])('finds an agent by %s', async (reference) => {
     expect((await find(AGENT_REFERENCE, reference)).agent?.hostname).toBe('node-17');
   });
 
-  it('refuses several with the candidates', async () => {
+  it('rejects an ambiguous reference and lists the candidates', async () => {
     await expect(find(TASK_REFERENCE, 'web')).rejects.toMatchObject({
       code: 'AMBIGUOUS',
       message: '"web" matches 2 tasks: web.7f3a RUNNING node-1 shop · web.11d0 STAGING node-1 shop.',
@@ -59,7 +59,7 @@ describe('resolveReference', () => {
     ],
     ['the one that can be reached', [taskOf('web.1'), taskOf('web.2', unreachable)], 'web.1'],
     ['the newest when none is alive', [ended('web.1', 10), ended('web.3', 30), ended('web.2', 20)], 'web.3'],
-  ])('takes a name for %s', async (_what, tasks, expected) => {
+  ])('resolves a name that several tasks share to %s', async (_what, tasks, expected) => {
     const found = await resolveReference(new FakeCluster({ tasks }), TASK_REFERENCE, 'web', { signal });
     expect(found.task?.task_id.value).toBe(expected);
   });
@@ -68,7 +68,7 @@ describe('resolveReference', () => {
     ['which of two that run', [taskOf('web.1'), taskOf('web.2')], 'web'],
     ['of what ends a task: an unreachable one may run still', [taskOf('web.1'), taskOf('web.2', unreachable)], 'web'],
     ['a part of an id is no name', [taskOf('web.1'), ended('web.2', 20)], 'web.'],
-  ])('guesses nothing: %s', async (_what, tasks, reference) => {
+  ])('fails with AMBIGUOUS for a destructive command: %s', async (_what, tasks, reference) => {
     await expect(
       resolveReference(new FakeCluster({ tasks }), TASK_REFERENCE, reference, { signal, isCareful: true }),
     ).rejects.toMatchObject({
@@ -76,7 +76,7 @@ describe('resolveReference', () => {
     });
   });
 
-  it('takes the name of a host or framework for the one that is there, unless it is about the end of it', async () => {
+  it('resolves a shared name to the active agent or framework, except for a destructive command', async () => {
     const changed = new FakeCluster({
       agents: [agentOf(1, { hostname: 'node' }), agentOf(2, { hostname: 'node', state: 'UNREACHABLE' })],
       frameworks: [frameworkOf(1, { name: 'shop', state: 'COMPLETED' }), frameworkOf(2, { name: 'shop' })],
@@ -92,7 +92,7 @@ describe('resolveReference', () => {
     );
   });
 
-  it('tells tasks of one id apart by their framework', async () => {
+  it('distinguishes tasks with the same id by their framework', async () => {
     await expect(find(TASK_REFERENCE, 'etl.44')).rejects.toMatchObject({
       code: 'AMBIGUOUS',
       suggestions: ['--framework ID with the id of its framework'],
@@ -101,7 +101,7 @@ describe('resolveReference', () => {
     expect(found.task?.framework_id.value).toBe(`${PREFIX}-0002`);
   });
 
-  it('says what may have been meant', async () => {
+  it('suggests a similar name when nothing matches', async () => {
     await expect(find(AGENT_REFERENCE, 'nod-17')).rejects.toMatchObject({
       code: 'NOT_FOUND',
       message: 'no agent "nod-17". Did you mean node-17?',
@@ -122,7 +122,7 @@ describe('resolveReference', () => {
     });
   });
 
-  it('nearest takes one mistake in three letters, two at most', () => {
+  it('tolerates one typo per three letters in suggestions, and two at most', () => {
     expect(closestName('wbe', ['web'])).toBeUndefined();
     expect(closestName('nod-17', ['node-71', 'node-17', undefined])).toBe('node-17');
     expect(closestName('ab', ['ac', 'cd'])).toBe('ac');

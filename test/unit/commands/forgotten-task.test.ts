@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { findTask, type TaskSource } from '../../../src/cli/task/find-task.js';
 import { JobWorld, jobSpec } from '../../sim/services/job-world.js';
 
-test("the task of a finished run is found in the scheduler's history when the master has forgotten it", async () => {
+test("finds the task of a finished run in the scheduler's history after the master has evicted it", async () => {
   const world = new JobWorld();
   world.answerTo({ type: 'put-job', spec: jobSpec([]) });
   world.answerTo({ type: 'run-job', jobId: 'report' });

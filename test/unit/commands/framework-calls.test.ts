@@ -1,4 +1,4 @@
-/** What `framework show --calls` says: text that fits, JSON by its schema, and a word for masters that are older. */
+/** Tests `framework show --calls`: the text layout, the JSON schema and the error for older masters. */
 import { describe, expect, it } from 'vitest';
 import { describeFrameworkCalls, fetchFrameworkCalls } from '../../../src/cli/show/framework-calls.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
@@ -60,13 +60,13 @@ describe('framework show --calls', () => {
     expect(lines[3]).toContain(`web.1 web.2: ${INVALID}; and 5 more`);
   });
 
-  it('says where its memory begins', () => {
+  it('notes that calls before a leader change are unknown', () => {
     expect(shown([], false, { total: 0, has_earlier: true }).text()).toMatch(
       /^shop: no calls since .*\nThe leader changed then: earlier calls are not known\.\n$/,
     );
   });
 
-  it('keeps to its schema, with everything known and with nothing', () => {
+  it('matches the JSON schema with and without calls', () => {
     expect(schemaErrors('framework-calls', shown(CALLS).record())).toEqual([]);
     expect(schemaErrors('framework-calls', shown([]).record())).toEqual([]);
     expect(shown(CALLS).record()).toMatchObject({ calls: [{}, { count: 12_004, reason: null, refused: [] }, {}, {}] });

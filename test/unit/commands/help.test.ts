@@ -1,4 +1,4 @@
-/** Help of every command at once, made in this process: what fits, what is said, in which order. */
+/** Tests the width, content and section order of every command's help, rendered in-process. */
 import { Config } from '@oclif/core';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { MesoctlHelp } from '../../../src/cli/help.js';
@@ -25,7 +25,7 @@ async function helpOf(...words: string[]): Promise<readonly string[]> {
 }
 
 describe('help', () => {
-  it('of everything fits 100 columns, but for examples and names', async () => {
+  it('fits 100 columns, except for examples and single long words', async () => {
     const subjects = [[], ...HELP_TOPICS.map(({ name }) => [name]), ...config.topics.map(({ name }) => [name])];
     for (const words of [...subjects, ...config.commandIDs.map((id) => id.split(':'))]) {
       const lines = await helpOf(...words);
@@ -35,7 +35,7 @@ describe('help', () => {
     }
   });
 
-  it('of every command says what it is, then shows examples', async () => {
+  it('starts with a summary and shows examples before the usage for every command', async () => {
     for (const { id, hidden, pluginName } of config.commands) {
       if (hidden === true || pluginName !== 'mesoctl') continue;
       const lines = await helpOf(...id.split(':'));
@@ -46,7 +46,7 @@ describe('help', () => {
     }
   });
 
-  it('has examples that can be pasted as they stand', async () => {
+  it('has examples that can be pasted unchanged', async () => {
     for (const words of [[], ['context'], ...config.commandIDs.map((id) => id.split(':'))])
       for (const line of (await helpOf(...words)).filter((text) => text.startsWith('  $ ')))
         expect(line).toMatch(/^ {2}\$ (\S+ )*\S+( {2,}# \S.*)?$/);
@@ -58,7 +58,7 @@ describe('help', () => {
     expect(lines.find((line) => line.startsWith('FIELDS '))).toMatch(/^FIELDS {2}task .*since/);
   });
 
-  it('hides second names', async () => {
+  it('omits hidden aliases', async () => {
     const text = (await helpOf()).join('\n');
     const hidden = config.commands.flatMap(({ hiddenAliases = [] }) => hiddenAliases);
     for (const alias of hidden) expect(text).not.toMatch(new RegExp(`^ {2}${alias}\\b`, 'm'));

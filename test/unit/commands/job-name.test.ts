@@ -1,4 +1,4 @@
-/** How people name runs of a job. */
+/** Tests how references to job runs are resolved. */
 import { expect, test } from 'vitest';
 import { checkJobId, findRun, splitTarget } from '../../../src/cli/job/job-name.js';
 import type { JobReport } from '../../../src/services/http/reports.js';
@@ -16,7 +16,7 @@ test.each([
   expect(findRun(report, name).id).toBe(IDS[place]);
 });
 
-test('what fits several runs, or none, names none', () => {
+test('rejects a reference that matches several runs or none', () => {
   expect(() => findRun(report, '20260103')).toThrow('2 runs of report fit "20260103"');
   expect(() => findRun(report, '2025')).toThrow('report has no run 2025');
 });
@@ -25,6 +25,6 @@ test.each(['report/', '/run', 'report/a/b'])('%s is refused: an empty variable m
   expect(() => splitTarget(target)).toThrow('is neither JOB nor JOB/RUN');
 });
 
-test.each(['', 'shop/report', 'Report'])('"%s" is no id for a new job', (id) => {
+test.each(['', 'shop/report', 'Report'])('rejects "%s" as a job id', (id) => {
   expect(() => checkJobId(id)).toThrow('the id of a job has a to z');
 });

@@ -1,4 +1,4 @@
-/** What `job schedule` changes of a job that is there. */
+/** Tests how `job schedule` updates an existing job. */
 import { expect, test } from 'vitest';
 import { type JobInput, updateJobRunSpec } from '../../../src/cli/job/job-request.js';
 import type { JobSpec } from '../../../src/services/jobs/job-spec.js';
@@ -28,12 +28,12 @@ function after(input: Partial<JobInput>) {
   return (readJob(JSON.parse(JSON.stringify({ id: 'report', run }))) as JobSpec).run;
 }
 
-test('what is not said stays', () => {
+test('job schedule keeps the fields that are not specified', () => {
   expect(after({})).toEqual(before.run);
   expect(after({ words: ['./new', '-v'] })).toEqual({ ...before.run, cmd: undefined, args: ['./new', '-v'] });
 });
 
-test('flags count without a command', () => {
+test('job schedule applies flags even without a command', () => {
   expect(after({ mem: '256', env: ['B=2'], retries: 9, killAfter: '60s' })).toEqual({
     ...before.run,
     mem: 256,

@@ -1,4 +1,4 @@
-/** Killing: what is asked, what is sent, what is waited for. */
+/** Tests the prompts, calls and waits of `task kill` and `framework teardown`. */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { withinTimeout } from '../../../src/cli/cluster/session.js';
@@ -38,7 +38,7 @@ function usageOf(tasks: number) {
 }
 
 describe('task kill', () => {
-  it('asks about any number of tasks at once without a warning of Node', async () => {
+  it('shares one timeout signal among many requests without a Node warning', async () => {
     const warnings: Error[] = [];
     const note = (warning: Error) => warnings.push(warning);
     process.on('warning', note);
@@ -50,7 +50,7 @@ describe('task kill', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('kills one task typed by name without a question, and waits for its end', async () => {
+  it('kills a single named task without a prompt and waits until it terminates', async () => {
     const { cluster, console, session } = setUp();
     expect(await killTasks(OPTIONS, session)).toBe(0);
     expect(cluster.killed).toEqual(['web.1']);
@@ -58,7 +58,7 @@ describe('task kill', () => {
     expect(console.stderr).toBe('');
   });
 
-  it('waits on when a new leader does not know the task yet', async () => {
+  it('keeps waiting while a new leader does not know the task yet', async () => {
     const { cluster, console, session } = setUp();
     cluster.endState = undefined;
     const done = killTasks(OPTIONS, { ...session, timeoutMs: 10_000 });
@@ -73,7 +73,7 @@ describe('task kill', () => {
     expect(console.stdout).toBe('web.1 ended: KILLED\n');
   });
 
-  it('ends when a new leader has heard of all agents, and of no such task', async () => {
+  it('stops waiting once all agents have reregistered with a new leader and the task is unknown', async () => {
     const { cluster, console, session } = setUp();
     cluster.endState = undefined;
     let awaited_agents = 1;
@@ -89,7 +89,7 @@ describe('task kill', () => {
     expect(console.stdout).toBe('web.1 ended: no longer known\n');
   });
 
-  it('asks before several, naming them and the cluster', async () => {
+  it('prompts before killing several tasks, naming them and the cluster', async () => {
     const { cluster, console, session } = setUp({ canAsk: true, answers: ['y'] });
     expect(await killTasks({ ...OPTIONS, references: named('web.1', 'web.2') }, session)).toBe(0);
     expect(console.stderr).toBe('  web.1 RUNNING node-1\n  web.2 RUNNING node-1\nKill 2 tasks on prod? [y/N] ');
@@ -104,7 +104,7 @@ describe('task kill', () => {
     expect(console.stdout).toBe('');
   });
 
-  it('does nothing where nobody can answer', async () => {
+  it('kills nothing when confirmation is needed but prompting is impossible', async () => {
     const { cluster, session } = setUp();
     const options = { ...OPTIONS, references: named(), filter: 'state=RUNNING' };
     await expect(killTasks(options, session)).rejects.toMatchObject({ code: 'BAD_INPUT' });
@@ -115,21 +115,21 @@ describe('task kill', () => {
     expect([...cluster.killed, ...terminal.cluster.killed]).toEqual([]);
   });
 
-  it('--yes takes the question away; a filter hits live tasks only', async () => {
+  it('skips the prompt with --yes and applies a filter only to live tasks', async () => {
     const { cluster, console, session } = setUp();
     expect(await killTasks({ ...OPTIONS, references: named(), filter: 'shop', yes: true }, session)).toBe(0);
     expect([...cluster.killed].sort()).toEqual(['web.1', 'web.2']);
     expect(console.stdout.split('\n').sort()).toEqual(['', 'web.1 ended: KILLED', 'web.2 ended: KILLED']);
   });
 
-  it('--dry-run lets the master judge and does nothing', async () => {
+  it('has the master validate the kills with --dry-run, and kills nothing', async () => {
     const { cluster, console, session } = setUp();
     expect(await killTasks({ ...OPTIONS, references: named(), filter: 'shop', dryRun: true }, session)).toBe(0);
     expect([...cluster.killed].sort()).toEqual(['web.1?', 'web.2?']);
     expect(console.stdout).toContain('would kill web.1 RUNNING node-1\n');
   });
 
-  it('finds every task before it kills one', async () => {
+  it('resolves all references before it kills any task', async () => {
     const { cluster, session } = setUp();
     await expect(
       killTasks({ ...OPTIONS, references: named('web.1', 'nope', 'web'), yes: true }, session),
@@ -137,7 +137,7 @@ describe('task kill', () => {
     expect(cluster.killed).toEqual([]);
   });
 
-  it('says what has ended already', async () => {
+  it('reports a task that has already terminated', async () => {
     const { cluster, console, session } = setUp();
     expect(await killTasks({ ...OPTIONS, references: named('old.1') }, session)).toBe(0);
     expect(console.stdout).toBe('old.1 had ended already: FAILED\n');
@@ -154,7 +154,7 @@ describe('task kill', () => {
     });
   });
 
-  it('--no-wait returns when it is told, and says what waits for its agent', async () => {
+  it('returns at once with --no-wait and reports that the kill awaits the agent', async () => {
     const { cluster, console, session } = setUp();
     cluster.endState = undefined;
     cluster.waitsForAgent = true;
@@ -162,7 +162,7 @@ describe('task kill', () => {
     expect(console.stdout).toBe('web.1 is told to end, once its agent is back\n');
   });
 
-  it('does not know what came of a kill whose leader was lost', async () => {
+  it('fails with OUTCOME_UNKNOWN when the leader is lost during the call', async () => {
     const { cluster, session } = setUp();
     cluster.refusal = new MesoError('OUTCOME_UNKNOWN', 'lost');
     await expect(killTasks(OPTIONS, session)).rejects.toMatchObject({
@@ -171,7 +171,7 @@ describe('task kill', () => {
     });
   });
 
-  it('ends the framework of a detached task, and no other', async () => {
+  it('tears down the framework only for a detached task', async () => {
     const other = setUp();
     await killTasks(OPTIONS, other.session);
     expect(other.cluster.tornDown).toEqual([]);
@@ -184,13 +184,13 @@ describe('task kill', () => {
     expect(client.tornDown).toEqual([`${PREFIX}-0001`]);
   });
 
-  it('leaves a detached framework that still runs something', async () => {
+  it('keeps a detached framework that still has running tasks', async () => {
     const { cluster, session } = setUp({}, 'detached');
     await killTasks({ ...OPTIONS, references: named('old.1') }, session);
     expect(cluster.tornDown).toEqual([]);
   });
 
-  it('is an array for programs', async () => {
+  it('prints an array with --json', async () => {
     const { console, session } = setUp();
     await killTasks({ ...OPTIONS, json: true }, session);
     expect(JSON.parse(console.stdout)).toMatchObject([{ id: 'web.1', state: 'TASK_KILLED', ended: true }]);
@@ -200,7 +200,7 @@ describe('task kill', () => {
 describe('framework teardown', () => {
   const options = { reference: 'shop', yes: true, noInput: false, dryRun: false, json: false };
 
-  it('asks with what will be hit', async () => {
+  it('prompts with the tasks that will be killed', async () => {
     const { cluster, console, session } = setUp({ canAsk: true, answers: ['yes'] });
     expect(await teardownFramework({ ...options, yes: false }, session)).toBe(0);
     expect(console.stderr).toContain('web.1 RUNNING');
@@ -210,7 +210,7 @@ describe('framework teardown', () => {
     expect(cluster.tornDown).toEqual([`${PREFIX}-0001`]);
   });
 
-  it('does nothing in a dry run, or where nobody can answer', async () => {
+  it('does nothing in a dry run or when prompting is impossible', async () => {
     const { cluster, console, session } = setUp();
     expect(await teardownFramework({ ...options, dryRun: true }, session)).toBe(0);
     expect(console.stdout).toMatch(/^would tear down shop .* and kill 3 tasks\n {2}web\.1 RUNNING/);
@@ -218,7 +218,7 @@ describe('framework teardown', () => {
     expect(cluster.tornDown).toEqual([]);
   });
 
-  it('refuses one that has ended', async () => {
+  it('rejects a completed framework', async () => {
     const { session } = setUp();
     const client = new FakeCluster({ frameworks: [frameworkOf(1, { name: 'shop', state: 'COMPLETED' })] });
     await expect(teardownFramework(options, { ...session, client })).rejects.toMatchObject({ code: 'REFUSED' });
@@ -226,7 +226,7 @@ describe('framework teardown', () => {
 });
 
 describe('confirm', () => {
-  it('shows ten and counts the rest', async () => {
+  it('lists ten items and counts the rest', async () => {
     const console = new FakeConsole({ canAsk: true, answers: ['Y'] });
     const items = Array.from({ length: 31 }, (_, i) => `task ${i}`);
     expect(await confirm({ text: 'Kill 31 tasks on prod?', items }, { yes: false, noInput: false }, { console })).toBe(
@@ -247,7 +247,7 @@ describe('TaskTerminationTracker', () => {
     ({ type: 'SNAPSHOT', time: 1, snapshot: { tasks } }) as const;
   const end = { type: 'SNAPSHOT_END', time: 1 } as const;
 
-  it('notices ends in changes, snapshots, and by absence, each once', () => {
+  it('reports each termination once, from an update, a snapshot or a missing task', () => {
     const ends = new TaskTerminationTracker(['a', 'b', 'c', 'd'].map((id) => taskOf(id)));
     const told = [
       subscribed,
@@ -260,7 +260,7 @@ describe('TaskTerminationTracker', () => {
     expect([...ends.pending]).toEqual([`${PREFIX}-0001/d`]);
   });
 
-  it('a task that a new master knows has not ended', () => {
+  it("does not report a task that is still running in a new master's snapshot", () => {
     const ends = new TaskTerminationTracker([taskOf('a')]);
     for (const event of [subscribed, snapshot(taskOf('a')), end, subscribed, snapshot(taskOf('a')), end])
       expect(ends.take(event)).toEqual([]);

@@ -15,7 +15,7 @@ const OTHER = '127.0.0.1:1';
 let env: { readonly XDG_CONFIG_HOME: string };
 let server: Server;
 let address: string;
-/** The addresses that the master reports. Undefined: it refuses the call. */
+/** The addresses that the master reports. If undefined, the master responds with 403. */
 let reported: readonly string[] | undefined;
 let calls: number;
 
@@ -71,7 +71,7 @@ test('commands try the learned masters after the configured one, unless --master
   expect(await mastersOf({ master: address })).toEqual([address]);
 });
 
-test('the list is refreshed at most once a minute, and a removed master is forgotten', async () => {
+test('the master list is refreshed at most once a minute and drops a removed master', async () => {
   await finishCommand();
   reported = [address];
   await finishCommand();

@@ -1,4 +1,4 @@
-/** Lists: which columns at which width, what is cut, options, change lines. */
+/** Tests the list commands: column layout, truncation, options and the lines printed for changes. */
 import { describe, expect, it } from 'vitest';
 import { AGENTS, OFFERS, TASKS } from '../../../src/cli/cluster/entity-types.js';
 import { loadModel } from '../../../src/cli/cluster/load-model.js';
@@ -38,7 +38,7 @@ async function list(flags: object, console: FakeConsoleOptions = {}, things = TH
 }
 
 describe('list', () => {
-  it('prints problems first, numbers to the right, - for nothing', async () => {
+  it('prints problems first, right-aligns numbers and shows - for empty cells', async () => {
     const { stdout, stderr } = await list({});
     expect(stdout.split('\n')).toEqual([
       'TASK          FRAMEWORK  STATE         CPU     MEM  HOST      SINCE  WHY',
@@ -57,7 +57,7 @@ describe('list', () => {
     expect((await list({ columns: 'task,why', 'no-header': true })).stdout.split('\n')[0]).toBe('web.11d0      exit 3');
   });
 
-  it('is the same on a terminal but for colour, cutting, footer', async () => {
+  it('differs between a terminal and a pipe only in colour, truncation and the footer', async () => {
     const pipe = await list({});
     const terminal = await list({}, { columns: 80 });
     expect(terminal.stdout).toBe(pipe.stdout);
@@ -70,7 +70,7 @@ describe('list', () => {
     expect((await list({ limit: 1 })).stderr).toBe('');
   });
 
-  it('is an empty array or nothing, and says so', async () => {
+  it('prints an empty array or nothing for an empty list, with a note on stderr', async () => {
     const nothing = await list({ json: true }, {}, {});
     expect(JSON.parse(nothing.stdout)).toEqual([]);
     expect(nothing.stderr).toBe('No tasks.\n');
@@ -79,14 +79,14 @@ describe('list', () => {
     expect((await list({ filter: 'zzz' })).stderr).toBe('No task fits "zzz".\n');
   });
 
-  it('says how many agents are awaited after a change of leader, whatever is listed', async () => {
+  it('reports how many agents have not reregistered after a leader change', async () => {
     const agents = [agentOf(1, { state: 'RECOVERED' }), agentOf(2, { state: 'RECOVERED' }), agentOf(3)];
     const words = '2 agents have not returned to the new leader yet: what is there is not listed.\n';
     expect((await list({}, {}, { agents })).stderr).toBe(`No tasks.\n${words}`);
     expect((await list({}, {}, { agents, tasks: [taskOf('web.1')] })).stderr).toBe(words);
   });
 
-  it('says so in a picture that is painted over, too', async () => {
+  it('reports agents that have not reregistered in the live view too', async () => {
     const client = new FakeCluster({ agents: [agentOf(1, { state: 'RECOVERED' })] });
     const session = { client, console: new FakeConsole(), timeoutMs: 5000, nowMs: () => NOW_MS };
     const picture = new LiveListRenderer(TASKS, listOptionsOf(FLAGS, 'tasks'), false);
@@ -97,7 +97,7 @@ describe('list', () => {
     ]);
   });
 
-  it('of agents has their release, whole, while one runs another than the leader', async () => {
+  it("shows the full version of agents while any differs from the leader's", async () => {
     const table = async (versions: readonly (string | undefined)[], flags = {}) => {
       const client = new FakeCluster({ agents: versions.map((mesoctl_version, i) => agentOf(i, { mesoctl_version })) });
       const console = new FakeConsole({ columns: 80 });
@@ -114,7 +114,7 @@ describe('list', () => {
     expect(await table([long], { columns: 'host' })).toBe('HOST\nnode-0\n');
   });
 
-  it('gives whole ids and all fields to programs', async () => {
+  it('prints full ids and all fields in JSON and YAML', async () => {
     const [task] = JSON.parse((await list({ json: true, filter: 'etl' })).stdout) as [Record<string, unknown>];
     expect(task).toMatchObject({
       id: 'etl.44',
@@ -128,7 +128,7 @@ describe('list', () => {
   });
 });
 
-describe('options of lists', () => {
+describe('list options', () => {
   it.each([
     [{ sort: 'size' }, '--sort: there is no column "size"'],
     [{ columns: 'task,size' }, '--columns: there is no column "size"'],
@@ -140,7 +140,7 @@ describe('options of lists', () => {
     );
   });
 
-  it('knows columns by key and heading, hidden ones for sorting', () => {
+  it('accept a column key or heading, and hidden columns for sorting', () => {
     expect(listOptionsOf({ ...FLAGS, columns: 'TASK, Host,' }, 'tasks').columns.map(({ key }) => key)).toEqual([
       'task',
       'host',
@@ -152,11 +152,11 @@ describe('options of lists', () => {
     expect(outputFormatOf({ json: true, output: 'json' })).toBe('json');
   });
 
-  it('a filter that cannot be understood is refused', async () => {
+  it('reject an invalid filter', async () => {
     await expect(list({ filter: 'stat=x' })).rejects.toMatchObject({ code: 'BAD_INPUT' });
   });
 
-  it('footers and empty texts name what was asked', () => {
+  it('determine the footer and the message for an empty list', () => {
     expect(footerOf(200, 98_311, { column: 'mem', descending: true })).toBe(
       '200 of 98,311, by mem, descending; --limit 0 for all',
     );
@@ -187,7 +187,7 @@ describe('tables', () => {
     for (const line of lines(available)) expect(displayWidth(line)).toBeLessThanOrEqual(available);
   });
 
-  it('keep ids whole in their last part, states and numbers whole', () => {
+  it('keep the end of a truncated id and never truncate the state', () => {
     const [head, first] = lines(80);
     expect(head).toContain('STATE');
     expect(first).toMatch(/^service-\S*…\S*7f3a /);
@@ -195,14 +195,14 @@ describe('tables', () => {
     expect(lines(40)[0]).not.toContain('MEM');
   });
 
-  it('are not cut in a pipe', () => {
+  it('are not truncated in a pipe', () => {
     const [, first] = lines(undefined);
     expect(first).toContain('service-checkout-production-with-a-very-long-name-7f3a');
     expect(first).toContain('a-framework-with-a-long-name');
     expect(first).not.toContain('…');
   });
 
-  it('write ids of two masters apart', () => {
+  it('keep shortened ids from two masters distinct', () => {
     const ids = [`${PREFIX}-O1`, '9d4b1c22-0000-4000-8000-000000001234-O1'];
     const offers = ids.map((id) => ({
       key: id,
@@ -242,7 +242,7 @@ describe('change lines', () => {
   };
   const changed = (...tasks: api.Task[]): api.Event => ({ type: 'TASKS_UPDATED', time: 1101, tasks_updated: tasks });
 
-  it('begin with what there is, then tell what came, changed, went', () => {
+  it('start with the existing rows, then report additions, changes and removals', () => {
     const gone = { framework_id: taskOf('a').framework_id, task_id: { value: 'a' } };
     const lines = play({}, [
       ...snapshot,
@@ -260,12 +260,12 @@ describe('change lines', () => {
     ]);
   });
 
-  it('are silent about what the form does not show', () => {
+  it('omit changes to fields that are not displayed', () => {
     const lines = play({ columns: 'task,state' }, [...snapshot, changed(taskOf('a', { message: 'new' }))]);
     expect(lines).toHaveLength(3);
   });
 
-  it('tell what comes into a filter and goes out of it', () => {
+  it('report rows that start or stop matching the filter', () => {
     const lines = play({ filter: 'state=STAGING', 'no-header': true, output: 'name' }, [
       ...snapshot,
       changed(taskOf('a', { state: 'TASK_STAGING' })),
@@ -274,7 +274,7 @@ describe('change lines', () => {
     expect(lines).toEqual(['+ b', '+ a', '- b']);
   });
 
-  it('tell what becomes a problem by time alone', () => {
+  it('report a row that becomes a problem as time passes', () => {
     const lines = play({ columns: 'task,why', 'no-header': true, filter: 'task=b' }, [
       ...snapshot,
       { type: 'HEARTBEAT', time: 1120 },
@@ -284,7 +284,7 @@ describe('change lines', () => {
     expect(lines.map((line) => line.replaceAll(/ +/g, ' '))).toEqual(['+ b -', '~ b not started']);
   });
 
-  it('add up over a new connection', () => {
+  it('report only the difference after a reconnection', () => {
     const again: readonly api.Event[] = [
       ...snapshot.slice(0, 1),
       { type: 'SNAPSHOT', time: 1200, snapshot: { tasks: [taskOf('b'), taskOf('d')] } },
@@ -293,7 +293,7 @@ describe('change lines', () => {
     expect(play({ output: 'name' }, [...snapshot, ...again])).toEqual(['+ a', '+ b', '- a', '+ d']);
   });
 
-  it('are objects for programs', () => {
+  it('are objects in JSON and YAML output', () => {
     const lines = play({ json: true }, [...snapshot, changed(taskOf('b'))]).map((line) => JSON.parse(line));
     expect(lines.map(({ change, task }) => [change, task.id, task.state])).toEqual([
       ['added', 'a', 'TASK_RUNNING'],

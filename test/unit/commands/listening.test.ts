@@ -1,4 +1,4 @@
-/** Commands that wait for something to happen say so, to people only. */
+/** Commands that wait for events print a notice, but only on a terminal. */
 import { describe, expect, it } from 'vitest';
 import { printEvents } from '../../../src/cli/events/print-events.js';
 import { FakeCluster, taskOf } from './support/fake-cluster.js';
@@ -15,7 +15,7 @@ async function talkOf(options: FakeConsoleOptions): Promise<string> {
 }
 
 describe('events', () => {
-  it('says that it listens where somebody reads it', async () => {
+  it('prints that it is listening only on a terminal', async () => {
     expect(await talkOf({ canAsk: true })).toBe('mesoctl: listening for events; Ctrl-C ends it\n');
     expect(await talkOf({ isLively: true })).toBe('mesoctl: listening for events; Ctrl-C ends it\n');
     expect(await talkOf({})).toBe('');

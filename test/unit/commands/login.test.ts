@@ -1,4 +1,6 @@
-/** `login` and `logout` against a master that shows certificates: whom it trusts, what it keeps, and what commands make of that. */
+/**
+ * Tests `login` and `logout` against a TLS master: which CAs they trust, what they save, and how later commands use it.
+ */
 
 import { X509Certificate } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
@@ -41,9 +43,9 @@ afterEach(() => {
 
 interface Master {
   readonly address: string;
-  /** Paths and headers `Authorization`. */
+  /** The path and `Authorization` header of each request. */
   readonly seen: string[];
-  /** Its authorities. */
+  /** The CA certificates that the master serves, as PEM. */
   readonly shown: string[];
 }
 
@@ -85,7 +87,7 @@ const options = (more: Partial<LoginOptions>): LoginOptions => ({
 });
 
 describe('login', () => {
-  it('shows the authority, asks, and keeps it with the token for the owner alone', async () => {
+  it('prompts with the CA fingerprint, then saves the CA and a token that only the owner can read', async () => {
     const authority = newAuthority();
     const master = await startMaster(authority);
     const console = new FakeConsole({ canAsk: true, answers: ['y', TOKEN] });
@@ -96,7 +98,7 @@ describe('login', () => {
     const token = join(home, 'mesoctl/prod.token');
     expect(readFileSync(token, 'utf8')).toBe(`${TOKEN}\n`);
     expect(statSync(token).mode & 0o777).toBe(0o600);
-    // Commands find it by the context in use, by its name, and by the address of the master.
+    // Commands find the login through the current context, the context name or the master's address.
     for (const flags of [{}, { context: 'prod' }, { master: master.address }]) {
       const { access } = await resolveClusterAccess(flags, env);
       expect(access?.authorization?.()).toBe(`Bearer ${TOKEN}`);
@@ -104,7 +106,7 @@ describe('login', () => {
     }
   });
 
-  it('is found by the address of a master, also in settings that were saved as UTF-16', async () => {
+  it('is found by master address even if the configuration file is UTF-16', async () => {
     const { address } = await startMaster(newAuthority());
     await logIn(options({ masters: address }), env, new FakeConsole({ canAsk: true, answers: ['y', TOKEN] }));
     const settings = join(home, 'mesoctl/config.yaml');
@@ -113,7 +115,7 @@ describe('login', () => {
     expect(access?.authorization?.()).toBe(`Bearer ${TOKEN}`);
   });
 
-  it('never shows what is pasted for --token-file - at a terminal', async () => {
+  it('prompts for the token when --token-file - is used on a terminal', async () => {
     const { address } = await startMaster(newAuthority());
     const console = new FakeConsole({ canAsk: true, answers: ['y', TOKEN] });
     await logIn(options({ masters: address, tokenFile: '-' }), env, console);
@@ -121,9 +123,9 @@ describe('login', () => {
     expect(console.stdout).toContain('as ann (operate)');
   });
 
-  it('without a terminal says what to type, and that works', async () => {
+  it('suggests a working command with --ca when there is no terminal', async () => {
     const master = await startMaster(newAuthority());
-    // Another one is to follow, of which no master shows a certificate yet.
+    // A CA rotation has started, but no master presents a certificate of the new CA yet.
     master.shown.unshift(newAuthority().certificate);
     writeFileSync(join(home, 'token'), `\ufeff${TOKEN}\r\n`);
     const given = { masters: master.address, tokenFile: join(home, 'token') };
@@ -136,7 +138,7 @@ describe('login', () => {
     await expect(other).rejects.toMatchObject({ code: 'TLS_UNKNOWN_CA' });
   });
 
-  it('keeps nothing that the master does not take, and says no secret to one that is not trusted', async () => {
+  it('saves no rejected token and sends no token to an untrusted master', async () => {
     const master = await startMaster(newAuthority());
     const denied = new FakeConsole({ canAsk: true, answers: ['n', TOKEN] });
     await expect(logIn(options({ masters: master.address }), env, denied)).rejects.toMatchObject({
@@ -152,7 +154,7 @@ describe('login', () => {
     expect((await resolveClusterAccess({}, env)).context).toBeUndefined();
   });
 
-  it('asks again when a cluster has another authority', async () => {
+  it('prompts again when the cluster has a different CA', async () => {
     const first = await startMaster(newAuthority());
     await logIn(
       options({ masters: first.address, context: 'prod' }),
@@ -169,7 +171,7 @@ describe('login', () => {
     await logIn(options({}), env, new FakeConsole({ canAsk: true, answers: ['y', TOKEN] }));
   });
 
-  it('learns of a new authority as soon as a master shows it', async () => {
+  it('saves a new CA as soon as a master presents it', async () => {
     const [old, next] = [newAuthority(), newAuthority()];
     const keys = ringOf(old, 'master');
     const master = await startMaster(old, keys);
@@ -192,12 +194,12 @@ describe('login', () => {
     expect(master.seen).toHaveLength(asked + 1);
   });
 
-  it('goes by the SHA-256 of an authority that vouches for the one of today, and keeps that one', async () => {
+  it('accepts the fingerprint of the current CA or of the former CA that cross-signed it', async () => {
     const [old, next] = [newAuthority(), newAuthority()];
     const vouchers = [crossSign(old, next.certificate, Date.now())];
     const master = await startMaster(next, new KeyRing({ ...identityOf(next, 'master'), vouchers }));
     writeFileSync(join(home, 'token'), TOKEN);
-    // As masters answer who want to know of former ones.
+    // Masters include former CAs when the client requests them.
     master.shown.push(old.certificate);
     for (const { certificate } of [old, next]) {
       const ca = new X509Certificate(certificate).fingerprint256;
@@ -209,7 +211,7 @@ describe('login', () => {
     }
   });
 
-  it('without news looks once a day which authorities count', async () => {
+  it('refreshes the saved CAs only when the file is stale, if the master presents no new CA', async () => {
     const master = await startMaster(newAuthority());
     const console = new FakeConsole({ canAsk: true, answers: ['y', TOKEN] });
     await logIn(options({ masters: master.address, context: 'prod' }), env, console);
@@ -225,7 +227,7 @@ describe('login', () => {
     expect(master.seen.filter((line) => line.startsWith('/api/mesoctl/v1/ca'))).toHaveLength(2);
   });
 
-  it('says that a cluster is open', async () => {
+  it('fails with REFUSED on a cluster without TLS', async () => {
     const server = createHttpServer({}, (_, response) => void response.end());
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     servers.push(server);
@@ -234,7 +236,7 @@ describe('login', () => {
   });
 });
 
-it('logout leaves a token to another context that has it', async () => {
+it('logout keeps a token that another context still uses', async () => {
   const master = await startMaster(newAuthority());
   const console = new FakeConsole({ canAsk: true, answers: ['y', TOKEN] });
   await logIn(options({ masters: master.address, context: 'prod' }), env, console);
@@ -258,7 +260,7 @@ it('logout leaves a token to another context that has it', async () => {
   expect(existsSync(join(home, 'mesoctl/prod.token'))).toBe(false);
 });
 
-it('a token that everybody on this machine may read counts, and a warning says so', async () => {
+it('a world-readable token file is used, with a warning', async () => {
   const master = await startMaster(newAuthority());
   const console = new FakeConsole({ canAsk: true, answers: ['y', TOKEN] });
   await logIn(options({ masters: master.address }), env, console);
@@ -270,7 +272,7 @@ it('a token that everybody on this machine may read counts, and a warning says s
   expect(warning).toContain(`chmod 600 ${path}`);
 });
 
-it('logout takes the token back and forgets it, but not the authority', async () => {
+it('logout removes the token but keeps the CA', async () => {
   const master = await startMaster(newAuthority());
   await logIn(
     options({ masters: master.address, context: 'prod' }),

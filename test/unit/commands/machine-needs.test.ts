@@ -1,4 +1,4 @@
-/** What is said of a SQLite that cannot be loaded, by the words of Node and of the loader. */
+/** Tests how errors of Node and the dynamic loader are explained when SQLite cannot be loaded. */
 import { expect, it } from 'vitest';
 import { explainSqliteLoadError } from '../../../src/cli/machine-needs.js';
 
@@ -20,11 +20,11 @@ it.each([
   [lacking('GLIBC_2.34'), /glibc of this machine is older than 2\.34 \| a newer system/],
   [lacking('GLIBCXX_3.4.29'), /libstdc\+\+ of this machine has no GLIBCXX_3\.4\.29 \| a newer system/],
   [`${FILE}: invalid ELF header\nand more`, /: invalid ELF header \| install mesoctl again$/],
-])('%s', (message, said) => {
+])('explains the SQLite load error: %s', (message, said) => {
   expect(explain(message)).toMatch(said);
 });
 
-it('tells users of the one file where it unpacks itself, and nothing of npm', () => {
+it('suggests MESOCTL_PROGRAM_DIR instead of npm for the single executable', () => {
   expect(explain(NOEXEC, true)).toMatch(/\| MESOCTL_PROGRAM_DIR=DIR, a directory where programs may run$/);
   expect(explain(OTHER_NODE, true)).toMatch(/\| MESOCTL_PROGRAM_DIR=DIR, an empty directory/);
 });

@@ -1,4 +1,6 @@
-/** `maintenance show`, `schedule`, `start`, `stop`: which machines, which windows are sent, what is asked and said. */
+/**
+ * Tests `maintenance show`, `schedule`, `start` and `stop`: machine selection, the windows sent, prompts and output.
+ */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -86,7 +88,7 @@ function setUp({ windows = [], down = [], statuses = [], ...options }: World = {
 const SCHEDULE = { kind: 'schedule', startMs: NOW + 3_600_000, durationMs: 7_200_000 } as const;
 
 describe('maintenance show', () => {
-  it('tells windows by their start, with machines, agents and answers', async () => {
+  it('lists windows by start time, with machines, agents and framework responses', async () => {
     const windows = [window(20, M3), window(-1, M1, M2)];
     const { console, session } = setUp({ windows, down: [M2], statuses: [asked('DECLINE')] });
     await printMaintenance('table', session);
@@ -100,7 +102,7 @@ describe('maintenance show', () => {
     expect(lines[5]).toMatch(/^From .* \(in 20h\) for 2h$/);
   });
 
-  it('is JSON by its schema, and says when nothing is scheduled', async () => {
+  it('prints JSON that matches the schema, and reports an empty schedule', async () => {
     const some = setUp({ windows: [window(1, M1)], statuses: [asked('ACCEPT')] });
     await printMaintenance('json', some.session);
     const record = JSON.parse(some.console.stdout);
@@ -127,7 +129,7 @@ describe('maintenance schedule', () => {
     expect(console.stdout).toMatch(/^Scheduled node-1 \(10\.0\.0\.1\): from .* \(in 1h\) for 2h\nScheduled node-2 /);
   });
 
-  it('moves machines out of their window, into one of the same time', async () => {
+  it('moves a rescheduled machine into an existing window with the same times', async () => {
     const { console, change, sent } = setUp({ windows: [window(20, M1, M2), window(1, M3)] });
     await change(['10.0.0.1'], { change: SCHEDULE });
     expect(sent()).toEqual([[window(20, M2), window(1, M3, M1)]]);
@@ -144,7 +146,7 @@ describe('maintenance schedule', () => {
     expect(all.console.stdout.split('\n')).toHaveLength(4);
   });
 
-  it('in a dry run the master judges it', async () => {
+  it('has the master validate the schedule in a dry run', async () => {
     const { cluster, console, change } = setUp();
     await change(['node-1'], { change: SCHEDULE, dryRun: true });
     expect(cluster.calls).toEqual([]);
@@ -152,7 +154,7 @@ describe('maintenance schedule', () => {
     expect(console.stdout).toMatch(/^would schedule node-1 /);
   });
 
-  it('says that an agent drains besides', async () => {
+  it('notes that the agent is also being drained', async () => {
     const { console, change } = setUp();
     const agents = [agentOf(1, { ...M1, state: 'DRAINING' })];
     const session = {
@@ -169,13 +171,13 @@ describe('maintenance schedule', () => {
     [['node-9'], 'NOT_FOUND'],
     [['127.0.0.9'], 'NOT_FOUND'],
     [['node-1', 'S'], 'AMBIGUOUS'],
-  ])('of %j is nothing', async (references, code) => {
+  ])('sends nothing for the unresolvable references %j', async (references, code) => {
     const { cluster, change } = setUp();
     await expect(change(references, { change: SCHEDULE })).rejects.toMatchObject({ code });
     expect(cluster.calls).toEqual([]);
   });
 
-  it('an ip that several machines have must be made plain', async () => {
+  it('rejects an IP address that several machines share as ambiguous', async () => {
     const twin = { hostname: 'node-4', ip: M1.ip };
     const { change } = setUp({ windows: [window(1, M1, twin)] });
     await expect(change(['10.0.0.1'], {})).rejects.toMatchObject({ code: 'AMBIGUOUS' });
@@ -183,7 +185,7 @@ describe('maintenance schedule', () => {
 });
 
 describe('maintenance start and stop', () => {
-  it('start asks with what is lost', async () => {
+  it('start prompts with the tasks that will be lost', async () => {
     const { cluster, console, change } = setUp({ windows: [window(1, M2, M3)], canAsk: true, answers: ['y'] });
     expect(await change(['node-2', 'S3'], { change: { kind: 'start' } })).toBe(0);
     expect(console.stderr).toContain('  node-2 (10.0.0.2): 1 task is lost, its agent is shut down\n');
@@ -194,7 +196,7 @@ describe('maintenance start and stop', () => {
     );
   });
 
-  it('start does nothing without an answer, or when it is no', async () => {
+  it('start does nothing if the user declines or with --no-input', async () => {
     const { cluster, change } = setUp({ windows: [window(1, M1)], canAsk: true, answers: ['n'] });
     expect(await change(['node-1'], { change: { kind: 'start' } })).toBe(1);
     await expect(change(['node-1'], { change: { kind: 'start' }, noInput: true })).rejects.toMatchObject({
@@ -203,7 +205,7 @@ describe('maintenance start and stop', () => {
     expect(cluster.calls).toEqual([]);
   });
 
-  it('stop finds machines whose agents are away', async () => {
+  it('stop finds machines that have no registered agent', async () => {
     const { cluster, console, change } = setUp({ windows: [window(1, M1)], down: [M1] });
     expect(await change(['node-1'], { change: { kind: 'stop' }, json: true })).toBe(0);
     expect(cluster.calls).toEqual([{ type: 'STOP_MAINTENANCE', stop_maintenance: { machines: [M1] } }]);
@@ -220,7 +222,7 @@ describe('maintenance start and stop', () => {
     ['stop', { windows: [window(1, M1)] }, 'mesoctl maintenance schedule node-1 --clear'],
     ['clear', {}, 'mesoctl agent list'],
     ['clear', { windows: [window(1, M1)], down: [M1] }, 'mesoctl maintenance stop node-1'],
-  ])('%s in the wrong state %# says what to do instead', async (kind, world, suggestion) => {
+  ])('%s suggests another command if the machine is in the wrong state (case %#)', async (kind, world, suggestion) => {
     const { cluster, change } = setUp(world);
     await expect(change(['node-1'], { change: { kind } })).rejects.toMatchObject({
       code: 'REFUSED',
@@ -229,7 +231,7 @@ describe('maintenance start and stop', () => {
     expect(cluster.calls).toEqual([]);
   });
 
-  it('that the master refuses, or whose answer is lost, says so', async () => {
+  it('start reports a rejection by the master and a lost response', async () => {
     const { cluster, change } = setUp({ windows: [window(1, M1)] });
     cluster.judge = () => Promise.reject(new MesoError('BAD_INPUT', 'm2:5050 refused START_MAINTENANCE: no'));
     await expect(change(['node-1'], { change: { kind: 'start' }, yes: true })).rejects.toMatchObject({
@@ -243,7 +245,7 @@ describe('maintenance start and stop', () => {
   });
 });
 
-describe('times', () => {
+describe('maintenance time parsing', () => {
   const local = (...fields: [number, number, number, number, number, number?]) => new Date(...fields).getTime();
   const noon = local(2026, 10, 28, 12, 0);
 
@@ -262,7 +264,7 @@ describe('times', () => {
     ['2026-12-01 14:00', local(2026, 11, 1, 14, 0)],
     ['2026-12-01T14:00:00Z', Date.UTC(2026, 11, 1, 14)],
     ['2026-12-01 14:00 +01:30', Date.UTC(2026, 11, 1, 12, 30)],
-  ])('%s', (text, expected) => {
+  ])('parses "%s"', (text, expected) => {
     expect(parseTimeExpression(text, noon)).toBe(expected);
   });
 
@@ -278,11 +280,11 @@ describe('times', () => {
     'in 2',
     '9999-12-31',
     'in 99999999weeks',
-  ])('"%s" is none', (text) => {
+  ])('rejects "%s"', (text) => {
     expect(isRejection(parseTimeExpression(text, noon))).toBe(true);
   });
 
-  it('make a window that is not over', () => {
+  it('builds a window from the flags, and rejects invalid flags or a past window', () => {
     expect(scheduleChange({ start: 'in 1h', duration: '2hrs', clear: false }, noon)).toEqual({
       kind: 'schedule',
       startMs: noon + 3_600_000,

@@ -1,4 +1,4 @@
-/** The commands about masters, on a real client and a server that answers as masters do. */
+/** Tests the `master` commands with a real client against a fake master. */
 import {
   existsSync,
   mkdirSync,
@@ -59,7 +59,7 @@ describe('master list', () => {
   };
   const jsonOf = async () => JSON.parse((await print({ json: true })).stdout);
 
-  it('tells who leads, who votes, who is silent, and how far each is behind', async () => {
+  it('shows the role, connection state and lag of each master', async () => {
     const [m1, m2] = masters.members;
     masters.members = [
       ...[m1, m2].filter((member) => member !== undefined),
@@ -84,7 +84,7 @@ describe('master list', () => {
     expect(records[1]).toMatchObject({ leader: true, asked: true, lag: null, term: 14 });
   });
 
-  it('is a table that can be chosen from, names, or YAML', async () => {
+  it('supports --columns and the name, wide and YAML formats', async () => {
     expect((await print({ output: 'name' })).stdout).toBe('m1\nm2\nm3\n');
     expect((await print({ columns: 'role,name', 'no-header': true })).stdout).toBe(
       'voter    m1\nleader   m2\nvoter    m3\n',
@@ -95,7 +95,7 @@ describe('master list', () => {
     expect((await print({}, { columns: 80 })).stderr).toBe('3 voters survive the loss of 1\n');
   });
 
-  it('has the releases that the leader tells', async () => {
+  it('shows the versions that the leader reports', async () => {
     const [, m2] = masters.members;
     const told = { features: 4, version: '7.1.0+abc1234' };
     masters.members = [
@@ -108,7 +108,7 @@ describe('master list', () => {
     );
   });
 
-  it('asks the other masters for releases that an old leader does not know', async () => {
+  it('queries the other masters for versions that an older leader does not report', async () => {
     const [, m2] = masters.members;
     const later = { features: 4 };
     masters.members = [memberOf('m1', later), memberOf('m2', m2), memberOf('m3', later), memberOf('m4', later)];
@@ -127,7 +127,7 @@ describe('master list', () => {
     }
   });
 
-  it('asks the leader that another one names', async () => {
+  it('queries the leader that a follower names', async () => {
     const other = await FakeMasters.start();
     other.members = [memberOf('m1', FOLLOWER), memberOf('m2', { leader: true }), memberOf('m3')];
     other.leaderAt = masters.address;
@@ -141,7 +141,7 @@ describe('master list', () => {
     }
   });
 
-  it('looks further where one knows no leader, as one that was removed does', async () => {
+  it('tries the next master if one knows no leader, for example after its removal', async () => {
     const other = await FakeMasters.start();
     other.members = [memberOf('m9', FOLLOWER)];
     try {
@@ -153,7 +153,7 @@ describe('master list', () => {
     }
   });
 
-  it('says so where the leader does not answer, or nobody leads, or there is no cluster', async () => {
+  it('reports an unreachable leader, a missing leader and a master without a cluster', async () => {
     const bare = { durable_index: undefined, silent_seconds: undefined };
     masters.members = [memberOf('m1', FOLLOWER), memberOf('m2', { ...bare, leader: true, connected: false })];
     masters.leaderAt = '127.0.0.1:1';
@@ -192,7 +192,7 @@ describe('master add', () => {
       expect(() => parseNewMember(text)).toThrow(complaint);
   });
 
-  it('waits until it votes and says what the cluster survives', async () => {
+  it('waits until the new master is a voter and prints the fault tolerance', async () => {
     const { console, session } = setUp({ columns: 80 });
     expect(await addMember(M4, CHANGE, session)).toBe(0);
     expect(masters.changes).toEqual(['ADD_MEMBER m4']);
@@ -204,7 +204,7 @@ describe('master add', () => {
     ]);
   });
 
-  it('--dry-run and --json', async () => {
+  it('changes nothing with --dry-run and matches the schema with --json', async () => {
     const dry = setUp();
     expect(await addMember(M4, { ...CHANGE, dryRun: true }, dry.session)).toBe(0);
     expect(masters.changes).toEqual([]);
@@ -234,7 +234,7 @@ describe('master add', () => {
     [503, 'TIMEOUT', 'no master named m4 has introduced itself'],
     [409, 'REFUSED', 'm4 says that it is at another address'],
     [400, 'BAD_INPUT', 'that is no address'],
-  ])('tells the words of a leader that answers %d', async (status, code, text) => {
+  ])("reports the leader's message for status %d", async (status, code, text) => {
     masters.refusal = { status, text };
     const { session } = setUp();
     await expect(addMember(M4, CHANGE, session)).rejects.toMatchObject({
@@ -244,7 +244,7 @@ describe('master add', () => {
     expect(masters.changes).toEqual(['ADD_MEMBER m4']);
   });
 
-  it('finds out what became of it when the answer is lost', async () => {
+  it('determines the outcome without a retry when the response is lost', async () => {
     masters.losesAnswers = true;
     const { console, session } = setUp();
     expect(await addMember(M4, CHANGE, session)).toBe(0);
@@ -252,7 +252,7 @@ describe('master add', () => {
     expect(console.stdout).toMatch(/^Added m4 /);
   });
 
-  it('gives up waiting at --timeout, and says what goes on', async () => {
+  it('stops waiting at --timeout and reports that the leader keeps waiting', async () => {
     masters.isMute = true;
     const { session } = setUp({ timeoutMs: 400 });
     await expect(addMember(M4, CHANGE, session)).rejects.toMatchObject({
@@ -261,7 +261,7 @@ describe('master add', () => {
     });
   });
 
-  it('needs a leader', async () => {
+  it('fails with NO_LEADER when the masters have no leader', async () => {
     masters.members = [memberOf('m1', FOLLOWER), memberOf('m2', { connected: false }), memberOf('m3')];
     const { session } = setUp({ timeoutMs: 600 });
     await expect(addMember(M4, CHANGE, session)).rejects.toMatchObject({
@@ -272,7 +272,7 @@ describe('master add', () => {
 });
 
 describe('master remove', () => {
-  it('takes the name, typed, for an answer', async () => {
+  it('removes a master after its name is typed as confirmation', async () => {
     const { console, session } = setUp({ canAsk: true, answers: ['m3'] });
     expect(await removeMember('m3', REMOVE, session)).toBe(0);
     expect(console.stderr).toBe(
@@ -298,7 +298,7 @@ describe('master remove', () => {
     [{ noInput: true }, /--no-input: nothing was done/],
     [{ yes: true }, /--yes does not answer this: nothing was done/],
     [{ confirm: 'm2' }, /--confirm m2 is another name: nothing was done/],
-  ])('does nothing where nobody answered: %j', async (options, message) => {
+  ])('does nothing without a valid confirmation: %j', async (options, message) => {
     const { session } = setUp({ canAsk: Object.keys(options).length > 0, answers: ['m3'] });
     await expect(removeMember('m3', { ...REMOVE, ...options }, session)).rejects.toMatchObject({
       code: 'BAD_INPUT',
@@ -308,7 +308,7 @@ describe('master remove', () => {
     expect(masters.changes).toEqual([]);
   });
 
-  it('--confirm answers; --dry-run and --json tell the same numbers', async () => {
+  it('accepts --confirm, and prints the same voter counts with and without --dry-run', async () => {
     for (const dryRun of [true, false]) {
       const { console, session } = setUp();
       expect(await removeMember('m1', { ...REMOVE, dryRun, json: true, confirm: 'm1' }, session)).toBe(0);
@@ -325,7 +325,7 @@ describe('master remove', () => {
     }
   });
 
-  it('removes the leader and says who leads then', async () => {
+  it('removes the leader and prints the new leader', async () => {
     const other = await FakeMasters.start();
     other.members = [memberOf('m1', { ...FOLLOWER, leader: true }), memberOf('m3')];
     try {
@@ -338,7 +338,7 @@ describe('master remove', () => {
     expect(masters.changes).toEqual(['REMOVE_MEMBER m2']);
   });
 
-  it('refuses what would leave no majority, the only voter, and an unknown name, before it asks', async () => {
+  it('rejects a loss of quorum, the only voter and an unknown name before it prompts', async () => {
     const { console, session } = setUp({ canAsk: true });
     await expect(removeMember('m4', REMOVE, session)).rejects.toMatchObject({
       code: 'NOT_FOUND',
@@ -361,7 +361,7 @@ describe('master remove', () => {
 });
 
 describe('master transfer', () => {
-  it('hands over without a question, in words and as JSON', async () => {
+  it('transfers leadership without a prompt and prints text or JSON', async () => {
     const { console, session } = setUp();
     expect(await transferLeadership('m1', CHANGE, session)).toBe(0);
     expect(console.stdout).toBe('m1 leads now; m2 did before\n');
@@ -375,7 +375,7 @@ describe('master transfer', () => {
     expect(result).toEqual({ leader: 'm3', from: 'm1', dry_run: false });
   });
 
-  it('--dry-run tells how far it is behind', async () => {
+  it('prints the lag of the target with --dry-run', async () => {
     const { console, session } = setUp();
     expect(await transferLeadership('m3', { ...CHANGE, dryRun: true }, session)).toBe(0);
     expect(console.stdout).toBe(
@@ -384,7 +384,7 @@ describe('master transfer', () => {
     expect(masters.changes).toEqual([]);
   });
 
-  it('refuses those that cannot lead', async () => {
+  it('rejects a learner, an unresponsive master and an unknown name', async () => {
     const { session } = setUp();
     masters.members = [
       ...masters.members.filter(({ name }) => name !== 'm3'),
@@ -401,7 +401,7 @@ describe('master transfer', () => {
   });
 });
 
-/** What a leader would send: entry 2 and what came before it, of members name-a and name-b. */
+/** Writes a snapshot up to log index 2, with the members name-a and name-b, and returns its path. */
 async function snapshotOf(directory: string): Promise<string> {
   const fixture = new LogFixture();
   const path = join(directory, 'leader.snapshot');
@@ -421,7 +421,7 @@ async function snapshotOf(directory: string): Promise<string> {
 describe('master snapshot save', () => {
   const OPTIONS = { force: false, json: false };
 
-  it('reminds of the authority, which a snapshot of a secured cluster is without', async () => {
+  it('reminds the user to export the CA of a secured cluster', async () => {
     masters.snapshot = readFileSync(await snapshotOf(scratch));
     const open = setUp({ columns: 80 });
     await saveSnapshot(join(scratch, 'open'), OPTIONS, open.session);
@@ -431,7 +431,7 @@ describe('master snapshot save', () => {
     expect(console.stderr).toContain('security export');
   });
 
-  it('writes a file that can be restored, for its owner only', async () => {
+  it('writes the snapshot to a file that only the owner can read', async () => {
     masters.snapshot = readFileSync(await snapshotOf(scratch));
     const file = join(scratch, 'registry.snapshot');
     const { console, session } = setUp();
@@ -445,7 +445,7 @@ describe('master snapshot save', () => {
     expect(readdirSync(scratch).sort()).toEqual(['leader.snapshot', 'other', 'registry.snapshot']);
   });
 
-  it('never writes over a file unless told to', async () => {
+  it('overwrites a file only with --force', async () => {
     masters.snapshot = readFileSync(await snapshotOf(scratch));
     const file = join(scratch, 'mine');
     writeFileSync(file, 'precious');
@@ -461,7 +461,7 @@ describe('master snapshot save', () => {
     await expect(saveSnapshot(join(scratch, 'no/file'), OPTIONS, session)).rejects.toMatchObject({ code: 'DISK' });
   });
 
-  it('leaves nothing when it is cut off, damaged or refused', async () => {
+  it('leaves no file if the download is truncated, corrupt or rejected', async () => {
     const whole = readFileSync(await snapshotOf(scratch));
     const file = join(scratch, 'registry.snapshot');
     const { session } = setUp();
@@ -498,7 +498,7 @@ describe('master snapshot restore', () => {
     return { status, ...console };
   };
 
-  it('asks for the name, says what it drops and what to type next', async () => {
+  it('requires the name as confirmation and prints what is dropped and the next command', async () => {
     await snapshotOf(scratch);
     const { status, stdout, stderr } = await restore({}, { canAsk: true, answers: ['m9'] });
     expect(status).toBe(0);
@@ -511,7 +511,7 @@ describe('master snapshot restore', () => {
     expect(existsSync(join(scratch, 'work/registry/registry.sqlite'))).toBe(true);
   });
 
-  it('--dry-run verifies and writes nothing; --json', async () => {
+  it('writes nothing with --dry-run and matches the schema with --json', async () => {
     await snapshotOf(scratch);
     const dry = await restore({ dryRun: true });
     expect(dry.stdout).toMatch(/^would restore .*\n {2}cluster cluster-1 /);
@@ -529,7 +529,7 @@ describe('master snapshot restore', () => {
     }
   });
 
-  it('names the listener that was written down, of this machine too', async () => {
+  it('suggests start flags that match the recorded Raft address, including loopback', async () => {
     await snapshotOf(scratch);
     for (const [raftAddress, listen] of [
       ['127.0.0.1:5060', ''],
@@ -539,7 +539,7 @@ describe('master snapshot restore', () => {
       expect((await restore({ dryRun: true, raftAddress })).stdout).toContain(`/work ${listen}--raft-port 5060\n`);
   });
 
-  it('refuses a directory with a registry, a damaged file, and no answer', async () => {
+  it('rejects an existing registry, a corrupt file and a missing confirmation', async () => {
     const file = await snapshotOf(scratch);
     await expect(restore({})).rejects.toMatchObject({ code: 'BAD_INPUT' });
     expect((await restore({}, { canAsk: true, answers: ['yes'] })).status).toBe(1);

@@ -1,4 +1,7 @@
-/** `mesoctl migrate check`: documents of any size, what of Mesos works here, flags, command lines, and that no password is told. */
+/**
+ * Tests `mesoctl migrate check`: large documents, compatibility with Mesos, flag translation, generated commands and
+ * password redaction.
+ */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -71,7 +74,7 @@ async function check(place: string): Promise<Answer> {
   return { status: text.status, text: text.stdout, json: document };
 }
 
-/** What the shell makes of it. */
+/** Returns the arguments into which a shell splits `command`. */
 function wordsOf(command: string): readonly string[] {
   const script = `mesoctl() { printf '%s\\0' "$@"; }; ${command}`;
   const { status, stdout } = spawnSync('sh', ['-c', script], { encoding: 'utf8' });
@@ -79,7 +82,7 @@ function wordsOf(command: string): readonly string[] {
   return stdout.split('\0').slice(0, -1);
 }
 
-/** As the command line has them. */
+/** Converts arguments to flags as the command-line parser does. */
 function flagsOf(words: readonly string[]): Record<string, string | boolean> {
   const flags: Record<string, string | boolean> = {};
   for (const [at, word] of words.entries()) {
@@ -98,7 +101,7 @@ const CLUSTERS: Readonly<Record<string, () => OldCluster>> = {
   '1.11, DC/OS': clusterOf111,
 };
 
-describe('a document in parts', () => {
+describe('StreamingJsonParser', () => {
   const document = {
     name: 'a "b" \\ [c',
     deep: { list: [{ kept: '}' }] },
@@ -109,7 +112,7 @@ describe('a document in parts', () => {
   };
   const text = Buffer.from(JSON.stringify(document, null, 1));
 
-  it.each([1, 2, 3, 7, 1000])('is the same in pieces of %i bytes', (size) => {
+  it.each([1, 2, 3, 7, 1000])('parses a document in chunks of %i bytes', (size) => {
     const tasks: unknown[] = [];
     const parts = new StreamingJsonParser({
       'frameworks.tasks': (one) => tasks.push(one),
@@ -123,7 +126,7 @@ describe('a document in parts', () => {
     expect(tasks).toEqual(document.frameworks[0]?.tasks);
   });
 
-  it.each([1, 40, text.length - 1])('that ends after %i bytes is refused', (size) => {
+  it.each([1, 40, text.length - 1])('rejects a document that is truncated after %i bytes', (size) => {
     const parts = new StreamingJsonParser({ 'frameworks.tasks': undefined });
     parts.write(text.subarray(0, size));
     expect(() => parts.end()).toThrow(SyntaxError);
@@ -138,7 +141,7 @@ describe('flags of Mesos', () => {
     ]),
   );
 
-  it('are in one table: a flag that we get leaves the other', () => {
+  it('that mesoctl implements are absent from the table of Mesos-only flags', () => {
     for (const [table, mesosTable] of [
       [MASTER_FLAGS, MESOS_MASTER_FLAGS],
       [AGENT_FLAGS, MESOS_AGENT_FLAGS],
@@ -148,7 +151,7 @@ describe('flags of Mesos', () => {
     }
   });
 
-  it('are told of with flags that exist', () => {
+  it('have explanations that mention only existing flags', () => {
     const named = Object.values({ ...MESOS_MASTER_FLAGS, ...MESOS_AGENT_FLAGS }).flatMap(
       ({ reason }) => reason.match(/--[a-z][a-z-]+/g) ?? [],
     );
@@ -156,7 +159,7 @@ describe('flags of Mesos', () => {
     expect(named.filter((flag) => flag !== '--version' && !own.has(flag.slice(2)))).toEqual([]);
   });
 
-  it('that docs/migration.md compares are there', () => {
+  it('that docs/migration.md compares all exist', () => {
     const page = readFileSync(join(projectRoot, 'docs/migration.md'), 'utf8');
     const [, rows = ''] = /\n\| Flag \| Behaviour in mesoctl \|\n([\s\S]*?)\n\n/.exec(page) ?? [];
     const named = rows.split('\n').flatMap((row) => row.split('|')[1]?.match(/(?<=`--)\w[\w-]+/g) ?? []);
@@ -165,7 +168,7 @@ describe('flags of Mesos', () => {
     expect(named.filter((name) => !known.has(mesosNameOf(name)))).toEqual([]);
   });
 
-  it('are not worth a word while they are as Mesos has them', () => {
+  it('are omitted when they have their Mesos default', () => {
     expect(translateMesosFlags(MASTER_FLAGS, MASTER_DEFAULTS as Record<string, string>)).toEqual([]);
     expect(translateMesosFlags(AGENT_FLAGS, AGENT_DEFAULTS as Record<string, string>)).toEqual([]);
   });
@@ -175,12 +178,12 @@ describe('flags of Mesos', () => {
     ['cgroups/all,network/cni,docker/runtime', [], undefined],
     ['cgroups/mem,cgroups/net_cls', [], 'not here: cgroups/net_cls'],
     ['posix/cpu,posix/mem', [], 'here tasks are held to the memory that they asked for'],
-  ])('--isolation=%s', (isolation, words, remark) => {
+  ])('are translated for --isolation=%s', (isolation, words, remark) => {
     const [matched] = translateMesosFlags(AGENT_FLAGS, { isolation });
     expect([matched?.words ?? [], matched?.remark]).toEqual([words, remark]);
   });
 
-  it('that name directories get one beside the old one', () => {
+  it('that name the work directory are translated to a sibling directory', () => {
     const words = translateMesosFlags(AGENT_FLAGS, {
       work_dir: '/data/mesos/',
       docker_store_dir: '/tmp/mesos/store/docker',
@@ -197,7 +200,7 @@ describe('flags of Mesos', () => {
     ],
     ['image_gc_config', 'image_disk_headroom: 0.2', []],
     ['modules', 'libraries {\n  modules { parameters { key: "k" value: "hunter2" } }\n}', []],
-  ])('are read as Mesos shows them: %s', (name, value, words) => {
+  ])('are parsed in the format that Mesos reports: %s', (name, value, words) => {
     const [matched] = translateMesosFlags(AGENT_FLAGS, { [name]: value });
     expect(matched?.words).toEqual(words);
     expect(JSON.stringify(matched)).not.toContain('hunter2');
@@ -208,7 +211,7 @@ describe('flags of Mesos', () => {
     ['{"PATH": "/bin", "JAVA_HOME": "/opt/java"}', true],
     ['{"PATH": "/bin", "PGPASS": "x"}', false],
     ['{"PATH": "http://ann:x@lan/"}', false],
-  ])('that hold variables are passed on if they are harmless: %s', (value, isPassedOn) => {
+  ])('with environment variables are passed on only if they hold no secrets: %s', (value, isPassedOn) => {
     const [matched] = translateMesosFlags(AGENT_FLAGS, { executor_environment_variables: value });
     expect(matched?.words).toEqual(isPassedOn ? ['--executor-environment-variables', value] : []);
   });
@@ -225,13 +228,13 @@ describe('flags of Mesos', () => {
     expect(translateMesosFlags(AGENT_FLAGS, { zk_session_timeout: '20secs' })).toEqual([]);
   });
 
-  it('that are unknown are told of, and count as lost', () => {
+  it('that are unknown are reported as lost', () => {
     expect(translateMesosFlags(MASTER_FLAGS, { new_flag: 'x' })).toMatchObject([{ isLost: true, words: [] }]);
   });
 });
 
-describe.each(Object.entries(CLUSTERS))('a cluster of %s', (_, make) => {
-  it('has command lines that masters and agents take', async () => {
+describe.each(Object.entries(CLUSTERS))('migrate check of Mesos %s', (_, make) => {
+  it('generates commands that masters and agents accept', async () => {
     const { json } = await check(save(make()));
     expect(json.commands.length).toBeGreaterThan(1);
     for (const { command, starts } of json.commands) {
@@ -247,20 +250,20 @@ describe.each(Object.entries(CLUSTERS))('a cluster of %s', (_, make) => {
     }
   });
 
-  it('keeps its passwords', async () => {
+  it('prints no passwords', async () => {
     const { json, text } = await check(save(make()));
     for (const secret of ['hunter2', 'aHVudGVyMg']) expect(text + JSON.stringify(json)).not.toContain(secret);
   });
 
-  it('is told of without flags of agents as well', async () => {
+  it("produces a report even without the agents' flags", async () => {
     const { json, text } = await check(save(make(), { withFlags: false }));
     expect(json.agents_read).toBe(0);
     expect(text).toContain('3 of 3 agents did not tell their flags');
   });
 });
 
-describe('the answer', () => {
-  it('is that of docs/migration.md', async () => {
+describe('the migration report', () => {
+  it('matches the example in docs/migration.md', async () => {
     const page = readFileSync(join(projectRoot, 'docs/migration.md'), 'utf8');
     const [, example = ''] = /```text\n([\s\S]*?)```/.exec(page) ?? [];
     const web = [0, 1, 2, 3, 4, 5].map((n) => task(1, n, { container: DOCKER_CONTAINER }));
@@ -272,7 +275,7 @@ describe('the answer', () => {
     expect((await check(path)).text.replaceAll(path, 'old-master:5050').slice(0, example.length)).toBe(example);
   });
 
-  it('is yes for frameworks on the old driver, and tells Marathon of the services that have its name', async () => {
+  it('accepts frameworks that use libmesos and recommends --no-services for Marathon', async () => {
     const { status, text, json } = await check(save(clusterOf10()));
     expect(status).toBe(0);
     expect(text).toMatch(/^Yes: all that runs there can run here \(2 frameworks\)\./);
@@ -291,14 +294,14 @@ describe('the answer', () => {
     expect(text).toContain('to do    network mesos-bridge (1): Marathon with --mesos_bridge_name bridge, or ');
   });
 
-  it('is yes for executors of frameworks, and says what they need', async () => {
+  it('accepts custom executors and lists their requirements', async () => {
     const { status, text } = await check(save(clusterOf14()));
     expect(status).toBe(0);
     expect(text).toMatch(/^Yes: all that runs there can run here \(1 framework\)\.\n\nMesos 1\.4\.3 at /);
     expect(text).toContain('to do    executors of its own: libmesos stays on the agents');
   });
 
-  it('has all that a framework uses', async () => {
+  it('lists every feature that a framework uses', async () => {
     const { status, json } = await check(save(clusterOf19()));
     expect(status).toBe(0);
     const uses = new Map(json.frameworks[0].uses.map((one: Json) => [one.what, one]));
@@ -323,7 +326,7 @@ describe('the answer', () => {
     expect(commands.at(-1)).toBe('mesoctl quota set eng --guarantee cpus=8,mem=4096');
   });
 
-  it('counts what nobody here does for the flags of the old cluster', async () => {
+  it('treats unsupported features and flags of the old cluster as incompatibilities', async () => {
     const { status, text } = await check(save(clusterOf111()));
     expect(status).toBe(6);
     expect(text).toContain('- CSI volumes: container.volumes.source.type CSI_VOLUME (hdfs)');
@@ -333,7 +336,7 @@ describe('the answer', () => {
     expect((await check(save(only))).text).toMatch(/^Not quite: /);
   });
 
-  it('has a line for agents that are alike, whichever of them answer', async () => {
+  it('prints one command for similar agents, even if some did not report their flags', async () => {
     const agents = [1, 2, 3, 4].map((n) => agent(n, { attributes: { rack: n < 4 ? "b'2" : 'c', level: 3 } }));
     const old = cluster('1.9.0', [], { agents, agentFlags: { attributes: "rack:b'2;level:3" } });
     const path = save(old);
@@ -348,7 +351,7 @@ describe('the answer', () => {
     expect(wordsOf(lines[1].command)).toContain('rack:c;level:3');
   });
 
-  it('fits a terminal, but for commands, and has a line for each master that was named', async () => {
+  it('fits the terminal width except for commands, and has a start command for each master', async () => {
     const console = new FakeConsole({ columns: 80, color: true });
     await runMigrateCheck(save(clusterOf111()), { json: false, timeout: '1mins' }, console);
     // biome-ignore lint/suspicious/noControlCharactersInRegex: colours are what is looked for
@@ -368,12 +371,12 @@ describe('the answer', () => {
     ]);
   });
 
-  it('tells of frameworks together that use the same', async () => {
+  it('groups frameworks that use the same features', async () => {
     const jobs = Array.from({ length: 7 }, (_, n) => framework(n, `job-${n}`, [task(n, 1)], { role: `r${n % 2}` }));
     const container = { type: 'MESOS', mesos: { image: { type: 'APPC', appc: { name: 'old' } } } };
     const other = framework(8, 'other', [task(8, 1, { container })]);
     const { text } = await check(save(cluster('1.9.0', [...jobs, other])));
-    // What cannot run comes first.
+    // Incompatible frameworks come first.
     expect(text).toMatch(
       /\nother {2}not yet {2}1 task on 1 agent, role \*\n {2}not yet {2}appc images \(1\)\n.*\n\njob-0, /,
     );
@@ -382,19 +385,19 @@ describe('the answer', () => {
     );
   });
 
-  it('paints nothing that names of frameworks hold', async () => {
+  it('prints no escape sequences from framework names', async () => {
     const old = cluster('1.9.0', [framework(1, 'a\u001b[2Jb', [task(1, 1)], oldDriver(1))]);
     expect((await check(save(old))).text).not.toContain('\u001b');
   });
 });
 
-describe('what is no cluster', () => {
+describe('migrate check input', () => {
   const failure = async (place: string) => {
     const error = await runMigrateCheck(place, { json: false, timeout: '5secs' }, new FakeConsole()).catch((e) => e);
     return [error.code, error.message, error.suggestions.join(' ')];
   };
 
-  it('is refused with what to do', async () => {
+  it('rejects an empty directory or an unsupported URL with a suggestion', async () => {
     const empty = mkdtempSync(join(tmpdir(), 'mesoctl-migrate-'));
     directories.push(empty);
     expect(await failure(empty)).toEqual(['NOT_FOUND', expect.stringContaining('no file "state"'), expect.any(String)]);
@@ -407,7 +410,7 @@ describe('what is no cluster', () => {
     expect(await failure('old/none here')).toEqual(['BAD_INPUT', expect.any(String), expect.any(String)]);
   });
 
-  it('reads what shells of Windows save', async () => {
+  it('accepts UTF-16 and byte order marks, as Windows shells write them', async () => {
     const path = join(save(clusterOf14()), 'state');
     const text = `\uFEFF${readFileSync(path, 'utf8')}`;
     for (const bytes of [Buffer.from(text), Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()]) {
@@ -423,7 +426,7 @@ describe('what is no cluster', () => {
     ['a list', '[1, 2]', /is no master of Mesos/],
     ['nothing', '', /is not what a Mesos master says/],
     ['an agent', '{"master_hostname": "m1.lan", "frameworks": []}', /is an agent of Mesos, not a master/],
-  ])('%s', async (_, text, expected) => {
+  ])('fails with PROTOCOL if the state file holds %s', async (_, text, expected) => {
     const path = join(save(clusterOf14()), 'other');
     writeFileSync(path, text);
     expect(await failure(path)).toEqual(['PROTOCOL', expect.stringMatching(expected), expect.any(String)]);

@@ -1,9 +1,9 @@
-// What is typed after `e` in top is for the shell, which needs a moment to be there.
+// Keys typed after `e` in top belong to the shell, which takes a moment to start.
 import { expect, it } from 'vitest';
 import { openShell } from '../../../src/cli/top/open-shell.js';
 import type { OperatorClient } from '../../../src/client/operator-client.js';
 
-it('takes the keys from the screens while it looks for the task, and gives them back if there is none', async () => {
+it('openShell holds keyboard input during the task lookup and releases it if the lookup fails', async () => {
   let isHeld = false;
   const seen: boolean[] = [];
   const terminal = {

@@ -1,4 +1,4 @@
-/** `quota list`, `set`, `remove`: what is shown, what is sent, and why a master does not take it. */
+/** Tests `quota list`, `set` and `remove`: their output, their calls and the explanation of a rejection. */
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { removeQuotas, type SetQuotaOptions, setQuota } from '../../../src/cli/quota/change-quota.js';
@@ -59,7 +59,7 @@ describe('quota list', () => {
     },
   ];
 
-  it('is a line for each role and resource, a role before those below it', async () => {
+  it('prints a line for each role and resource, with parents before their children', async () => {
     const { console, session } = setUp({ roles });
     await printQuotas({ timeout: '1s', json: false, 'no-header': false }, session);
     expect(console.stdout).toBe(
@@ -74,7 +74,7 @@ describe('quota list', () => {
     );
   });
 
-  it('is JSON by its schema, by names of roles with -o name, and says when there are none', async () => {
+  it('supports --json and -o name, and reports when there are no quotas', async () => {
     const some = setUp({ roles });
     await printQuotas({ timeout: '1s', json: true, 'no-header': false }, some.session);
     const records = JSON.parse(some.console.stdout);
@@ -90,7 +90,7 @@ describe('quota list', () => {
 });
 
 describe('quota set', () => {
-  it('sends the whole quota: what is named is changed, the rest is kept', async () => {
+  it('merges the given amounts into the existing quota', async () => {
     const { cluster, console, set } = setUp({ configs: [config('eng', { cpus: 2, mem: 1024 }, { cpus: 3 })] });
     await set({ guarantees: { cpus: 1, mem: null }, limits: { disk: 2048 } });
     const quota_configs = [config('eng', { cpus: 1 }, { cpus: 3, disk: 2048 })];
@@ -100,7 +100,7 @@ describe('quota set', () => {
     );
   });
 
-  it('in a dry run the master judges it', async () => {
+  it('has the master validate the quota in a dry run', async () => {
     const { cluster, console, set } = setUp();
     await set({ limits: { cpus: 4 }, dryRun: true, force: true });
     expect(cluster.calls).toEqual([]);
@@ -108,7 +108,7 @@ describe('quota set', () => {
     expect(console.stdout).toBe('would set the quota of eng: guarantee none; limit cpus 4\n');
   });
 
-  it('--json is as its schema says, also where nothing is left of a quota', async () => {
+  it('matches the schema with --json, even if the quota becomes empty', async () => {
     const { console, set } = setUp({ configs: [config('eng', {}, { cpus: 3 })] });
     await set({ limits: { cpus: null }, json: true });
     const change = JSON.parse(console.stdout);
@@ -116,14 +116,14 @@ describe('quota set', () => {
     expect(change).toMatchObject({ before: { limits: { cpus: 3 } }, after: null });
   });
 
-  it('that contradicts itself is not sent', async () => {
+  it('rejects a guarantee above the limit without calling the master', async () => {
     const { cluster, set } = setUp();
     await expect(set({ guarantees: { cpus: 2 }, limits: { cpus: 1 } })).rejects.toMatchObject({ code: 'BAD_INPUT' });
     expect([...cluster.calls, ...cluster.checks]).toEqual([]);
   });
 });
 
-/** Which call the master takes; the reason is what it says to the others. */
+/** In each case, a predicate selects the calls that the master accepts. It rejects all others with the reason "no". */
 describe('a quota that the master refuses', () => {
   const isForced = ({ update_quota }: master.Call) => update_quota?.force === true;
   const hasLimits = ({ update_quota }: master.Call) =>
@@ -195,14 +195,14 @@ describe('a quota that the master refuses', () => {
         suggestions: ['--roles of the masters with eng in it', 'mesoctl role list'],
       },
     ],
-  ])('%s says so and what to do', async (_, configs, options, isTaken, expected) => {
+  ])('%s fails with the cause and a suggestion', async (_, configs, options, isTaken, expected) => {
     const { cluster, set } = setUp({ configs });
     cluster.judge = (call) => (isTaken(call) ? Promise.resolve() : Promise.reject(refused('no')));
     await expect(set(options)).rejects.toMatchObject({ code: 'REFUSED', ...expected });
     expect(cluster.calls).toHaveLength(1);
   });
 
-  it('is not asked about when the answer is lost', async () => {
+  it('is not diagnosed further when the response is lost', async () => {
     const { cluster, set } = setUp();
     cluster.judge = () => Promise.reject(new MesoError('OUTCOME_UNKNOWN', 'lost'));
     await expect(set({ limits: { cpus: 1 } })).rejects.toMatchObject({
@@ -216,7 +216,7 @@ describe('a quota that the master refuses', () => {
 describe('quota remove', () => {
   const configs = [config('eng', { cpus: 2 }), config('eng/web', { cpus: 1 }, { mem: 64 })];
 
-  it('of one role does it, of several asks, and sends one call', async () => {
+  it('prompts only for several roles, and removes them in one call', async () => {
     const one = setUp({ configs });
     expect(await one.remove('eng/web')).toBe(0);
     expect(one.console.stdout).toBe('Removed the quota of eng/web: guarantee cpus 1; limit mem 64M\n');
@@ -238,7 +238,7 @@ describe('quota remove', () => {
     expect(no.cluster.calls).toEqual([]);
   });
 
-  it('leaves no guarantee uncovered', async () => {
+  it('explains a rejection when child roles still have guarantees', async () => {
     const { cluster, remove } = setUp({ configs });
     cluster.judge = () => Promise.reject(refused('no'));
     await expect(remove('eng')).rejects.toMatchObject({
@@ -247,7 +247,7 @@ describe('quota remove', () => {
     });
   });
 
-  it('knows roles with a quota only, and is JSON by its schema', async () => {
+  it('rejects a role without a quota, and matches the schema with --json', async () => {
     const { console, session, remove } = setUp({ configs });
     await expect(remove('eng/wbe')).rejects.toMatchObject({
       code: 'NOT_FOUND',
@@ -258,21 +258,21 @@ describe('quota remove', () => {
   });
 });
 
-describe('amounts', () => {
-  it('are written as in Mesos or shorter', () => {
+describe('parseAmounts', () => {
+  it('accepts Mesos syntax and short forms with units', () => {
     expect(parseAmounts('--limit', ['cpus=4,mem=8G', 'disk=none'])).toEqual({ cpus: 4, mem: 8192, disk: null });
     expect(parseAmounts('--limit', ['cpus:0.5;mem:512;'])).toEqual({ cpus: 0.5, mem: 512 });
     expect(parseAmounts('--limit', ['cpus=500m, mem=8Gi\ndisk=1048576B'])).toEqual({ cpus: 0.5, mem: 8192, disk: 1 });
   });
 
-  it('of a resource that is a known one misspelt would limit nothing; they can be taken away', () => {
+  it('rejects a misspelt standard resource, except to remove it', () => {
     expect(() => parseAmounts('--limit', ['cpu=4'])).toThrow('--limit: no resource cpu: did you mean cpus?');
     expect(() => parseAmounts('--guarantee', ['Mem=4G'])).toThrow('no resource Mem: did you mean mem?');
     expect(parseAmounts('--limit', ['cpu=none', 'licences=5'])).toEqual({ cpu: null, licences: 5 });
   });
 
   it.each(['cpus', 'cpus=', '=4', 'cpus=-1', 'cpus=4,cpus=5', 'mem=4Q', 'cpus=1e3', 'ports=5'])(
-    '"%s" is none',
+    'rejects "%s"',
     (text) => {
       expect(() => parseAmounts('--limit', [text])).toThrow(/^--limit: /);
     },

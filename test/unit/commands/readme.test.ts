@@ -1,4 +1,4 @@
-/** The first screen of the README, which new users type as it is. */
+/** Tests the commands at the top of the README, which new users type verbatim. */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -8,14 +8,14 @@ const lines = readFileSync(join(projectRoot, 'README.md'), 'utf8').split('\n');
 const typed = lines.filter((line) => line.startsWith('mesoctl '));
 
 describe('README', () => {
-  it('puts mesoctl on the PATH before it is typed', () => {
+  it('puts mesoctl on the PATH before its first use', () => {
     const link = lines.findIndex((line) => line.startsWith('npm link'));
     expect(link).toBeGreaterThan(0);
     expect(link).toBeLessThan(lines.indexOf(typed[0] ?? ''));
     expect(link).toBeLessThan(24);
   });
 
-  it.each(typed)('%s', (line) => {
+  it.each(typed)('uses an existing command in: %s', (line) => {
     const [, noun = '', verb = ''] = line.split(/\s+/);
     const files = [`${noun}.ts`, `${noun}/${verb}.ts`].map((file) => join(projectRoot, 'src/commands', file));
     expect(files.some(existsSync)).toBe(true);

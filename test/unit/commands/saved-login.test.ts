@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { saveLogin } from '../../../src/cli/account/saved-login.js';
 
-it('a login that cannot be kept says where, and how to keep it in another place', async () => {
+it('a login that cannot be saved reports the directory and suggests XDG_CONFIG_HOME', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-login-'));
   onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
   const home = join(directory, 'home');

@@ -1,4 +1,4 @@
-/** What `show`, `events` and `logs` say: texts, JSON against the published schemas, the words of errors. */
+/** Tests the text, JSON (against the published schemas) and errors of `show`, `events` and `logs`. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
@@ -62,7 +62,7 @@ describe('task show', () => {
     },
   };
 
-  it('tells what its agent is fetching for it', () => {
+  it("shows the progress of the task's download", () => {
     const fetch = { framework_id: 'f', task_id: 't', container_id: 'c', uri: 'http://h/x', files_done: 1, files: 2 };
     const fetching = formatDownloadProgress({ ...fetch, bytes: 12 * 1024 ** 2, total_bytes: 300 * 1024 ** 2 });
     expect(describeTask({ ...match, fetching }, NOW).text()).toContain(
@@ -80,7 +80,7 @@ describe('task show', () => {
     expect(shown.record()).toMatchObject({ ignored_fields: ['container.docker (unused)'] });
   });
 
-  it('answers first, then tells the facts and how it came there', () => {
+  it('prints a summary line, then the fields and the status history', () => {
     const text = describeTask(match, NOW).text();
     expect(text.split('\n')[0]).toBe('web.11d0 FAILED 12s ago: OOM');
     expect(text).toMatch(/^SINCE {6}1970-01-01 \d\d:18:08 [+-]\d\d:\d\d \(12s\)$/m);
@@ -102,12 +102,12 @@ describe('task show', () => {
     ]);
   });
 
-  it('lets no control character of a task through', () => {
+  it('replaces control characters in task messages', () => {
     expect(describeTask(match, NOW).text()).not.toContain('\u001b');
     expect(describeTask(match, NOW).text()).toContain('too?[2Jmuch');
   });
 
-  it('tells the address in its own network, and how others reach it', () => {
+  it('shows the container address and the published ports', () => {
     const published = [
       { host_port: 31005, container_port: 80 },
       { host_port: 31006, container_port: 53, protocol: 'UDP' },
@@ -120,14 +120,14 @@ describe('task show', () => {
     expect(schemaErrors('task-show', describeTask({ ...match, task }, NOW).record())).toEqual([]);
   });
 
-  it('offers what makes sense now', () => {
+  it("suggests commands that fit the task's state", () => {
     expect(describeTask(match, NOW).next).toEqual(['mesoctl task logs web.11d0', 'mesoctl agent show node-17']);
     expect(describeTask({ task: taskOf('x') }, NOW).next).toEqual(['mesoctl task logs x', 'mesoctl task kill x']);
     const failed = { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' } as const;
     expect(describeTask({ task: taskOf('x', failed) }, NOW).next).toEqual([]);
   });
 
-  it('says how a task is and what its checks found last', () => {
+  it('shows the health and the latest check result', () => {
     const text = (healthy: boolean | undefined, last: Partial<mesos.TaskStatus>) => {
       const statuses = [status('TASK_STARTING', 1000), status('TASK_RUNNING', 1001, last)];
       const task = taskOf('web.11d0', { state: 'TASK_RUNNING', healthy, message: last.message });
@@ -145,7 +145,7 @@ describe('task show', () => {
     expect(text(true, { check_status: { type: 'COMMAND', command: {} } })).toMatch(/^CHECK +no result$/m);
   });
 
-  it('keeps to its schema, with everything known and with nothing', () => {
+  it('matches the JSON schema for a complete and a minimal task', () => {
     const bare = { framework_id: { value: 'f' }, task_id: { value: 't' }, state: 'TASK_ERROR' as const };
     for (const one of [match, { task: bare }])
       expect(schemaErrors('task-show', describeTask(one, NOW).record())).toEqual([]);
@@ -192,7 +192,7 @@ describe('agent show', () => {
     },
   };
 
-  it('names the networks that tasks can have, and what is wrong with others', () => {
+  it('lists the available networks and the errors of invalid ones', () => {
     const networks = [
       { name: 'bridge', kind: 'bridge' },
       { kind: 'CNI', problem: '/etc/cni/net.d/x.conf: it is no JSON' },
@@ -202,7 +202,7 @@ describe('agent show', () => {
     expect(schemaErrors('agent-show', shown.record())).toEqual([]);
   });
 
-  it('tells four ways of resources apart, and what each role has', () => {
+  it('shows total, allocated, offered and free resources, and the share of each role', () => {
     const text = describeAgent(match, NOW).text();
     expect(text.split('\n')[0]).toBe('node-1 ACTIVE for 100s');
     expect(text).toMatch(/^ {2}CPU +4 +1\.5 +1 +1\.5 +1$/m);
@@ -210,7 +210,7 @@ describe('agent show', () => {
     expect(text).toMatch(/^ {2}\* +- +0\.5 cpu 1G mem +1 cpu$/m);
   });
 
-  it('names the containers of no framework', () => {
+  it('lists standalone containers', () => {
     const containers = [
       { id: 'plugin', pid: 4242, memMb: 12 },
       { id: 'new', pid: undefined, memMb: undefined },
@@ -221,7 +221,7 @@ describe('agent show', () => {
     expect(describeAgent(match, NOW).text()).not.toContain('CONTAINERS');
   });
 
-  it('keeps to its schema, with everything known and with nothing', () => {
+  it('matches the JSON schema for a complete and a minimal agent', () => {
     const bare = { agent_id: { value: 's' }, state: 'UNREACHABLE' as const };
     for (const one of [match, { agent: bare }])
       expect(schemaErrors('agent-show', describeAgent(one, NOW).record())).toEqual([]);
@@ -252,7 +252,7 @@ describe('framework show', () => {
   };
   const holdings = { tasks: [{ task: taskOf('web.1'), agent: agentOf(1) }], taskTotal: 12, oldestOfferAt: 1059 };
 
-  it('says whether its scheduler is there, what it holds, and its newest tasks', () => {
+  it('shows the connection state, outstanding offers and newest tasks', () => {
     const text = describeFramework(match, holdings, NOW).text();
     expect(text.split('\n')[0]).toBe('jobs DISCONNECTED for 100s');
     expect(text).toContain('removed with its tasks in 60s');
@@ -260,7 +260,7 @@ describe('framework show', () => {
     expect(text).toMatch(/web\.1 +RUNNING +100s +node-1\n {2}and 11 more\n$/);
   });
 
-  it('keeps to its schema, with everything known and with nothing', () => {
+  it('matches the JSON schema for a complete and a minimal framework', () => {
     const bare = { framework_id: { value: 'f' }, state: 'RECOVERED' as const };
     const nothing = { tasks: [], taskTotal: 0, oldestOfferAt: undefined };
     expect(schemaErrors('framework-show', describeFramework(match, holdings, NOW).record())).toEqual([]);
@@ -269,7 +269,7 @@ describe('framework show', () => {
 });
 
 describe('master show', () => {
-  it('has the numbers of the model', () => {
+  it('shows the leader and the task and resource totals of the cluster model', () => {
     const model = createClusterModel();
     const usage = { agent_id: { value: `${PREFIX}-S1` }, tasks: 1, allocated: { cpus: 1 }, offered: { cpus: 2 } };
     for (const event of [
@@ -292,7 +292,7 @@ describe('master show', () => {
       connected: true,
     };
     const shown = describeMaster({ model, subscribers: 2, address: 'm2:5050', member }, NOW);
-    // As `master list` has it.
+    // This is the id that `master list` shows.
     expect(shown.text()).toMatch(/^MASTER ID +9274b83c-4900-4c56-8ed1-2d449a77bf37$/m);
     expect(shown.text()).toMatch(/^prod is led by m2:5050, term 14\n/);
     expect(shown.text()).toMatch(/^TASKS +1 {2}running 1$/m);
@@ -327,7 +327,7 @@ describe('events', () => {
     made_at: NOW,
   };
 
-  it('are told in words, all of them however many there are', () => {
+  it('are printed as one line each, however many arrive at once', () => {
     const many = Array.from({ length: 2000 }, (_, i) => taskOf(`t.${i}`));
     expect(createEventFormatter(options, false)(tasks(...many), model)).toHaveLength(2000);
     const failed = taskOf('x', { state: 'TASK_FAILED', message: 'Command exited with status 3' });
@@ -336,14 +336,14 @@ describe('events', () => {
     ]);
   });
 
-  it('of offers are for who names their kind', () => {
+  it('about offers are printed only if that kind is requested', () => {
     const event = { type: 'OFFERS_MADE' as const, time: NOW, offers_made: [made] } satisfies api.Event;
     expect(createEventFormatter(options, false)(event, model)).toEqual([]);
     expect(createEventFormatter({ ...options, kinds: ['offer'] }, false)(event, model)).toHaveLength(1);
     expect(createEventFormatter({ ...options, kinds: ['task'] }, false)(event, model)).toEqual([]);
   });
 
-  it('can be chosen by words, dated, coloured', () => {
+  it('can be filtered by words and printed with dates and colour', () => {
     const lost = taskOf('y', { state: 'TASK_LOST' });
     const teller = createEventFormatter({ ...options, form: 'wide', filter: 'task !x' }, true);
     const [line, ...others] = teller(tasks(taskOf('x'), lost), model);
@@ -354,7 +354,7 @@ describe('events', () => {
   });
 });
 
-describe('the last lines of a log', () => {
+describe('lastLines', () => {
   const source = (files: Readonly<Record<string, string>>) => ({
     reads: 0,
     list: () =>
@@ -380,17 +380,17 @@ describe('the last lines of a log', () => {
     [2, 'b\nc\n'],
     [3, 'a\nb\nc\n'],
     [9, 'a\nb\nc\n'],
-  ])('%d of three', async (lines, expected) => {
+  ])('tails %d lines of a three-line log', async (lines, expected) => {
     expect(await last({ stdout: 'a\nb\nc\n' }, lines)).toBe(expected);
   });
 
-  it('counts an unfinished line, and goes back over rotations', async () => {
+  it('counts an unterminated line and reads back into rotated files', async () => {
     expect(await last({ stdout: 'c\nd', 'stdout.1': 'a\nb\n' }, 3)).toBe('b\nc\nd');
     expect(await last({ stdout: '', 'stdout.1': 'a\nb\n' }, 1)).toBe('b\n');
     expect(await last({ stdout: '' }, 5)).toBe('');
   });
 
-  it('reads little of a large file, and more where lines are long', async () => {
+  it('reads only the end of a large file, and more if the lines are long', async () => {
     const large = source({ stdout: `${'x'.repeat(99)}\n`.repeat(100_000) });
     const { data, follower } = await lastLines(large, 'stdout', 10);
     expect(Buffer.concat(data).length).toBe(1000);
@@ -416,7 +416,7 @@ describe('task logs', () => {
     tail: undefined,
   };
 
-  it('says where the logs of an unreachable agent are, and what is known without them', async () => {
+  it("names the unreachable agent that has the logs, and the task's last known state", async () => {
     const client = new FakeCluster({
       agents: [{ agent_id: { value: `${PREFIX}-S1` }, state: 'UNREACHABLE', since: 848, hostname: 'node-09' }],
       tasks: [taskOf('web.1', { state: 'TASK_FAILED', message: 'Command exited with status 137' })],
@@ -446,13 +446,13 @@ describe('task logs', () => {
 });
 
 describe('progress', () => {
-  it('says nothing about what is quick', () => {
+  it('prints nothing for a quick operation', () => {
     const console = new FakeConsole({ isLively: true });
     new Progress(console, 'Killing 3 tasks: 3 left', () => 0).end();
     expect(console.stderr).toBe('');
   });
 
-  it('does not paint each of a thousand changes', () => {
+  it('throttles repaints when there are many updates', () => {
     vi.useFakeTimers();
     try {
       const console = new FakeConsole({ isLively: true });
@@ -470,13 +470,13 @@ describe('progress', () => {
 });
 
 describe('schemas', () => {
-  it('are told of in docs/schemas/README.md, all of them', () => {
+  it('for task lists, offer changes and errors are linked from docs/schemas/README.md', () => {
     const readme = readFileSync(join(projectRoot, 'docs/schemas/README.md'), 'utf8');
     for (const name of ['task-list', 'offer-change', 'error']) expect(readme).toContain(`(${name}.json)`);
     expect(schemaErrors('error', { error: { code: 'X', message: '', details: {}, try: [], exit: 1 } })).toEqual([]);
   });
 
-  it('refuse a field that they do not know', () => {
+  it('reject unknown fields', () => {
     expect(schemaErrors('framework-teardown', { id: 'f', name: null, tasks: 1, dry_run: false, more: 1 })).not.toEqual(
       [],
     );

@@ -73,14 +73,14 @@ describe('unknown commands', () => {
   });
 
   test.each(['app select', 'job step', 'task fill', 'agent done', 'user update', 'ap update', 'app wide'])(
-    '%s is not taken for a destructive command',
+    '%s does not lead to a destructive suggestion',
     (typed) => {
       expect(suggestionsFor(typed)?.join()).not.toMatch(/delete|stop|kill|gone|wipe/);
     },
   );
 });
 
-test('the hint of a master names its admin socket unless commands find it by themselves', () => {
+test("a master's suggested command names the admin socket only for a non-default work directory", () => {
   expect(adminCommand('/var/lib/mesoctl/master', false)).toBe('sudo mesoctl');
   expect(adminCommand('/srv/my master', true)).toBe(
     "sudo MESOCTL_ADMIN_SOCKET='/srv/my master/security/admin.sock' mesoctl",

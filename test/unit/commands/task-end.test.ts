@@ -1,4 +1,4 @@
-/** The end of a task that somebody waits for, while masters come and go. */
+/** Tests waiting for a task to terminate across leader changes. */
 import { describe, expect, it } from 'vitest';
 import { waitForTermination } from '../../../src/cli/task/wait-for-termination.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
@@ -7,7 +7,10 @@ import { FakeConsole } from './support/fake-console.js';
 
 const task = taskOf('web.1');
 
-/** Each subscription tells one list of tasks; each FIND has one answer. */
+/**
+ * Waits for the task against a fake client. Each subscription consumes one of `snapshots`, and each FIND one of
+ * `answers`.
+ */
 function waitWith(snapshots: readonly (readonly api.Task[])[], answers: readonly Partial<api.Response_Find>[]) {
   const [lists, found] = [[...snapshots], [...answers]];
   const client = {
@@ -21,14 +24,14 @@ function waitWith(snapshots: readonly (readonly api.Task[])[], answers: readonly
   return waitForTermination(task, { client, console: new FakeConsole() }, new AbortController().signal);
 }
 
-describe('the end of a task', () => {
-  it('is none while a new leader waits for agents', async () => {
+describe('waitForTermination', () => {
+  it('keeps waiting while a new leader waits for agents to reregister', async () => {
     const killed = { ...task, state: 'TASK_KILLED' as const };
     expect(await waitWith([[], [killed]], [{ awaited_agents: 1 }])).toEqual(killed);
     expect(await waitWith([[], [killed]], [{ total: 1, matches: [{ task }] }])).toEqual(killed);
   });
 
-  it('is unknown when all agents are there and none has it', async () => {
+  it('returns the completed task, or undefined if no agent is awaited and the task is unknown', async () => {
     expect(await waitWith([[]], [{ awaited_agents: 0 }])).toBeUndefined();
     const over = { ...task, place: 'COMPLETED' as const };
     expect(await waitWith([[]], [{ total: 1, matches: [{ task: over }] }])).toEqual(over);

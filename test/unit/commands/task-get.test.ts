@@ -1,4 +1,4 @@
-/** Files of a sandbox on their way here: names that mean harm, agents that go away, disks that have something already. */
+/** Tests downloads from a sandbox, with malicious file names, agents that disconnect and existing local files. */
 import { execFileSync } from 'node:child_process';
 import {
   mkdirSync,
@@ -32,23 +32,23 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(scratch, { recursive: true, force: true }));
 
-describe('a path that was typed', () => {
+describe('sandbox path parsing', () => {
   it.each([
     ['', ''],
     ['.', ''],
     ['./logs//a.txt/', 'logs/a.txt'],
     ['/mnt/mesos/sandbox/out', 'out'],
     ['/mnt/mesos/sandbox', ''],
-  ])('%j is %j', (text, path) => expect(parseSandboxPath(text)).toBe(path));
+  ])('normalizes %j to %j', (text, path) => expect(parseSandboxPath(text)).toBe(path));
 
   it.each(['/etc/passwd', '../x', 'a/../../x', '/mnt/mesos/sandbox/../x', '/mnt/mesos/sandboxes'])(
-    '%j is refused',
+    'rejects %j',
     (text) => expect(parseSandboxPath(text)).toMatchObject({ code: 'invalid' }),
   );
 });
 
-describe('what is copied', () => {
-  /** An agent that has these, by directory; names as it says them. */
+describe('the copy plan', () => {
+  /** Returns a fake agent that lists the entries of `tree` by directory, with their names unsanitized. */
   function agentOf(tree: Readonly<Record<string, readonly (readonly [name: string, mode: number])[]>>) {
     const listFiles = (path: string): Promise<readonly mesos.FileInfo[]> => {
       const entries = tree[path];
@@ -59,7 +59,7 @@ describe('what is copied', () => {
   }
   const { signal } = new AbortController();
 
-  it('stays below its target, whatever names there are', async () => {
+  it('stays inside the target directory for any file name', async () => {
     const place = agentOf({
       '/s': [
         ['..', FILE],
@@ -92,7 +92,7 @@ describe('what is copied', () => {
     expect(leftOut).toEqual(['pipe: a pipe, a socket or a device', 'gone: it is gone']);
   });
 
-  it('finds a link that leads nowhere', async () => {
+  it('finds a dangling symbolic link', async () => {
     const place = agentOf({
       '/s': [
         ['dangling', LINK],
@@ -105,7 +105,7 @@ describe('what is copied', () => {
     await expect(listOrStat(place, 'ok/no')).rejects.toMatchObject({ code: 'NOT_FOUND' });
   });
 
-  it('has names of its own where two become one', async () => {
+  it('sanitizes local names and skips a file whose name then collides', async () => {
     const place = agentOf({
       '/s': [
         ['a\n', FILE],
@@ -125,7 +125,7 @@ describe('what is copied', () => {
   });
 });
 
-describe('a file from an agent', () => {
+describe('a download from an agent', () => {
   const content = Buffer.from(Array.from({ length: 300_000 }, (_, i) => (i * 7919) >> 3));
   let server: Server;
   let answers: ((response: ServerResponse) => void)[];
@@ -157,14 +157,14 @@ describe('a file from an agent', () => {
     return { done, bytes: () => Buffer.concat(parts) };
   }
 
-  it('comes whole and once, also when it is cut off on the way', async () => {
+  it('delivers every byte once even if the connection drops', async () => {
     answers = [cutAfter(100_000), cutAfter(1), cutAfter(200_000), whole];
     const { bytes, done } = copy();
     expect(await done).toBe(content.length);
     expect(bytes().equals(content)).toBe(true);
   });
 
-  it('is waited for while the agent starts, which has no files of tasks at first', async () => {
+  it('retries on 503 and 404 while the agent restarts', async () => {
     const refuse = (status: number) => (response: ServerResponse) => void response.writeHead(status).end('not yet');
     answers = [cutAfter(100_000), refuse(503), refuse(404), whole];
     const { bytes, done } = copy();
@@ -172,14 +172,14 @@ describe('a file from an agent', () => {
     expect(bytes().equals(content)).toBe(true);
   });
 
-  it('is refused when it is another one after the loss, or shorter', async () => {
+  it('fails if the file has changed or shrunk after a reconnection', async () => {
     for (const other of [Buffer.alloc(400_000), content.subarray(0, 10)]) {
       answers = [cutAfter(100_000), (response) => response.end(other)];
       await expect(copy().done).rejects.toMatchObject({ code: 'REFUSED' });
     }
   });
 
-  it('is given up when the agent stays away, and at once when there is none', async () => {
+  it('fails if the agent stays unreachable, and at once if the file does not exist', async () => {
     answers = [
       cutAfter(1000),
       ...Array.from({ length: 50 }, () => (response: ServerResponse) => void response.destroy()),
@@ -190,12 +190,12 @@ describe('a file from an agent', () => {
   });
 });
 
-describe('a file of this machine', () => {
+describe('saveFile', () => {
   const OPTIONS = { isExecutable: false, force: false };
   const save = (name: string, text: string, more = {}) =>
     saveFile(join(scratch, name), { ...OPTIONS, ...more }, (write) => write(Buffer.from(text)));
 
-  it('is there when it is whole, and replaces nothing unless it is told to', async () => {
+  it('leaves no partial file and overwrites only with force', async () => {
     await save('a', 'one', { isExecutable: true });
     expect(statSync(join(scratch, 'a')).mode & 0o111).not.toBe(0);
     await expect(save('a', 'two')).rejects.toMatchObject({ code: 'REFUSED' });
@@ -209,7 +209,7 @@ describe('a file of this machine', () => {
     expect(readFileSync(join(scratch, 'a'), 'utf8')).toBe('three');
   });
 
-  it('does not follow a link that is there, and says where it cannot be', async () => {
+  it('does not follow an existing symbolic link, and reports an unwritable path', async () => {
     writeFileSync(join(scratch, 'real'), 'mine');
     symlinkSync(join(scratch, 'real'), join(scratch, 'link'));
     await save('link', 'new', { force: true });
@@ -224,7 +224,7 @@ describe('a file of this machine', () => {
     });
   });
 
-  it('takes no room for zeros', async () => {
+  it('writes runs of zeros as holes in a sparse file', async () => {
     const path = join(scratch, 'sparse');
     await saveFile(path, OPTIONS, async (write) => {
       await write(Buffer.from('begin'));
@@ -240,7 +240,7 @@ describe('a file of this machine', () => {
     expect(bytes.subarray(-13).toString()).toBe(`end${'\0'.repeat(10)}`);
   });
 
-  it('may be a pipe, which stays one', async () => {
+  it('writes into a FIFO without replacing it', async () => {
     const pipe = join(scratch, 'pipe');
     execFileSync('mkfifo', [pipe]);
     const [text] = await Promise.all([readFile(pipe, 'utf8'), save('pipe', 'through', { force: true })]);

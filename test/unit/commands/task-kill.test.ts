@@ -1,4 +1,4 @@
-/** `task kill` against a master of a few lines: what is killed, what is asked about, what is left alone. */
+/** Tests which tasks `task kill` kills, asks to confirm or skips, against a minimal fake master. */
 
 import { Readable } from 'node:stream';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -22,7 +22,10 @@ function task(id: string, more: Partial<api.Task> = {}): api.Task {
   return { framework_id: { value: 'f1' }, task_id: { value: id }, state: 'TASK_RUNNING', name: 'any', ...more };
 }
 
-/** Finds by the whole id, else by a beginning; ends what it is told to kill. `refuse`: KILL_TASK gets 409 for these. `endsBefore`: they end by themselves just before the order comes. */
+/**
+ * Starts a fake master that finds tasks by full id, or else by prefix, and kills them on request. KILL_TASK returns 409
+ * for the ids in `refuse`. The tasks in `endsBefore` finish just before the kill arrives.
+ */
 async function clusterOf(
   tasks: readonly api.Task[],
   options: {
@@ -137,7 +140,7 @@ describe('task kill', () => {
     expect(stderr.filter((line) => line.startsWith('warning'))).toEqual(warnings);
   });
 
-  it('kills what is named by its id, its last part or its name, without a question', async () => {
+  it('kills a task without a prompt when given its id, the last part of its id or its name', async () => {
     for (const [reference, target] of [
       ['web.1', task('web.1')],
       ['7f3a', task('web.7f3a')],
@@ -150,27 +153,27 @@ describe('task kill', () => {
     }
   });
 
-  it('tells ten errors and how many there are', async () => {
+  it('prints ten errors and counts the rest', async () => {
     const { client } = await clusterOf([]);
     const { done } = kill(client, { references: read(...Array.from({ length: 12 }, (_, i) => `gone.${i}`)) });
     await expect(done).rejects.toThrow(/^no task "gone\.0"[\s\S]*\nand 2 more$/);
   });
 
-  it('of a dozen has nothing to warn of', async () => {
+  it('kills a dozen tasks without a Node warning', async () => {
     const warnings: string[] = [];
     const onWarning = ({ name }: Error) => void warnings.push(name);
     process.on('warning', onWarning);
     const ids = Array.from({ length: 12 }, (_, i) => `web.${i}`);
     const { client, killed } = await clusterOf(ids.map((id) => task(id)));
     expect(await kill(client, { references: read(...ids), yes: true }).done).toBe(0);
-    // Warnings come with a turn of their own.
+    // Node emits warnings on a later tick.
     await new Promise(setImmediate);
     process.off('warning', onWarning);
     expect(killed.toSorted()).toEqual(ids.toSorted());
     expect(warnings).toEqual([]);
   });
 
-  it('takes no other task for one that is gone: web.1 is no more, web.10 lives', async () => {
+  it('requires confirmation for a partial id, such as web.1 when only web.10 exists', async () => {
     const { client, killed } = await clusterOf([task('web.10')]);
     await expect(kill(client, { references: typed('web.1') }).done).rejects.toMatchObject({
       code: 'BAD_INPUT',
@@ -181,7 +184,7 @@ describe('task kill', () => {
     expect(killed).toEqual(['web.10']);
   });
 
-  it('takes ids that a program wrote for whole ones, --yes or not', async () => {
+  it('matches ids from stdin exactly, even with --yes', async () => {
     const { client, killed } = await clusterOf([task('web.10'), task('web.2')]);
     await expect(kill(client, { references: read('web.1', 'web.2'), yes: true }).done).rejects.toMatchObject({
       code: 'NOT_FOUND',
@@ -190,7 +193,7 @@ describe('task kill', () => {
   });
 
   it.each(['framework=', 'state=RUNNING name==', '!', '""', '!state='])(
-    'kills nothing by a filter of which a part is missing: %s',
+    'kills nothing for the incomplete filter %s',
     async (filter) => {
       const { client, killed } = await clusterOf([task('a'), task('b')]);
       await expect(kill(client, { filter, yes: true }).done).rejects.toMatchObject({ code: 'BAD_INPUT' });
@@ -198,7 +201,7 @@ describe('task kill', () => {
     },
   );
 
-  it('takes a task that ended meanwhile for what was wanted', async () => {
+  it('succeeds if a task terminates just before the kill', async () => {
     const { client, killed } = await clusterOf([task('a'), task('b')], { endsBefore: ['b'] });
     const { done, printed } = kill(client, { references: typed('a', 'b'), yes: true, wait: false });
     expect(await done).toBe(0);
@@ -206,7 +209,7 @@ describe('task kill', () => {
     expect(printed.join('')).toContain('a is told to end');
   });
 
-  it('waits for the others when one is refused, and says then why', async () => {
+  it('waits for the other tasks when one kill is rejected, then reports the rejection', async () => {
     const { client, killed } = await clusterOf([task('a'), task('away'), task('c')], { refuse: ['away'] });
     const { done, printed } = kill(client, { references: typed('a', 'away', 'c'), yes: true });
     const failure = await done.catch((error: unknown) => error);
@@ -218,7 +221,7 @@ describe('task kill', () => {
 });
 
 describe('ids from stdin', () => {
-  it('are one a line, for an id may hold blanks', async () => {
+  it('are read one per line, because an id may contain spaces', async () => {
     const lines = Readable.from(['web 1\r\n\n', '  web.2  \nweb', '.3']);
     expect(await expandReferences(['x', '-', 'x'], lines)).toEqual([
       { text: 'x', isWhole: false },

@@ -1,4 +1,4 @@
-/** `task resize` against a master of a few lines: what is asked for, and what is said of the answer. */
+/** Tests the calls and output of `task resize` against a minimal fake master. */
 import { afterEach, describe, expect, it } from 'vitest';
 import type { ClusterSession } from '../../../src/cli/cluster/session.js';
 import { type ResizeOptions, resizeTask, runResize } from '../../../src/cli/task/resize-task.js';
@@ -15,7 +15,7 @@ afterEach(async () => {
 
 const TASK: api.Task = { framework_id: { value: 'f1' }, task_id: { value: 'web.7f3a' }, state: 'TASK_RUNNING' };
 
-/** `refusal`: what RESIZE_TASK gets with 409. */
+/** Runs `task resize`. If `refusal` is set, RESIZE_TASK fails with 409 and that text. */
 async function resize(options: Partial<ResizeOptions>, refusal?: string) {
   const calls: api.Call_ResizeTask[] = [];
   const master = await FakeMaster.start(({ call: seen }, response) => {
@@ -46,7 +46,7 @@ async function resize(options: Partial<ResizeOptions>, refusal?: string) {
 }
 
 describe('task resize', () => {
-  it('says what changed, and nothing of what stays', async () => {
+  it('prints only the resources that changed', async () => {
     const { calls, printed } = await resize({ mem_mb: 2048 });
     expect(calls).toMatchObject([{ task_id: { value: 'web.7f3a' }, framework_id: { value: 'f1' }, mem_mb: 2048 }]);
     expect(calls[0]?.cpus).toBeUndefined();
@@ -54,20 +54,20 @@ describe('task resize', () => {
     expect((await resize({ cpus: 1 })).printed).toBe('web.7f3a has that already\n');
   });
 
-  it('passes a dry run on, and tells it apart', async () => {
+  it('forwards --dry-run and prints what would change', async () => {
     const { calls, printed } = await resize({ cpus: 0.5, 'dry-run': true });
     expect(calls[0]?.dry_run).toBe(true);
     expect(printed).toBe('would change web.7f3a: cpus 1 to 0.5\n');
   });
 
-  it('prints JSON as its schema says', async () => {
+  it('prints JSON that matches the schema', async () => {
     const { printed } = await resize({ cpus: 2, json: true });
     const result: unknown = JSON.parse(printed);
     expect(result).toMatchObject({ id: 'web.7f3a', before: { cpus: 1, mem_mb: 512 }, after: { cpus: 2 } });
     expect(schemaErrors('task-resize', result)).toEqual([]);
   });
 
-  it('says why not', async () => {
+  it("reports the master's reason for a rejection", async () => {
     const refusal = "task 'web.7f3a': 600.0 MB of memory are in use, more than 512.0 MB";
     await expect(resize({ mem_mb: 512 }, refusal)).rejects.toMatchObject({
       code: 'REFUSED',

@@ -1,10 +1,10 @@
-/** `--resources` of `task launch`, and what is taken of an offer for it. */
+/** Tests `task launch --resources` and how those resources are taken from an offer. */
 import { describe, expect, it } from 'vitest';
 import { takeResources } from '../../../src/cli/launch/take-resources.js';
 import { parseTaskResources, type ResourceInput, resourcesOf } from '../../../src/cli/launch/task-resources.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 
-/** Throws where there is nothing. */
+/** Returns `value`, or throws if it is undefined. */
 function present<T>(value: T | undefined): T {
   if (value === undefined) throw new Error('the offer is too small');
   return value;
@@ -18,7 +18,7 @@ const listed = (text: string) => {
 };
 
 describe('--resources', () => {
-  it('is for amounts as well as the flags, and for what they cannot say', () => {
+  it('accepts standard amounts and resources that have no flag of their own', () => {
     expect(parse({})).toEqual({ amounts: { cpus: 0.1, mem: 256, disk: 0 } });
     expect(parse({ resources: 'cpus:0.5;mem:2G' })).toEqual({ amounts: { cpus: 0.5, mem: 2048, disk: 0 } });
     const { amounts, others } = parse({ resources: 'mem:64;ports:[8080-8081];licences:2', cpus: '2', gpus: 1 });
@@ -28,7 +28,7 @@ describe('--resources', () => {
     expect(parse({ resources: json }).amounts.cpus).toBe(3);
   });
 
-  it('may ask for what is reserved to its role, or to one above it', () => {
+  it("can request resources reserved to an ancestor of the task's role", () => {
     const { amounts, others } = parse({ resources: 'cpus(eng):2;cpus:1', role: 'eng/web' });
     expect(amounts).toMatchObject({ cpus: 1, mem: 256 });
     expect(others?.scalar('cpus')).toBe(2);
@@ -49,11 +49,11 @@ describe('--resources', () => {
   });
 });
 
-describe('an offer', () => {
+describe('takeResources', () => {
   const offer = listed('cpus:4;cpus(web):1;mem:1024;ports:[31000-31009];licences:3');
   const take = (text: string, from = offer) => takeResources(from, listed(text));
 
-  it('gives what is reserved first, and the ports that are named', () => {
+  it('takes reserved resources first, and exactly the requested ports', () => {
     const taken = present(take('cpus:2;mem:100;ports:[31001-31002, 31005-31005];licences:1'));
     expect(taken.resources.map(({ name, scalar, ranges }) => [name, scalar?.value ?? ranges?.range])).toEqual([
       ['cpus', 1],
@@ -72,13 +72,13 @@ describe('an offer', () => {
     expect(taken.left.ranges('ports')).toEqual([31000, 31000, 31003, 31004, 31006, 31009]);
   });
 
-  it('has not what is only there in part', () => {
+  it('returns undefined if the offer covers the request only in part', () => {
     for (const text of ['cpus:5.1', 'ports:[31009-31010]', 'cpus(web):2', 'other:1'])
       expect(take(text)).toBeUndefined();
     expect(take('cpus(web):1')?.left.reserved().isEmpty).toBe(true);
   });
 
-  it('gives revocable cpus only to those who want them', () => {
+  it('takes revocable cpus only for a revocable request', () => {
     const wanted = resourcesOf({ amounts: { cpus: 1, mem: 0, disk: 0 } }, true);
     expect(takeResources(offer, wanted)).toBeUndefined();
     const lent = Resources.of([{ name: 'cpus', type: 'SCALAR', scalar: { value: 1 }, revocable: {} }]);
@@ -86,7 +86,7 @@ describe('an offer', () => {
     expect(take('cpus:1', lent)).toBeUndefined();
   });
 
-  it('gives a persistent volume whole to whoever names it, mounted as that one wants it', () => {
+  it('takes a whole persistent volume by id and mounts it at the requested path', () => {
     const volume = (id: string, path: string, value: number) => ({
       name: 'disk',
       type: 'SCALAR' as const,

@@ -1,4 +1,4 @@
-/** Several tasks of one launch: who goes where, who waits, what is shown, and what the command ends with. */
+/** Tests the placement, queueing, output and exit status of a launch with several tasks. */
 import { describe, expect, it } from 'vitest';
 import { fillOffers } from '../../../src/cli/launch/fill-offers.js';
 import { LabelledLines } from '../../../src/cli/launch/labelled-lines.js';
@@ -54,7 +54,7 @@ function update(value: string, state: mesos.TaskState, more: Partial<mesos.TaskS
 const kindsOf = (results: readonly TaskRunResult[]) => results.map(({ kind }) => kind);
 
 describe('several tasks', () => {
-  it('wait for one another where an agent has room for some, however long that takes', async () => {
+  it('queue behind each other beyond the fit timeout when only some fit at once', async () => {
     const launched: (readonly string[])[] = [];
     const { master, offer } = await scripted((call, send) => {
       const ids = tasksOf(call);
@@ -67,7 +67,8 @@ describe('several tasks', () => {
       };
       setTimeout(end, 300);
     });
-    // Given up long before the first two end, if they were none of ours.
+    // This timeout expires long before the first two tasks finish. It must not apply while the launch's own tasks hold
+    // the resources.
     const { run, said } = runOn(master, { launch: instances(3), fitTimeoutMs: 100 });
     expect(kindsOf(await run)).toEqual(['ended', 'ended', 'ended']);
     expect(launched.map((ids) => ids.map((id) => id.slice(0, -9)))).toEqual([['web.1', 'web.2'], ['web.3']]);
@@ -75,7 +76,7 @@ describe('several tasks', () => {
     expect(master.types.at(-1)).toBe('TEARDOWN');
   });
 
-  it('are left running with --detach, though one of them never fitted', async () => {
+  it('keep running with --detach even if one of them was never placed', async () => {
     const { master } = await scripted((call, send) => {
       if (call.type === 'ACCEPT') for (const id of tasksOf(call)) send(update(id, 'TASK_RUNNING'));
     });
@@ -85,7 +86,7 @@ describe('several tasks', () => {
     expect(() => exitStatusOfAll(results, undefined, () => undefined)).toThrow('web.3 has waited');
   });
 
-  it('are all killed by Ctrl-C, and those that wait are forgotten', async () => {
+  it('are killed on Ctrl-C, and pending ones are never launched', async () => {
     const interrupt = new AbortController();
     const killed: string[] = [];
     const { master } = await scripted((call, send) => {
@@ -100,7 +101,7 @@ describe('several tasks', () => {
     expect(master.types.at(-1)).toBe('TEARDOWN');
   });
 
-  it('of a group are launched again together when none of them arrived, by other ids', async () => {
+  it('of a group are relaunched together with new ids after TASK_DROPPED', async () => {
     const text = `tasks:
       - {name: a, task_id: {value: a}, command: {value: x}}
       - {name: b, task_id: {value: b}, command: {value: x}}`;
@@ -121,7 +122,7 @@ describe('several tasks', () => {
     ]);
   });
 
-  it('know their number, unless they are told another', () => {
+  it('get their number in MESOCTL_INSTANCE unless the user sets it', () => {
     const numbersOf = (launch: Launch) =>
       launch.parts.map(({ tasks: [task] }) => task?.describe([]).command?.environment?.variables?.[0]?.value);
     expect(numbersOf(instances(2))).toEqual(['1', '2']);
@@ -146,7 +147,7 @@ describe('offers', () => {
       ({ parts }) => parts.length,
     );
 
-  it('are filled evenly, and not beyond what they have', async () => {
+  it('are filled evenly and within their capacity', async () => {
     const offers = [offerOf('a', 2), offerOf('b', 4), offerOf('c', 0.6)];
     expect(await countsOf(instances(5), offers)).toEqual([2, 2, 1]);
     expect(await countsOf(instances(50), offers)).toEqual([4, 8, 1]);
@@ -154,7 +155,7 @@ describe('offers', () => {
     expect(await countsOf(samePort, offers.slice(0, 2))).toEqual([1, 1]);
   });
 
-  it('are tried only as far as somebody looks', async () => {
+  it('are evaluated lazily, only until one is chosen', async () => {
     let tries = 0;
     const parts = instances(2, { networks: ['web'] }).parts.map((part) => ({
       ...part,
@@ -167,8 +168,8 @@ describe('offers', () => {
   });
 });
 
-describe('their output', () => {
-  it('is whole lines, each with the name of its task', async () => {
+describe('the output of several tasks', () => {
+  it('is written as whole lines prefixed with the task name', async () => {
     const out: string[] = [];
     const lines = new LabelledLines('web.1', 6, (stream, data) => {
       out.push(`${stream} ${Buffer.from(data)}`);
@@ -189,7 +190,7 @@ describe('their output', () => {
     ]);
   });
 
-  it('does not fill the memory with a line that never ends', async () => {
+  it('does not buffer an unterminated line without limit', async () => {
     let size = 0;
     const lines = new LabelledLines('x', 1, (_, data) => {
       size += data.length;
@@ -207,7 +208,7 @@ describe('the exit status', () => {
   };
   const statusOf = (...results: readonly TaskRunResult[]) => exitStatusOfAll(results, undefined, () => undefined);
 
-  it('is that of the first task that failed by itself', () => {
+  it('is that of the first failed task, preferring one that was not killed', () => {
     expect(statusOf(ended(0), ended(0))).toBe(0);
     expect(statusOf(ended(0), ended(143, true), ended(3), ended(4))).toBe(3);
     expect(statusOf(ended(0), ended(143, true))).toBe(143);

@@ -1,6 +1,6 @@
 /**
- * A master of a few things, in memory: answers FIND by id, name and prefix, streams a snapshot and then what it is told to,
- * and ends tasks that it is told to kill.
+ * Small in-memory master. It answers FIND by id, name and prefix, streams a snapshot followed by the test's events, and
+ * terminates the tasks that a client kills.
  */
 import { MesoError } from '../../../../src/base/error.js';
 import type { ClusterClient } from '../../../../src/cli/cluster/session.js';
@@ -71,21 +71,21 @@ const CHANGES: ReadonlySet<unknown> = new Set([
 
 export class FakeCluster implements ClusterClient {
   readonly master = { host: 'm2', port: 5050 };
-  /** Task ids, as they were told; with `?` behind for a dry run. */
+  /** Task ids of the kill requests, in order. A dry run has the suffix `?`. */
   readonly killed: string[] = [];
   readonly tornDown: string[] = [];
-  /** Calls that change something. */
+  /** The mutating calls received. */
   readonly calls: master.Call[] = [];
-  /** Those that were only asked about. */
+  /** The calls that were only validated with `check`. */
   readonly checks: master.Call[] = [];
-  /** To calls that read, by their type. */
+  /** Responses to read-only calls, by call type. */
   answers: Readonly<Record<string, master.Response>> = {};
-  /** What is said to changes of quota and maintenance. */
+  /** Accepts or rejects quota changes, maintenance changes and calls of `check`. */
   judge: (call: master.Call) => Promise<void> = () => Promise.resolve();
   readonly finds: api.Call_Find[] = [];
-  /** How a task that is killed ends; undefined: it does not. */
+  /** Terminal state of a killed task. If undefined, the task keeps running. */
   endState: api.Task['state'] | undefined = 'TASK_KILLED';
-  /** What the kill of a task, or a change of an agent, is answered with instead. */
+  /** If set, task kills and agent changes fail with this error. */
   refusal: MesoError | undefined;
   waitsForAgent = false;
   readonly #things: FakeThings;
@@ -96,7 +96,7 @@ export class FakeCluster implements ClusterClient {
     this.#things = things;
   }
 
-  /** Sends one more event to whoever watches. */
+  /** Sends an event to the subscriber. */
   tell(event: Omit<api.Event, 'time'>): void {
     this.#queue.push({ time: 1100, ...event });
     this.#wake();
@@ -141,7 +141,7 @@ export class FakeCluster implements ClusterClient {
     });
   }
 
-  /** As a master that is older than the call. */
+  /** Fails like a master that predates this call. */
   frameworkCalls(): Promise<api.Response_FrameworkCalls> {
     return Promise.reject(new MesoError('PROTOCOL', 'm2:5050 refused FRAMEWORK_CALLS', { details: { status: 501 } }));
   }
@@ -224,7 +224,7 @@ export class FakeCluster implements ClusterClient {
   }
 }
 
-/** `principal` stands for the label of `task launch`, so that a test can say it in one word. */
+/** Builds the framework details. The principal `detached` is shorthand for the label of a detached `task launch`. */
 function detailOf(framework: api.Framework): master.Response_GetFrameworks_Framework {
   const isDetached = framework.principal === 'detached';
   return {

@@ -1,4 +1,4 @@
-/** A console that keeps what it is given; answers are what somebody would type. */
+/** Console that records its output and reads scripted user input from `answers`. */
 import type { Console } from '../../../../src/cli/output/console.js';
 
 export interface FakeConsoleOptions {

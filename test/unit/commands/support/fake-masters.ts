@@ -1,4 +1,4 @@
-/** A master that answers the calls about masters as one of three does: m1, m2 and m3, led by m2 unless a test says otherwise. */
+/** Fake master for the membership calls. By default the cluster has the members m1, m2 and m3, and m2 leads. */
 import type { ServerResponse } from 'node:http';
 import { encodeProtobuf } from '../../../../src/wire/codec.js';
 import * as api from '../../../../src/wire/gen/mesoctl-api.js';
@@ -30,22 +30,22 @@ const LEADING = { leader: true, self: true, durable_index: undefined, silent_sec
 
 export class FakeMasters {
   members: readonly api.Response_Member[] = [memberOf('m1'), memberOf('m2', LEADING), memberOf('m3')];
-  /** HOST:PORT of the leader, where that is another one. */
+  /** HOST:PORT of the leader, if it is another master. */
   leaderAt: string | undefined;
   clusterId: string | undefined = INFO.cluster_id;
-  /** Of `GET /version`. */
+  /** The version that `GET /version` returns. */
   version = '0.1.0';
-  /** What a change is answered with instead. */
+  /** If set, the error response to membership changes and snapshot requests. */
   refusal: Refusal | undefined;
-  /** Changes are carried out, and the connection is cut instead of an answer. */
+  /** Whether to apply a change and then drop the connection without a response. */
   losesAnswers = false;
-  /** Changes are neither carried out nor answered. */
+  /** Whether to ignore changes and never respond. */
   isMute = false;
   snapshot: Buffer | undefined;
-  /** How many bytes of the snapshot are sent; undefined: all. */
+  /** Number of snapshot bytes to send before dropping the connection. If undefined, all are sent. */
   sends: number | undefined;
   readonly changes: string[] = [];
-  /** The first of them has come. */
+  /** Resolves when the first change request arrives. */
   readonly changed: Promise<void>;
   #onChange: () => void = () => undefined;
   #server: FakeMaster | undefined;

@@ -1,4 +1,4 @@
-/** A master that offers one agent to a framework, and then says what the test makes it say. */
+/** Fake master that offers one agent to a framework and then sends the test's events. */
 import type { ServerResponse } from 'node:http';
 import { afterEach } from 'vitest';
 import { encodeProtobuf } from '../../../../src/wire/codec.js';
@@ -12,7 +12,7 @@ afterEach(async () => {
   for (const master of masters.splice(0)) await master.close();
 });
 
-/** Offers one agent, then lets the test speak. `onCall` sees every call but SUBSCRIBE and DECLINE. */
+/** Starts a master that offers one agent. `onCall` receives every call except SUBSCRIBE and can send events. */
 export async function scripted(onCall: (call: scheduler.Call, send: (event: scheduler.Event) => void) => void) {
   let stream: ServerResponse | undefined;
   const send = (event: scheduler.Event) => void stream?.write(encodeRecord(encodeProtobuf(scheduler.Event, event)));
