@@ -6,7 +6,7 @@ function ipv4(address: string, internal = false): NetworkInterfaceInfo {
   return { address, internal, family: 'IPv4', netmask: '255.255.255.0', mac: '', cidr: null };
 }
 
-test('an agent keeps its address for as long as its machine has it, whatever interfaces come and go', () => {
+test('an agent keeps its IP address while the host has it, even if other interfaces appear', () => {
   const lo = [ipv4('127.0.0.1', true)];
   const before = externalIp(undefined, { lo, eth0: [ipv4('10.0.0.1')] });
   expect(before).toBe('10.0.0.1');
@@ -16,7 +16,7 @@ test('an agent keeps its address for as long as its machine has it, whatever int
   expect(externalIp(undefined, { lo, mesoctl0: [ipv4('10.200.0.1')], eth0: [ipv4('10.0.0.1')] })).toBe('10.0.0.1');
 });
 
-test('an agent that began without an address takes the first that comes', () => {
+test('an agent that started on loopback switches to the first external address', () => {
   const lo = [ipv4('127.0.0.1', true)];
   expect(externalIp(externalIp(undefined, { lo }), { lo, eth0: [ipv4('10.0.0.1')] })).toBe('10.0.0.1');
 });

@@ -28,9 +28,9 @@ async function describeMachine(
   return { hostname: 'h', port: 5051, resources: found.toWire() };
 }
 
-describe('an agent that comes back', () => {
+describe('resource detection after an agent restart', () => {
   const warnings: string[] = [];
-  /** What a start after another one comes to. */
+  /** Admits an agent started with `second` on the checkpoint left by `first`, and returns what it offers. */
   async function comeBack(
     first: Start,
     second: Start,
@@ -56,7 +56,7 @@ describe('an agent that comes back', () => {
   }
   const asWhole = { cpus: 16, mem: 63 * 1024, isNewAgent: false };
 
-  it('is what it was on a machine that did not change, and says nothing', async () => {
+  it('offers the same resources without warnings on an unchanged host', async () => {
     expect(await comeBack({ capacity: withLimits(1, 2) }, { capacity: withLimits(1, 2) })).toEqual({
       cpus: 1,
       mem: 1024,
@@ -65,12 +65,12 @@ describe('an agent that comes back', () => {
     expect(warnings).toEqual([]);
   });
 
-  it('keeps what a version that looked at no limits has told, and says how to change it', async () => {
+  it('keeps the resources of a version that ignored cgroup limits, and warns how to change them', async () => {
     expect(await comeBack({ capacity: WHOLE }, { capacity: withLimits(1, 2) })).toEqual(asWhole);
     expect(warnings).toEqual([expect.stringMatching(/goes on offering .* drain .* delete \/w\/checkpoint,/)]);
   });
 
-  it('keeps what it has told when its limits are changed', async () => {
+  it('keeps its resources when limits change, unless the reconfiguration policy is additive', async () => {
     const told = { cpus: 4, mem: 7 * 1024, isNewAgent: false };
     expect(await comeBack({ capacity: withLimits(4, 8) }, { capacity: withLimits(2, 8) })).toEqual(told);
     expect(await comeBack({ capacity: withLimits(4, 8) }, { capacity: withLimits(8, 8) })).toEqual(told);
@@ -84,11 +84,11 @@ describe('an agent that comes back', () => {
     ['a smaller machine', { capacity: { ...WHOLE, onlineCpus: 8 } }],
     ['other --resources', { capacity: withLimits(1, 2), flagText: 'cpus:1' }],
     ['another role', { capacity: withLimits(1, 2), defaultRole: 'eng' }],
-  ])('is refused for %s', async (_what, second) => {
+  ])('refuses to start with %s', async (_what, second) => {
     await expect(comeBack({ capacity: WHOLE }, second)).rejects.toMatchObject({ code: 'REFUSED' });
   });
 
-  it('tells anew after a boot, when no task is left, unless somebody has volumes or reservations here', async () => {
+  it('registers as a new agent after a reboot, except if resources shrank and reservations exist', async () => {
     const limited = { capacity: withLimits(1, 2) };
     const boot = { bootId: 'next' };
     const reserved = { ...boot, reserved: 'cpus(eng):1' };

@@ -1,4 +1,4 @@
-// Who is heard on a secured agent without TLS: programs of executors, by their containers.
+// Authentication of plaintext connections to a secured agent: executors are identified by their containers.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingMessage } from 'node:http';
 import { Socket } from 'node:net';
@@ -27,7 +27,7 @@ interface Asked {
   readonly authorization?: string;
 }
 
-/** `shown`: what the header proves. */
+/** Authenticates one request. `shown` is the outcome of checking its Authorization header. */
 function ask(
   { authorization, encrypted = false, realm = 'executor' }: Asked,
   more: Partial<AgentAuthenticatorOptions> = {},
@@ -52,38 +52,38 @@ const refused = (code: string, message: string) => ({ rejection: { code, message
 const HTTPS = refused('invalid', 'This port speaks HTTPS');
 const nobody = { callers: { accept: () => undefined, find: async () => undefined } };
 
-describe('a plain connection to a secured agent', () => {
-  it('from the container of an executor is that executor, for its two APIs', async () => {
+describe('a plaintext connection to a secured agent', () => {
+  it('authenticates as the executor of its source container, in the executor and readwrite realms only', async () => {
     for (const realm of ['executor', 'readwrite'] as const)
       expect(await ask({ realm })).toEqual({ proof: 'executor', claims: CLAIMS });
     expect(await ask({ realm: 'readonly' })).toMatchObject(HTTPS);
     expect(await ask({ realm: 'extension' })).toMatchObject(HTTPS);
   });
 
-  it('from anywhere else is told to speak TLS, whatever it shows', async () => {
+  it('is rejected from outside a container, even with valid user credentials', async () => {
     expect(await ask({}, nobody)).toMatchObject(HTTPS);
     expect(await ask({ authorization: 'Basic x' }, nobody, ANN)).toMatchObject(HTTPS);
     expect(await ask({ authorization: 'Bearer x' }, nobody)).toBe(UNKNOWN);
   });
 
-  it('counts by the token alone, where the container cannot be found or does not suffice', async () => {
+  it('is authenticated by its token alone if no container is found or tokens are required', async () => {
     const byToken: AuthenticationOutcome = { proof: 'executor', claims: CLAIMS };
     expect(await ask({ authorization: 'Bearer x' }, nobody, byToken)).toBe(byToken);
     expect(await ask({}, { demandsTokens: true })).toBe(UNKNOWN);
     expect(await ask({ authorization: 'Bearer x' }, { demandsTokens: true }, byToken)).toBe(byToken);
   });
 
-  it('of an executor with an empty token counts by its container', async () => {
+  it('is authenticated by its container if the token is empty', async () => {
     expect(await ask({ authorization: 'Bearer ' })).toEqual({ proof: 'executor', claims: CLAIMS });
   });
 
-  it('of an executor counts by its container where nobody is asked for more than TLS', async () => {
+  it('is authenticated by its container if the agent requires TLS but no credentials', async () => {
     const anybody: AuthenticationOutcome = { proof: 'none' };
     expect(await ask({ authorization: 'Bearer x' }, {}, anybody)).toEqual({ proof: 'executor', claims: CLAIMS });
     expect(await ask({ authorization: 'Bearer x' }, nobody, anybody)).toMatchObject(HTTPS);
   });
 
-  it('waits while the agent recovers: nobody knows the containers yet', async () => {
+  it('is rejected as unavailable while the agent recovers', async () => {
     expect(await ask({}, { hasRecovered: () => false })).toMatchObject(
       refused('unavailable', 'Agent has not finished recovery'),
     );
@@ -131,7 +131,7 @@ it('an executor is limited to its own containers where operators must authentica
   expect(mayKill({ proof: 'credentials', principal: 'ann' }, 'other')).toBe(true);
 });
 
-it('over TLS, and in open clusters, only what is shown counts', async () => {
+it('only presented credentials authenticate a request over TLS or in an unsecured cluster', async () => {
   expect(await ask({ encrypted: true }, {}, ANN)).toBe(ANN);
   expect(await ask({ encrypted: true })).toBe(UNKNOWN);
   expect(await ask({}, { plain: undefined }, ANN)).toBe(ANN);

@@ -1,4 +1,4 @@
-/** A whole agent started with `startAgent`, a master of a few lines at the other end of its link, and a scratch directory. */
+/** Fixture with a complete agent started by `startAgent`, a minimal fake master and a scratch directory. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ export class FakeMaster {
   readonly frames: link.AgentFrame[] = [];
   /** Every status update, duplicates included. */
   readonly statuses: mesos.TaskStatus[] = [];
-  /** Acknowledges each update as it comes. */
+  /** Whether each update is acknowledged on arrival. */
   acknowledges = true;
   #acceptor = this.#createAcceptor();
   readonly #server: HttpServer;
@@ -66,7 +66,7 @@ export class FakeMaster {
     });
   }
 
-  /** Again after it was closed: as a master that was started again. */
+  /** Starts listening. After `close`, it reuses the port and acts as a restarted master. */
   async listen(): Promise<void> {
     this.#acceptor = this.#createAcceptor();
     this.#port = (await this.#server.listen({ ip: '127.0.0.1', port: this.#port })).port;
@@ -99,7 +99,7 @@ export class FakeMaster {
     this.send({ kill_task: { framework_id: { value: FRAMEWORK_ID }, task_id: { value: taskId } } });
   }
 
-  /** States told about a task, without repetitions. */
+  /** Returns the states reported for a task, ignoring retransmitted updates. */
   states(taskId: string): string[] {
     const seen = new Map(
       this.statuses
@@ -194,7 +194,7 @@ export class AgentFixture {
     };
   }
 
-  /** Starts it and waits until the master has it. */
+  /** Starts the agent and waits until it has registered. */
   async start(parts: AgentOverrides, more: Partial<AgentConfig> = {}, signal?: AbortSignal): Promise<AgentHandle> {
     this.agent = await startAgent(this.config(more), silentLogger, signal, parts);
     await this.agent.registered;

@@ -1,4 +1,4 @@
-/** Which networks an agent has, of those of plugins and its own bridge. */
+/** Tests how an agent combines CNI networks with its built-in bridge. */
 import { describe, expect, test } from 'vitest';
 import { joinNetworks } from '../../../src/daemon/agent/networks/agent-networks.js';
 import type { CniNetworks } from '../../../src/runtime/network/cni/cni-networks.js';
@@ -12,7 +12,7 @@ const network = (name: string): Network => ({
 });
 const BRIDGE = network('bridge');
 
-/** Plans of theirs are texts. */
+/** Fake CNI networks that recognize any string as one of their plans. */
 function plugins(...names: readonly string[]): CniNetworks {
   const known = new Map(names.map((name) => [name, network(name)]));
   return {
@@ -24,7 +24,7 @@ function plugins(...names: readonly string[]): CniNetworks {
 }
 
 describe('the networks of an agent', () => {
-  test('are those of plugins and the bridge', async () => {
+  test('include the CNI networks and the built-in bridge', async () => {
     const networks = joinNetworks(plugins('web'), BRIDGE, () => true);
     expect(await networks.names()).toEqual(['bridge', 'web']);
     expect(await networks.find('bridge')).toBe(BRIDGE);
@@ -32,7 +32,7 @@ describe('the networks of an agent', () => {
     expect(await networks.find('db')).toBeUndefined();
   });
 
-  test('may have another one in the place of the bridge, which still gives back what it gave', async () => {
+  test('let a CNI network override the bridge, which still handles its existing attachments', async () => {
     const networks = joinNetworks(plugins('bridge'), BRIDGE, () => true);
     expect(await networks.find('bridge')).not.toBe(BRIDGE);
     expect(await networks.find('bridge', {})).toBe(BRIDGE);
@@ -42,7 +42,7 @@ describe('the networks of an agent', () => {
     ]);
   });
 
-  test('are the bridge alone where nobody configured others, but what plugins gave they take back', async () => {
+  test('list only the bridge if CNI is not configured, but still resolve existing CNI attachments', async () => {
     const networks = joinNetworks(plugins('web'), BRIDGE, () => false);
     expect(await networks.names()).toEqual(['bridge']);
     expect(await networks.find('web')).toBeUndefined();

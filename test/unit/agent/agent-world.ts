@@ -1,6 +1,7 @@
 /**
- * A whole small world around an agent core: a machine with containers that outlive the agent, a checkpoint, a master that
- * remembers what it was told. Everything that can go wrong between two steps is a call; `check*` says what must hold.
+ * Simulation around an agent core: a host whose containers outlive the agent, a checkpoint, and a master that records
+ * the updates it receives. Each fault that can occur between two steps is a method; the `check*` methods assert the
+ * invariants.
  */
 import { expect } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
@@ -34,7 +35,7 @@ interface SimulatedContainer {
   readonly taskId: string;
   state: 'making' | 'held' | 'running' | 'ended' | 'never-began';
   waitStatus?: number;
-  /** What it may use. */
+  /** CPUs that the container may currently use. */
   cpus: number;
 }
 
@@ -43,11 +44,11 @@ interface MasterTask {
   /** Terminal update acknowledged. */
   settled: boolean;
   killed: boolean;
-  /** Others were to have what it ran on. */
+  /** Whether the agent was asked to preempt the task. */
   preempted: boolean;
-  /** In the master's books. */
+  /** CPUs that the master has allocated to the task. */
   cpus: number;
-  /** An order to resize it that was not answered on this link. */
+  /** Whether a resize request is unanswered on the current link. */
   isResizing: boolean;
   /** Distinct updates in order of their first arrival. */
   readonly updates: Map<string, mesos.TaskStatus>;
@@ -66,17 +67,17 @@ const HEALTH_CHECK = {
 
 type Resize = Extract<AgentEffect, { readonly kind: 'resize-task' }>;
 
-/** How far a step gets before the agent dies. */
+/** The point in a step at which the agent crashes. */
 export type CrashPoint = 'before-commit' | 'after-commit';
 
 export class AgentWorld {
   readonly containers = new Map<string, SimulatedContainer>();
   readonly tasks = new Map<string, MasterTask>();
-  /** Of each task: how often its first instruction ran. */
+  /** Number of times that each task's command was started. */
   readonly runs = new Map<string, number>();
   readonly #store = new MemoryCheckpointStore();
   readonly #failedLaunches = new Set<string>();
-  /** Of every update that was ever in the checkpoint. */
+  /** UUIDs of all updates that were ever checkpointed. */
   readonly #durableUpdates = new Set<string>();
   #core: AgentCore | undefined;
   #events: AgentEvent[] = [];
@@ -84,12 +85,12 @@ export class AgentWorld {
   #seed = 0;
   #linkUp = false;
   #crashAt: CrashPoint | undefined;
-  /** Asked for, not answered; they end with their agent. */
+  /** Pending check requests. An agent crash discards them. */
   #checks: CheckRequest[] = [];
-  /** Containers that are being given another size. */
+  /** Container resizes in progress. */
   #resizes: Resize[] = [];
   #resizeCount = 0;
-  /** Runs of each task's health check that failed. */
+  /** Number of failed health checks per task. */
   readonly #failures = new Map<string, number>();
   /** Frames of the master that the agent has not read yet. */
   #inbox: MasterBody[] = [];
@@ -115,7 +116,7 @@ export class AgentWorld {
     for (const container of [...this.containers.values()]) {
       const isUnreleased = container.state === 'making' || container.state === 'held';
       if (!known.has(container.id)) {
-        // An orphan: destroyed. It must never have run, or its end must be known already.
+        // An orphan container is destroyed. It must never have run, or must have exited already.
         expect(container.state).not.toBe('running');
         if (isUnreleased) this.containers.delete(container.id);
       } else if (isUnreleased || container.state === 'never-began') {
@@ -131,13 +132,13 @@ export class AgentWorld {
     this.#step({ kind: 'recovered', checkpoint, fates });
   }
 
-  /** kill -9. */
+  /** Simulates SIGKILL of the agent. */
   crash(): void {
     this.#core = undefined;
     this.#events = [];
     this.#inbox = [];
     this.#checks = [];
-    // Some were done already, and nobody knows.
+    // Some resizes took effect before the crash without being reported.
     for (const resize of this.#resizes.splice(0)) if ((resize.uuid[1] ?? 0) % 2 === 0) this.#applySize(resize);
     this.#losesLink();
     this.#crashAt = undefined;
@@ -196,7 +197,7 @@ export class AgentWorld {
     this.#events.push({ kind: 'preempt', ...ids, message: 'others need it' });
   }
 
-  /** The master counts the larger size until it hears which one it is. */
+  /** Requests a resize. The master allocates the larger of the two sizes until the agent reports the result. */
   resize(taskId: string, cpus: number): void {
     const task = this.tasks.get(taskId);
     if (task === undefined || task.isResizing || !this.#linkUp || this.#core?.view.registered !== true) return;
@@ -208,7 +209,7 @@ export class AgentWorld {
     this.#inbox.push({ resize_task: { ...ids, uuid, resources: cpusOf(cpus) } });
   }
 
-  /** The machine is done with the oldest change, or refuses it. */
+  /** Completes or rejects the oldest pending resize. */
   answerResize(isRefused: boolean): void {
     const resize = this.#resizes.shift();
     if (resize === undefined) return;
@@ -246,7 +247,7 @@ export class AgentWorld {
     this.#inbox.push(...(twice ? [frame, frame] : [frame]));
   }
 
-  /** The machine gets on with one container; also while the agent is down. */
+  /** Moves a container to its next state. A container can also exit while the agent is down. */
   progress(container: SimulatedContainer, waitStatus: number): void {
     switch (container.state) {
       case 'making':
@@ -261,7 +262,7 @@ export class AgentWorld {
     }
   }
 
-  /** The oldest check that was asked for has an answer. */
+  /** Completes the oldest pending check. */
   answerCheck(succeeded: boolean): void {
     const check = this.#checks.shift();
     if (check === undefined) return;
@@ -277,7 +278,7 @@ export class AgentWorld {
     });
   }
 
-  /** The launch itself fails, for a reason of the machine's. */
+  /** Fails a container launch with a host error. */
   failLaunch(container: SimulatedContainer): void {
     if (container.state !== 'making' || this.#core === undefined) return;
     this.containers.delete(container.id);
@@ -285,7 +286,7 @@ export class AgentWorld {
     this.#events.push({ kind: 'container-launch-failed', containerId: container.id, message: 'no luck' });
   }
 
-  /** Everything that waits is stepped in one batch, after `ms` have passed. */
+  /** Advances the clock by `ms`, then processes all pending events in one batch. */
   run(ms: number): void {
     this.#monotonicMs += ms;
     if (this.#core === undefined) return;
@@ -301,7 +302,7 @@ export class AgentWorld {
     this.#step(...events, { kind: 'tick' });
   }
 
-  /** Lets the world come to rest: agent up, connected, everything ended and acknowledged. */
+  /** Runs until the agent is up and connected, and every task is terminal and acknowledged. */
   settle(): void {
     this.#crashAt = undefined;
     if (this.#core === undefined) this.startAgent();
@@ -317,7 +318,7 @@ export class AgentWorld {
     this.run(1_000);
   }
 
-  /** Master, agent and machine have one truth once nothing is under way. */
+  /** Completes pending resizes, then asserts that master, agent and host agree on the size of each task. */
   agreeOnSizes(): void {
     this.#crashAt = undefined;
     if (this.#core === undefined) this.startAgent();
@@ -339,7 +340,7 @@ export class AgentWorld {
     }
   }
 
-  /** The agent has written down that it kills it: it has to, without help. */
+  /** Whether the agent has checkpointed a kill intent. It must then kill the container without the test's help. */
   #hasToKill({ id, state }: SimulatedContainer): boolean {
     return (
       state === 'running' &&
@@ -349,7 +350,7 @@ export class AgentWorld {
     );
   }
 
-  /** What must hold at rest. */
+  /** Asserts the invariants that hold once the simulation is quiescent. */
   checkAtRest(): void {
     for (const task of this.tasks.values()) this.#checkTask(task);
     const live = [...this.containers.values()].filter(({ state }) => state !== 'ended' && state !== 'never-began');
@@ -360,7 +361,7 @@ export class AgentWorld {
 
   #checkTask(task: MasterTask): void {
     const statuses = [...task.updates.values()];
-    // A health check tells of a task that runs more than once.
+    // Health checks repeat TASK_RUNNING, so collapse consecutive equal states.
     const states = statuses.map(({ state }) => state).filter((state, i) => state !== statuses[i - 1]?.state);
     const diedOfHealth = statuses.some(({ healthy, state }) => healthy === false && isTerminal(state));
     if (diedOfHealth) expect(this.#failures.get(task.id)).toBeGreaterThanOrEqual(HEALTH_CHECK.consecutive_failures);
@@ -371,21 +372,21 @@ export class AgentWorld {
       task.id,
       order.filter((state) => states.includes(state as mesos.TaskState)),
     ]);
-    // An answer about a task that never got here may be given anew after a restart; an end may not.
+    // TASK_DROPPED for a task that never arrived may be repeated after a restart; other terminal states may not.
     const isUnknown = ends.every((state) => state === 'TASK_DROPPED');
     expect([task.id, isUnknown ? 1 : ends.length]).toEqual([task.id, 1]);
     expect([task.id, (this.runs.get(task.id) ?? 0) <= 1]).toEqual([task.id, true]);
     this.#checkTruth(task, ends[0]);
   }
 
-  /** The state told is what happened on the machine. */
+  /** Asserts that the reported terminal state matches what happened on the host. */
   #checkTruth(task: MasterTask, end: mesos.TaskState | undefined): void {
     const ran = [...this.containers.values()].find(({ state, taskId }) => state === 'ended' && taskId === task.id);
     if (end === 'TASK_GONE') {
       expect([task.id, task.preempted, ran?.waitStatus === 0]).toEqual([task.id, true, false]);
       return;
     }
-    // What never ran may have been killed or never have come; it has failed only if its launch did.
+    // A task that never ran was killed or never arrived. It may be TASK_FAILED only if its launch failed.
     const without = this.#failedLaunches.has(task.id) ? ['TASK_FAILED'] : [];
     if (ran === undefined) expect([...without, 'TASK_DROPPED', 'TASK_KILLED']).toContain(end);
     else if (!task.killed)
@@ -493,7 +494,7 @@ export class AgentWorld {
 
   #onStatus(status: mesos.TaskStatus): void {
     const task = this.tasks.get(status.task_id.value);
-    // A kill for a task that had settled may be answered; nobody holds that task any more.
+    // The agent may respond to a kill for a completed task, which the master no longer tracks.
     if (task === undefined) return;
     const key = uuidText(status.uuid);
     if (status.state !== 'TASK_DROPPED')

@@ -5,7 +5,7 @@ import { AgentWorld } from './agent-world.js';
 const TASKS = ['t0', 't1', 't2', 't3'];
 const WAIT_STATUSES = [0, 256, 9, 15];
 
-/** One thing that happens; `pick` chooses among what there is. */
+/** One random action. `pick` selects its task or container. */
 const action = fc.record({
   what: fc.constantFrom(
     'launch',
@@ -68,7 +68,7 @@ function perform(world: AgentWorld, one: Action): void {
   else if (what === 'disconnect') world.disconnect();
   else if (what === 'crash') world.crash();
   else if (what === 'stay-away') {
-    // The moment after an order is when there is most to forget.
+    // A crash right after a command has the most state to lose.
     world.kill(task);
     world.run(0);
     world.crash();
@@ -79,7 +79,7 @@ function perform(world: AgentWorld, one: Action): void {
   else if (what === 'start' && !world.isUp) world.startAgent();
 }
 
-/** By chance alone few come to where a size may be forgotten. */
+/** Interrupts a resize with a crash or disconnection. Random actions alone rarely reach this state. */
 function loseResize(world: AgentWorld, task: string, { ms, twice }: Action): void {
   world.resize(task, ms === 50 ? 1 : 3);
   if (ms === 0) world.crashInNextStep(twice ? 'after-commit' : 'before-commit');
@@ -87,7 +87,7 @@ function loseResize(world: AgentWorld, task: string, { ms, twice }: Action): voi
   if (ms === 1) world.crash();
   else world.disconnect();
   if (ms >= 2_000) {
-    // It ends between a registration and its answer.
+    // The resize completes between a registration and its response.
     world.connect();
     world.run(0);
   }
@@ -96,16 +96,16 @@ function loseResize(world: AgentWorld, task: string, { ms, twice }: Action): voi
   world.agreeOnSizes();
 }
 
-// No update lost, none out of order, one end for each task and the true one, no task run twice, no container left:
-// whatever the master, the machine and the power switch of the agent do in whatever order.
-test('an agent keeps its promises across crashes at any point', () => {
+// For any order of master commands, host events and agent crashes: no update is lost or reordered, each task has
+// exactly one correct terminal state, no task runs twice, and no container leaks.
+test('an agent loses no update, reruns no task and leaks no container when it crashes at any point', () => {
   fc.assert(
     fc.property(fc.array(action, { minLength: 5, maxLength: 80 }), (actions) => {
       const world = new AgentWorld();
       world.connect();
       world.run(0);
       world.run(0);
-      // Half of them begin with a task that runs: by chance alone few get there.
+      // Half of the runs start with a running task, which random actions alone rarely produce.
       if (actions.length % 2 === 0)
         for (const what of ['launch', 'run', 'progress', 'run'] as const) perform(world, { what, ...FIRST });
       for (const one of actions) perform(world, one);

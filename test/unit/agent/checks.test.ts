@@ -1,4 +1,4 @@
-/** The rules of checks and health checks (docs/protocol.md#checks-of-tasks), each as what a check finds and what its scheduler hears. */
+/** Tests which status updates result from checks and health checks (docs/protocol.md#checks-of-tasks). */
 import { describe, expect, test } from 'vitest';
 import type { TaskCheckResult } from '../../../src/daemon/agent/core/protocol.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -25,7 +25,7 @@ class Life {
     this.started = this.agent.drain();
   }
 
-  /** Waits until the check is due, gives it that finding, and returns what is told then. */
+  /** Advances time until the check is due, completes it with `finding`, and returns the resulting updates. */
   find(finding: TaskCheckResult, check: 'check' | 'health' = 'health'): mesos.TaskStatus[] {
     for (let waitedMs = 0; !this.isAsked(check); waitedMs += 100) {
       if (waitedMs > 60_000) throw new Error('no check is due');
@@ -46,7 +46,7 @@ class Life {
 }
 
 describe('a check', () => {
-  test('is told when it finds something else than before', () => {
+  test('sends an update only when its result changes', () => {
     const task = new Life({ check: COMMAND });
     const told = [exited(1), exited(1), exited(0), exited(0), FAILED, FAILED, exited(0)].map((finding) =>
       task.find(finding, 'check').map(({ check_status }) => check_status?.command),
@@ -54,14 +54,14 @@ describe('a check', () => {
     expect(told).toEqual([[{ exit_code: 1 }], [], [{ exit_code: 0 }], [], [{}], [], [{ exit_code: 0 }]]);
   });
 
-  test('tells nothing as long as it does not work, or cannot be run', () => {
+  test('sends no update if it fails before its first result, or cannot be run', () => {
     const task = new Life({ check: COMMAND });
     expect([FAILED, FAILED, UNAVAILABLE].flatMap((finding) => task.find(finding, 'check'))).toEqual([]);
     task.find(exited(0), 'check');
     expect(task.find(UNAVAILABLE, 'check')).toEqual([]);
   });
 
-  test('repeats the last status of the task with what it found', () => {
+  test('repeats the last task status with the check result and a new UUID', () => {
     const task = new Life({ check: { type: 'HTTP', http: { port: 80 }, delay_seconds: 0 } });
     const [update] = task.find(answered(404), 'check');
     const running = task.started.at(-1);
@@ -76,7 +76,7 @@ describe('a check', () => {
     expect(update?.uuid).not.toEqual(running?.uuid);
   });
 
-  test('stands in every status, empty until it is known and in every new state', () => {
+  test('has an empty check_status in each update that changes the task state', () => {
     const task = new Life({ check: { type: 'TCP', tcp: { port: 80 }, delay_seconds: 0 } });
     expect(task.find({ kind: 'connected', succeeded: false }, 'check')[0]?.check_status?.tcp).toEqual({
       succeeded: false,
@@ -88,7 +88,7 @@ describe('a check', () => {
     for (const status of statuses) expect(status.check_status).toEqual({ type: 'TCP', tcp: {} });
   });
 
-  test('never kills, whatever it finds', () => {
+  test('never kills the task, regardless of its result', () => {
     const task = new Life({ check: COMMAND });
     for (let i = 0; i < 20; i++) task.find(i % 2 === 0 ? exited(1) : FAILED, 'check');
     expect(task.agent.take('terminate-container')).toEqual([]);
@@ -98,14 +98,14 @@ describe('a check', () => {
 describe('a health check', () => {
   const healthOf = (statuses: readonly mesos.TaskStatus[]) => statuses.map(({ healthy }) => healthy);
 
-  test('tells the first success, every failure, and the success after failures', () => {
+  test('reports the first success, every failure, and the first success after a failure', () => {
     const task = new Life({ health_check: { ...EAGER, consecutive_failures: 3 } });
     expect(healthOf(task.started)).toEqual([undefined, undefined]);
     const told = [200, 399, 400, 503, 200, 204, 199].map((status) => healthOf(task.find(answered(status))));
     expect(told).toEqual([[true], [], [false], [false], [true], [], [false]]);
   });
 
-  test('says what it found, until it finds better', () => {
+  test('includes the cause in the message of a failure, and clears it on success', () => {
     const task = new Life({ health_check: EAGER });
     const [failure] = task.find(answered(503));
     expect(failure).toMatchObject({
@@ -116,7 +116,7 @@ describe('a health check', () => {
     expect(task.find(answered(200))[0]?.message).toBeUndefined();
   });
 
-  test('kills after consecutive failures, as a scheduler does, and says so at the end', () => {
+  test('kills the task gracefully after consecutive failures and marks TASK_KILLED unhealthy', () => {
     const task = new Life({ health_check: EAGER, kill_policy: { grace_period: { nanoseconds: 7e9 } } });
     expect([503, 503].flatMap((status) => statesOf(task.find(answered(status))))).toHaveLength(2);
     expect(task.agent.take('terminate-container')).toEqual([]);
@@ -132,13 +132,13 @@ describe('a health check', () => {
     expect(task.agent.drain()).toMatchObject([{ state: 'TASK_KILLED', healthy: false }]);
   });
 
-  test.each([0, 1])('kills at the first failure where %s are allowed', (consecutive_failures) => {
+  test.each([0, 1])('kills at the first failure if consecutive_failures is %s', (consecutive_failures) => {
     const task = new Life({ health_check: { ...EAGER, consecutive_failures } });
     task.find(answered(500));
     expect(task.agent.take('terminate-container')).toHaveLength(1);
   });
 
-  test('forgives failures in the grace period until the first success', () => {
+  test('ignores failures in the grace period until the first success', () => {
     const health_check = { ...EAGER, grace_period_seconds: 25, consecutive_failures: 1 };
     const slow = new Life({ health_check });
     expect([503, 503, 503].flatMap((status) => slow.find(answered(status)))).toEqual([]);
@@ -148,14 +148,14 @@ describe('a health check', () => {
     expect(healthOf(quick.find(answered(503)))[0]).toBe(false);
   });
 
-  test.each([-3_600_000, 3_600_000])('has its grace period whoever sets the clock by %i ms', (changeMs) => {
+  test.each([-3_600_000, 3_600_000])('keeps its grace period when the wall clock jumps by %i ms', (changeMs) => {
     const task = new Life({ health_check: { ...EAGER, grace_period_seconds: 25, consecutive_failures: 1 } });
     task.agent.unixMs += changeMs;
     expect([503, 503, 503].flatMap((status) => task.find(answered(status)))).toEqual([]);
     expect(healthOf(task.find(answered(503)))[0]).toBe(false);
   });
 
-  test('counts nothing when it could not be run', () => {
+  test('leaves the failure count unchanged when it cannot be run', () => {
     const task = new Life({ health_check: { ...EAGER, consecutive_failures: 2 } });
     task.find(answered(500));
     expect([UNAVAILABLE, UNAVAILABLE].flatMap((finding) => task.find(finding))).toEqual([]);
@@ -163,7 +163,7 @@ describe('a health check', () => {
     expect(task.agent.take('terminate-container')).toHaveLength(1);
   });
 
-  test('keeps what a check has found, and the check what it has', () => {
+  test('preserves the check status in its updates, and vice versa', () => {
     const task = new Life({ check: COMMAND, health_check: EAGER });
     task.find(exited(4), 'check');
     expect(task.find(answered(200))[0]).toMatchObject({ healthy: true, check_status: { command: { exit_code: 4 } } });
@@ -171,8 +171,8 @@ describe('a health check', () => {
   });
 });
 
-describe('the time of checks', () => {
-  test('is a delay, then an interval from the end of one run to the next', () => {
+describe('check scheduling', () => {
+  test('waits for the delay, then for the interval after each completed run', () => {
     const task = new Life({ health_check: HTTP });
     task.agent.advance(14_999);
     expect(task.isAsked()).toBe(false);
@@ -187,7 +187,7 @@ describe('the time of checks', () => {
     expect(task.isAsked()).toBe(true);
   });
 
-  test('has bounds for those who ask for none', () => {
+  test('applies a minimum interval and a maximum timeout when both are 0', () => {
     const task = new Life({ health_check: { ...EAGER, interval_seconds: 0, timeout_seconds: 0 } });
     task.agent.advance(0);
     expect(task.agent.take('check')).toMatchObject([{ check: { timeoutMs: 3_600_000 } }]);
@@ -196,7 +196,7 @@ describe('the time of checks', () => {
     expect(task.isAsked()).toBe(false);
   });
 
-  test('is over when the task is being killed or has ended', () => {
+  test('stops when the task is being killed or has terminated', () => {
     const task = new Life({ health_check: { ...EAGER, consecutive_failures: 1 } });
     task.agent.advance(0);
     expect(task.isAsked()).toBe(true);
@@ -217,7 +217,7 @@ describe('after a restart of the agent', () => {
     task.agent.drain();
   };
 
-  test('checks go on, with the failures that were counted and without the delay', () => {
+  test('checks resume with their failure count and without the initial delay', () => {
     const task = new Life({ health_check: { ...EAGER, delay_seconds: 12, grace_period_seconds: 5 } });
     task.find(answered(500));
     task.find(answered(500));
@@ -231,7 +231,7 @@ describe('after a restart of the agent', () => {
     expect(task.agent.drain()).toMatchObject([{ state: 'TASK_KILLED', healthy: false }]);
   });
 
-  test('what was told is not told again', () => {
+  test('unchanged check results are not reported again', () => {
     const task = new Life({ check: COMMAND, health_check: EAGER });
     task.find(exited(1), 'check');
     task.find(answered(200));
@@ -240,7 +240,7 @@ describe('after a restart of the agent', () => {
   });
 });
 
-test('a scheduler that is away gets the newest later, not everything', () => {
+test('check updates are capped at 100 while unacknowledged, and resume with the latest result', () => {
   const task = new Life({ check: COMMAND });
   for (let i = 0; i < 250; i++) {
     task.agent.advance(10_000);

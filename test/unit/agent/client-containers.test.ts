@@ -1,4 +1,4 @@
-// The life of containers of clients at the points where something may go wrong, and how many of anything there can be.
+// Failure points and limits in the lifecycle of containers that clients launch through the agent API.
 import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -53,7 +53,7 @@ const call = (value: string, parent?: mesos.ContainerID) => ({
   command: { value: 'true' },
 });
 
-it('is in the checkpoint before its program begins', async () => {
+it('a client container is checkpointed before its program starts', async () => {
   const seen: number[] = [];
   const { containers, store } = create({
     containerizer: {
@@ -71,7 +71,7 @@ it('is in the checkpoint before its program begins', async () => {
   expect(store.read().containers[0]?.client?.launch.container_id).toEqual({ value: 'a' });
 });
 
-it('leaves nothing behind when its program cannot begin', async () => {
+it('a client container leaves no state behind if its program fails to start', async () => {
   const { containers, retired, store } = create({
     containerizer: {
       launch: async ({ containerId }, starting) => {
@@ -86,7 +86,7 @@ it('leaves nothing behind when its program cannot begin', async () => {
   expect([containers.find({ value: 'a' }), store.read().containers, retired]).toEqual([undefined, [], ['/a']]);
 });
 
-it('is killed while its files are fetched', async () => {
+it('a client container can be killed while its files are being fetched', async () => {
   const fetching = deferred<void>();
   const { containers, launched } = create({
     prepare: (_call, { launching: { signal } }) => {
@@ -104,7 +104,7 @@ it('is killed while its files are fetched', async () => {
   expect(launched).toEqual([]);
 });
 
-it('that never began, or ended unseen, is forgotten by the next agent', async () => {
+it('recovery removes client containers that never started or have no exit status', async () => {
   const { containers, store } = create();
   await containers.launch(call('a'));
   await containers.launch(call('b'));
@@ -121,7 +121,7 @@ it('that never began, or ended unseen, is forgotten by the next agent', async ()
   expect(next.retired.sort()).toEqual(['/a', '/b']);
 });
 
-it('there are a thousand at most, and as many ends', async () => {
+it('running and terminated client containers are each limited to 1,000', async () => {
   const { containers, launched, store } = create();
   for (let i = 0; i < 1_000; i++) await containers.launch(call(`c${i}`));
   expect(await containers.launch(call('more'))).toMatchObject({ code: 'unavailable' });
@@ -133,12 +133,12 @@ it('there are a thousand at most, and as many ends', async () => {
   expect(store.read().containers).toHaveLength(1_000);
 });
 
-describe('in the container of a task', () => {
+describe('a client container nested in a task container', () => {
   const task = { value: 'task' };
   const inner = { value: 'a', parent: task };
   const end = (containerId: string) => ({ containerId, waitStatus: 0 });
 
-  it('it is remembered until it is removed, over a restart of the agent', async () => {
+  it('keeps its exit status across an agent restart until it is removed', async () => {
     const { containers, launched, store } = create();
     expect(await containers.launch(call('a', task))).toBe('launched');
     await containers.onTerminated(end(launched[0] ?? ''));
@@ -154,7 +154,7 @@ describe('in the container of a task', () => {
     expect([next.removed, next.containers.find(inner), store.read().containers]).toEqual([['/t/a'], undefined, []]);
   });
 
-  it('it is forgotten when that has ended, with what was in it', async () => {
+  it('is removed with its children when the task container exits', async () => {
     const { containers, launched, store } = create();
     await containers.launch(call('a', task));
     await containers.launch(call('b', inner));
@@ -169,7 +169,7 @@ describe('in the container of a task', () => {
     expect([containers.find(inner), store.read().containers]).toEqual([undefined, []]);
   });
 
-  it('it is forgotten when that ended while no agent was there', async () => {
+  it('is removed if the task container exited while the agent was down', async () => {
     const { containers, launched, store } = create();
     await containers.launch(call('a', task));
     const next = create({ store });
@@ -179,7 +179,7 @@ describe('in the container of a task', () => {
     expect([next.containers.find(inner), store.read().containers]).toEqual([undefined, []]);
   });
 
-  it('it needs one that runs', async () => {
+  it('requires an existing parent, whose ID cannot be reused for a launch', async () => {
     const { containers } = create();
     expect(await containers.launch(call('task'))).toBe('taken');
     expect(await containers.launch(call('a', { value: 'gone' }))).toMatchObject({
@@ -188,7 +188,7 @@ describe('in the container of a task', () => {
   });
 });
 
-it('a container without a process has ended when its last task has', async () => {
+it('all waits on a group container resolve with status 0 once it has terminated', async () => {
   const container: { id: string; phase: 'running' | 'over' } = { id: 'group', phase: 'running' };
   const ends = new ContainerExitTracker();
   const waits = [ends.waitForGroupExit(container), ends.waitForGroupExit(container)];
@@ -196,7 +196,7 @@ it('a container without a process has ended when its last task has', async () =>
   expect(await Promise.all(waits)).toEqual([{ exit_status: 0 }, { exit_status: 0 }]);
 });
 
-it('a client that leaves waits no more', async () => {
+it('a disconnected client frees its slot among the 4,096 container waits', async () => {
   const waits = new ContainerWaiters();
   const left: (() => void)[] = [];
   const exchange = { isClosed: false, onAbandoned: (callback: () => void) => void left.push(callback) };
@@ -207,6 +207,6 @@ it('a client that leaves waits no more', async () => {
   const last = waits.until(exchange, end.promise);
   end.resolve(undefined);
   await Promise.all([...waiting.slice(1), last]);
-  // All have left by now.
+  // All slots are free again.
   expect(await waits.until(exchange, end.promise)).toBeUndefined();
 });

@@ -1,4 +1,4 @@
-// What the fetch of files for a container of a client may use.
+// Resource limits of the fetcher for containers that clients launch.
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ beforeEach(() => {
 afterEach(() => rmSync(workDir, { recursive: true, force: true }));
 
 it.each([undefined, { value: 'task' }])(
-  'is as much as it wants for one that asks for nothing, within %j',
+  'the fetcher has no limits for a client container without resources and with parent %j',
   async (parent) => {
     const path = join(workDir, 'task');
     mkdirSync(path);

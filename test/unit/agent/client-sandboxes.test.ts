@@ -1,4 +1,4 @@
-// Sandboxes in a sandbox whose owner puts links where directories should be: nothing outside is made, changed or deleted.
+// Sandboxes of client containers. Symlinks planted in a parent sandbox must not cause changes outside it.
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -23,7 +23,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(scratch, { recursive: true, force: true }));
 
-it('are filled before they are there, begin empty, and are deleted', async () => {
+it('a nested sandbox is populated before it appears, is reset on reuse, and can be removed', async () => {
   const place = sandboxes.place('a', outer);
   const inner = sandboxes.place('b', place);
   expect(inner).toEqual({ path: `${outer.path}/containers/a/containers/b`, top: outer.path });
@@ -41,7 +41,7 @@ it('are filled before they are there, begin empty, and are deleted', async () =>
   expect([readdirSync(`${outer.path}/containers`), readdirSync(`${workDir}/containers`)]).toEqual([[], []]);
 });
 
-it('keep what the last container of that id has left, with the new files, and when there are none to be had', async () => {
+it('a reused standalone sandbox keeps its old files and gains new ones, also after a failed fetch', async () => {
   const place = sandboxes.place('plugin', undefined);
   await sandboxes.create(place, undefined, fill);
   mkdirSync(join(place.path, 'data'));
@@ -62,7 +62,7 @@ it('keep what the last container of that id has left, with the new files, and wh
   expect(readdirSync(`${workDir}/containers`)).toEqual(['plugin']);
 });
 
-it('do not leave the sandbox that they are in', async () => {
+it('a nested sandbox does not follow a symlink out of its parent sandbox', async () => {
   const outside = join(scratch, 'outside');
   mkdirSync(join(outside, 'a'), { recursive: true });
   writeFileSync(join(outside, 'a/precious'), 'x');

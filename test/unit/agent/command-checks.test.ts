@@ -1,4 +1,4 @@
-/** Checks by a command on containers that exist in name only. */
+/** Tests of command checks with a fake containerizer. */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -46,8 +46,8 @@ async function started(): Promise<string> {
   return containerizer.running[0] ?? '';
 }
 
-describe('a check by a command', () => {
-  test('joins the container of its task, as the user and in the environment of that', async () => {
+describe('a command check', () => {
+  test("joins the task's container with the task's user and environment", async () => {
     const finding = checks.run(request(), COMMAND);
     await machine.end(await started(), { waitStatus: 0 });
     expect(await finding).toEqual({ kind: 'exited', exitCode: 0 });
@@ -56,14 +56,14 @@ describe('a check by a command', () => {
     ]);
   });
 
-  test('is run as the user of the task also by clients that write an empty name', async () => {
+  test("runs as the task's user if its own user is an empty string", async () => {
     const finding = checks.run(request(), { ...COMMAND, user: '' });
     await machine.end(await started(), { waitStatus: 0 });
     await finding;
     expect(containerizer.specs).toMatchObject([{ user: 'web' }]);
   });
 
-  test('tells the last line that a failing one said, and keeps nothing of it', async () => {
+  test('reports the last output line on failure and deletes the output', async () => {
     const finding = checks.run(request(), COMMAND);
     const containerId = await started();
     mkdirSync(join(directory, containerId));
@@ -73,7 +73,7 @@ describe('a check by a command', () => {
     await until('it is gone', () => readdirSync(directory).length === 0);
   });
 
-  test('is destroyed when its time is over', async () => {
+  test('is destroyed on timeout', async () => {
     expect(await checks.run(request(30), COMMAND)).toEqual({
       kind: 'failed',
       message: 'Command timed out after 30ms',
@@ -81,7 +81,7 @@ describe('a check by a command', () => {
     expect(containerizer.running).toEqual([]);
   });
 
-  test('that could not even begin in its time says nothing of the task', async () => {
+  test('is unavailable, not failed, if it does not start before the timeout', async () => {
     containerizer.launch = () => new Promise(() => undefined);
     expect(await checks.run(request(30), COMMAND)).toEqual({
       kind: 'unavailable',
@@ -89,12 +89,12 @@ describe('a check by a command', () => {
     });
   });
 
-  test('that ended in time has, also where the agent stood still until after it', async () => {
+  test("does not time out just because the agent's event loop was blocked", async () => {
     const finding = checks.run(request(300), COMMAND);
     const containerId = await started();
     const untilMs = performance.now() + 800;
     while (performance.now() < untilMs);
-    // The supervisor's word takes a few turns of the loop.
+    // The supervisor's exit notification takes a few event-loop ticks.
     setTimeout(() => void machine.end(containerId, { waitStatus: 0 }), 20);
     expect(await finding).toEqual({ kind: 'exited', exitCode: 0 });
   });
@@ -103,13 +103,13 @@ describe('a check by a command', () => {
     [{ waitStatus: 9 }, 'unavailable'],
     [{ waitStatus: undefined }, 'unavailable'],
     [{ waitStatus: 11 }, 'failed'],
-  ])('that ends with %j is %s', async (end, kind) => {
+  ])('that exits with %j is %s', async (end, kind) => {
     const finding = checks.run(request(), COMMAND);
     await machine.end(await started(), end);
     expect(await finding).toMatchObject({ kind });
   });
 
-  test('that cannot be launched says nothing of the task, unless its program is not there', async () => {
+  test('is unavailable if its launch fails, but failed if its program is missing', async () => {
     containerizer.failNext = 'no memory';
     expect(await checks.run(request(), COMMAND)).toEqual({ kind: 'unavailable', message: 'no memory' });
     const missing = new MesoError('LAUNCH_FAILED', 'cannot execute "ready"', { details: { stage: 18 } });
@@ -117,7 +117,7 @@ describe('a check by a command', () => {
     expect(await checks.run(request(), COMMAND)).toEqual({ kind: 'failed', message: 'cannot execute "ready"' });
   });
 
-  test('ends with its agent', async () => {
+  test('is destroyed when the agent stops', async () => {
     const finding = checks.run(request(), COMMAND);
     await started();
     await checks.close();

@@ -1,4 +1,4 @@
-// Containers that clients launch by themselves, and the waits and kills of those of tasks: a whole agent on a machine that the test plays.
+// The agent's container API for standalone, nested and task containers, tested with a complete agent on a fake host.
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -31,7 +31,7 @@ async function restart(): Promise<void> {
   running = await fixture.start(parts);
 }
 
-/** Status and answer; text where it is no message. */
+/** Posts a call. Returns the HTTP status and the decoded response, or the body text if it is not a message. */
 async function post(call: agent.Call, format: 'json' | 'protobuf' = 'json', signal: AbortSignal | null = null) {
   const type = format === 'json' ? 'application/json' : 'application/x-protobuf';
   const response = await fetch(`${running.url}/api/v1`, {
@@ -62,7 +62,7 @@ const shown = async (get_containers: agent.Call_GetContainers) => {
   return (answer as agent.Response).get_containers?.containers ?? [];
 };
 
-describe('a container of its own', () => {
+describe('a standalone container', () => {
   it.each(['json', 'protobuf'] as const)(
     'is launched, waited for and launched again by calls in %s',
     async (format) => {
@@ -77,7 +77,7 @@ describe('a container of its own', () => {
     },
   );
 
-  it('has what it asks for and nothing of the agent', async () => {
+  it('gets the requested command, resources and environment, and inherits no agent variables', async () => {
     const command = {
       value: 'env',
       shell: false,
@@ -106,7 +106,7 @@ describe('a container of its own', () => {
     expect(machine.running.get(findByClient('free'))?.limits).toEqual(unlimited);
   });
 
-  it('is shown to those who ask for it, with its files', async () => {
+  it('is listed only with show_standalone, and its sandbox can be browsed', async () => {
     await post(launch('plugin'));
     expect(await shown({})).toEqual([]);
     expect(await shown({ show_nested: true })).toEqual([]);
@@ -124,7 +124,7 @@ describe('a container of its own', () => {
     expect((files as agent.Response).list_files?.file_infos).toMatchObject([{ path: '/containers/plugin/out' }]);
   });
 
-  it('is killed, and removed by nobody', async () => {
+  it('can be killed but not removed', async () => {
     await post(launch('plugin'));
     expect((await post({ type: 'REMOVE_CONTAINER', remove_container: id('plugin') }))[0]).toBe(500);
     const waited = wait('plugin');
@@ -138,7 +138,7 @@ describe('a container of its own', () => {
     ]);
   });
 
-  it('is refused with a word on what is wrong', async () => {
+  it('is rejected with a message that names the invalid field', async () => {
     const rows: readonly [string, Partial<agent.Call_LaunchContainer>][] = [
       ['command.value', { command: {} }],
       ['container.docker', { container: { type: 'DOCKER', docker: { image: 'a' } } }],
@@ -153,7 +153,7 @@ describe('a container of its own', () => {
     expect((await wait('plugin'))[0]).toBe(404);
   });
 
-  it('that cannot be made leaves its id to the next', async () => {
+  it('frees its ID when its launch fails', async () => {
     if (machine.containerizer !== undefined) machine.containerizer.failNext = 'no such user';
     expect(await post(launch('plugin'))).toEqual([400, 'no such user']);
     expect(await post(launch('plugin'))).toEqual([200, '']);
@@ -161,7 +161,7 @@ describe('a container of its own', () => {
 });
 
 describe('a restart of the agent', () => {
-  it('leaves them running, and tells how those ended that did meanwhile', async () => {
+  it('keeps standalone containers running and reports the exit status of terminated ones', async () => {
     for (const name of ['lives', 'ends', 'ended']) await post(launch(name));
     await machine.end(findByClient('ended'), { waitStatus: 0 });
     const { containerizer } = machine;
@@ -185,7 +185,7 @@ describe('a restart of the agent', () => {
     expect(existsSync(join(fixture.workDir, 'containers/lives'))).toBe(true);
   });
 
-  it('for good ends them', async () => {
+  it('finds no standalone containers after the agent has unregistered', async () => {
     await post(launch('plugin'));
     await running.unregister();
     expect(machine.running.size).toBe(0);
@@ -225,7 +225,7 @@ describe('the container of a task', () => {
     expect((await wait(containerId))[0]).toBe(404);
   });
 
-  it('can be killed, which its scheduler hears of, and not removed', async () => {
+  it('cannot be removed, and killing it results in TASK_FAILED', async () => {
     const containerId = await beginTask('t1');
     expect((await post({ type: 'REMOVE_CONTAINER', remove_container: id(containerId) }))[0]).toBe(500);
     expect(await post({ type: 'KILL_CONTAINER', kill_container: id(containerId) })).toEqual([200, '']);
@@ -235,7 +235,7 @@ describe('the container of a task', () => {
 });
 
 describe.each(['LAUNCH_CONTAINER', 'LAUNCH_NESTED_CONTAINER'] as const)(
-  'a container in that of a task, by %s',
+  'a container nested in a task container by %s',
   (type) => {
     const launchIn = (container_id: mesos.ContainerID, more: Partial<agent.Call_LaunchContainer> = {}) => {
       const request = { container_id, command: { value: 'sleep 1000' }, ...more };
@@ -244,7 +244,7 @@ describe.each(['LAUNCH_CONTAINER', 'LAUNCH_NESTED_CONTAINER'] as const)(
     const waitFor = (container_id: mesos.ContainerID) =>
       post({ type: 'WAIT_NESTED_CONTAINER', wait_nested_container: { container_id } });
 
-    it('lives in that one, in a sandbox below its sandbox, until it is removed', async () => {
+    it('runs inside its parent with a nested sandbox that is kept until removal', async () => {
       const outerId = await beginTask('t1');
       const inner = { value: 'inner', parent: { value: outerId } };
       expect(await launchIn(inner)).toEqual([200, '']);
@@ -269,7 +269,7 @@ describe.each(['LAUNCH_CONTAINER', 'LAUNCH_NESTED_CONTAINER'] as const)(
       expect([existsSync(sandboxDir), (await waitFor(inner))[0]]).toEqual([false, 404]);
     });
 
-    it('can be removed when nobody remembers it, as its client may not know', async () => {
+    it('can be removed even if it is unknown, as long as its root container exists', async () => {
       const remove = (parent: mesos.ContainerID) => {
         const container_id = { value: 'forgotten', parent };
         return post({ type: 'REMOVE_NESTED_CONTAINER', remove_nested_container: { container_id } });
@@ -280,14 +280,14 @@ describe.each(['LAUNCH_CONTAINER', 'LAUNCH_NESTED_CONTAINER'] as const)(
       expect(await remove({ value: 'gone' })).toEqual([500, 'Unknown root container']);
     });
 
-    it('is refused where there is none', async () => {
+    it('is rejected if its parent does not exist', async () => {
       const message = 'Parent container gone does not exist';
       expect(await launchIn({ value: 'inner', parent: { value: 'gone' } })).toEqual([400, message]);
     });
   },
 );
 
-/** Of two tasks; `member` names the container of the first. */
+/** Starts a group of two tasks. `member` identifies the container of the first task. */
 async function beginGroup() {
   const executor = { type: 'DEFAULT' as const, executor_id: { value: 'pod' }, resources: [scalar('cpus', 0.1)] };
   const tasks = ['t1', 't2'].map((taskId) => taskInfo(taskId, { executor }));
@@ -301,7 +301,7 @@ async function beginGroup() {
   return { first, second, parent, member };
 }
 
-it('the container of a group can be waited for, and those in it until they are removed', async () => {
+it('a group container can be waited for, and so can its members until they are removed', async () => {
   const { first, member, parent, second } = await beginGroup();
   const call = { type: 'WAIT_NESTED_CONTAINER' as const, wait_nested_container: member };
   const remove = { type: 'REMOVE_NESTED_CONTAINER' as const, remove_nested_container: member };
@@ -319,7 +319,7 @@ it('the container of a group can be waited for, and those in it until they are r
   expect(await waited).toMatchObject([200, { wait_container: { exit_status: 0 } }]);
 });
 
-it('the end of a task in a group is known that came while the agent recovered', async () => {
+it('the exit status of a group member is kept if it exits during agent recovery', async () => {
   const { first, member } = await beginGroup();
   const createContainerizer: AgentOverrides['createContainerizer'] = async ({ events }) => {
     const containerizer = new FakeContainerizer(machine, events);

@@ -1,4 +1,4 @@
-/** Images of containers that this agent may not make. */
+/** Tests of image provisioning for containerizers that are not enabled. */
 import { expect, it } from 'vitest';
 import { ContainerImages } from '../../../src/daemon/agent/images/container-images.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -7,7 +7,7 @@ import { FakeImages } from './fake-images.js';
 it.each<[string, mesos.Parameter[]]>([
   ['docker', []],
   ['lxc', [{ key: 'runtime', value: 'lxc' }]],
-])('nobody pulls an image for %s where the flag has it not', async (name, parameters) => {
+])('pulls no image for %s if it is missing from --containerizers', async (name, parameters) => {
   const asked: unknown[] = [];
   const images = new FakeImages({ environment: {} });
   const all = new ContainerImages({

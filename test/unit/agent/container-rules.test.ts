@@ -1,4 +1,4 @@
-// Who may have containers launched that are as good as root, whatever their user.
+// Authorization for launching containers that are root-equivalent regardless of their user.
 import { expect, it } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { authorizeAttach, authorizeContainerLaunch } from '../../../src/daemon/agent/access/container-rules.js';
@@ -48,7 +48,7 @@ const executor = (containerId: string): Caller => ({
 const TAKEN = ['taken', 'taken'];
 const REFUSED = ['403 Forbidden.', '403 Forbidden.'];
 
-it('whoever is bound to other users gets none, by a container in one of his either', () => {
+it('an account restricted to non-root users cannot launch root-equivalent nested containers', () => {
   expect(launch('www', operator('www'))).toEqual(TAKEN);
   for (const container of POWERS) {
     expect(launch('www', operator('www'), container)).toEqual(REFUSED);
@@ -57,7 +57,7 @@ it('whoever is bound to other users gets none, by a container in one of his eith
   }
 });
 
-it('an executor gets them when it is root itself', () => {
+it('an executor can launch root-equivalent containers only if it runs as root', () => {
   expect(launch('www', executor)).toEqual(TAKEN);
   for (const container of POWERS) {
     expect(launch('www', executor, container)).toEqual(REFUSED);

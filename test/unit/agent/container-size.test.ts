@@ -1,9 +1,9 @@
-/** How much a container is made for. */
+/** Tests of the resources that a container is sized for. */
 import { expect, test } from 'vitest';
 import { containerSize } from '../../../src/daemon/agent/core/model/container-size.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
-test('a sandbox may have the disk that is no volume, the sum of all that are in it', () => {
+test("a container's disk is the sum of executor and task disk, excluding persistent volumes", () => {
   const disk = (value: number, more: Partial<mesos.Resource> = {}): mesos.Resource => {
     return { name: 'disk', type: 'SCALAR', scalar: { value }, ...more };
   };
@@ -17,7 +17,7 @@ test('a sandbox may have the disk that is no volume, the sum of all that are in 
   expect(containerSize(undefined, [{ resources: [] }]).requests.diskMb).toBe(0);
 });
 
-test('it has the ports of all that are in it, in one list', () => {
+test("a container's ports are the merged ranges of its executor and tasks", () => {
   const ports = (...range: (readonly [number, number])[]): mesos.Resource => {
     return { name: 'ports', type: 'RANGES', ranges: { range: range.map(([begin, end]) => ({ begin, end })) } };
   };

@@ -6,7 +6,7 @@ import { until } from '../http/fixture.js';
 
 const TICK: AgentEvent = { kind: 'tick' };
 
-/** A core that answers each step with what the test put there. */
+/** A fake core that returns the next list of effects from `answers` at each step. */
 class ScriptedCore {
   readonly batches: (readonly AgentEvent[])[] = [];
   readonly answers: AgentEffect[][] = [];
@@ -22,7 +22,7 @@ class ScriptedCore {
   }
 }
 
-/** Commits wait until the test lets them through. */
+/** A fake store whose commits stay pending until the test completes them. */
 class HeldStore {
   readonly commits: { readonly changes: number; readonly durability: Durability; done(error?: Error): void }[] = [];
 
@@ -68,8 +68,8 @@ async function turns(count = 3): Promise<void> {
   for (let i = 0; i < count; i++) await new Promise((resolve) => setImmediate(resolve));
 }
 
-describe('the driver of the core', () => {
-  test('steps once with all of a turn, and commits all of a step at once', async () => {
+describe('the agent core driver', () => {
+  test('batches the events of a tick into one step, and the changes of a step into one commit', async () => {
     const { core, driver, store } = create();
     core.answers.push([persist('process'), persist('machine')]);
     driver.post(TICK);
@@ -79,7 +79,7 @@ describe('the driver of the core', () => {
     expect(store.commits).toMatchObject([{ changes: 2, durability: 'machine' }]);
   });
 
-  test('performs some effects at once and others after the commit', async () => {
+  test('performs now effects immediately and afterPersist effects after the commit', async () => {
     const { core, driver, performed, store } = create();
     core.answers.push([later('a'), persist('machine'), atOnce('b'), later('c')]);
     driver.post(TICK);
@@ -105,7 +105,7 @@ describe('the driver of the core', () => {
     expect(performed).toEqual(['first', 'second', 'third']);
   });
 
-  test('tells when an event has become durable, or that it never will', async () => {
+  test('resolves postDurably after the commit, and rejects it when stopping', async () => {
     const { core, driver, store } = create();
     core.answers.push([persist('machine')]);
     let durable = false;
@@ -126,7 +126,7 @@ describe('the driver of the core', () => {
     await stopping;
   });
 
-  test('ends for good with a checkpoint that fails', async () => {
+  test('reports a fatal error and stops when a checkpoint write fails', async () => {
     const { core, driver, fatal, performed, store } = create();
     core.answers.push([persist('machine'), later('a')], [atOnce('b')]);
     driver.post(TICK);
@@ -140,7 +140,7 @@ describe('the driver of the core', () => {
     expect(core.batches).toHaveLength(1);
   });
 
-  test('ends for good with a core that throws', async () => {
+  test('reports a fatal error when the core throws', async () => {
     const { core, driver, fatal } = create();
     core.step = () => {
       throw new Error('a bug');
@@ -150,7 +150,7 @@ describe('the driver of the core', () => {
     expect(fatal).toMatchObject([{ message: 'a bug' }]);
   });
 
-  test('ticks when the core wants it', async () => {
+  test("ticks at the core's next deadline", async () => {
     const { core, driver } = create();
     core.deadlineMs = performance.now() + 20;
     driver.post(TICK);

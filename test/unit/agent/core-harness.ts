@@ -1,6 +1,6 @@
 /**
- * An agent core with a memory checkpoint, a clock that only tests move, and everything it asked for in lists. The master
- * at the other end of the link is the test itself.
+ * Runs an agent core with an in-memory checkpoint and a manual clock, and records its effects. The test acts as the
+ * master.
  */
 import { seededRandom } from '../../../src/base/random.js';
 import { type AgentCore, createAgentCore } from '../../../src/daemon/agent/core/agent-core.js';
@@ -77,11 +77,11 @@ export interface HarnessOptions {
   readonly monotonicMs?: number;
   readonly unixMs?: number;
   readonly seed?: number;
-  /** Configured; default 8 cpus. */
+  /** The agent's configured resources. Defaults to 8 cpus. */
   readonly resources?: readonly mesos.Resource[];
   readonly approver?: AgentCoreOptions['approver'];
   readonly isolation?: AgentCoreOptions['isolation'];
-  /** Registers with the master at once; default true. */
+  /** Whether to register with the master immediately. Defaults to true. */
   readonly joined?: boolean;
 }
 
@@ -90,11 +90,11 @@ export class CoreHarness {
   readonly core: AgentCore;
   monotonicMs: number;
   unixMs: number;
-  /** Everything since the last `take*` of its kind. */
+  /** Effects that `take` has not consumed yet. */
   effects: AgentEffect[] = [];
   sent: AgentMessage[] = [];
   launches: LaunchRequest[] = [];
-  /** SIGTERM is sent as soon as it is asked for. */
+  /** Whether each request for SIGTERM is immediately confirmed as delivered. */
   signals = true;
 
   constructor(options: HarnessOptions = {}) {
@@ -138,7 +138,7 @@ export class CoreHarness {
     return this.post({ kind: 'frame', frame: { ...body, channel: 1, sequence: 1, term: 1 } });
   }
 
-  /** Link up, registration sent and answered. */
+  /** Brings the link up and completes registration. */
   join(term = 1): void {
     this.post({ kind: 'link-up', welcome: welcome(term) });
     this.advance(0);
@@ -147,7 +147,7 @@ export class CoreHarness {
     });
   }
 
-  /** Both clocks move; due timers fire one deadline after the other. */
+  /** Advances both clocks, firing due timers in deadline order. */
   advance(ms: number): void {
     const untilMs = this.monotonicMs + ms;
     for (;;) {
@@ -164,7 +164,7 @@ export class CoreHarness {
     this.monotonicMs = monotonicMs;
   }
 
-  /** RunTasks, and the container up to running; returns its id. */
+  /** Launches a task and brings its container to the running state. Returns the container ID. */
   start(taskId: string, more: Partial<mesos.TaskInfo> = {}, run: Partial<link.RunTasks> = {}): string {
     this.frame(runTasks([taskInfo(taskId, more)], run));
     const containerId = this.lastLaunch();
@@ -207,7 +207,7 @@ export class CoreHarness {
     return updates.map((update) => update.status);
   }
 
-  /** Acknowledges until nothing more comes; the statuses in the order they came. */
+  /** Acknowledges updates until none is left, and returns them in order of arrival. */
   drain(): mesos.TaskStatus[] {
     const all: mesos.TaskStatus[] = [];
     for (let statuses = this.takeUpdates(); statuses.length > 0; statuses = this.takeUpdates()) {
@@ -226,7 +226,7 @@ export class CoreHarness {
     return taken;
   }
 
-  /** A new process on the same checkpoint. */
+  /** Simulates an agent restart on a copy of the checkpoint. */
   restart(options: HarnessOptions = {}): CoreHarness {
     return new CoreHarness({
       store: this.store.fork(),

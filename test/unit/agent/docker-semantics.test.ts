@@ -1,4 +1,4 @@
-/** What the agent makes of a task with Docker semantics: the container that it asks for, the image's health check, and its notices. */
+/** Tests of tasks with Docker semantics: their container spec, the image's health check, and status notices. */
 import { describe, expect, it } from 'vitest';
 import { imageReportOf } from '../../../src/daemon/agent/images/image-report.js';
 import { containerSpec } from '../../../src/daemon/agent/shell/container-spec.js';
@@ -95,7 +95,7 @@ describe('Docker parameters', () => {
     expect(findTaskRejection(ORDER, taskOf({ [key]: value }))).toContain(reason);
   });
 
-  it('need no engine if they are harmless', () => {
+  it('are accepted without a Docker Engine if they are harmless', () => {
     expect(
       findTaskRejection(ORDER, taskOf({ label: 'team=shop', 'shm-size': '128m', 'log-opt': 'max-size=1m' })),
     ).toBeUndefined();
@@ -114,7 +114,7 @@ describe('the HEALTHCHECK and VOLUME of an image', () => {
     Volumes: { '/data/db/': {}, '/database': {} },
   });
 
-  it('give way to the check and the volumes of the task', () => {
+  it("are overridden by the task's own health check and volumes", () => {
     const container = { ...CONTAINER, volumes: [{ container_path: '/data', host_path: 'data', mode: 'RW' as const }] };
     const task = taskOf({}, { container, health_check: { type: 'TCP', tcp: { port: 80 } } });
     expect(imageReportOf(task, image)).toEqual({ unbacked_volumes: ['/database'], bypassed_entrypoint: false });

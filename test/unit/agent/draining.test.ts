@@ -1,4 +1,4 @@
-/** Draining: what an agent kills, refuses and reports while an operator wants it empty. */
+/** Tests what an agent kills, rejects and reports while it is draining. */
 import { describe, expect, test } from 'vitest';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { AGENT_ID, CoreHarness, frameworkInfo, runTasks, taskInfo, welcome } from './core-harness.js';
@@ -17,7 +17,7 @@ function reregistered(agent: CoreHarness): void {
   });
 }
 
-/** How long until the container is destroyed, in s. */
+/** Returns the seconds until the container is destroyed, given the task's grace period and the drain's maximum. */
 function graceOf(own: number | undefined, most: number | undefined): number {
   const agent = new CoreHarness();
   agent.start('t1', own === undefined ? {} : { kill_policy: { grace_period: seconds(own) } });
@@ -30,7 +30,7 @@ function graceOf(own: number | undefined, most: number | undefined): number {
 }
 
 describe('a draining agent', () => {
-  test('remembers it before the first signal', () => {
+  test('checkpoints the drain before sending the first signal', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.effects = [];
@@ -50,11 +50,11 @@ describe('a draining agent', () => {
     [20, 7, 7],
     [5, 7, 5],
     [20, 0, 0],
-  ])('gives a task with a grace of %j, of at most %j, %d s', (own, most, expected) => {
+  ])('with task grace period %j and maximum %j destroys the container after %d s', (own, most, expected) => {
     expect(graceOf(own, most)).toBe(expected);
   });
 
-  test('says why a task was killed; an end of its own stays what it is', () => {
+  test('reports killed tasks with REASON_AGENT_DRAINING', () => {
     const agent = new CoreHarness();
     const killed = agent.start('t1', {}, { framework_info: frameworkInfo(['PARTITION_AWARE', 'TASK_KILLING_STATE']) });
     agent.drain();
@@ -67,7 +67,7 @@ describe('a draining agent', () => {
   test.each([
     [['PARTITION_AWARE'] as const, 'TASK_GONE_BY_OPERATOR'],
     [[] as const, 'TASK_KILLED'],
-  ])('that is to be gone tells frameworks with %j %s', (capabilities, state) => {
+  ])('with mark_gone sends frameworks with capabilities %j the state %s', (capabilities, state) => {
     const agent = new CoreHarness();
     const container = agent.start('t1', {}, { framework_info: frameworkInfo(capabilities) });
     agent.drain();
@@ -76,7 +76,7 @@ describe('a draining agent', () => {
     expect(agent.drain()).toMatchObject([{ state, reason: 'REASON_AGENT_DRAINING' }]);
   });
 
-  test('takes no tasks, and says so', () => {
+  test('drops new tasks with REASON_AGENT_DRAINING', () => {
     const agent = new CoreHarness();
     drain(agent);
     agent.frame(runTasks([taskInfo('t1')]));
@@ -84,7 +84,7 @@ describe('a draining agent', () => {
     expect(agent.drain()).toMatchObject([{ state: 'TASK_DROPPED', reason: 'REASON_AGENT_DRAINING' }]);
   });
 
-  test('goes on after a restart, and reports it when it registers', () => {
+  test('keeps draining after a restart and reports the drain on reregistration', () => {
     const agent = new CoreHarness();
     const container = agent.start('t1');
     agent.signals = false;
@@ -97,7 +97,7 @@ describe('a draining agent', () => {
     expect(next.core.view.drain?.startedAtMs).toBe(agent.core.view.drain?.startedAtMs);
   });
 
-  test('goes on when the master that registers it wants that still', () => {
+  test('keeps draining if the master repeats the drain after reregistration', () => {
     const agent = new CoreHarness();
     drain(agent);
     reregistered(agent);
@@ -107,17 +107,20 @@ describe('a draining agent', () => {
     expect(agent.launches).toEqual([]);
   });
 
-  test.each(['ping', 'tasks'])('is one no longer when a master registers it without: seen at the next %s', (what) => {
-    const agent = new CoreHarness();
-    drain(agent);
-    agent.frame({ ping: { connected: true } });
-    expect(agent.core.view.drain).toBeDefined();
-    reregistered(agent);
-    if (what === 'ping') agent.frame({ ping: { connected: true } });
-    else agent.frame(runTasks([taskInfo('t1')]));
-    expect(agent.core.view.drain).toBeUndefined();
-    expect(agent.store.read().agent?.drain_config).toBeUndefined();
-    agent.frame(runTasks([taskInfo('t2')]));
-    expect(agent.launches.at(-1)?.task.task_id.value).toBe('t2');
-  });
+  test.each(['ping', 'tasks'])(
+    'stops draining at the next %s message if the master does not repeat the drain on reregistration',
+    (what) => {
+      const agent = new CoreHarness();
+      drain(agent);
+      agent.frame({ ping: { connected: true } });
+      expect(agent.core.view.drain).toBeDefined();
+      reregistered(agent);
+      if (what === 'ping') agent.frame({ ping: { connected: true } });
+      else agent.frame(runTasks([taskInfo('t1')]));
+      expect(agent.core.view.drain).toBeUndefined();
+      expect(agent.store.read().agent?.drain_config).toBeUndefined();
+      agent.frame(runTasks([taskInfo('t2')]));
+      expect(agent.launches.at(-1)?.task.task_id.value).toBe('t2');
+    },
+  );
 });

@@ -1,4 +1,5 @@
-// What scripts cannot say of executors on the old driver: what waits for the disk, and long histories.
+// Behaviour of v0 executor drivers that the golden scripts cannot express: durability ordering and long update
+// histories.
 import { describe, expect, it } from 'vitest';
 import { MAX_DRIVER_TASK_IDS } from '../../../src/daemon/agent/core/limits.js';
 import type { AgentEffect } from '../../../src/daemon/agent/core/protocol.js';
@@ -36,7 +37,7 @@ function update(agent: CoreHarness, state: mesos.TaskState, number: number): exe
 const toldIn = (effects: readonly AgentEffect[]) =>
   effects.flatMap((effect) => (effect.kind === 'tell-driver' ? [`${effect.type} ${effect.letter.event.type}`] : []));
 
-it('the address of a driver is durable before it is greeted, and the next agent calls there at once', () => {
+it("a driver's address is checkpointed before SUBSCRIBED, and a restarted agent reconnects to it", () => {
   const { registration, restart } = launched();
   expect(toldIn(registration)).toEqual(['afterPersist SUBSCRIBED', 'afterPersist LAUNCH']);
   expect(changesOf(registration)).toContainEqual({
@@ -48,7 +49,7 @@ it('the address of a driver is durable before it is greeted, and the next agent 
   ]);
 });
 
-it('after a break it is called back behind the tasks that wait for the disk', () => {
+it('RECONNECT after a lost driver connection waits for pending checkpoint writes', () => {
   const { agent } = launched();
   agent.take('tell-driver');
   agent.post({ kind: 'driver-lost', containerId: agent.lastLaunch() });
@@ -56,7 +57,7 @@ it('after a break it is called back behind the tasks that wait for the disk', ()
   expect(toldIn(agent.effects)).toEqual(['afterPersist RECONNECT']);
 });
 
-it('row 51: an update is acknowledged when it would outlast a power failure', () => {
+it('row 51: an update is acknowledged only after it is synced to disk', () => {
   const { agent } = launched();
   const effects = call(agent, { type: 'UPDATE', update: update(agent, 'TASK_RUNNING', 1) });
   expect(toldIn(effects)).toEqual(['afterPersist ACKNOWLEDGED']);
@@ -65,7 +66,7 @@ it('row 51: an update is acknowledged when it would outlast a power failure', ()
   );
 });
 
-it('row 54: of more old updates than a task keeps the uuids of, none is told again', () => {
+it('row 54: replayed updates are not forwarded again, even beyond the retained UUIDs', () => {
   const { agent, restart } = launched();
   const made = Array.from({ length: 200 }, (_, i) => {
     agent.advance(500);
@@ -81,7 +82,7 @@ it('row 54: of more old updates than a task keeps the uuids of, none is told aga
   expect(toldIn(effects).filter((told) => told.endsWith('ACKNOWLEDGED'))).toHaveLength(201);
 });
 
-/** A driver that forgets no update, at an agent that is restarted. */
+/** A v0 driver that replays all of its updates after each agent restart. */
 class Hoarder {
   agent: CoreHarness;
   readonly #containerId: string;
@@ -91,7 +92,7 @@ class Hoarder {
     ({ agent: this.agent, containerId: this.#containerId } = launched());
   }
 
-  /** The agent does not hear of it. */
+  /** Creates an update without sending it to the agent. */
   make(state: mesos.TaskState, taskId = 't'): executor.Call_Update {
     const uuid = new Uint8Array(16);
     new DataView(uuid.buffer).setUint32(0, this.#made.length);
@@ -109,13 +110,13 @@ class Hoarder {
   give(taskId: string): void {
     const task = taskInfo(taskId, { command: undefined, executor: info });
     this.agent.frame(runTasks([task], { executor: info, launch_executor: false }));
-    // For the tasks that have ended, then for this one.
+    // The container is resized twice: for the terminated tasks, then for the new task.
     for (const _ of [1, 2])
       this.agent.post({ kind: 'container-resized', containerId: this.#containerId, failure: undefined });
     expect(this.agent.take('tell-driver').at(-1)?.letter.event.type).toBe('LAUNCH');
   }
 
-  /** What the next agent tells of all that was ever made. */
+  /** Restarts the agent, replays all updates, and returns the states that the agent forwards. */
   restart(): readonly mesos.TaskState[] {
     this.agent = this.agent.restart({ fates: new Map([[this.#containerId, { state: 'running', pid: 100 }]]) });
     call(this.agent, { type: 'SUBSCRIBE', subscribe: { unacknowledged_updates: this.#made } }, true);
@@ -134,7 +135,7 @@ const CLOCKS: Record<string, (unixMs: number) => number> = {
 };
 
 describe.each(Object.entries(CLOCKS))('a driver whose clock %s', (_name, clock) => {
-  it('loses no update that it made while the agent was away', () => {
+  it('loses no update that it created while the agent was down', () => {
     const driver = new Hoarder(clock);
     driver.say('TASK_STARTING');
     driver.make('TASK_RUNNING');
@@ -142,7 +143,7 @@ describe.each(Object.entries(CLOCKS))('a driver whose clock %s', (_name, clock) 
     expect(driver.restart()).toEqual(['TASK_RUNNING', 'TASK_FINISHED']);
   });
 
-  it('does not end a task by the end of an earlier one with its id, which the agent has forgotten', () => {
+  it('does not terminate a task by replaying the terminal update of an earlier task with the same ID', () => {
     const driver = new Hoarder(clock);
     driver.say('TASK_RUNNING');
     driver.say('TASK_FAILED');
@@ -155,7 +156,7 @@ describe.each(Object.entries(CLOCKS))('a driver whose clock %s', (_name, clock) 
   });
 });
 
-it('a clock that is set back costs no new state', () => {
+it("no state change is lost when the driver's clock is set back", () => {
   const driver = new Hoarder((ms) => ms / 1000);
   driver.say('TASK_STARTING');
   driver.clock = (ms) => ms / 1000 - 3600;
@@ -165,7 +166,7 @@ it('a clock that is set back costs no new state', () => {
   expect(driver.restart()).toEqual(['TASK_RUNNING', 'TASK_FINISHED']);
 });
 
-it('the end of an earlier task with its id stays old when neither its uuid nor its id is kept', () => {
+it('a replayed terminal update for a reused task ID is ignored even if its UUID and ID were evicted', () => {
   const driver = new Hoarder((ms) => ms);
   for (let i = 0; i < MAX_DRIVER_TASK_IDS; i++) driver.make('TASK_FINISHED', `other-${i}`);
   driver.agent.advance(1);

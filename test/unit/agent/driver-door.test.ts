@@ -1,4 +1,4 @@
-// Whose plain connections an agent takes for messages of drivers.
+// Tests from which addresses an agent accepts plaintext connections of v0 drivers.
 import type { Socket } from 'node:net';
 import { PassThrough } from 'node:stream';
 import { expect, it } from 'vitest';
@@ -21,7 +21,7 @@ function launch(agent: CoreHarness, container?: mesos.ContainerInfo): void {
   agent.frame(runTasks([taskInfo('t', { command: undefined, executor })], { executor, launch_executor: true }));
 }
 
-/** The socket is in name only. */
+/** Returns whether the listener accepts a fake socket from `remoteAddress`. */
 function isTaken({ core }: CoreHarness, remoteAddress: string, takesPlainFromAll = false): boolean {
   const taken: Socket[] = [];
   const office = { claims: () => true, take: (socket: Socket) => void taken.push(socket) };
@@ -34,14 +34,14 @@ function isTaken({ core }: CoreHarness, remoteAddress: string, takesPlainFromAll
   return taken.length > 0;
 }
 
-it('those of its own machine; of other machines only if it is open', () => {
+it('accepts local plaintext driver connections, and remote ones only on an unsecured agent', () => {
   const agent = new CoreHarness();
   launch(agent);
   expect(['127.0.0.1', '::ffff:127.0.0.1', FAR].map((ip) => isTaken(agent, ip))).toEqual([true, true, false]);
   expect(isTaken(agent, FAR, true)).toBe(true);
 });
 
-it('those of the container of an executor, also before its address is known, and until it ends', () => {
+it("accepts driver connections from an executor's container from its launch until it exits", () => {
   const agent = new CoreHarness();
   launch(agent, { type: 'MESOS', network_infos: [{ name: 'bridge' }] });
   expect(isTaken(agent, CONTAINER)).toBe(true);
@@ -53,7 +53,7 @@ it('those of the container of an executor, also before its address is known, and
   expect(isTaken(agent, CONTAINER)).toBe(false);
 });
 
-it('a driver is to listen at an address of IPv4 that the machine has', () => {
+it('selects an IPv4 address of the host for a driver to listen on', () => {
   expect(machineIpOf('127.0.0.2', '0.0.0.0')).toBe('127.0.0.2');
   expect(machineIpOf(FAR, '127.0.0.3')).toBe('127.0.0.3');
   expect(machineIpOf(FAR, '0.0.0.0')).toBe(externalIp());

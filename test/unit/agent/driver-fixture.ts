@@ -1,4 +1,4 @@
-/** A whole agent whose containers exist in name only, and old drivers of executors that the test plays. */
+/** Fixture with a complete agent, fake containers and scripted v0 executor drivers. */
 import { randomBytes } from 'node:crypto';
 import type { AgentHandle } from '../../../src/daemon/agent/agent-handle.js';
 import type { AgentConfig } from '../../../src/daemon/config/agent-config.js';
@@ -15,7 +15,7 @@ export const framework_id = { value: FRAMEWORK_ID };
 export class Driver {
   readonly ids;
   readonly peer: LibprocessPeer;
-  /** Where it sends. */
+  /** The agent PID to which the driver sends its messages. */
   agentPid: string;
 
   constructor(peer: LibprocessPeer, executorId: string, agentPid: string) {
@@ -24,7 +24,7 @@ export class Driver {
     this.agentPid = agentPid;
   }
 
-  /** Of all that it got, without package and suffix. */
+  /** Names of all received messages, without the package and the `Message` suffix. */
   get heard(): string[] {
     return this.peer.received.map(({ name }) => name.replace(/^mesos\.internal\.|Message$/g, ''));
   }
@@ -42,7 +42,7 @@ export class Driver {
     this.peer.send(this.agentPid, internal.ExecutorToFrameworkMessage, message);
   }
 
-  /** Not sent yet. */
+  /** Creates a status update without sending it. */
   make(taskId: string, state: mesos.TaskState): internal.StatusUpdate {
     const status = { task_id: { value: taskId }, state };
     return { ...this.ids, status, timestamp: Date.now() / 1000, uuid: randomBytes(16) };
@@ -52,7 +52,7 @@ export class Driver {
     this.peer.send(this.agentPid, internal.StatusUpdateMessage, { update, pid: this.peer.pid });
   }
 
-  /** Until it is acknowledged. */
+  /** Sends a status update and waits for its acknowledgement. */
   async report(taskId: string, state: mesos.TaskState): Promise<internal.StatusUpdate> {
     const update = this.make(taskId, state);
     this.send(update);
@@ -65,11 +65,11 @@ export class Driver {
 
 export class DriverFixture extends AgentFixture {
   readonly machine = new FakeMachine();
-  /** After which the agent closes a connection of HTTP. */
+  /** Idle time after which the agent closes an HTTP connection. */
   idleMs = 600_000;
   readonly #peers: LibprocessPeer[] = [];
 
-  /** `beforeRecovery`: the agent listens by then. */
+  /** Starts or restarts the agent. `beforeRecovery` runs when the agent is listening but has not recovered yet. */
   async begin(more: Partial<AgentConfig> = {}, beforeRecovery?: () => Promise<void>): Promise<AgentHandle> {
     if (this.agent === undefined) await this.master.listen();
     await this.agent?.stop();
@@ -99,14 +99,14 @@ export class DriverFixture extends AgentFixture {
     return [...this.machine.running.values()].find(({ environment }) => environment.MESOS_EXECUTOR_ID === executorId);
   }
 
-  /** Launches an executor with a task; its driver has said nothing yet. */
+  /** Launches an executor with a task, and returns its driver, which has not registered yet. */
   async launch(taskId: string, executorId: string, options: PeerOptions = {}): Promise<Driver> {
     this.run(taskId, executorId);
     const { environment } = await until('its container runs', () => this.findContainer(executorId));
     return this.driver(executorId, environment.MESOS_SLAVE_PID ?? '', options);
   }
 
-  /** As `launch`, until it has its task. */
+  /** Launches an executor, registers its driver, and waits until the driver has received the task. */
   async registered(taskId: string, executorId: string): Promise<Driver> {
     const driver = await this.launch(taskId, executorId);
     driver.register();

@@ -1,4 +1,4 @@
-// An executor whose libmesos was built with SSL, at a whole agent that has a certificate.
+// Tests an executor whose libmesos was built with SSL against a complete agent that has a certificate.
 import { writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import * as internal from '../../../src/wire/gen/internal.js';
 import { identityOf, newAuthority } from '../../harness/identities.js';
 import { DriverFixture } from './driver-fixture.js';
 
-it('a driver that speaks TLS may register while the agent recovers, and the next agent calls it by TLS', async () => {
+it('a TLS driver can register during agent recovery, and a restarted agent reconnects over TLS', async () => {
   const site = new DriverFixture();
   onTestFinished(() => site.close());
   const authority = newAuthority();
@@ -26,7 +26,7 @@ it('a driver that speaks TLS may register while the agent recovers, and the next
   await site.begin(config, async () => {
     driver.register();
     await new Promise((written) => driver.peer.socketTo(driver.agentPid).write('', written));
-    // The server has looked at a later connection.
+    // A response on a later connection shows that the server has accepted the driver's connection.
     await fetch(`http://${driver.agentPid.split('@')[1]}/health`);
   });
   await driver.peer.next(internal.RunTaskMessage);

@@ -1,4 +1,4 @@
-// Executors on the old driver at a whole agent, over real sockets. What the core decides for them is in test/golden/executors.
+// Tests v0 executor drivers against a complete agent over real sockets. test/golden/executors covers the core logic.
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -10,7 +10,7 @@ import { DriverFixture, framework_id } from './driver-fixture.js';
 
 let site: DriverFixture;
 
-/** For the tests of a block, which have their own tasks and executors. */
+/** Shares one agent among the tests of a suite. Each test uses its own tasks and executors. */
 function useAgent(config: Partial<AgentConfig>, idleMs?: number): void {
   beforeAll(async () => {
     site = new DriverFixture();
@@ -20,10 +20,10 @@ function useAgent(config: Partial<AgentConfig>, idleMs?: number): void {
   afterAll(() => site.close());
 }
 
-describe('an executor on the old driver', () => {
+describe('an executor with a v0 driver', () => {
   useAgent({}, 1);
 
-  it('row 48: is told that it is registered, then its task, on one connection', async () => {
+  it('row 48: receives ExecutorRegistered, then its task, on one connection', async () => {
     for (const form of ['libmesos-0.21', 'libmesos', 'mesos-go', 'pesos'] as const) {
       const driver = await site.launch(`t-${form}`, form, { form, answers: form !== 'mesos-go' });
       driver.register();
@@ -39,7 +39,7 @@ describe('an executor on the old driver', () => {
     }
   });
 
-  it('has its updates completed and passed on, hears kills, and exchanges messages', async () => {
+  it('has its updates filled in and forwarded, receives kills, and exchanges framework messages', async () => {
     const driver = await site.registered('t', 'e');
     const { timestamp, uuid } = await driver.report('t', 'TASK_RUNNING');
     await site.master.waitFor('t', 'TASK_RUNNING');
@@ -57,14 +57,14 @@ describe('an executor on the old driver', () => {
     await until('its link is closed', () => driver.peer.open.inbound === 0);
   });
 
-  it('row 49: is told to shut down if nobody expects it', async () => {
+  it('row 49: is shut down if the agent does not know it', async () => {
     const driver = await site.driver('unknown', `slave(1)@127.0.0.1:${site.agent?.port}`);
     driver.register();
     await driver.peer.next(internal.ShutdownExecutorMessage);
     await until('its link is closed', () => driver.peer.open.inbound === 0);
   });
 
-  it('row 50: keeps both of its connections for longer than the server keeps an idle one', async () => {
+  it('row 50: keeps both connections open beyond the HTTP idle timeout', async () => {
     const driver = await site.registered('before', 'idle');
     const own = driver.peer.socketTo(driver.agentPid);
     const other = connect(site.agent?.port ?? 0, '127.0.0.1').resume();
@@ -77,7 +77,7 @@ describe('an executor on the old driver', () => {
     expect(driver.peer.connections).toBe(1);
   });
 
-  it('is not disturbed by what is no message, or no update', async () => {
+  it('keeps working after sending malformed messages and invalid updates', async () => {
     const driver = await site.registered('calm', 'disturbed');
     driver.peer.sendBody(driver.agentPid, internal.StatusUpdateMessage.fullName, Buffer.from([0xff, 0xff]));
     driver.peer.sendBody(driver.agentPid, 'mesos.internal.NoSuchMessage', Buffer.from('x'));
@@ -88,19 +88,19 @@ describe('an executor on the old driver', () => {
     expect(site.master.states('calm')).toEqual(['TASK_FINISHED']);
   });
 
-  it('rows 52 and 54: outlasts an agent that stops, and nothing that it repeats is told twice', async () => {
+  it('rows 52 and 54: survives an agent restart, and its replayed updates are not forwarded twice', async () => {
     const driver = await site.registered('short', 'lasting');
     site.run('long', 'lasting');
     await driver.peer.next(internal.RunTaskMessage);
     const old = [await driver.report('short', 'TASK_FINISHED'), await driver.report('long', 'TASK_RUNNING')];
     await site.master.waitFor('long', 'TASK_RUNNING');
-    // It follows the acknowledgements on their link: the agent has forgotten the short task.
+    // This message follows the acknowledgements on the link, so on its arrival the agent has removed the short task.
     site.master.send({ framework_message: { ...driver.ids, data: Buffer.from('') } });
     await driver.peer.next(internal.FrameworkToExecutorMessage);
     const told = () => site.master.statuses.filter(({ task_id }) => task_id.value === 'short').length;
     const before = told();
     await site.begin();
-    // The first is as good as lost.
+    // Ignore the first message, as if it had been lost.
     await driver.peer.next(internal.ReconnectExecutorMessage);
     expect(await driver.peer.next(internal.ReconnectExecutorMessage)).toEqual({ slave_id: { value: AGENT_ID } });
     const updates = [driver.make('long', 'TASK_KILLING'), ...old];
@@ -124,13 +124,13 @@ describe('an executor on the old driver', () => {
     await site.begin({}, async () => {
       driver.register();
       await new Promise((written) => driver.peer.socketTo(driver.agentPid).write('', written));
-      // The server has looked at a later connection.
+      // A response on a later connection shows that the server has accepted the driver's connection.
       await fetch(`http://${driver.agentPid.split('@')[1]}/health`);
     });
     await driver.peer.next(internal.RunTaskMessage);
   });
 
-  it('is called back when its connection breaks, and hears the kill again', async () => {
+  it('is asked to reconnect when its connection breaks, and receives the kill again', async () => {
     const driver = await site.registered('killed', 'broken');
     await driver.report('killed', 'TASK_RUNNING');
     site.master.kill('killed');
@@ -141,7 +141,7 @@ describe('an executor on the old driver', () => {
     await driver.peer.next(internal.KillTaskMessage);
   });
 
-  it('is not heard with --no-v0-drivers', async () => {
+  it('gets 404 with --no-v0-drivers', async () => {
     await site.begin({ v0Drivers: false });
     const driver = await site.launch('unheard', 'off', { form: 'mesos-go' });
     driver.register();
@@ -150,11 +150,11 @@ describe('an executor on the old driver', () => {
   });
 });
 
-describe('where executors have to prove who they are', () => {
+describe('v0 drivers with executor authentication', () => {
   const GUARDED = { authenticatesExecutors: true };
   useAgent(GUARDED);
 
-  it('one that began before is given its name when it is called back, and keeps it', async () => {
+  it('an executor launched before authentication was enabled gets a stable secret PID on reconnect', async () => {
     await site.begin();
     const driver = await site.registered('old', 'older');
     await driver.report('old', 'TASK_RUNNING');
@@ -172,7 +172,7 @@ describe('where executors have to prove who they are', () => {
     expect(names[1]).toBe(names[0]);
   });
 
-  it('only the name that its container was given speaks for an executor', async () => {
+  it('only the secret agent PID given to its container authenticates an executor', async () => {
     const [driver, neighbour] = [await site.launch('t', 'e'), await site.launch('other', 'f')];
     const [name = '', address] = driver.agentPid.split('@');
     expect(name).toMatch(new RegExp(`^slave\\(1\\)\\.${site.findContainer('e')?.containerId}\\.[0-9a-f]{32}$`));
@@ -191,7 +191,7 @@ describe('where executors have to prove who they are', () => {
     expect(ofNeighbour.peer.received).toMatchObject([{ from: neighbour.agentPid }]);
     driver.register();
     await driver.peer.next(internal.RunTaskMessage);
-    // The sender is a claim, too.
+    // The sender's PID alone does not authenticate a message.
     const own = driver.agentPid;
     driver.agentPid = neighbour.agentPid;
     driver.send(driver.make('t', 'TASK_FAILED'));
@@ -200,7 +200,7 @@ describe('where executors have to prove who they are', () => {
     await site.master.waitFor('t', 'TASK_FINISHED');
   });
 
-  it('the v1 library of Mesos, which puts that name in front of its path, finds the executor API', async () => {
+  it('the executor API accepts the secret PID as a path prefix, as the Mesos v1 library sends it', async () => {
     const { agentPid, ids } = await site.launch('new', 'v1');
     const token = site.findContainer('v1')?.environment.MESOS_EXECUTOR_AUTHENTICATION_TOKEN;
     const response = await fetch(`${site.agent?.url}/${agentPid.split('@')[0]}/api/v1/executor`, {

@@ -1,4 +1,5 @@
-// An agent that demands tokens of executors, and secrets of everybody else. The test is the program of an executor, and of another one.
+// Tests an agent that requires tokens from executors and credentials from other clients. The test acts as two
+// executors.
 import { createHmac } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -84,12 +85,12 @@ function signed(claims: object, header: object = { alg: 'HS256' }): string {
 }
 
 describe('the executor API', () => {
-  it('wants to know who calls', async () => {
+  it('responds 401 with a Bearer challenge to an anonymous call', async () => {
     const { challenge, status } = await subscribe('one');
     expect([status, challenge]).toEqual([401, expect.stringContaining('Bearer realm="mesos-agent-executor"')]);
   });
 
-  it('takes the token that the program finds in its environment, for its own calls', async () => {
+  it("accepts an executor's token only for its own framework and executor IDs", async () => {
     const authorization = `Bearer ${containerOf('one').token}`;
     expect(await subscribe('one', authorization)).toMatchObject({ status: 200 });
     const ofOther = await subscribe('one', authorization, 'another');
@@ -100,7 +101,7 @@ describe('the executor API', () => {
     });
   });
 
-  it('refuses a token of a container that was before, one without signature, one that is over', async () => {
+  it('rejects a token that is for another container, unsigned or expired', async () => {
     const claims = { fid: FRAMEWORK_ID, eid: 'one', cid: containerOf('one').id };
     expect(await subscribe('one', `Bearer ${signed(claims)}`)).toMatchObject({ status: 200 });
     const before = await subscribe('one', `Bearer ${signed({ ...claims, cid: 'gone' })}`);
@@ -117,16 +118,16 @@ describe('an executor', () => {
   const kill = (id: object, token: string) =>
     post('/api/v1', { type: 'KILL_CONTAINER', kill_container: { container_id: id } }, `Bearer ${token}`);
 
-  it('may do nothing to the container of another one, or to what is in it', async () => {
+  it("cannot kill another executor's container or its children", async () => {
     const [one, two] = [containerOf('one'), containerOf('two')];
     expect(await kill({ value: two.id }, one.token)).toMatchObject({ status: 403, text: '403 Forbidden.' });
     const inOther = { value: 'x', parent: { value: two.id } };
     expect(await kill(inOther, one.token)).toMatchObject({ status: 403 });
-    // There is none, and it would be its own.
+    // The call is authorized, but the container does not exist.
     expect(await kill({ value: 'x', parent: { value: one.id } }, one.token)).toMatchObject({ status: 404 });
   });
 
-  it('launches containers in its own, as nobody but itself', async () => {
+  it('can launch nested containers only in its own container and as its own user', async () => {
     const { id, token } = containerOf('one');
     const launch = (parent: string, user?: string) =>
       post(
@@ -145,7 +146,7 @@ describe('an executor', () => {
     expect(await launch(id, 'www')).not.toMatchObject({ status: 403 });
   });
 
-  it('sees nothing of others, and no flags', async () => {
+  it('sees no tasks and cannot read flags', async () => {
     const { token } = containerOf('one');
     const tasks = await post('/api/v1', { type: 'GET_TASKS' }, `Bearer ${token}`);
     expect(Object.values(JSON.parse(tasks.text).get_tasks).flat()).toEqual([]);
@@ -153,12 +154,12 @@ describe('an executor', () => {
   });
 });
 
-it('flags are kept from whoever may not see them, by every way to them', async () => {
+it('/flags and /state hide flags from unauthorized callers', async () => {
   expect(await (await fetch(`${agent.url}/flags`)).text()).toBe('403 Forbidden.');
   expect(await (await fetch(`${agent.url}/state`)).json()).toMatchObject({ flags: {}, hostname: expect.any(String) });
 });
 
-it('whoever has a secret of the file sees everything, and is no executor', async () => {
+it('an --http-credentials user sees all tasks but cannot subscribe as an executor', async () => {
   const authorization = `Basic ${Buffer.from('old:pw').toString('base64')}`;
   const tasks = await post('/api/v1', { type: 'GET_TASKS' }, authorization);
   expect(Object.values(JSON.parse(tasks.text).get_tasks).flat()).toHaveLength(2);

@@ -1,4 +1,4 @@
-// POST /api/v1/executor of a whole agent; the test is the program of the executor.
+// Tests POST /api/v1/executor on a complete agent. The test acts as the executor.
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { AgentHandle } from '../../../src/daemon/agent/agent-handle.js';
 import * as executor from '../../../src/wire/gen/executor.js';
@@ -23,7 +23,7 @@ const infoOf = (executor_id: mesos.ExecutorID): mesos.ExecutorInfo => ({
 let fixture: AgentFixture;
 let machine: FakeMachine;
 let agent: AgentHandle;
-/** Of each test its own, with one task. */
+/** Each test gets its own executor with one task. */
 let executor_id: mesos.ExecutorID = { value: '' };
 let task: string;
 let launched = 0;
@@ -71,7 +71,7 @@ const update = (state: mesos.TaskState, more: Partial<mesos.TaskStatus> = {}): P
   },
 });
 
-/** Its stream, and what came on it. */
+/** Subscribes and collects the events of the stream. */
 async function subscribe(format: MessageFormat) {
   const response = await post({ type: 'SUBSCRIBE', subscribe: {} }, format);
   const events: executor.Event[] = [];
@@ -88,8 +88,8 @@ async function subscribe(format: MessageFormat) {
   return { response, events, state, types: () => events.map(({ type }) => type) };
 }
 
-describe.each<MessageFormat>(['json', 'protobuf'])('a program that speaks %s', (format) => {
-  it('subscribes, gets its tasks, and is answered', async () => {
+describe.each<MessageFormat>(['json', 'protobuf'])('an executor that uses %s', (format) => {
+  it('subscribes, receives its tasks, and has its updates and messages forwarded', async () => {
     const { events, response, types } = await subscribe(format);
     expect([response.status, response.headers.get('content-type')]).toEqual([200, CONTENT_TYPE_OF[format]]);
     await until('the task comes', () => types().includes('LAUNCH'));
@@ -116,8 +116,8 @@ describe.each<MessageFormat>(['json', 'protobuf'])('a program that speaks %s', (
   });
 });
 
-describe('its environment', () => {
-  it('says who and where it is, and names no task', () => {
+describe('the environment of an executor', () => {
+  it('has its IDs, the agent endpoint and timeouts, but no task ID', () => {
     const environment = containerOf()?.[1].environment;
     expect(environment).toMatchObject({
       MESOS_EXECUTOR_ID: executor_id.value,
@@ -134,7 +134,7 @@ describe('its environment', () => {
   });
 });
 
-describe('a call that cannot be', () => {
+describe('validation of executor calls', () => {
   const subscription: Partial<executor.Call> = { type: 'SUBSCRIBE', subscribe: {} };
   it.each<[number, string, () => Partial<executor.Call>, Record<string, string>]>([
     [400, 'Framework cannot be found', () => ({ ...subscription, framework_id: { value: 'x' } }), {}],
@@ -149,17 +149,17 @@ describe('a call that cannot be', () => {
     [415, '', () => subscription, { 'content-type': 'text/html' }],
     [501, '', () => ({ type: 'UNKNOWN' }), {}],
     [202, '', () => ({ type: 'HEARTBEAT', framework_id: { value: 'x' } }), {}],
-  ])('%i %s', async (status, text, callOf, headers) => {
+  ])('responds with %i %s', async (status, text, callOf, headers) => {
     const answer = await post(callOf(), 'json', headers);
     expect([answer.status, await answer.text()]).toEqual([status, expect.stringContaining(text)]);
   });
 
-  it('405: only POST', async () => {
+  it('responds with 405 to GET', async () => {
     expect((await fetch(`${agent.url}/api/v1/executor`)).status).toBe(405);
   });
 });
 
-it('a second stream takes the place of the first', async () => {
+it('a second executor subscription closes and replaces the first', async () => {
   const first = await subscribe('json');
   await until('it listens', () => first.types().includes('SUBSCRIBED'));
   const second = await subscribe('json');
@@ -167,7 +167,7 @@ it('a second stream takes the place of the first', async () => {
   await until('the second listens', () => second.types().includes('SUBSCRIBED'));
 });
 
-it('is shown with its tasks, those apart that it does not have yet', async () => {
+it("an executor's tasks are listed as queued until it subscribes, then as launched", async () => {
   const read = async (type: string) => {
     const headers = { 'content-type': 'application/json' };
     const answer = await fetch(`${agent.url}/api/v1`, { method: 'POST', headers, body: JSON.stringify({ type }) });

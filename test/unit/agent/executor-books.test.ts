@@ -1,4 +1,4 @@
-/** What master and agent each believe of executors stays the same when messages cross, and one fate is that of a whole group. */
+/** Master and agent must agree on executors when their messages cross, and the tasks of a group must fail together. */
 import { expect, test } from 'vitest';
 import type { MasterBody } from './core-harness.js';
 import {
@@ -20,7 +20,7 @@ function order(ids: readonly string[], more: Parameters<typeof runTasks>[1] = {}
   return runTasks(tasks, { executor, group: ids.length > 1, ...more });
 }
 
-/** Its program listens and has the task t1. */
+/** Returns an agent with a subscribed executor that has the task t1. */
 function startExecutor(): CoreHarness {
   const agent = new CoreHarness();
   agent.frame(order(['t1'], { launch_executor: true }));
@@ -43,14 +43,14 @@ function toldTasks(agent: CoreHarness): readonly (string | undefined)[] {
     .flatMap((task) => (task === undefined ? [] : [task.task_id.value]));
 }
 
-test('an executor that ends while the master is slow to register its agent is told to have ended', () => {
+test('reports the exit of an executor that terminates while reregistration is pending', () => {
   const agent = startExecutor();
   agent.post({ kind: 'link-lost' });
   agent.post({ kind: 'link-up', welcome: welcome() });
   agent.advance(0);
   agent.terminate(agent.lastLaunch(), { waitStatus: 256 });
   agent.sent = [];
-  // It asks again; the master goes by what it was told first.
+  // The agent retries its reregistration, but the master may act on the first attempt.
   agent.advance(5_000);
   const named = agent.sent.flatMap(({ reregister }) => (reregister === undefined ? [] : [reregister.executor_infos]));
   expect(named.at(-1)).toMatchObject([{ executor_id: { value: 'e' } }]);
@@ -58,7 +58,7 @@ test('an executor that ends while the master is slow to register its agent is to
   expect(agent.sent.flatMap(({ executor_exited }) => executor_exited ?? [])).toMatchObject([{ status: 256 }]);
 });
 
-test('an executor whose program is begun again after a restart gets its further tasks', () => {
+test('an executor that is relaunched after an agent restart receives later tasks', () => {
   const before = new CoreHarness();
   before.frame(order(['t1'], { launch_executor: true }));
   const containerId = before.lastLaunch();
@@ -74,7 +74,7 @@ test('an executor whose program is begun again after a restart gets its further 
   expect(toldTasks(agent)).toEqual(['t1', 't2']);
 });
 
-test('a new group is not that of an earlier task with the id of its first', () => {
+test('a new group that reuses the first task ID of a killed group is launched independently', () => {
   const agent = startExecutor();
   agent.frame(order(['a', 'b']));
   agent.kill('a');
@@ -86,7 +86,7 @@ test('a new group is not that of an earlier task with the id of its first', () =
   expect(toldTasks(agent)).toEqual(['t1', 'a', 'c']);
 });
 
-test('a group of which one lost after a restart what it was given is dropped as a whole', () => {
+test('a whole group is dropped if the resources of one task are missing after a restart', () => {
   const before = startExecutor();
   const disk = { name: 'disk', type: 'SCALAR', scalar: { value: 5 } } as const;
   const reserved = [{ ...disk, reservations: [{ type: 'DYNAMIC', role: 'eng' } as const] }];
@@ -105,7 +105,7 @@ test('a group of which one lost after a restart what it was given is dropped as 
   );
 });
 
-test('an executor that is remembered holds none of its tasks', () => {
+test('a completed executor retains no references to its tasks', () => {
   const agent = startExecutor();
   agent.frame(order(['t2']));
   agent.terminate(agent.lastLaunch(), { waitStatus: 0 });
@@ -114,7 +114,7 @@ test('an executor that is remembered holds none of its tasks', () => {
   expect(remembered).toMatchObject({ tasks: new Map(), program: { resizingFor: undefined } });
 });
 
-test('an update that names no address says that of the agent', () => {
+test("an executor update without an IP address gets the agent's address", () => {
   const agent = startExecutor();
   agent.takeUpdates();
   const status = {

@@ -1,6 +1,6 @@
 /**
- * An agent core with executors whose programs, containers and master are a few lines each. Whatever happens between two steps is a call;
- * `settle` lets everything come to an end, `checkAtRest` says what must hold then.
+ * Simulation of an agent core with minimal executors, containers and master. Each event that can occur between two
+ * steps is a method. `settle` runs everything to completion, and `checkAtRest` asserts the final invariants.
  */
 import { expect } from 'vitest';
 import type {
@@ -23,31 +23,31 @@ import {
 
 const framework_id = { value: FRAMEWORK_ID };
 
-/** Takes groups, and has no program of its own. */
+/** The default executor, which runs task groups and has no process of its own. */
 export const BUILT_IN = 'built-in';
 
-/** On the old driver; the second forgets no update. */
+/** Executors with a v0 driver. `HOARDER` also replays acknowledged updates. */
 export const DRIVER = 'driver';
 export const HOARDER = 'hoarder';
 
-/** What a program on the old driver has beside. */
+/** Additional state of an executor with a v0 driver. */
 interface Driver {
   readonly containerId: string;
   hasRegistered: boolean;
-  /** What it is told is lost, and the agent does not know that yet. */
+  /** Whether messages to the driver are being lost without the agent having noticed yet. */
   isDeaf: boolean;
-  /** Answers to recalls that are on their way. */
+  /** Reregistration messages in flight. */
   readonly returns: executor.Call_Subscribe[];
-  /** All that it was ever given, told to kill, and has said. */
+  /** The complete history of tasks received, kills received and updates created. */
   readonly launched: Set<string>;
   readonly killed: Set<string>;
   readonly made: executor.Call_Update[];
 }
 
-/** What runs in a container: keeps what was not acknowledged, as every executor must. */
+/** The process in a container. Like every executor, it retains unacknowledged tasks and updates. */
 interface Program {
   readonly executorId: string;
-  /** Of a group: the task whose program it is, which speaks to nobody. */
+  /** The task ID if this is the process of a group task, which does not connect to the agent. */
   readonly taskId: string | undefined;
   state: 'held' | 'running' | 'over';
   stream: number | undefined;
@@ -63,23 +63,23 @@ export class ExecutorWorld {
   #ids = 0;
   #boots = 1;
   readonly #programs = new Map<string, Program>();
-  /** Executors that the master counts. */
+  /** Executors that the master knows. */
   #books = new Set<string>();
-  /** Distinct ends that schedulers were told of each task. */
+  /** Distinct terminal updates sent for each task, by UUID. */
   readonly #ends = new Map<string, Map<string, mesos.TaskState>>();
-  /** Their end is acknowledged: the master knows them no more. */
+  /** Tasks whose terminal update was acknowledged, which the master no longer tracks. */
   readonly #settled = new Set<string>();
   readonly #unacknowledged: mesos.TaskStatus[] = [];
-  /** Of groups: those whose program has begun. */
+  /** Group tasks whose process has started. */
   readonly #begun = new Set<string>();
-  /** Uuids of updates whose acknowledgement the agent has got. */
+  /** UUIDs of updates whose acknowledgement reached the agent. */
   readonly #acknowledged = new Set<string>();
-  /** Of each task: the time of the newest update of a driver that was told. */
+  /** Timestamp of the latest forwarded driver update for each task. */
   readonly #newest = new Map<string, number>();
   readonly #ofDrivers = new Set<string>();
   readonly #killed = new Set<string>();
 
-  /** `count`: more than one are a group. */
+  /** Launches `count` tasks. Several tasks form a group. */
   run(executorId: string, count: number): void {
     if (!this.#isLinked) return;
     const ids = Array.from({ length: count }, () => `t${++this.#ids}`);
@@ -105,12 +105,12 @@ export class ExecutorWorld {
     if (this.#isLinked) this.#frame({ shutdown_executor: { framework_id, executor_id: { value: executorId } } });
   }
 
-  /** Until a master registers the agent and asks for it no more. */
+  /** Starts a drain, which lasts until a master registers the agent without repeating it. */
   drain(ms: number): void {
     if (this.#isLinked) this.#frame({ drain_agent: { config: { max_grace_period: { nanoseconds: ms * 1e6 } } } });
   }
 
-  /** From then on nobody is told of its tasks. */
+  /** Shuts down the framework. No updates are expected for its tasks afterwards. */
   removeFramework(): void {
     this.join();
     this.#ends.clear();
@@ -118,7 +118,7 @@ export class ExecutorWorld {
     this.#frame({ shutdown_framework: { framework_id } });
   }
 
-  /** The machine gets on with a container: its program begins, calls, says something of a task. */
+  /** Advances one container: its process starts, subscribes, sends a status update or exits. */
   progress(pick: number): void {
     const [id, program] = this.#pick(pick);
     if (program === undefined) return;
@@ -129,7 +129,7 @@ export class ExecutorWorld {
     else this.#say(program, pick);
   }
 
-  /** The link to a driver breaks; the next time the agent finds that out. */
+  /** Breaks an executor's connection. With a v0 driver, the agent only notices on the next call of this method. */
   hangUp(pick: number): void {
     const [, program] = this.#pick(pick);
     if (program?.driver?.isDeaf === true) this.#mend(program, program.driver);
@@ -140,7 +140,7 @@ export class ExecutorWorld {
     this.#post({ kind: 'executor-stream-closed', id });
   }
 
-  /** The program ends, whatever it had. */
+  /** Terminates a process regardless of its tasks. */
   end(pick: number): void {
     const [id, program] = this.#pick(pick);
     if (program?.state === 'running') this.#end(id, program);
@@ -161,7 +161,7 @@ export class ExecutorWorld {
     this.#isLinked = false;
   }
 
-  /** Odd: a program ends between the registration and its answer. */
+  /** Reregisters the agent. If `pick` is odd, a process exits between the registration and its response. */
   join(pick = 0): void {
     if (this.#isLinked) return;
     this.#isLinked = true;
@@ -177,7 +177,10 @@ export class ExecutorWorld {
     this.#react();
   }
 
-  /** A new agent process; what had not begun never will. From 8 on programs end meanwhile, each in another way; 15: the machine is booted. */
+  /**
+   * Restarts the agent. Containers that had not started never do. If `pick` is 8 or more, processes exit in different
+   * ways while the agent is down; 15 also reboots the host.
+   */
   restart(pick = 0): void {
     const fates = new Map<string, RecoveredContainerState>();
     if (pick === 15) this.#boots++;
@@ -195,7 +198,7 @@ export class ExecutorWorld {
     this.#react();
   }
 
-  /** Once their links hold, drivers have missed nothing. */
+  /** Restores all driver connections, then asserts that no driver missed a launch, kill or acknowledgement. */
   checkDrivers(): void {
     const programs = [...this.#programs.values()];
     for (const program of programs) if (program.driver?.isDeaf === true) this.#mend(program, program.driver);
@@ -243,7 +246,7 @@ export class ExecutorWorld {
     });
     for (const [id, ends] of this.#ends) {
       const states = [...ends.values()];
-      // An answer about a task that never got here may be given anew.
+      // TASK_DROPPED may be repeated for a task that never reached the agent.
       const isOnce = states.length === 1 || (states.length > 1 && states.every((state) => state === 'TASK_DROPPED'));
       expect([id, states, isOnce]).toEqual([id, states, true]);
     }
@@ -266,7 +269,9 @@ export class ExecutorWorld {
     this.#call(program, 0, { type: 'SUBSCRIBE', subscribe: driver.returns.shift() }, true);
   }
 
-  /** No answer is on its way from before one break until after the next. */
+  /**
+   * Reports the broken connection to the agent. Delivers reregistrations first, so that none spans two disconnections.
+   */
   #mend(program: Program, driver: Driver): void {
     while (driver.returns.length > 0) this.#return(program, driver);
     driver.isDeaf = false;
@@ -336,7 +341,9 @@ export class ExecutorWorld {
     for (const effect of effects) this.#perform(effect);
   }
 
-  /** None of it runs before all of it was launched, and its executor is there as long as one of its tasks. */
+  /**
+   * Asserts that no task of a group runs before all are launched, and that the executor runs while any task is live.
+   */
   #checkGroups(): void {
     for (const { executors, tasks } of this.#agent.core.view.frameworks.values()) {
       const live = [...tasks.values()].filter(({ executorId, state }) => executorId === BUILT_IN && !isTerminal(state));
@@ -420,7 +427,7 @@ export class ExecutorWorld {
     if (isTerminal(status.state)) this.#ends.get(status.task_id.value)?.set(textOf(status.uuid), status.state);
   }
 
-  /** Nothing comes again that was acknowledged, and nothing after what is newer. */
+  /** Asserts that an update was not already acknowledged and is not older than one already forwarded. */
   #checkNews({ task_id: { value: id }, timestamp = 0, uuid }: mesos.TaskStatus): void {
     expect(this.#acknowledged).not.toContain(textOf(uuid));
     expect(timestamp).toBeGreaterThanOrEqual(this.#newest.get(id) ?? 0);
@@ -460,7 +467,7 @@ function hear(program: Program, { acknowledged, launch, launch_group, type }: ex
   } else if (type === 'SHUTDOWN') program.live.clear();
 }
 
-/** undefined: it left no trace. */
+/** Returns a container's state at recovery, or undefined if it left no trace. */
 function fateOf(containerId: string, { state }: Program, pick: number): RecoveredContainerState | undefined {
   const ended = (termination: {
     readonly waitStatus?: number;
@@ -469,7 +476,7 @@ function fateOf(containerId: string, { state }: Program, pick: number): Recovere
     state: 'ended',
     termination: { containerId, ...termination },
   });
-  // Its supervisor was there, and gave up.
+  // The supervisor may have started and then exited without running the command.
   if (state === 'held') return pick % 2 === 0 ? undefined : ended({ finishedAtMs: 1 });
   if (state === 'over') return ended({ waitStatus: 0 });
   return [{ state: 'running', pid: 1 } as const, ended({ waitStatus: 0 }), ended({ waitStatus: 256 }), undefined][

@@ -3,7 +3,7 @@ import { test } from 'vitest';
 import { BUILT_IN, DRIVER, ExecutorWorld, HOARDER } from './executor-world.js';
 
 const EXECUTORS = ['e', BUILT_IN, 'f', DRIVER];
-/** What may happen whether the framework is there or not. */
+/** Actions that are possible even after the framework was removed. */
 const ALWAYS = ['progress', 'progress', 'progress', 'progress', 'hang-up', 'end', 'unlink', 'join', 'wait', 'restart'];
 const OF_FRAMEWORK = ['run', 'run', 'run', 'acknowledge', 'acknowledge', 'kill', 'shutdown', 'drain'];
 
@@ -36,8 +36,8 @@ function perform(
   else world.restart(pick);
 }
 
-// One end for each task, no executor that the master counts and nobody has, nothing remembered of what is over.
-test('executors end once, and everybody who has to know hears it', () => {
+// Each task has one terminal update, the master tracks no dead executor, and the checkpoint ends up empty.
+test('every task terminates once and every executor exit reaches the master', () => {
   fc.assert(
     fc.property(actions, (all) => {
       const world = new ExecutorWorld();
@@ -49,7 +49,7 @@ test('executors end once, and everybody who has to know hears it', () => {
   );
 });
 
-test('nothing is left of a framework that was removed, whatever happens meanwhile', () => {
+test('a removed framework leaves no state behind under any sequence of events', () => {
   fc.assert(
     fc.property(actions, fc.array(actionOf(ALWAYS), { maxLength: 20 }), (before, after) => {
       const world = new ExecutorWorld();
@@ -63,11 +63,12 @@ test('nothing is left of a framework that was removed, whatever happens meanwhil
   );
 });
 
-// No task is sent twice or dropped though it arrived, no update told again or after a newer one; no kill or acknowledgement is lost for good.
-test('rows 52 to 54: old drivers miss nothing and repeat nothing, whatever breaks', () => {
+// No task is sent twice or dropped after delivery, no update is duplicated or reordered, and no kill or acknowledgement
+// is permanently lost.
+test('rows 52 to 54: no message to or from a v0 driver is lost or duplicated across failures', () => {
   const whats = ['run', 'run', 'kill', 'acknowledge', 'acknowledge', 'hang-up', 'hang-up', 'restart', 'wait', 'wait'];
   const action = actionOf([...whats, ...Array.from({ length: 8 }, () => 'progress')]);
-  // Mostly they live: they outlast restarts, and little time passes.
+  // Keep most executors alive: they survive restarts, and little time passes.
   const gentle = action.map((one) => ({ ...one, pick: one.pick % 8, ms: Math.min(one.ms, 800) }));
   fc.assert(
     fc.property(fc.array(gentle, { minLength: 30, maxLength: 100 }), (all) => {

@@ -17,7 +17,7 @@ const destroy = (id: string, state: mesos.OperationState): checkpoint.Operation 
   status: { state },
 });
 
-it('a volume that was being destroyed is not missed, one that was made again is', () => {
+it('expected volumes exclude one with a pending DESTROY and include a recreated one', () => {
   const operations = [destroy('going', 'OPERATION_PENDING'), destroy('again', 'OPERATION_FINISHED')];
   const resources = ['here', 'going', 'again'].map(volume);
   expect(expectedVolumes({ operations, resources }).map(({ id }) => id)).toEqual(['here', 'again']);

@@ -1,4 +1,4 @@
-/** Containers that exist in name only. They outlive the containerizer object, as real ones outlive an agent. */
+/** Fake containers. They outlive the containerizer object, as real containers outlive an agent. */
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../../src/base/error.js';
 import type { Address } from '../../../src/net/address.js';
@@ -16,15 +16,15 @@ import type {
 } from '../../../src/runtime/containerizer.js';
 import { BOOT_ID } from './core-harness.js';
 
-/** What goes on on the machine, whoever looks. */
+/** Container state of the host, which is shared by successive agents. */
 export class FakeMachine {
   readonly running = new Map<string, ContainerSpec>();
   readonly ended = new Map<string, ContainerTermination>();
   containerizer: FakeContainerizer | undefined;
-  /** By each container. */
+  /** Memory used by each container. */
   usedMemMb = 0;
 
-  /** The task's process ends. */
+  /** Simulates the exit of a container's process. */
   async end(containerId: string, more: Partial<ContainerTermination>): Promise<void> {
     if (!this.running.delete(containerId)) return;
     const termination = { containerId, startedAtMs: 1, finishedAtMs: 2, ...more };
@@ -134,7 +134,7 @@ export class FakeContainerizer implements Containerizer {
     if (isTrial !== true) await this.update(containerId, size);
   }
 
-  /** No program here has streams. */
+  /** Always rejects, because fake containers have no I/O streams. */
   attach(containerId: string): Promise<never> {
     return Promise.reject(new MesoError('NOT_FOUND', `${containerId} has no streams`));
   }

@@ -1,4 +1,4 @@
-/** Images that exist in name only. Who uses which outlives the object, as it does on a disk. */
+/** Fake image store. The record of which container uses which image can outlive the object, as it would on disk. */
 import type { ImageRequest, ImageRuntime, Images, ProvidedImage } from '../../../src/runtime/provision/images.js';
 
 export class FakeImages implements Images {
@@ -7,7 +7,7 @@ export class FakeImages implements Images {
   recovered: ReadonlySet<string> | undefined;
   rooms = 0;
   failure: string | undefined;
-  /** Pulls wait for it. */
+  /** Pulls block until this promise resolves. */
   ready: Promise<void> = Promise.resolve();
 
   constructor(

@@ -7,7 +7,7 @@ import { FakeContainerizer } from './fake-containerizer.js';
 
 const nothing = { frameworks: [], updates: [], resources: [], operations: [] };
 
-it('the containerizer is told again what each task asked for', async () => {
+it("recovery passes each container's resource requests and limits to the containerizer", async () => {
   const container = (id: string): checkpoint.Container => ({
     container_id: { value: id },
     supervisor_pid: 1,

@@ -1,4 +1,4 @@
-/** An agent whose machine has run out of something: it says so, takes nothing new, and keeps what it has. */
+/** An agent whose host has exhausted a resource reports this, rejects new tasks and keeps running tasks. */
 import { describe, expect, test } from 'vitest';
 import { describeDiskExhaustion } from '../../../src/daemon/agent/shell/host-resource-monitor.js';
 import { CoreHarness, FRAMEWORK_ID, frameworkInfo, runTasks, taskInfo } from './core-harness.js';
@@ -10,7 +10,7 @@ function rooms(agent: CoreHarness): (string | undefined)[] {
 }
 
 describe('an agent on a full machine', () => {
-  test('tells its master when that begins and ends, once each', () => {
+  test('notifies the master once when it becomes full and once when it recovers', () => {
     const agent = new CoreHarness();
     agent.sent = [];
     for (const full of [FULL, FULL, undefined, undefined]) agent.post({ kind: 'machine-full', full });
@@ -18,7 +18,7 @@ describe('an agent on a full machine', () => {
     expect(agent.sent[0]?.update_agent?.total_resources).toMatchObject([{ name: 'cpus', scalar: { value: 8 } }]);
   });
 
-  test('tells a master that it registers with', () => {
+  test('reports that it is full when it registers or reregisters', () => {
     const agent = new CoreHarness({ joined: false });
     agent.post({ kind: 'machine-full', full: FULL });
     expect(agent.sent).toEqual([]);
@@ -32,7 +32,7 @@ describe('an agent on a full machine', () => {
   test.each([
     ['PARTITION_AWARE', 'TASK_DROPPED'],
     ['TASK_KILLING_STATE', 'TASK_LOST'],
-  ] as const)('refuses tasks with the reason, and writes nothing down (%s)', (capability, state) => {
+  ] as const)('rejects tasks with the reason and without a checkpoint write (%s)', (capability, state) => {
     const agent = new CoreHarness();
     agent.post({ kind: 'machine-full', full: FULL });
     agent.effects = [];
@@ -47,7 +47,7 @@ describe('an agent on a full machine', () => {
     expect([agent.take('change'), agent.launches]).toEqual([[], []]);
   });
 
-  test('goes on with the tasks it has, and takes new ones when there is room', () => {
+  test('keeps its running tasks, and accepts new ones once space is available', () => {
     const agent = new CoreHarness();
     const running = agent.start('t1');
     agent.drain();
@@ -70,7 +70,7 @@ describe('an agent on a full machine', () => {
     expect(immediate).toMatchObject([{ frame: { update_agent: { full: FULL } } }]);
   });
 
-  test('gives up the sandbox of an ended task before its exit is acknowledged', () => {
+  test('releases the sandbox of a terminated task before its update is acknowledged', () => {
     const agent = new CoreHarness();
     const ended = agent.start('t1');
     agent.start('t2');
@@ -81,7 +81,7 @@ describe('an agent on a full machine', () => {
     expect(agent.take('retire-sandbox')).toMatchObject([{ type: 'now', executorId: 't1' }]);
   });
 
-  test('answers pings whatever the disk does', () => {
+  test('responds to pings without waiting for the checkpoint', () => {
     const agent = new CoreHarness();
     agent.effects = [];
     agent.frame({ ping: { connected: true } });
@@ -89,7 +89,7 @@ describe('an agent on a full machine', () => {
   });
 });
 
-describe('what lacks on a disk', () => {
+describe('disk exhaustion', () => {
   const MB = 1024 * 1024;
   const lack = (freeBytes: number, freeInodes: number | undefined, before?: string) =>
     describeDiskExhaustion(
@@ -102,20 +102,20 @@ describe('what lacks on a disk', () => {
       before,
     );
 
-  test('is told of bytes and of inodes', () => {
+  test('is reported for bytes and for inodes', () => {
     expect(lack(17 * MB, 1_001)).toBeUndefined();
     expect(lack(17 * MB, undefined)).toBeUndefined();
     expect(lack(15 * MB, 1_001)).toBe('the disk of /w is full');
     expect(lack(17 * MB, 999)).toBe('the disk of /w has no inodes left');
   });
 
-  test('lacks until there is clearly more than the least', () => {
+  test('persists until free space is well above the threshold', () => {
     expect(lack(31 * MB, 5_000, 'the disk of /w is full')).toBe('the disk of /w is full');
     expect(lack(33 * MB, 1_500, 'the disk of /w is full')).toBeUndefined();
     expect(lack(33 * MB, 1_500, 'the disk of /w has no inodes left')).toBe('the disk of /w has no inodes left');
   });
 
-  test('is measured by its size where it is small', () => {
+  test('uses lower thresholds on a small disk', () => {
     const small = { usedPart: 0, bytes: { free: 2 * MB, total: 32 * MB }, inodes: { free: 200, total: 4_000 } };
     expect(describeDiskExhaustion('/w', small, undefined)).toBeUndefined();
   });

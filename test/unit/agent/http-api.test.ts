@@ -1,4 +1,4 @@
-// What an agent answers to calls that it cannot take, and which containers it is asked for; without containers.
+// Tests of the agent's HTTP routes without real containers: unsupported calls, usage and container filters.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
 import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
@@ -43,7 +43,7 @@ beforeAll(async () => {
 });
 afterAll(() => server.close(100));
 
-it('what a container used is told by its id', async () => {
+it('CONTAINER_USAGE returns the samples for a container ID', async () => {
   const ask = async (call: object) => {
     const init = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(call) };
     const answer = await fetch(`${url}/api/mesoctl/v1`, init);
@@ -56,19 +56,19 @@ it('what a container used is told by its id', async () => {
   expect(await ask({ type: 'UNKNOWN' })).toBe(501);
 });
 
-describe('what is missing is said to be missing', () => {
+describe('unsupported agent calls', () => {
   const JSON_TYPE = 'application/json';
   const RECORDIO = 'application/recordio';
 
   it.each<[string, string, object, object, string]>([
     ['a resource provider', '/api/v1/resource_provider', { 'content-type': JSON_TYPE }, {}, 'resource providers'],
-  ])('%s: 501', async (_what, path, headers, call, text) => {
+  ])('a call from %s gets 501', async (_what, path, headers, call, text) => {
     const init = { method: 'POST', headers: { ...headers }, body: JSON.stringify(call) };
     const answer = await fetch(url + path, init);
     expect([answer.status, await answer.text()]).toEqual([501, expect.stringContaining(text)]);
   });
 
-  it('but not where the client is wrong', async () => {
+  it('malformed requests get 4xx instead of 501', async () => {
     const status = async (headers: object, call: object) =>
       (await fetch(`${url}/api/v1`, { method: 'POST', headers: { ...headers }, body: JSON.stringify(call) })).status;
     expect(await status({ 'content-type': RECORDIO }, {})).toBe(400);
@@ -77,7 +77,7 @@ describe('what is missing is said to be missing', () => {
   });
 });
 
-// Http::_containers: container_id alone, framework_id alone, or framework_id with executor_id.
+// Mesos' Http::_containers accepts container_id alone, framework_id alone, or framework_id with executor_id.
 describe('/containers', () => {
   it.each([
     ['', 4],
@@ -85,7 +85,7 @@ describe('/containers', () => {
     ['?framework_id=f', 2],
     ['?framework_id=f&executor_id=t1', 1],
     ['?framework_id=none', 0],
-  ])('%s selects %i', async (query, count) => {
+  ])('with the query "%s" returns %i containers', async (query, count) => {
     const answer = await fetch(`${url}/containers${query}`);
     expect([answer.status, ((await answer.json()) as unknown[]).length]).toEqual([200, count]);
   });

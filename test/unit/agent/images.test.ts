@@ -1,4 +1,4 @@
-// Containers with images: what they are launched with, and that an image is held as long as its container.
+// Tests how containers with images are launched, and that an image is retained for the lifetime of its container.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ const CONTAINER: mesos.ContainerInfo = {
   mesos: { image: { type: 'DOCKER', docker: { name: 'web:1' } } },
 };
 
-describe('the program of an image', () => {
+describe('the command line of an image', () => {
   it.each([
     [[], ['E', 'e'], ['C', 'c'], ['E', 'e', 'C', 'c']],
     [['x'], ['E', 'e'], ['C', 'c'], ['E', 'e', 'x']],
@@ -36,7 +36,7 @@ describe('the program of an image', () => {
     expect(programOfImage(given, { entrypoint, cmd, environment: {} })).toEqual({ argv });
   });
 
-  it('is missed where nobody names one', () => {
+  it('is an error if the image has neither entrypoint nor command', () => {
     for (const given of [[], ['-x']])
       expect(() => programOfImage(given, { environment: {} })).toThrow('the image names no program');
   });
@@ -72,7 +72,7 @@ describe('a task with an image', () => {
     return machine.findByTask(taskId) ?? '';
   }
 
-  it('runs what the image says, in its root, until it ends', async () => {
+  it("uses the image's command, environment and root, and releases the image on exit", async () => {
     await fixture.start(parts);
     const command = { shell: false, environment: { variables: [{ name: 'A', value: 'task' }] } };
     fixture.master.run('t1', '', { command, container: CONTAINER });
@@ -104,7 +104,7 @@ describe('a task with an image', () => {
     );
   });
 
-  it('waits for it without a place among the launches, and says how far it is', async () => {
+  it('does not block other launches during the pull, and reports pull progress', async () => {
     const pull = deferred<void>();
     images.ready = pull.promise;
     const agent = await fixture.start(parts);
@@ -121,7 +121,7 @@ describe('a task with an image', () => {
     expect(machine.findByTask('slow3')).toBeUndefined();
   });
 
-  it('fails with the words of the images', async () => {
+  it('fails with the error message of the pull', async () => {
     images.failure = 'image web:1 is not in registry.lan (404)';
     await fixture.start(parts);
     fixture.master.run('t1', 'true', { container: CONTAINER });
@@ -130,7 +130,7 @@ describe('a task with an image', () => {
     expect(status?.message).toBe('Failed to launch container: image web:1 is not in registry.lan (404)');
   });
 
-  it('is told before the pull that the agent cannot use it', async () => {
+  it('fails before the pull if the agent lacks the required isolator', async () => {
     const createContainerizer: AgentOverrides['createContainerizer'] = async ({ events }) =>
       new FakeContainerizer(machine, events);
     await fixture.start({ ...parts, createContainerizer });
@@ -140,7 +140,7 @@ describe('a task with an image', () => {
     expect(images.requests).toEqual([]);
   });
 
-  it('keeps it over a restart of the agent', async () => {
+  it('retains its image across an agent restart', async () => {
     const agent = await fixture.start(parts);
     fixture.master.run('t1', 'true', { container: CONTAINER });
     const containerId = await containerOf('t1');
@@ -153,8 +153,8 @@ describe('a task with an image', () => {
   });
 });
 
-describe('the credentials of an agent', () => {
-  it('are read as people save them, and missed by their flag', async () => {
+describe('the --docker-config file', () => {
+  it('is read with a BOM or as UTF-16, and the error for a missing file names the flag', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'mesoctl-docker-config-'));
     try {
       const file = join(directory, 'config.json');

@@ -1,4 +1,7 @@
-/** The containers that Marathon, Chronos, Aurora, Spark and Singularity ask for (test/e2e/frameworks), before the code that refuses tasks. */
+/**
+ * Runs task validation on the containers that Marathon, Chronos, Aurora, Spark and Singularity request
+ * (test/e2e/frameworks).
+ */
 import { describe, expect, it } from 'vitest';
 import { checkTaskSupport, findTaskRefusal } from '../../../src/cli/migrate/task-support.js';
 import { validateContainerInfo } from '../../../src/wire/validation/container.js';
@@ -8,14 +11,17 @@ import * as marathon from '../../e2e/frameworks/marathon.js';
 import * as singularity from '../../e2e/frameworks/singularity.js';
 import * as spark from '../../e2e/frameworks/spark.js';
 
-describe.each(Object.entries({ aurora, chronos, marathon, singularity, spark }))('%s', (_, { CONTAINERS }) => {
-  it.each(Object.entries(CONTAINERS))('%s: is taken by agents with the usual isolators', (__, container) => {
-    expect(validateContainerInfo(container)).toBeUndefined();
-    expect(checkTaskSupport({ container })).toEqual({ isolators: [], needsEngine: container.type === 'DOCKER' });
-  });
-});
+describe.each(Object.entries({ aurora, chronos, marathon, singularity, spark }))(
+  'containers of %s',
+  (_, { CONTAINERS }) => {
+    it.each(Object.entries(CONTAINERS))('%s: is accepted with the default isolators', (__, container) => {
+      expect(validateContainerInfo(container)).toBeUndefined();
+      expect(checkTaskSupport({ container })).toEqual({ isolators: [], needsEngine: container.type === 'DOCKER' });
+    });
+  },
+);
 
-it.each(Object.entries(aurora.CONTAINERS))('Thermos may have the container itself: %s', (_, container) => {
+it.each(Object.entries(aurora.CONTAINERS))('accepts the container on a Thermos executor: %s', (_, container) => {
   const refusal = findTaskRefusal({
     name: 't',
     task_id: { value: 't' },

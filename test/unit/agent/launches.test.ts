@@ -50,7 +50,7 @@ function create(maxConcurrent = 2) {
   return { containerizer, events, kinds, launches, fetches };
 }
 
-describe('launches', () => {
+describe('container launches', () => {
   test('hold the task until it is released', async () => {
     const { containerizer, kinds, launches } = create();
     launches.begin(request('c1'));
@@ -64,7 +64,7 @@ describe('launches', () => {
     expect(launches.size).toBe(0);
   });
 
-  test('are so many at a time', async () => {
+  test('are limited in concurrency', async () => {
     const { kinds, launches } = create(2);
     for (const id of ['c1', 'c2', 'c3']) launches.begin(request(id));
     await turns();
@@ -74,7 +74,7 @@ describe('launches', () => {
     expect(kinds()).toHaveLength(4);
   });
 
-  test('can be given up before they begin, while they are made and while they are held', async () => {
+  test('can be aborted while queued, being created or held', async () => {
     const { containerizer, events, launches } = create(2);
     for (const id of ['c1', 'c2', 'c3']) launches.begin(request(id));
     launches.abort('c3');
@@ -88,7 +88,7 @@ describe('launches', () => {
     expect(launches.size).toBe(0);
   });
 
-  test('wait for their files beside the others, and are given up meanwhile', async () => {
+  test('fetch files without occupying a launch slot, and can be aborted during the fetch', async () => {
     const { containerizer, events, kinds, launches, fetches } = create(1);
     for (const id of ['files-1', 'files-2', 'files-3', 'c1']) launches.begin(request(id));
     await turns();
@@ -106,7 +106,7 @@ describe('launches', () => {
     expect(launches.size).toBe(1);
   });
 
-  test('that were released cannot be given up', async () => {
+  test('cannot be aborted after release', async () => {
     const { containerizer, kinds, launches } = create();
     launches.begin(request('c1'));
     await turns();
@@ -117,7 +117,7 @@ describe('launches', () => {
     expect(containerizer.running).toEqual(['c1']);
   });
 
-  test('that fail say why', async () => {
+  test('report the cause of a failure', async () => {
     const { containerizer, events, launches } = create();
     containerizer.failNext = 'no such user';
     launches.begin(request('c1'));
@@ -125,7 +125,7 @@ describe('launches', () => {
     expect(events).toEqual([{ kind: 'container-launch-failed', containerId: 'c1', message: 'no such user' }]);
   });
 
-  test('say nothing once closed, and run nothing', async () => {
+  test('post no events and start nothing after close', async () => {
     const { containerizer, kinds, launches } = create(1);
     launches.begin(request('c1'));
     launches.begin(request('c2'));

@@ -1,4 +1,4 @@
-// What `GET /state` says of executors that begin anew under the same id.
+// Tests `GET /state` for executors that are relaunched with the same ID.
 import { expect, it } from 'vitest';
 import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
 import { describeState } from '../../../src/daemon/agent/http/legacy-state.js';
@@ -11,7 +11,7 @@ const site = {
   sandboxPath: ({ container }: Parameters<AgentHandlerContext['sandboxPath']>[0]) => `/runs/${container.id}`,
 } as unknown as AgentHandlerContext;
 
-it('shows each task of a group where its files are', () => {
+it('lists each group task under the executor run that holds its sandbox', () => {
   const agent = new CoreHarness();
   const executor: mesos.ExecutorInfo = {
     type: 'DEFAULT',

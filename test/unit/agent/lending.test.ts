@@ -1,4 +1,4 @@
-/** What an agent lends, as its master hears of it, and how what ran on it ends when others need it back. */
+/** Tests how an agent reports revocable resources to its master, and how it preempts tasks that use them. */
 import { describe, expect, test } from 'vitest';
 import { containerSize } from '../../../src/daemon/agent/core/model/container-size.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
@@ -14,8 +14,8 @@ function preempt(agent: CoreHarness, executorId: string, containerId: string): v
   agent.post({ kind: 'preempt', frameworkId: FRAMEWORK_ID, executorId, containerId, message: WHY });
 }
 
-describe('what is lent', () => {
-  test('is told as a part of the total, once for each change', () => {
+describe('revocable resources', () => {
+  test('are reported as part of the total, once per change', () => {
     const agent = new CoreHarness();
     agent.sent = [];
     agent.post({ kind: 'lending', resources: lent(3) });
@@ -28,7 +28,7 @@ describe('what is lent', () => {
     ]);
   });
 
-  test('is told again with a registration, and in every update of the total after it', () => {
+  test('are included in a reregistration and in the following update of the total', () => {
     const agent = new CoreHarness();
     agent.post({ kind: 'lending', resources: lent(3) });
     agent.post({ kind: 'link-lost' });
@@ -42,7 +42,7 @@ describe('what is lent', () => {
     expect(Resources.of(update?.total_resources ?? []).scalar('cpus')).toBe(10);
   });
 
-  test('counts for a container as what it has only for a while', () => {
+  test('are marked as revocable in the container size', () => {
     const size = (resources: mesos.Resource[]) => containerSize(undefined, [{ resources }]).requests;
     const mem: mesos.Resource = { name: 'mem', type: 'SCALAR', scalar: { value: 64 } };
     expect(size([...lent(1), mem])).toEqual({ cpus: 1, memMb: 64, diskMb: 0, lent: ['cpus'] });
@@ -50,11 +50,11 @@ describe('what is lent', () => {
   });
 });
 
-describe('what has to be given back', () => {
+describe('preemption', () => {
   test.each([
     ['TASK_GONE', ['PARTITION_AWARE', 'TASK_KILLING_STATE']],
     ['TASK_LOST', ['TASK_KILLING_STATE']],
-  ] as const)('ends at once, as %s', (state, capabilities) => {
+  ] as const)('destroys the container immediately and reports %s', (state, capabilities) => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1', { resources: lent(1) }, { framework_info: frameworkInfo(capabilities) });
     preempt(agent, 't1', containerId);
@@ -72,7 +72,7 @@ describe('what has to be given back', () => {
     });
   });
 
-  test('is what it was if it ended by itself before', () => {
+  test('reports TASK_FINISHED if the task exited successfully first', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1', { resources: lent(1) });
     preempt(agent, 't1', containerId);
@@ -80,7 +80,7 @@ describe('what has to be given back', () => {
     expect(agent.drain().at(-1)?.state).toBe('TASK_FINISHED');
   });
 
-  test('is not taken from another container than was meant', () => {
+  test('is ignored if the container ID does not match', () => {
     const agent = new CoreHarness();
     agent.start('t1', { resources: lent(1) });
     preempt(agent, 't1', 'another');
@@ -89,7 +89,7 @@ describe('what has to be given back', () => {
     expect(agent.core.view.preemptions).toBe(0);
   });
 
-  test('before it began never begins', () => {
+  test('aborts the launch of a task that has not started', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1', { resources: lent(1) })]));
     const containerId = agent.lastLaunch();
@@ -99,7 +99,7 @@ describe('what has to be given back', () => {
     expect(agent.drain().at(-1)).toMatchObject({ state: 'TASK_GONE', reason: 'REASON_CONTAINER_PREEMPTED' });
   });
 
-  test('ends a group as a whole', () => {
+  test('terminates all tasks of a group', () => {
     const agent = new CoreHarness();
     const executor: mesos.ExecutorInfo = { executor_id: { value: 'e' }, type: 'DEFAULT', resources: lent(0.1) };
     agent.frame(runTasks([taskInfo('t1'), taskInfo('t2')], { group: true, executor, launch_executor: true }));

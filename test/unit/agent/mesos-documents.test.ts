@@ -12,7 +12,7 @@ import { CoreHarness, FRAMEWORK_ID } from './core-harness.js';
 const cpus = (value: number): mesos.Resource[] => [{ name: 'cpus', type: 'SCALAR', scalar: { value } }];
 
 describe('v1 JSON', () => {
-  it('has the lists of the state when they are empty', () => {
+  it('includes empty lists in GET_STATE', () => {
     expect(JSON.parse(encodeJson(agentApi.Response_GetState, getState(new CoreHarness().core.view)))).toEqual({
       get_tasks: { pending_tasks: [], queued_tasks: [], launched_tasks: [], terminated_tasks: [], completed_tasks: [] },
       get_executors: { executors: [], completed_executors: [] },
@@ -68,7 +68,7 @@ describe('metrics', () => {
     return Object.fromEntries(collectMetrics(sources));
   }
 
-  it('count an executor as terminating when it is shut down, and as terminated for good', () => {
+  it('count an executor as terminating only during shutdown, and terminated executors cumulatively', () => {
     const agent = new CoreHarness();
     const executors = () =>
       ['running', 'terminating', 'terminated'].map((state) => metricsOf(agent)[`slave/executors_${state}`]);

@@ -1,4 +1,4 @@
-/** Checks by HTTP, HTTPS and TCP against servers of this test. */
+/** Tests HTTP, HTTPS and TCP checks against local servers. */
 import { createServer, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { type AddressInfo, Socket } from 'node:net';
@@ -38,7 +38,7 @@ function get(port: number, more: Partial<HttpTarget> = {}, timeoutMs = 5_000): P
   return probeHttp(sharedNetwork, target, timeoutMs);
 }
 
-/** Connections that end as `settle` says, without any network. */
+/** Creates a network of unconnected sockets. `settle` decides what happens to each socket. */
 function fakeNetwork(settle: (socket: Socket) => void): TaskNetwork {
   return {
     connect: () => {
@@ -50,12 +50,12 @@ function fakeNetwork(settle: (socket: Socket) => void): TaskNetwork {
 }
 
 describe('an HTTP check', () => {
-  test.each([200, 204, 301, 404, 503])('finds the status %s', async (status) => {
+  test.each([200, 204, 301, 404, 503])('reports the status code %s', async (status) => {
     const port = await serve((_request, response) => response.writeHead(status).end(status === 204 ? '' : 'body'));
     expect(await get(port)).toEqual({ kind: 'answered', statusCode: status });
   });
 
-  test('asks for the path as it is written, by name of the address', async () => {
+  test('requests the URL-encoded path with the address as Host header', async () => {
     const asked: unknown[] = [];
     const port = await serve(({ headers, method, url }, response) => {
       asked.push([method, url, headers.host]);
@@ -70,7 +70,7 @@ describe('an HTTP check', () => {
     ]);
   });
 
-  test('follows redirects at the same port, and no others', async () => {
+  test('follows redirects only on the same port, at most 50 times', async () => {
     let strayed = 0;
     const other = await serve((_request, response) => {
       strayed += 1;
@@ -91,7 +91,7 @@ describe('an HTTP check', () => {
     expect(strayed).toBe(0);
   });
 
-  test('fails when nobody answers in time, the answer is cut off, or it is none', async () => {
+  test('fails on a timeout, a truncated response or invalid HTTP', async () => {
     const silent = await serve(() => undefined);
     expect(await get(silent, {}, 50)).toEqual({ kind: 'failed', message: 'HTTP request timed out after 50ms' });
     const slow = await serve((_request, response) => response.writeHead(200).write('begun'));
@@ -105,7 +105,7 @@ describe('an HTTP check', () => {
     expect(await get(rude)).toMatchObject({ kind: 'failed' });
   });
 
-  test('does not read an answer without an end for ever', async () => {
+  test('stops reading an endless response body', async () => {
     const port = await serve((_request, response) => {
       const more = () => {
         while (!response.destroyed && response.write(Buffer.alloc(65_536)));
@@ -116,7 +116,7 @@ describe('an HTTP check', () => {
     expect(await get(port)).toEqual({ kind: 'answered', statusCode: 200 });
   });
 
-  test('by HTTPS does not mind whose certificate it is', async () => {
+  test('does not verify the certificate with HTTPS', async () => {
     const { certificate, key } = identityOf(newAuthority(), 'agent');
     const options = { key, cert: certificate };
     const port = await listen(createTlsServer(options, (_request, response) => response.writeHead(202).end('secret')));
@@ -124,7 +124,7 @@ describe('an HTTP check', () => {
     expect(await get(port, { scheme: 'http' })).toMatchObject({ kind: 'failed' });
   });
 
-  test('by HTTPS says in few words that nobody speaks it there', async () => {
+  test('reports a short TLS error if an HTTPS check reaches a plaintext server', async () => {
     const port = await serve((_request, response) => response.end());
     expect(await get(port, { scheme: 'https' })).toEqual({
       kind: 'failed',
@@ -132,7 +132,7 @@ describe('an HTTP check', () => {
     });
   });
 
-  test('by IPv6 asks there', async () => {
+  test('connects over IPv6 with a bracketed Host header', async () => {
     const port = await listen(
       createServer(({ headers }, response) => response.writeHead(headers.host === `[::1]:${port}` ? 200 : 400).end()),
       '::1',
@@ -141,7 +141,7 @@ describe('an HTTP check', () => {
   });
 });
 
-test.each([0, 65_536, 4_294_967_295])('a port that is none, %d, fails the check', async (port) => {
+test.each([0, 65_536, 4_294_967_295])('the invalid port %d fails HTTP and TCP checks', async (port) => {
   const findings: TaskCheckResult[] = [];
   const commands = { run: () => Promise.reject(new Error('there are none')) };
   const connect = () => {
@@ -165,7 +165,7 @@ test.each([0, 65_536, 4_294_967_295])('a port that is none, %d, fails the check'
   ]);
 });
 
-test('an agent that stops waits for no check, and does not hold it against the task', async () => {
+test('closing the check runner aborts running checks without reporting a failure', async () => {
   const events: CheckEnded[] = [];
   const commands = { run: () => Promise.reject(new Error('there are none')) };
   const checks = new CheckRunner({ network: sharedNetwork, commands, post: (event) => events.push(event) });
@@ -186,7 +186,7 @@ test('an agent that stops waits for no check, and does not hold it against the t
   expect(events).toEqual([]);
 });
 
-test('what takes long keeps the rest from its turn no longer', async () => {
+test('a slow check releases its concurrency slot after 5 seconds', async () => {
   vi.useFakeTimers();
   try {
     let dialled = 0;
@@ -211,7 +211,7 @@ test('what takes long keeps the rest from its turn no longer', async () => {
 describe('a TCP check', () => {
   const target = { containerId: 'c', host: '127.0.0.1', port: 1 } as const;
 
-  test('finds out whether somebody takes the connection', async () => {
+  test('reports whether the connection was accepted', async () => {
     const port = await serve(() => undefined);
     expect(await probeTcp(sharedNetwork, { ...target, port }, 5_000)).toEqual({ kind: 'connected', succeeded: true });
     const refusing = fakeNetwork((socket) => socket.destroy(new Error('connect ECONNREFUSED')));
@@ -221,21 +221,21 @@ describe('a TCP check', () => {
     });
   });
 
-  test('says nothing of the task when the agent lacks what it asks with', async () => {
+  test('is unavailable, not failed, if the agent runs out of file descriptors', async () => {
     const poor = fakeNetwork((socket) => socket.destroy(Object.assign(new Error('no descriptor'), { code: 'EMFILE' })));
     expect(await probeTcp(poor, target, 5_000)).toEqual({ kind: 'unavailable', message: 'no descriptor' });
     const http = { ...target, path: '', scheme: 'http' } as const;
     expect(await probeHttp(poor, http, 5_000)).toEqual({ kind: 'unavailable', message: 'no descriptor' });
   });
 
-  test('does not take a pause of the agent for one of the task', async () => {
+  test("does not time out just because the agent's event loop was blocked", async () => {
     const port = await serve(() => undefined);
     const finding = probeTcp(sharedNetwork, { containerId: 'c', host: '127.0.0.1', port }, 50);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200);
     expect(await finding).toEqual({ kind: 'connected', succeeded: true });
   });
 
-  test('gives up in time', async () => {
+  test('fails after its timeout', async () => {
     const finding = await probeTcp(
       fakeNetwork(() => undefined),
       target,

@@ -1,6 +1,6 @@
 /**
- * Operations under any sequence of orders, crashes and failing disks: what the agent says it has, what its directories
- * are and what it told the master always agree in the end, and every operation has one outcome.
+ * Property test of operations under any sequence of commands, crashes and disk failures. The agent's total resources,
+ * its volume directories and its reports to the master eventually agree, and every operation has one outcome.
  */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -27,7 +27,7 @@ function volume(id: number): mesos.Resource {
   return reserved({ disk: { persistence: { id: `v${id}` }, volume: { container_path: 'data', mode: 'RW' } } });
 }
 
-/** Sorted: resources have no order, and a start of the agent lists reserved ones last. */
+/** Returns the resources as sorted strings, because a restarted agent lists reserved resources last. */
 function partsOf(resources: Resources): readonly string[] {
   return resources.toString().split('; ').sort();
 }
@@ -60,7 +60,7 @@ class World {
   readonly #store = new MemoryCheckpointStore();
   readonly #directories = new Set<string>();
   readonly #ordered = new Map<number, Ordered>();
-  /** In the order in which they took effect. */
+  /** Successful operations, in the order in which they took effect. */
   readonly #finished: mesos.Offer_Operation[] = [];
   #changing: Changing | undefined;
   #crashBeforeCommit = false;
@@ -87,8 +87,8 @@ class World {
   }
 
   /**
-   * The disk gets on; `tells` false: the agent dies before it hears of it. As the real one, a disk that fails takes back
-   * what an earlier try made, and a volume that an earlier try destroyed is destroyed.
+   * Completes the pending volume change. If `tells` is false, the agent crashes before it gets the result. As on a real
+   * disk, a failure removes what an earlier attempt created, and destroying an already destroyed volume succeeds.
    */
   change(luck: boolean, tells: boolean): void {
     const changing = this.#changing;
@@ -229,7 +229,7 @@ const command = fc.oneof(
   { weight: 1, arbitrary: fc.record({ do: fc.constantFrom('crash' as const, 'crash-before-commit' as const) }) },
 );
 
-test('total, directories and what the master was told agree, whatever happens in between', () => {
+test('total resources, volume directories and reported outcomes agree after crashes and disk failures', () => {
   fc.assert(
     fc.property(fc.array(command, { maxLength: 40 }), (commands) => {
       const world = new World();

@@ -1,4 +1,4 @@
-/** Operations on an agent's resources: the core alone, the shell's part played by the test. */
+/** Tests resource operations in the agent core. The test acts as the shell. */
 import { describe, expect, test } from 'vitest';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
@@ -50,7 +50,7 @@ class OperationHarness extends CoreHarness {
     this.post({ kind: 'volumes-changed', uuid: effect.uuid, failure });
   }
 
-  /** A volume of 64 MB for role eng. */
+  /** Creates a 64 MB volume for the role eng. */
   withVolume(): this {
     this.apply(1, RESERVE);
     this.apply(2, CREATE);
@@ -90,8 +90,8 @@ class OperationHarness extends CoreHarness {
 
 const textOf = (...resources: mesos.Resource[]) => Resources.of(resources).toString();
 
-describe('an operation without directories', () => {
-  test('is durable with its effect before its outcome leaves, and tells the new total', () => {
+describe('a RESERVE operation', () => {
+  test('is checkpointed before its outcome is sent with the new total', () => {
     const agent = new OperationHarness();
     agent.effects = [];
     agent.apply(1, { ...RESERVE, id: { value: 'mine' } });
@@ -119,7 +119,7 @@ describe('an operation without directories', () => {
     expect(agent.store.read().resources).toEqual([reserved('disk', 100)]);
   });
 
-  test('is carried out once, however often it is ordered', () => {
+  test('is applied once even if the master repeats it', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     const [first] = agent.takeOutcomes();
@@ -130,7 +130,7 @@ describe('an operation without directories', () => {
     expect(agent.store.read().resources).toEqual([reserved('disk', 200)]);
   });
 
-  test('that the resources do not allow fails and changes nothing', () => {
+  test('fails and changes nothing if resources are insufficient', () => {
     const agent = new OperationHarness();
     const before = agent.total;
     agent.apply(1, { type: 'RESERVE', reserve: { resources: [reserved('disk', 1001)] } });
@@ -141,7 +141,7 @@ describe('an operation without directories', () => {
     expect(agent.store.read().resources).toEqual([]);
   });
 
-  test('is sent again after 10 s, then twice that, until it is acknowledged', () => {
+  test('has its outcome resent after 10 s, then 20 s, until it is acknowledged', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     const [first] = agent.takeOutcomes();
@@ -163,7 +163,7 @@ describe('an operation without directories', () => {
     expect(agent.takeOutcomes()).toEqual([]);
   });
 
-  test('survives a restart with its outcome, which is told when the agent registers again', () => {
+  test('survives a restart, and its outcome is resent on reregistration', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     const [first] = agent.takeOutcomes();
@@ -178,8 +178,8 @@ describe('an operation without directories', () => {
   });
 });
 
-describe('operations nobody here knows', () => {
-  test('are answered OPERATION_DROPPED until that is acknowledged; known ones are not', () => {
+describe('operation reconciliation', () => {
+  test('reports OPERATION_DROPPED once for unknown operations and nothing for known ones', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     agent.takeOutcomes();
@@ -200,8 +200,8 @@ describe('operations nobody here knows', () => {
   });
 });
 
-describe('a volume', () => {
-  test('is made after the intent is durable, and counts when it is there', () => {
+describe('a persistent volume', () => {
+  test('is created after the operation is checkpointed, and added to the resources once it exists', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     agent.settle();
@@ -218,7 +218,7 @@ describe('a volume', () => {
     expect(textOf(...agent.store.read().resources)).toBe(textOf(reserved('disk', 36), volume(64)));
   });
 
-  test('that cannot be made fails its operation, and nothing has changed', () => {
+  test('that cannot be created fails its operation and leaves the total unchanged', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     agent.settle();
@@ -230,7 +230,7 @@ describe('a volume', () => {
     expect(agent.again().total).toBe(before);
   });
 
-  test('is made again when the agent died meanwhile', () => {
+  test('is created again if the agent crashed during creation', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     agent.apply(2, CREATE);
@@ -244,7 +244,7 @@ describe('a volume', () => {
     ]);
   });
 
-  test('keeps later operations waiting, in their order', () => {
+  test('blocks later operations while it is being changed, preserving their order', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     agent.apply(2, CREATE);
@@ -261,7 +261,7 @@ describe('a volume', () => {
     expect(agent.total).toBe(textOf(...CONFIGURED));
   });
 
-  test('that a task has is not destroyed', () => {
+  test('cannot be destroyed while a task uses it', () => {
     const agent = new OperationHarness().withVolume();
     const container = agent.start('t1', { resources: [scalar('cpus', 1), volume(64)] });
     agent.apply(3, DESTROY);
@@ -273,7 +273,7 @@ describe('a volume', () => {
     expect(agent.take('change-volumes')).toMatchObject([{ create: [], destroy: [{ id: 'v' }] }]);
   });
 
-  test('that an executor has is not destroyed', () => {
+  test('cannot be destroyed while an executor uses it', () => {
     const agent = new OperationHarness().withVolume();
     const executor = { executor_id: { value: 'e' }, command: { value: 'run' }, resources: [volume(64)] };
     const container = agent.start('t1', { command: undefined, executor }, { executor, launch_executor: true });
@@ -286,7 +286,7 @@ describe('a volume', () => {
     expect(agent.take('change-volumes')).toMatchObject([{ create: [], destroy: [{ id: 'v' }] }]);
   });
 
-  test('whose disk a task gets is destroyed before that, also if the agent died meanwhile', () => {
+  test('is destroyed before a task reuses its disk, even across an agent crash', () => {
     const agent = new OperationHarness().withVolume();
     const executor = { executor_id: { value: 'e' }, command: { value: 'run' } };
     const containerId = agent.start('t1', { command: undefined, executor }, { executor, launch_executor: true });
@@ -303,7 +303,7 @@ describe('a volume', () => {
     expect([told, next.takeUpdates()]).toEqual([['t1', 't2'], []]);
   });
 
-  test('changes its size, and nothing else', () => {
+  test('grows and shrinks without changes to its directory', () => {
     const agent = new OperationHarness().withVolume();
     const addition = reserved('disk', 36);
     agent.apply(3, { type: 'GROW_VOLUME', grow_volume: { volume: volume(64), addition } });
@@ -317,7 +317,7 @@ describe('a volume', () => {
     ]);
   });
 
-  test('outlives the agent that unregisters', () => {
+  test('is kept when the agent unregisters', () => {
     const agent = new OperationHarness().withVolume();
     agent.post({ kind: 'unregister' });
     expect(agent.take('end')).toHaveLength(1);
@@ -332,7 +332,7 @@ describe('a volume', () => {
 describe('a task with a volume', () => {
   const withVolume = { resources: [scalar('cpus', 1), volume(64)] };
 
-  test('waits for the operation that makes it', () => {
+  test('waits for the operation that creates the volume', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     agent.apply(2, CREATE);
@@ -343,7 +343,7 @@ describe('a task with a volume', () => {
     expect(agent.launches.map(({ task }) => task.task_id.value)).toEqual(['t2', 't1']);
   });
 
-  test('is killed while it waits', () => {
+  test('can be killed while it waits', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     agent.apply(2, CREATE);
@@ -354,7 +354,7 @@ describe('a task with a volume', () => {
     expect(agent.launches).toEqual([]);
   });
 
-  test('waits again after a restart in between', () => {
+  test('keeps waiting after an agent restart', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     agent.apply(2, CREATE);
@@ -365,7 +365,7 @@ describe('a task with a volume', () => {
     expect(next.launches.map(({ task }) => task.task_id.value)).toEqual(['t1']);
   });
 
-  test('is dropped where the volume is not', () => {
+  test('is dropped if the volume does not exist', () => {
     const agent = new OperationHarness();
     agent.apply(1, RESERVE);
     agent.apply(2, CREATE);
@@ -395,7 +395,7 @@ describe('a task with a volume', () => {
     expect(status?.message).toContain(why);
   });
 
-  test('is refused when one volume would lie in another', () => {
+  test('is rejected if its volume paths are nested', () => {
     const agent = new OperationHarness().withVolume();
     agent.frame(runTasks([taskInfo('t1', { resources: [volume(64), volume(36, 'w', 'data/./deeper')] })]));
     expect(agent.drain()[0]?.message).toContain("lie in one another, 'data' and 'data/deeper'");

@@ -1,4 +1,4 @@
-/** Estimators and controllers on a machine of paper: what they lend, whom they take it back from, and why. */
+/** Tests resource estimators and QoS controllers on a simulated host. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,7 +27,7 @@ const scalar = (name: string, value: number, more = {}) => ({
   ...more,
 });
 
-/** 8 cpus and 8000 MB, of which tasks do what a test says; each look is a second after the last one. */
+/** A simulated host with 8 cpus and 8000 MB whose usage the test sets. Each sample advances the clock by one second. */
 class Paper {
   readonly agent = new CoreHarness({ resources: [scalar('cpus', 8), scalar('mem', 8000)] });
   readonly #containers = new Map<number, { cpus: number; waited: number; memMb: number; read: ContainerReading }>();
@@ -64,7 +64,7 @@ class Paper {
     return this.agent.core.view;
   }
 
-  /** A task with so many cpus and so much memory, and what it does. */
+  /** Starts a task with the given cpus and memory. `does` is its simulated usage. */
   run(
     id: string,
     [cpus, memMb]: readonly [number, number],
@@ -87,19 +87,19 @@ async function times<T>(count: number, look: () => Promise<T>): Promise<T | unde
   return last;
 }
 
-describe('the estimator', () => {
-  test('fixed lends what it is told to', async () => {
+describe('the resource estimator', () => {
+  test('"fixed" offers the configured resources', async () => {
     expect((await fixedEstimator('cpus:4;mem:512')(new Paper().view)).toString()).toBe('cpus{REV}:4; mem{REV}:512');
   });
 
-  test('pressure lends what was unused at each of the last looks, less a tenth', async () => {
+  test('"pressure" offers what was idle throughout the window, minus 10% of capacity', async () => {
     const paper = new Paper();
     paper.run('t1', [6, 6000], { cpus: 1, memMb: 1000 });
     paper.freeMemMb = 7000;
     const look = pressureEstimator(paper, undefined);
     expect(await times(IDLE_WINDOW_SAMPLES, () => look(paper.view))).toEqual(Resources.empty);
     const lent = await look(paper.view);
-    // 6 - 1 - 0.8 cpus, 6000 - 1000 - 800 MB, in steps.
+    // 6 - 1 - 0.8 cpus and 6000 - 1000 - 800 MB, rounded down to the step size.
     expect([lent.revocable().scalar('cpus'), lent.revocable().scalar('mem')]).toEqual([4, 4160]);
     paper.otherCpus = 3;
     expect((await look(paper.view)).scalar('cpus')).toBe(1);
@@ -107,18 +107,18 @@ describe('the estimator', () => {
     expect((await look(paper.view)).scalar('cpus')).toBe(1);
   });
 
-  test('pressure does not take for used what those use who give way', async () => {
+  test('"pressure" ignores the usage of revocable tasks', async () => {
     const paper = new Paper();
     paper.run('t1', [6, 6000], { cpus: 1 });
     paper.run('t2', [4, 1000], { cpus: 4, memMb: 1000, lent: true });
     paper.freeMemMb = 6000;
     const look = pressureEstimator(paper, 'cpus:100;mem:2000');
-    // The first look has nothing to compare with, the second not what t2 did.
+    // The first sample has no baseline, and the second has none for t2.
     const lent = await times(IDLE_WINDOW_SAMPLES + 2, () => look(paper.view));
     expect(lent?.toString()).toBe('cpus{REV}:4; mem{REV}:2000');
   });
 
-  test('pressure lends nothing for long after memory was short', async () => {
+  test('"pressure" offers nothing for a full window after memory pressure', async () => {
     const paper = new Paper();
     paper.run('t1', [6, 6000]);
     const look = pressureEstimator(paper, undefined);
@@ -131,11 +131,11 @@ describe('the estimator', () => {
   });
 });
 
-describe('the controller', () => {
+describe('the QoS controller', () => {
   const names = (correction: { givers: readonly { executorId: string }[] } | undefined) =>
     correction?.givers.map(({ executorId }) => executorId);
 
-  test('load takes everything back above its threshold', async () => {
+  test('"load" preempts all revocable tasks above its threshold', async () => {
     const paper = new Paper();
     const look = loadController(paper, { load15Min: 4 });
     Object.assign(paper, { load: 9 });
@@ -150,7 +150,7 @@ describe('the controller', () => {
     expect(await look(paper.view)).toBeUndefined();
   });
 
-  test('pressure takes memory back from who uses most of it, before it is gone', async () => {
+  test('"pressure" preempts the revocable task that uses the most memory before memory runs out', async () => {
     const paper = new Paper();
     paper.run('t1', [1, 7000], { memMb: 6000 });
     paper.run('t2', [1, 500], { memMb: 400, lent: true });
@@ -168,7 +168,7 @@ describe('the controller', () => {
     );
   });
 
-  test('pressure takes cpus back once a task is kept from its own for some looks', async () => {
+  test('"pressure" preempts when a regular task is starved of CPU for several samples', async () => {
     const paper = new Paper();
     paper.run('t1', [4, 100], { cpus: 2, waited: 0.6 });
     paper.run('t2', [4, 100], { cpus: 6, lent: true });
@@ -183,7 +183,7 @@ describe('the controller', () => {
     ['has all it was promised', { cpus: 4, waited: 0.9 }, { cpus: 4 }],
     ['does not wait', { cpus: 2, waited: 0 }, { cpus: 6 }],
     ['would gain nothing', { cpus: 2, waited: 0.9 }, { cpus: 0.01 }],
-  ])('pressure leaves them alone where another one %s', async (_, firm, lent) => {
+  ])('"pressure" does not preempt if the regular task %s', async (_, firm, lent) => {
     const paper = new Paper();
     paper.otherCpus = 8;
     paper.run('t1', [4, 100], firm);
@@ -193,10 +193,10 @@ describe('the controller', () => {
   });
 });
 
-describe('both together', () => {
+describe('the estimator and controller together', () => {
   afterEach(() => vi.useRealTimers());
 
-  test('lend nothing for a while after something was taken back', async () => {
+  test('offer no revocable resources for a full window after a preemption', async () => {
     vi.useFakeTimers();
     const paper = new Paper();
     paper.run('t1', [1, 100], { lent: true });
@@ -241,7 +241,7 @@ describe('the gauges', () => {
   };
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  test('read what the kernel counts', async () => {
+  test("parse the kernel's /proc and cgroup counters", async () => {
     write('stat', 'cpu  100 10 50 9000 800 20 10 10 5 5\ncpu0 1 1 1 1\n');
     write('meminfo', 'MemTotal:  1024000 kB\nMemAvailable: 512000 kB\n');
     write('loadavg', '1.00 2.50 3.25 1/200 4242\n');
@@ -269,7 +269,7 @@ describe('the gauges', () => {
     expect(parseOwnCgroup('1:cpu:/x\n', 'c1')).toBeUndefined();
   });
 
-  test('are refused where the kernel tells nothing', async () => {
+  test('fail to open for the pressure estimator if the kernel has no pressure information', async () => {
     await expect(openGauges({ resourceEstimator: 'pressure' }, directory)).rejects.toMatchObject({
       code: 'ISOLATION_MISSING',
     });

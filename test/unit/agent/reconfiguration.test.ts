@@ -17,8 +17,8 @@ function find(after: mesos.AgentInfo, policy: 'equal' | 'additive', anyPort = fa
   return findIncompatibilities({ before: BEFORE, after, policy, anyPort, anyHostname: false });
 }
 
-describe('an agent that describes itself', () => {
-  test('with another address comes back, also where that is its name, unless the name was asked for', () => {
+describe('a restarted agent', () => {
+  test('may change a hostname that is its IP address, unless the hostname was configured', () => {
     const [before, after] = ['10.0.0.1', '10.0.0.2'].map((hostname) => ({ ...BEFORE, hostname }));
     if (before === undefined || after === undefined) throw new Error('two');
     const change = { before, after, policy: 'equal', anyPort: false } as const;
@@ -27,7 +27,7 @@ describe('an agent that describes itself', () => {
     expect(findIncompatibilities({ ...change, before: BEFORE, anyHostname: true })).toHaveLength(1);
   });
 
-  test('as 650408f read it comes back: quotes and carriage returns were parts of values', () => {
+  test('is compatible with values in which 650408f stored quotes and carriage returns', () => {
     const text = (name: string, value: string) => ({ name, type: 'TEXT', text: { value } }) as const;
     const before = { ...BEFORE, hostname: 'node-19\r', attributes: [text('"rack', 'b2'), text('zone', 'eu"')] };
     const after = { ...BEFORE, hostname: 'node-19', attributes: [text('rack', 'b2'), text('zone', 'eu')] };
@@ -40,7 +40,7 @@ describe('an agent that describes itself', () => {
     }
   });
 
-  test('as before comes back under either policy', () => {
+  test('with an unchanged configuration is compatible under either policy', () => {
     expect(find(structuredClone(BEFORE), 'equal')).toEqual([]);
     expect(find(structuredClone(BEFORE), 'additive')).toEqual([]);
   });
@@ -79,15 +79,15 @@ describe('an agent that describes itself', () => {
       'attributes',
     ],
     ['no attributes', { ...BEFORE, attributes: [] }, 'attributes'],
-  ])('with %s is another one under both', (_what, after, text) => {
+  ])('with %s is incompatible under both policies', (_what, after, text) => {
     for (const policy of ['equal', 'additive'] as const) expect(find(after, policy).join()).toContain(text);
   });
 
-  test('on another port is the same when any port was asked for', () => {
+  test('may change its port if no fixed port was configured', () => {
     expect(find({ ...BEFORE, port: 40_000 }, 'equal', true)).toEqual([]);
   });
 
-  test('is told what to do', () => {
+  test('that is incompatible gets an error with the differences and how to proceed', () => {
     const error = changedError(['port: was 1, is 2'], 'equal', '/w/checkpoint');
     expect(error.code).toBe('REFUSED');
     expect(error.message).toContain('port: was 1, is 2');
@@ -95,7 +95,7 @@ describe('an agent that describes itself', () => {
   });
 });
 
-test('attributes of ranges and sets may gain members', () => {
+test('range attributes may grow but not shrink under the additive policy', () => {
   const ranges = (end: number): mesos.AgentInfo => ({
     ...BEFORE,
     attributes: [{ name: 'p', type: 'RANGES', ranges: { range: [{ begin: 1, end }] } }],

@@ -20,8 +20,8 @@ function ended(containerId: string, more: object = {}): ReadonlyMap<string, Reco
   return fates(containerId, { state: 'ended', termination: { containerId, ...more } });
 }
 
-describe('an agent that starts again', () => {
-  test('takes over a running task and says nothing new about it', () => {
+describe('a restarted agent', () => {
+  test('recovers a running task without sending a new update', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.drain();
@@ -32,7 +32,7 @@ describe('an agent that starts again', () => {
     expect(next.drain()).toMatchObject([{ state: 'TASK_FAILED', message: 'Command exited with status 42' }]);
   });
 
-  test('reports a task that ended meanwhile with its true status', () => {
+  test('reports the real status of a task that exited while the agent was down', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.drain();
@@ -52,7 +52,7 @@ describe('an agent that starts again', () => {
     expect(after[0]?.uuid).toEqual(before[0]?.uuid);
   });
 
-  test('says that a task runs when it could not say so before', () => {
+  test('sends TASK_RUNNING for a task that started just before the restart', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     const containerId = agent.lastLaunch();
@@ -63,7 +63,7 @@ describe('an agent that starts again', () => {
     expect(statuses[1]?.container_status?.executor_pid).toBe(77);
   });
 
-  test('launches a task again that had not begun, under a new container id', () => {
+  test('relaunches a task that had not started, with a new container ID', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     const next = agent.restart();
@@ -74,7 +74,7 @@ describe('an agent that starts again', () => {
     expect(statesOf(next.drain())).toEqual(['TASK_STARTING', 'TASK_RUNNING']);
   });
 
-  test('launches a task again whose supervisor was never told to begin', () => {
+  test('relaunches a task whose supervisor was never released', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     const containerId = agent.lastLaunch();
@@ -84,7 +84,7 @@ describe('an agent that starts again', () => {
     expect(next.store.read().containers).toHaveLength(0);
   });
 
-  test('also when it finds that out only after it took the container for running', () => {
+  test('relaunches a task that was recovered as running but turns out never to have started', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     const containerId = agent.lastLaunch();
@@ -98,7 +98,7 @@ describe('an agent that starts again', () => {
     expect(statesOf(next.drain())).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_FINISHED']);
   });
 
-  test('does not launch again what was to be killed', () => {
+  test('does not relaunch a task that was being killed', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     agent.kill('t1');
@@ -107,7 +107,7 @@ describe('an agent that starts again', () => {
     expect(next.drain().at(-1)).toMatchObject({ state: 'TASK_KILLED', reason: 'REASON_TASK_KILLED_DURING_LAUNCH' });
   });
 
-  test('goes on killing where it stopped, with the grace that is left', () => {
+  test('resumes a kill with the remaining grace period', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1', {}, { framework_info: KILLING });
     agent.signals = false;
@@ -123,7 +123,7 @@ describe('an agent that starts again', () => {
     expect(statesOf(next.drain())).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLING', 'TASK_KILLED']);
   });
 
-  test('kills what had its time while no agent was there, also if nobody wrote down that SIGTERM was sent', () => {
+  test('destroys a task whose grace period expired during downtime, even without a recorded SIGTERM', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.signals = false;
@@ -143,7 +143,7 @@ describe('an agent that starts again', () => {
     expect(next.take('destroy-container')).toHaveLength(1);
   });
 
-  test('knows why a task died meanwhile', () => {
+  test('reports TASK_KILLED for a killed task that exited while the agent was down', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.kill('t1');
@@ -151,7 +151,7 @@ describe('an agent that starts again', () => {
     expect(statesOf(next.drain()).at(-1)).toBe('TASK_KILLED');
   });
 
-  test('counts the time to complete from the launch', () => {
+  test('measures max_completion_time from the original launch', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1', { max_completion_time: { nanoseconds: 5e9 } });
     agent.advance(3_000);
@@ -162,7 +162,7 @@ describe('an agent that starts again', () => {
     expect(next.take('destroy-container')).toHaveLength(1);
   });
 
-  test('goes on ending a framework in silence', () => {
+  test('completes a framework shutdown without sending updates', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.frame({ shutdown_framework: { framework_id: { value: FRAMEWORK_ID } } });
@@ -172,7 +172,7 @@ describe('an agent that starts again', () => {
     expect(next.store.read()).toMatchObject({ frameworks: [], tasks: [], updates: [] });
   });
 
-  test('reports tasks without a trace as failed', () => {
+  test('reports a task as failed if its container left no trace', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.drain();
@@ -186,7 +186,7 @@ describe('an agent that starts again', () => {
     ]);
   });
 
-  test('says that the machine was booted where that is why they are gone', () => {
+  test('names the reboot as the cause of tasks lost in a reboot', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.drain();
@@ -200,15 +200,15 @@ describe('an agent that starts again', () => {
   });
 });
 
-test('a task that was being killed and left no trace was killed', () => {
+test('a task that was being killed and left no trace is reported as TASK_KILLED', () => {
   const agent = new CoreHarness();
   agent.start('t1');
   agent.kill('t1');
   expect(agent.restart().drain().at(-1)).toMatchObject({ state: 'TASK_KILLED', source: 'SOURCE_AGENT' });
 });
 
-describe('after a boot of the machine', () => {
-  test('every live task has failed, the agent keeps its id', () => {
+describe('after a host reboot', () => {
+  test('every live task fails and the agent keeps its ID', () => {
     const agent = new CoreHarness();
     const running = agent.start('t1');
     agent.frame(runTasks([taskInfo('t2')]));
@@ -223,7 +223,7 @@ describe('after a boot of the machine', () => {
     expect(next.store.read().agent?.boot_id).toBe('boot-2');
   });
 
-  test('what ended before it is reported as it ended', () => {
+  test('a task that exited before the reboot is reported with its exit status', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.drain();

@@ -1,6 +1,6 @@
 /**
- * The checkpoint of the released agent, written by its own core: tasks that run, are being killed, have ended unheard, wait before
- * their first instruction, were not begun, were refused, and one of a framework that was removed.
+ * Tests recovery from a checkpoint written by the released agent's core. Its tasks are running, being killed,
+ * terminated but unacknowledged, held before exec, not yet launched, rejected, or part of a removed framework.
  */
 import { copyFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,7 +17,7 @@ import { MemoryCheckpointStore } from '../../harness/memory-checkpoint.js';
 import { CoreHarness, statesOf } from './core-harness.js';
 
 const FIXTURE = join(import.meta.dirname, '../../fixtures/checkpoint/format-2/agent.sqlite');
-/** When it was written. */
+/** The time at which the fixture was written. */
 const WRITTEN_AT_MS = 1_700_000_000_000;
 
 let directory: string;
@@ -55,7 +55,7 @@ function inMemory(state: CheckpointState): MemoryCheckpointStore {
   return store;
 }
 
-test('goes on where it stopped', async () => {
+test('an agent resumes all tasks from a checkpoint of the released version', async () => {
   const state = await load();
   const containers = Object.fromEntries(
     state.tasks.map(({ task_info, container_id }) => [task_info.task_id.value, container_id.value]),
@@ -77,7 +77,7 @@ test('goes on where it stopped', async () => {
   });
   expect(agent.core.view.total.toString()).toBe('cpus:6; cpus(reservations: [(DYNAMIC,eng,p)]):2');
   expect(agent.core.view.operations.size).toBe(1);
-  // Neither had run its first instruction.
+  // Neither task had started its command.
   expect(agent.launches.map(({ task }) => task.task_id.value)).toEqual(['held', 'new']);
   const heard = agent.drain().map(({ state, task_id }) => `${task_id.value}: ${state}`);
   expect(heard.sort()).toEqual([
@@ -89,7 +89,7 @@ test('goes on where it stopped', async () => {
     'new: TASK_STARTING',
     'refused: TASK_FAILED',
   ]);
-  // Ten seconds of grace, less the four that are over; the other has what the flag leaves it.
+  // Six of the killed task's ten seconds of grace remain. The other task has the executor shutdown grace period.
   agent.advance(5_999);
   expect(agent.take('destroy-container').map(({ containerId }) => containerId)).toEqual([containers.silenced]);
   agent.advance(1);
@@ -100,7 +100,7 @@ test('goes on where it stopped', async () => {
   expect(statesOf(agent.drain())).toEqual(['TASK_KILLED', 'TASK_FINISHED']);
 });
 
-test('with a damaged row is refused, and keeps all others as they are', async () => {
+test('a released checkpoint with a corrupt row is rejected and left unmodified', async () => {
   const database = new Sqlite(file);
   const contents = (from = database) =>
     ['agent', 'frameworks', 'tasks', 'updates', 'containers', 'resources', 'operations'].map((table) =>

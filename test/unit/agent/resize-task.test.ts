@@ -1,4 +1,4 @@
-// What a task has changes while it runs: the checkpoint first, then the container, then everybody hears of it.
+// Resizing a running task: the agent writes the checkpoint, resizes the container, and then reports the result.
 import { describe, expect, it } from 'vitest';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -33,7 +33,7 @@ function running(): CoreHarness {
 const taskOf = (agent: CoreHarness) => agent.core.view.frameworks.get(FRAMEWORK_ID)?.tasks.get('t1');
 
 describe('a task that is resized', () => {
-  it('counts with what covers both sizes until its container has the new one', () => {
+  it('holds the maximum of both sizes until its container is resized', () => {
     const agent = running();
     agent.frame(order('t1', sized(2, 256)));
     expect(amountsOf(taskOf(agent)?.info.resources)).toEqual([2, 512]);
@@ -51,7 +51,7 @@ describe('a task that is resized', () => {
     ]);
   });
 
-  it('keeps what it had where its container cannot have less, and its framework hears nothing', () => {
+  it('keeps its size and sends no status update if the container cannot shrink', () => {
     const agent = running();
     agent.frame(order('t1', sized(1, 64)));
     agent.post({ kind: 'task-resized', uuid: UUID, failure: '300.0 MB of memory are in use, more than 64.0 MB' });
@@ -60,7 +60,7 @@ describe('a task that is resized', () => {
     expect(agent.drain()).toEqual([]);
   });
 
-  it('can be asked whether it could be', () => {
+  it('is left unchanged by a dry run', () => {
     const agent = running();
     const dryRun = order('t1', sized(1, 64));
     agent.frame({ resize_task: { ...dryRun.resize_task, dry_run: true } as link.ResizeTask });
@@ -71,7 +71,7 @@ describe('a task that is resized', () => {
     expect(agent.drain()).toEqual([]);
   });
 
-  it('is refused while it is not there, ends, or is being resized', () => {
+  it('gets a failure if it is unknown, being killed or already being resized', () => {
     const agent = running();
     agent.frame(order('t2', sized(2, 512)));
     agent.frame(order('t1', sized(2, 512)));
@@ -87,7 +87,7 @@ describe('a task that is resized', () => {
     ]);
   });
 
-  it('is answered for when it ends meanwhile, and leaves nothing', () => {
+  it('gets a failure and leaves no state if it exits during the resize', () => {
     const agent = running();
     const containerId = agent.lastLaunch();
     agent.frame(order('t1', sized(2, 512)));
@@ -95,12 +95,12 @@ describe('a task that is resized', () => {
     agent.drain();
     agent.post({ kind: 'task-resized', uuid: UUID, failure: 'the container does not run' });
     const [answer] = answers(agent);
-    // The next task of that id is another one.
+    // The response has no resources, because the ID may already belong to a new task.
     expect([answer?.failure, answer?.resources]).toEqual(['the task has ended', undefined]);
     expect(agent.store.read().tasks).toEqual([]);
   });
 
-  it('is resized again by the next agent process, which reports both sizes until then', () => {
+  it('is resized again after an agent restart, and reported with the maximum of both sizes meanwhile', () => {
     const agent = running();
     const containerId = agent.lastLaunch();
     agent.frame(order('t1', sized(2, 256)));
@@ -113,7 +113,7 @@ describe('a task that is resized', () => {
     expect(answers(next)).toMatchObject([{ resources: sized(2, 256) }]);
   });
 
-  it('is told of once a master counts the agent in again', () => {
+  it('has its result sent once the agent has reregistered', () => {
     const agent = running();
     agent.frame(order('t1', sized(2, 512)));
     agent.post({ kind: 'link-lost' });
@@ -127,7 +127,7 @@ describe('a task that is resized', () => {
 describe('tasks that share a container', () => {
   const executor = { executor_id: { value: 'e' }, framework_id: { value: FRAMEWORK_ID }, resources: sized(1, 32) };
 
-  it('in a group have their own and the one around all resized', () => {
+  it('in a group are resized together with the group container', () => {
     const agent = new CoreHarness();
     const group = { executor: { ...executor, type: 'DEFAULT' as const }, group: true, launch_executor: true };
     const containerId = agent.start('t1', { resources: sized(1, 512) }, group);
@@ -145,7 +145,7 @@ describe('tasks that share a container', () => {
     expect(agent.drain()).toMatchObject([{ state: 'TASK_RUNNING' }]);
   });
 
-  it('of an executor are not resized before it has them', () => {
+  it('of a custom executor cannot be resized before the executor has received them', () => {
     const agent = new CoreHarness();
     const own = { executor: { ...executor, command: { value: 'run' } }, launch_executor: true };
     agent.start('t1', { resources: sized(1, 512) }, own);

@@ -1,4 +1,4 @@
-// As whom frameworks may run tasks, by the rules of the agent itself.
+// Tests the agent's own run_tasks ACLs, which restrict the users that a framework's tasks may run as.
 import { expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseAcls } from '../../../src/security/rules/acls.js';
@@ -34,7 +34,7 @@ function runAs(
   return { state: update?.state, reason: update?.reason, message: update?.message, launches: agent.launches.length };
 }
 
-it('a task runs as a user that its framework may run as', () => {
+it('a task is launched if its framework is authorized for its user', () => {
   expect(runAs({ value: 'true', user: 'www' }, 'ci')).toMatchObject({ state: undefined, launches: 1 });
 });
 
@@ -52,14 +52,14 @@ it.each<[string, mesos.CommandInfo, string | undefined, string]>([
   });
 });
 
-it('a group is refused as one', () => {
+it('an unauthorized group is rejected with REASON_TASK_GROUP_UNAUTHORIZED', () => {
   expect(runAs({ value: 'true' }, 'ci', { group: true })).toMatchObject({
     state: 'TASK_ERROR',
     reason: 'REASON_TASK_GROUP_UNAUTHORIZED',
   });
 });
 
-it('a task that runs what its image says runs as the user of its framework', () => {
+it("a task without a command is authorized as its framework's user", () => {
   expect(runAs({}, 'ci', { group: true, command: undefined })).toMatchObject({
     message: "Task 't' is not authorized to launch as user 'root'",
     launches: 0,

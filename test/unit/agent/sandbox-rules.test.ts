@@ -1,4 +1,4 @@
-// What rules show of an agent: files by where they really are, and frameworks, executors and tasks.
+// Authorization of reads on an agent: files by their real paths, and frameworks, executors and tasks.
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ import type { Action } from '../../../src/security/rules/actions.js';
 import type { ActionObject } from '../../../src/security/rules/approver.js';
 import { createApprover } from '../../../src/security/rules/create-approver.js';
 
-/** One task `t` of executor `e` each. */
+/** Creates a framework with one executor `e` and one task `t`. */
 function frameworkOf(principal: string) {
   const framework = createFramework(`of-${principal}`, {
     name: '',
@@ -36,13 +36,13 @@ const view = {
   operations: new Map(),
 } as unknown as AgentView;
 
-/** May do everything with what is its own. */
+/** An approver that allows every action on objects owned by `fw`. */
 const fw = {
   approves: (_action: Action, object?: ActionObject) => object?.owner === 'fw',
   approvesAll: () => false,
 };
 
-describe('files', () => {
+describe('sandbox files', () => {
   let workDir: string;
   let files: SandboxFiles;
   beforeEach(async () => {
@@ -64,7 +64,7 @@ describe('files', () => {
     return 'data' in found ? found.data.toString() : found.code;
   };
 
-  it('of one sandbox are for those who may see it, and no link leads to others', async () => {
+  it('are readable only by authorized callers, also through symlinks', async () => {
     expect(await read('/frameworks/of-fw/executors/e/runs/c/stdout')).toBe('fw');
     expect(await read('/frameworks/of-other/executors/e/runs/c/stdout')).toBe('forbidden');
     expect(await read('/frameworks/of-fw/executors/e/runs/c/theirs/stdout')).toBe('forbidden');
@@ -74,7 +74,7 @@ describe('files', () => {
     });
   });
 
-  it("are judged by the role of their own task, whatever the framework's roles are now", () => {
+  it("are authorized by their task's role, regardless of the framework's current roles", () => {
     const approver = createApprover({ hasAccounts: true });
     const shared = frameworkOf('fw');
     const resources = [{ name: 'cpus', type: 'SCALAR', allocation_info: { role: 'b' } }];
@@ -91,7 +91,7 @@ describe('files', () => {
       });
     };
     expect(readers([task])).toEqual(['b']);
-    // The agent has forgotten the task.
+    // The task has been evicted from the agent's history.
     expect(readers([])).toEqual([]);
     const directory = join(workDir, 'slaves/a/frameworks/of-fw/executors/e');
     recordSandboxOwner(directory, { owner: 'fw', roles: ['b'], value: 'www' });
@@ -100,12 +100,12 @@ describe('files', () => {
     expect(readers([])).toEqual([]);
   });
 
-  it('are not judged one by one for who may see all', () => {
+  it('need no per-file check for a caller that may read everything', () => {
     expect(createFileAuthorizer({ approves: () => true, approvesAll: () => true }, { view, workDir })).toBeUndefined();
   });
 });
 
-it('frameworks, executors and tasks that one may not see are not there', () => {
+it('the agent view omits frameworks and tasks that the caller may not see', () => {
   const seen = visibleView(view, fw);
   expect([...seen.frameworks.keys()]).toEqual(['of-fw']);
   expect(seen.frameworks.get('of-fw')?.tasks.size).toBe(1);

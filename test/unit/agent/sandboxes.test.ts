@@ -38,7 +38,7 @@ function open({ gcDelayMs }: { readonly gcDelayMs: number }): void {
   sandboxes = new Sandboxes({ workDir, collector, files, logger: silentLogger });
 }
 
-test('a sandbox is shown from the moment it exists, by its host path and by its virtual one', async () => {
+test('a new sandbox is immediately readable by its host path and its virtual paths', async () => {
   const path = await sandboxes.create(IDS, undefined);
   expect(path).toBe(sandboxes.path(IDS));
   writeFileSync(join(path, 'stdout'), 'x');
@@ -50,7 +50,7 @@ test('a sandbox is shown from the moment it exists, by its host path and by its 
     expect(await files.read(shown, 0)).toMatchObject({ sizeBytes: 1 });
 });
 
-test('that of a task in a group lies in that of its executor, and is found by the name of the task', async () => {
+test("a group task's sandbox is nested in the executor's sandbox and linked by task ID", async () => {
   const group = { ...IDS, executorId: 'e', parentId: 'outer' };
   const path = await sandboxes.create(group, undefined);
   await sandboxes.create({ ...group, containerId: 'c2', taskId: 't2' }, undefined);
@@ -58,13 +58,13 @@ test('that of a task in a group lies in that of its executor, and is found by th
   writeFileSync(join(path, 'stdout'), 'x');
   const shown = '/frameworks/f/executors/e/runs/latest/tasks/t1/stdout';
   expect(await files.read(shown, 0)).toMatchObject({ sizeBytes: 1 });
-  // The id of the task may come again, and be as long as a name can be.
+  // A task ID may be reused and may be as long as a file name.
   const taskId = 't'.repeat(255);
   for (const containerId of ['c3', 'c4']) await sandboxes.create({ ...group, containerId, taskId }, undefined);
   expect(readlinkSync(join(path, `../../tasks/${taskId}`))).toBe('../containers/c4');
 });
 
-test('what is over goes when its time has come, a framework with its last task', async () => {
+test('retired sandboxes are deleted, and the framework directory with its last task', async () => {
   await collector.close();
   open({ gcDelayMs: 0 });
   const path = await sandboxes.create(IDS, undefined);
@@ -76,7 +76,7 @@ test('what is over goes when its time has come, a framework with its last task',
   await until('the framework is gone', () => !existsSync(join(workDir, 'slaves/S0/frameworks/f')));
 });
 
-test('one run of an executor goes while the next one has its sandbox', async () => {
+test("deleting an executor's old run keeps the sandbox of its next run", async () => {
   await collector.close();
   open({ gcDelayMs: 0 });
   const path = await sandboxes.create(IDS, undefined);
@@ -86,7 +86,7 @@ test('one run of an executor goes while the next one has its sandbox', async () 
   expect(existsSync(next)).toBe(true);
 });
 
-test('a directory that is used again is kept, and what ran in it before still goes', async () => {
+test('a reused directory is unscheduled from GC, while its earlier runs stay scheduled', async () => {
   await sandboxes.create(IDS, undefined);
   sandboxes.retire({ ...IDS, over: 'framework' });
   expect(collector.counts().pending).toBe(2);
@@ -96,7 +96,7 @@ test('a directory that is used again is kept, and what ran in it before still go
   expect(collector.counts().pending).toBe(3);
 });
 
-test('an executor that begins again and again does not renew the age of what it ran before', async () => {
+test('relaunching an executor does not reset the age of its earlier runs', async () => {
   const first = await sandboxes.create(IDS, undefined);
   const again = async (before: string, containerId: string) => {
     sandboxes.retire({ ...IDS, containerId: before, over: 'executor' });
@@ -108,7 +108,7 @@ test('an executor that begins again and again does not renew the age of what it 
   expect([statSync(first).mtimeMs, collector.counts().pending]).toEqual([1_000, 2]);
 });
 
-test('what earlier agents left is scheduled, what lives is not', async () => {
+test('leftover sandboxes of earlier agents are scheduled for GC, and live ones are not', async () => {
   await sandboxes.create(IDS, undefined);
   await sandboxes.create({ ...IDS, containerId: 'c2' }, undefined);
   await sandboxes.create({ ...IDS, executorId: 't2', containerId: 'c3' }, undefined);
@@ -119,7 +119,7 @@ test('what earlier agents left is scheduled, what lives is not', async () => {
   expect(collector.counts().pending).toBe(5);
 });
 
-test('what begins while leftovers are looked for is none of them', async () => {
+test('sandboxes created during the leftover scan are not scheduled for GC', async () => {
   await sandboxes.create(IDS, undefined);
   await collector.close();
   open({ gcDelayMs: 3_600_000 });

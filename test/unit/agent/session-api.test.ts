@@ -1,4 +1,4 @@
-// Calls about containers over HTTP, with a program that the test plays itself: who may attach, what is answered, and at whose pace.
+// Tests the session and attach calls over HTTP with a fake process: attachment rules, responses and backpressure.
 import { readFileSync } from 'node:fs';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -29,7 +29,7 @@ import { silentLogger } from '../http/fixture.js';
 const JSON_TYPE = 'application/json';
 const RECORDIO = 'application/recordio';
 
-/** One program and its streams. */
+/** A fake process and its I/O streams. */
 class Program {
   readonly heard: string[] = [];
   isClosed = false;
@@ -172,7 +172,7 @@ const launchCall = (container_id: object, more: object = {}) => ({
   launch_nested_container_session: { container_id, command: { value: 'sh', shell: false }, ...more },
 });
 
-/** A client that shows what it reads. */
+/** A client that records the output it reads. */
 class Watcher {
   readonly seen: string[] = [];
   readonly ended: Promise<void>;
@@ -216,7 +216,7 @@ function input(format: 'json' | 'protobuf' = 'json') {
 }
 
 describe('a session', () => {
-  it('has the surroundings of the task and what its command adds', async () => {
+  it("inherits the task's user and environment, overridden by its command", async () => {
     const environment = { variables: [{ name: 'A', value: '2' }] };
     const more = { command: { value: 'sh', shell: false, arguments: ['sh', '-l'], environment } };
     const { program, call } = await launch({}, more);
@@ -236,7 +236,7 @@ describe('a session', () => {
     [{ accept: 'application/x-protobuf' }, 'application/x-protobuf', undefined],
     [{ accept: RECORDIO, 'message-accept': JSON_TYPE }, RECORDIO, JSON_TYPE],
     [{ accept: RECORDIO, 'message-accept': 'application/x-protobuf' }, RECORDIO, 'application/x-protobuf'],
-  ])('streams what it writes to one who accepts %j, then tells how it ended', async (headers, type, messageType) => {
+  ])('streams output for the headers %j, then reports its exit status', async (headers, type, messageType) => {
     const { id, message, program } = await launch(headers);
     expect([message.headers['content-type'], message.headers['message-content-type']]).toEqual([type, messageType]);
     const watcher = new Watcher(message);
@@ -252,13 +252,13 @@ describe('a session', () => {
     expect((await post({ type: 'WAIT_CONTAINER', wait_container: { container_id: id } }))[0]).toBe(404);
   });
 
-  it('is killed when its client is gone', async () => {
+  it('is killed when its client disconnects', async () => {
     const { call, program } = await launch();
     call.destroy();
     await until('it is killed', () => destroyed.includes(program.spec.containerId) && program.isClosed);
   });
 
-  it('says in its output that there is no such program, and ends as in a shell', async () => {
+  it('reports a missing program on stderr and exits with 127', async () => {
     failure = new MesoError('LAUNCH_FAILED', 'cannot execute "zsh"', { details: { stage: 18, errno: 2 } });
     const id = newId();
     const { call, answered } = open({ 'content-type': JSON_TYPE });
@@ -270,7 +270,7 @@ describe('a session', () => {
     expect(JSON.parse(text)).toEqual({ type: 'WAIT_CONTAINER', wait_container: { exit_status: 127 << 8 } });
   });
 
-  it('is watched by others as well, and waits for the slowest', async () => {
+  it('supports several output clients and applies backpressure from the slowest', async () => {
     const { id, message, program } = await launch();
     const watcher = new Watcher(message);
     program.say('first');
@@ -294,8 +294,8 @@ describe('a session', () => {
   });
 });
 
-describe('input', () => {
-  it.each(['json', 'protobuf'] as const)('comes in records of %s, from one client at a time', async (format) => {
+describe('session input', () => {
+  it.each(['json', 'protobuf'] as const)('accepts %s records from one client at a time', async (format) => {
     const { id, call, program } = await launch({}, { container: { type: 'MESOS', tty_info: {} } });
     expect(program.spec.streams).toEqual({ lasting: false, terminal: { rows: 0, columns: 0 } });
     const first = input(format);
@@ -327,7 +327,7 @@ describe('input', () => {
     call.destroy();
   });
 
-  it('ends where there is no terminal with an empty record', async () => {
+  it('is closed by an empty record if there is no TTY', async () => {
     const { id, call, program } = await launch();
     const { answered, call: inputCall, data, send } = input();
     send({ type: 'CONTAINER_ID', container_id: id });
@@ -355,7 +355,7 @@ describe('input', () => {
     call.destroy();
   });
 
-  it('that ends within a record is no whole input', async () => {
+  it('gets 400 if it stops in the middle of a record', async () => {
     const { id, call, program } = await launch();
     const { answered, call: inputCall, data, send } = input();
     send({ type: 'CONTAINER_ID', container_id: id });
@@ -366,14 +366,14 @@ describe('input', () => {
     call.destroy();
   });
 
-  it('is given up when the machine of its client is gone, as the system finds out', async () => {
+  it('uses TCP keep-alive to detect a dead client', async () => {
     const { id, call, program } = await launch();
     const { answered, call: inputCall, data, send } = input();
     send({ type: 'CONTAINER_ID', container_id: id });
     data('x');
     await until('it is heard', () => program.heard.length === 1);
     const hex = (number: number | undefined) => number?.toString(16).toUpperCase().padStart(4, '0');
-    // The timer of a connection: 02 is that of keep-alive.
+    // In the timer column of /proc/net/tcp, 02 means keep-alive.
     const connection = new RegExp(`:${hex(port)} \\w+:${hex(inputCall.socket?.localPort)} \\w+ \\S+ (\\w+):`);
     expect(connection.exec(readFileSync('/proc/net/tcp', 'latin1'))?.[1]).toBe('02');
     inputCall.end();
@@ -381,7 +381,7 @@ describe('input', () => {
     call.destroy();
   });
 
-  it('is refused where it makes no sense', async () => {
+  it('is rejected for an unknown container or an invalid record sequence', async () => {
     const { id, call } = await launch();
     const size = { type: 'TTY_INFO' as const, tty_info: { window_size: { rows: 1, columns: 1 } } };
     const stranger = { value: 'nobody', parent: { value: 'task' } };
@@ -431,7 +431,7 @@ describe('a task with a terminal of its own', () => {
     return program;
   };
 
-  it('is joined to those who attach, and left alone when the last one has gone', async () => {
+  it('is shared by attached clients and detached when the last one disconnects', async () => {
     const program = begin();
     const [first, second] = [await watch(), await watch()];
     program.say('$ ');
@@ -504,13 +504,13 @@ describe('a task with a terminal of its own', () => {
     expect(await probe()).toBe(200);
   });
 
-  it('is what attaching needs', async () => {
+  it('is required for ATTACH_CONTAINER_OUTPUT', async () => {
     const attach = { type: 'ATTACH_CONTAINER_OUTPUT', attach_container_output: { container_id: { value: 'task' } } };
     expect(await post(attach)).toEqual([500, expect.stringContaining('I/O switchboard')]);
   });
 });
 
-describe('what is wrong', () => {
+describe('invalid session calls', () => {
   const nobody = { container_id: { value: 'nobody', parent: { value: 'task' } } };
 
   it.each([
@@ -532,11 +532,11 @@ describe('what is wrong', () => {
     [404, { type: 'KILL_NESTED_CONTAINER', kill_nested_container: nobody }],
     [404, { type: 'REMOVE_CONTAINER', remove_container: { container_id: { value: 'nobody' } } }],
     [500, { type: 'REMOVE_CONTAINER', remove_container: nobody }],
-  ])('is answered %i: %j', async (status, call) => {
+  ])('get %i: %j', async (status, call) => {
     expect((await post(call))[0]).toBe(status);
   });
 
-  it('headers that do not go together', async () => {
+  it('with incompatible content headers get 406 or 400', async () => {
     const call = launchCall(newId());
     expect((await post(call, { accept: RECORDIO, 'message-accept': 'text/html' }))[0]).toBe(406);
     expect((await post(call, { 'message-accept': JSON_TYPE }))[0]).toBe(406);
@@ -544,7 +544,7 @@ describe('what is wrong', () => {
     expect((await post(call, { 'content-type': RECORDIO }))[0]).toBe(400);
   });
 
-  it('an id that is taken by one that is only beginning', async () => {
+  it('that reuse the ID of a starting session get 202', async () => {
     const container_id = newId();
     const ready = deferred<void>();
     beginning = ready.promise;
@@ -558,7 +558,7 @@ describe('what is wrong', () => {
     call.destroy();
   });
 
-  it('an id that is taken, a signal, and a removal too early', async () => {
+  it('cannot relaunch or remove a running session, although it can be signalled', async () => {
     const { id, call, program } = await launch();
     expect(await post(launchCall(id))).toEqual([202, '']);
     expect(await post({ type: 'KILL_CONTAINER', kill_container: { container_id: id, signal: 15 } })).toEqual([200, '']);

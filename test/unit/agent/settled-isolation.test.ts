@@ -1,4 +1,4 @@
-/** What `--isolation auto` comes to, from one start of an agent to the next. */
+/** Tests how `--isolation auto` is resolved across agent restarts. */
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -36,14 +36,14 @@ describe('isolation of an agent', () => {
     return isolation;
   }
 
-  it('is reduced where the machine has no more, start after start', async () => {
+  it('falls back to what the host supports, consistently across restarts', async () => {
     const first = await start(HYBRID, { hasRunBefore: false });
     expect(first).toContain('posix/mem');
     expect(await start(HYBRID, { asked: ['auto'] })).toEqual(first);
     expect(readFileSync(join(directory, 'isolation'), 'utf8')).toBe(`${first.join(',')}\n`);
   });
 
-  it('grows with the machine and never shrinks again by itself', async () => {
+  it("grows with the host's features and is reduced only on explicit request", async () => {
     await start(HYBRID, { hasRunBefore: false });
     expect([...(await start(FULL))].sort()).toEqual([...DEFAULT_ISOLATION].sort());
     await expect(start(HYBRID)).rejects.toMatchObject({ code: 'ISOLATION_MISSING' });
@@ -51,13 +51,13 @@ describe('isolation of an agent', () => {
     expect(await start(HYBRID)).toContain('posix/mem');
   });
 
-  it('has others beside that, if they are named', async () => {
+  it('adds explicitly named isolators to auto for that start only', async () => {
     const first = await start(HYBRID, { hasRunBefore: false, asked: ['auto', 'linux/nnp', 'posix/disk'] });
     expect(first).toEqual(expect.arrayContaining(['posix/mem', 'namespaces/pid', 'linux/nnp', 'disk/du']));
     expect(await start(HYBRID)).not.toContain('linux/nnp');
   });
 
-  it('is all of the default for an agent of a version that remembered none', async () => {
+  it('requires the full default set after an upgrade from a version that stored none', async () => {
     await expect(start(HYBRID)).rejects.toMatchObject({ code: 'ISOLATION_MISSING' });
     expect(await start(FULL)).toHaveLength(DEFAULT_ISOLATION.length);
   });

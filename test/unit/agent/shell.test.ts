@@ -1,4 +1,4 @@
-// A whole agent against a master and a machine of a few lines each: everything but the kernel is real.
+// Tests a complete agent with a fake master and a fake containerizer.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -25,7 +25,7 @@ beforeEach(async () => {
 });
 afterEach(() => fixture.close());
 
-/** The container of a task, as soon as it runs. */
+/** Waits until a task's container runs, and returns its ID. */
 async function containerOf(taskId: string): Promise<string> {
   await until(`${taskId} runs`, () => machine.findByTask(taskId) !== undefined);
   return machine.findByTask(taskId) ?? '';
@@ -51,7 +51,7 @@ async function call(agent: AgentHandle, body: object): Promise<{ status: number;
 }
 
 describe('an agent', () => {
-  test('registers, runs a task, reports it and collects what is left', async () => {
+  test('registers, runs a task in a sandbox and reports its states', async () => {
     const agent = await fixture.start(parts);
     expect(agent).toMatchObject({ agentId: AGENT_ID, isRegistered: true, isolation: ['fake/isolation'] });
     fixture.master.run('t1', 'true', {
@@ -71,7 +71,7 @@ describe('an agent', () => {
     await until('the sandbox is scheduled', () => machine.running.size === 0);
   });
 
-  test('kills: SIGTERM first', async () => {
+  test('sends SIGTERM first when it kills a task', async () => {
     await fixture.start(parts);
     fixture.master.run('t1', 'sleep 1000');
     const containerId = await containerOf('t1');
@@ -82,7 +82,7 @@ describe('an agent', () => {
     expect(fixture.master.states('t1')).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLING', 'TASK_KILLED']);
   });
 
-  test('that stops leaves its containers; the next one takes them over under the same id and port', async () => {
+  test('leaves containers running on stop and recovers them with the same ID and port', async () => {
     const first = await fixture.start(parts);
     const { port } = first;
     fixture.master.run('lives', 'sleep 1000');
@@ -103,7 +103,7 @@ describe('an agent', () => {
     await fixture.master.waitFor('lives', 'TASK_FINISHED');
   });
 
-  test('sends again what the master did not acknowledge before the link broke', async () => {
+  test('resends unacknowledged updates after reconnecting', async () => {
     await fixture.start(parts);
     fixture.master.acknowledges = false;
     fixture.master.run('t1', 'true');
@@ -119,7 +119,7 @@ describe('an agent', () => {
     expect(reregister?.tasks?.map((task) => task.task_id.value)).toEqual(['t1']);
   });
 
-  test('that unregisters kills its tasks, tells the master and comes back as a new agent', async () => {
+  test('that unregisters kills its tasks, notifies the master and restarts as a new agent', async () => {
     const agent = await fixture.start(parts);
     fixture.master.run('t1', 'sleep 1000');
     await containerOf('t1');
@@ -134,7 +134,7 @@ describe('an agent', () => {
     expect(fixture.master.frames[0]?.register).toBeDefined();
   });
 
-  test('that its master shuts down kills its tasks and says why it ended', async () => {
+  test('that its master shuts down kills its tasks and reports the reason', async () => {
     const agent = await fixture.start(parts);
     fixture.master.run('t1', 'sleep 1000');
     await containerOf('t1');
@@ -150,7 +150,7 @@ describe('an agent', () => {
     expect(await agent.ended).toEqual({ kind: 'stopped' });
   });
 
-  test('writes where it is and who it is', async () => {
+  test('writes its address and ID to the ready file and removes the file on stop', async () => {
     const readyFile = join(fixture.scratch, 'ready.json');
     const agent = await fixture.start(parts, { readyFile });
     const ready = JSON.parse(readFileSync(readyFile, 'utf8')) as Record<string, unknown>;
@@ -160,25 +160,25 @@ describe('an agent', () => {
   });
 });
 
-describe('a start is refused', () => {
+describe('agent startup fails', () => {
   const refusal = (more: object) => startAgent(fixture.config(more), silentLogger, undefined, parts);
 
-  test('on an address that others can reach', async () => {
+  test('on a non-loopback address without --insecure', async () => {
     await expect(refusal({ ip: '0.0.0.0' })).rejects.toMatchObject({ code: 'ADDRESS_NOT_ALLOWED' });
   });
 
-  test('with resources or attributes that cannot be read', async () => {
+  test('with malformed resources or attributes', async () => {
     await expect(refusal({ resources: 'cpus=4' })).rejects.toMatchObject({ code: 'BAD_INPUT' });
     await expect(refusal({ attributes: 'nonsense' })).rejects.toMatchObject({ code: 'BAD_INPUT' });
   });
 
-  test('in a work directory that another agent uses, and leaves that one alone', async () => {
+  test('in a work directory that another agent uses, without disturbing that agent', async () => {
     const agent = await fixture.start(parts);
     await expect(refusal({})).rejects.toMatchObject({ code: 'WORK_DIR_LOCKED' });
     expect((await fetch(`${agent.url}/health`)).status).toBe(200);
   });
 
-  test('when the agent is not what it was, until it is again or may be', async () => {
+  test('with changed resources, unless the policy allows the change or the host rebooted', async () => {
     await (await fixture.start(parts)).stop();
     const error = await refusal({ resources: 'cpus:8;mem:1024;disk:1024;ports:[31000-31010]' }).catch(
       (thrown: Error) => thrown,
@@ -198,7 +198,7 @@ describe('a start is refused', () => {
     await afterBoot.stop();
   });
 
-  test('when it no longer has what was reserved on it, also as a new agent after a boot', async () => {
+  test('if its resources no longer cover its reservations, even after a reboot', async () => {
     const agent = await fixture.start(parts);
     const reserved = {
       name: 'disk',
@@ -236,7 +236,7 @@ describe('a start is refused', () => {
     expect(fixture.master.frames[0]?.register?.checkpointed_resources).toEqual([reserved]);
   });
 
-  test('when the machine cannot isolate as asked, and leaves nothing open', async () => {
+  test('if the containerizer cannot be created, and releases the work directory', async () => {
     const failing: AgentOverrides = {
       ...parts,
       createContainerizer: () => Promise.reject(new Error('no such isolator')),
@@ -247,7 +247,7 @@ describe('a start is refused', () => {
 });
 
 describe('the HTTP server of an agent', () => {
-  test('answers 503 until the agent has recovered, and is well all the time', async () => {
+  test('responds 503 during recovery, except on /health', async () => {
     let url = '';
     const statuses: [string, number][] = [];
     const slow: AgentOverrides = {
@@ -272,7 +272,7 @@ describe('the HTTP server of an agent', () => {
     ]);
   });
 
-  test('shows tasks, containers and files, under both names', async () => {
+  test('serves state, containers, metrics and sandbox files by virtual and host path', async () => {
     const agent = await fixture.start(parts, { attributes: 'rack:r1;level:3' });
     fixture.master.run('done', 'true');
     await machine.end(await containerOf('done'), { waitStatus: 0 });
@@ -361,7 +361,7 @@ describe('the HTTP server of an agent', () => {
     expect(expected.filter((name) => typeof seen[name] !== 'number')).toEqual([]);
   });
 
-  test('shows a drain while it lasts', async () => {
+  test('reports an active drain in /state and GET_AGENT', async () => {
     const agent = await fixture.start(parts);
     expect((await call(agent, { type: 'GET_AGENT' })).json).not.toHaveProperty('get_agent.drain_config');
     const sentSeconds = Math.floor(Date.now() / 1000);

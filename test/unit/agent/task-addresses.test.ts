@@ -1,4 +1,4 @@
-/** Where others find a task that has a network of its own: what the machine says of its container, in each of its statuses. */
+/** Tests the IP addresses in the status updates of a task that has its own network. */
 import { describe, expect, test } from 'vitest';
 import type { AgentEvent } from '../../../src/daemon/agent/core/protocol.js';
 import { Launches } from '../../../src/daemon/agent/shell/launches.js';
@@ -13,7 +13,7 @@ const GIVEN: mesos.NetworkInfo = { ...ASKED, ip_addresses: [{ protocol: 'IPv4', 
 const OF_AGENT: mesos.NetworkInfo = { ip_addresses: [{ protocol: 'IPv4', ip_address: '10.0.0.7' }] };
 const CONTAINER: mesos.ContainerInfo = { type: 'MESOS', network_infos: [ASKED] };
 
-/** Says of every container that it has that network. */
+/** Creates a containerizer that reports the network `GIVEN` for every container. */
 function networked(): FakeContainerizer {
   const containerizer = new FakeContainerizer();
   containerizer.status = async (containerId) => ({
@@ -29,7 +29,7 @@ function networksOf(status: mesos.TaskStatus | undefined): readonly mesos.Networ
 }
 
 describe('a task with a network of its own', () => {
-  test('tells its own address, not that of the agent, until its end', () => {
+  test("reports its own address instead of the agent's in every update", () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     const containerId = agent.lastLaunch();
@@ -82,7 +82,7 @@ describe('a task with a network of its own', () => {
     ]);
   });
 
-  test('has it also after a restart of the agent', () => {
+  test('keeps its address after an agent restart', () => {
     const before = new CoreHarness();
     const containerId = before.start('t1');
     const fates = new Map([[containerId, { state: 'running', pid: 5, networks: [GIVEN] } as const]]);
@@ -95,31 +95,34 @@ describe('a task with a network of its own', () => {
     ['its own', {}, { container: CONTAINER }, [GIVEN]],
     ['that of its group', { within: { executorId: 'e', containerId: 'o', networks: [ASKED] } }, {}, [GIVEN]],
     ['none', {}, {}, undefined],
-  ])('the machine is asked for its addresses before it begins: %s', async (_what, more, info, networks) => {
-    const events: AgentEvent[] = [];
-    const task = taskInfo('t', info);
-    const launches = new Launches({
-      containerizer: networked(),
-      maxConcurrent: 1,
-      prepare: async ({ containerId, within }) => ({
-        containerId,
-        within: within && { containerId: within.containerId, networkInfos: within.networks },
-        containerInfo: task.container,
-        argv: ['true'],
-        environment: {},
-        sandboxDir: '/s',
-        requests: { cpus: 1, memMb: 1, diskMb: 0 },
-        limits: {},
-      }),
-      post: (event) => events.push(event),
-    });
-    launches.begin({ containerId: 'c', agentId: AGENT_ID, framework: frameworkInfo(), task, ...more });
-    await expect.poll(() => events).toMatchObject([{ kind: 'container-starting' }]);
-    expect(events[0]).toHaveProperty('networks', networks);
-    launches.close();
-  });
+  ])(
+    'gets its addresses from the containerizer before it starts, with network: %s',
+    async (_what, more, info, networks) => {
+      const events: AgentEvent[] = [];
+      const task = taskInfo('t', info);
+      const launches = new Launches({
+        containerizer: networked(),
+        maxConcurrent: 1,
+        prepare: async ({ containerId, within }) => ({
+          containerId,
+          within: within && { containerId: within.containerId, networkInfos: within.networks },
+          containerInfo: task.container,
+          argv: ['true'],
+          environment: {},
+          sandboxDir: '/s',
+          requests: { cpus: 1, memMb: 1, diskMb: 0 },
+          limits: {},
+        }),
+        post: (event) => events.push(event),
+      });
+      launches.begin({ containerId: 'c', agentId: AGENT_ID, framework: frameworkInfo(), task, ...more });
+      await expect.poll(() => events).toMatchObject([{ kind: 'container-starting' }]);
+      expect(events[0]).toHaveProperty('networks', networks);
+      launches.close();
+    },
+  );
 
-  test('the machine is asked again for those that run when an agent starts', async () => {
+  test('gets its addresses from the containerizer again during recovery', async () => {
     const row = (id: string): checkpoint.Container => ({
       container_id: { value: id },
       supervisor_pid: 1,
@@ -169,17 +172,17 @@ describe('a task with a network of its own', () => {
   });
 });
 
-describe('an order with networks', () => {
+describe('a launch with networks', () => {
   const ports: mesos.Resource = { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31000, end: 31000 }] } };
 
-  test('tells no address before there is one', () => {
+  test('reports no address if it fails before one is assigned', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1', { container: CONTAINER, resources: [ports] })]));
     agent.post({ kind: 'container-launch-failed', containerId: agent.lastLaunch(), message: 'no address' });
     expect(agent.drain().map(networksOf)).toEqual([[ASKED]]);
   });
 
-  test("is refused where a port of the machine is not the task's", () => {
+  test("is rejected if a mapped host port is not among the task's resources", () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1', { container: CONTAINER })]));
     expect(agent.drain()).toMatchObject([
@@ -187,7 +190,7 @@ describe('an order with networks', () => {
     ]);
   });
 
-  test('may give the ports of a shared network to any task of the group that begins it', () => {
+  test('may map host ports that belong to any task of the first group', () => {
     const agent = new CoreHarness();
     const executor: mesos.ExecutorInfo = { executor_id: { value: 'e' }, type: 'DEFAULT', container: CONTAINER };
     const order = { executor, launch_executor: true, group: true };

@@ -1,4 +1,7 @@
-/** Unusual tasks on their way through a master core and an agent core, with the outcomes of Mesos 1.11. `migrate check` must predict each one. */
+/**
+ * Sends unusual tasks through a master core and an agent core and expects the outcomes of Mesos 1.11. `migrate check`
+ * must predict each outcome.
+ */
 import { describe, expect, test } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { FrameworkFeatureCollector } from '../../../src/cli/migrate/framework-features.js';

@@ -28,7 +28,7 @@ function withVariables(variables: mesos.Environment_Variable[]): mesos.TaskInfo 
 }
 
 describe('the environment of a task', () => {
-  test('says who and where it is', () => {
+  test('has the standard Mesos variables', () => {
     expect(environment()).toEqual({
       PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
       HOME: '/srv/sandbox',
@@ -53,7 +53,7 @@ describe('the environment of a task', () => {
     ['that network in Docker', { type: 'DOCKER', docker: { image: 'i' } }, '10.0.0.7'],
     ['a network of its own', { type: 'MESOS', network_infos: [{ name: 'bridge' }] }, '0.0.0.0'],
     ['a bridge of Docker', { type: 'DOCKER', docker: { image: 'i', network: 'BRIDGE' } }, '0.0.0.0'],
-  ])('tells an executor with %s where its driver is to listen', (_what, container, ip) => {
+  ])('gives an executor with %s the right LIBPROCESS_IP', (_what, container, ip) => {
     const executor = { executor_id: { value: 'e' }, command: { value: 'p' }, container };
     expect(environment({ executor, machineIp: '10.0.0.7', processName: 'secret' })).toMatchObject({
       LIBPROCESS_IP: ip,
@@ -66,7 +66,7 @@ describe('the environment of a task', () => {
     expect(environment({ executor, machineIp: '10.0.0.7', config }).LIBPROCESS_IP).toBe('10.9.9.9');
   });
 
-  test('names libmesos to those who see the files of the machine', () => {
+  test('includes the libmesos path, except in a Docker container', () => {
     const config = { ...CONFIG, nativeJavaLibrary: '/opt/libmesos.so' };
     const both = { MESOS_NATIVE_JAVA_LIBRARY: '/opt/libmesos.so', MESOS_NATIVE_LIBRARY: '/opt/libmesos.so' };
     const executor = { executor_id: { value: 'e' }, command: { value: 'p' } };
@@ -76,7 +76,7 @@ describe('the environment of a task', () => {
     expect(environment({ config, executor: inDocker })).not.toHaveProperty('MESOS_NATIVE_JAVA_LIBRARY');
   });
 
-  test('tells a task of a group where it is, and nothing that is for executors', () => {
+  test('in a group has MESOS_CONTAINER_IP and no executor variables', () => {
     const variables = [{ name: 'MESOS_CONTAINER_IP', value: 'a lie' }];
     expect(environment({ task: withVariables(variables), within: {} })).toEqual({
       PATH: '/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin',
@@ -88,7 +88,7 @@ describe('the environment of a task', () => {
     });
   });
 
-  test('tells checkpointed frameworks how long to wait for the agent', () => {
+  test('includes the recovery timeouts if the framework checkpoints', () => {
     expect(environment({ framework: { ...frameworkInfo(), checkpoint: true } })).toMatchObject({
       MESOS_CHECKPOINT: '1',
       MESOS_RECOVERY_TIMEOUT: '15mins',
@@ -112,12 +112,12 @@ describe('the environment of a task', () => {
     });
   });
 
-  test('takes the grace from the kill policy of the task', () => {
+  test("derives the shutdown grace period from the task's kill policy", () => {
     const task = taskInfo('t1', { kill_policy: { grace_period: { nanoseconds: 30e9 } } });
     expect(environment({ task })).toMatchObject({ MESOS_EXECUTOR_SHUTDOWN_GRACE_PERIOD: '32secs' });
   });
 
-  test('the flag gives way to what is promised, and that to the task', () => {
+  test('prefers task variables to Mesos variables, and those to the agent flag', () => {
     const config = {
       ...CONFIG,
       executorEnvironmentVariables: { PATH: '/opt/bin', MESOS_SANDBOX: '/flag', A: 'flag', B: 'flag' },
@@ -138,21 +138,21 @@ describe('the environment of a task', () => {
   });
 });
 
-describe('what is asked of the containerizer', () => {
+describe('the container spec of a task', () => {
   const spec = (task: mesos.TaskInfo, switchUser = true, framework = frameworkInfo()) =>
     containerSpec(
       { containerId: 'c1', agentId: 'S0', framework, task },
       { environment: { A: '1' }, sandboxDir: '/s', volumes: [], switchUser },
     );
 
-  test('a shell command is run by a shell, anything else as it is', () => {
+  test('runs a shell command with /bin/sh and any other command directly', () => {
     expect(spec(taskInfo('t', { command: { value: 'echo $A | wc' } })).argv).toEqual(['/bin/sh', '-c', 'echo $A | wc']);
     const argv = { value: '/bin/ls', shell: false, arguments: ['ls', '-l', '/'] };
     expect(spec(taskInfo('t', { command: argv }))).toMatchObject({ program: '/bin/ls', argv: ['ls', '-l', '/'] });
     expect(spec(taskInfo('t', { command: { value: 'ls', shell: false } })).argv).toEqual(['ls']);
   });
 
-  test('the user is the command’s, else the framework’s, unless the agent does not switch', () => {
+  test("uses the command's user, then the framework's, unless user switching is off", () => {
     const own = taskInfo('t', { command: { value: 'x', user: 'nobody' } });
     expect(spec(own).user).toBe('nobody');
     expect(spec(taskInfo('t')).user).toBe('root');
@@ -160,7 +160,7 @@ describe('what is asked of the containerizer', () => {
     expect(spec(taskInfo('t'), true, { ...frameworkInfo(), user: '' }).user).toBeUndefined();
   });
 
-  test('what is said of the container is passed on', () => {
+  test('includes the ContainerInfo unchanged', () => {
     const container: mesos.ContainerInfo = {
       type: 'MESOS',
       hostname: 'web',
@@ -170,7 +170,7 @@ describe('what is asked of the containerizer', () => {
     expect(spec(taskInfo('t', { container })).containerInfo).toEqual(container);
   });
 
-  test('a task in the network of its group has the host name of that, unless it names one', () => {
+  test("inherits the group's hostname on the group's network, unless the task sets one", () => {
     const within = { executorId: 'e', containerId: 'o', networks: [{ name: 'bridge' }], hostname: 'shop' };
     const hostname = (container: mesos.ContainerInfo, networks = within.networks) =>
       containerSpec(
@@ -189,7 +189,7 @@ describe('what is asked of the containerizer', () => {
     expect(hostname({ type: 'MESOS' }, [])).toBeUndefined();
   });
 
-  test('an executor that could not reach its agent is refused', () => {
+  test('is refused for an executor on its own network if the agent listens only on loopback', () => {
     const executor = (network: mesos.NetworkInfo): mesos.ExecutorInfo => ({
       executor_id: { value: 'e' },
       command: { value: './executor' },

@@ -1,4 +1,4 @@
-/** Files and volumes of one task that want the same place, and whose the volumes of a group are. */
+/** Tests conflicts between fetched files and volumes, and the ownership of a group's shared volumes. */
 import { expect, test } from 'vitest';
 import { outerUserOf, refuseCoveredFiles } from '../../../src/daemon/agent/shell/task-volumes.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -12,11 +12,11 @@ function launch(output_file: string | undefined): () => void {
   return () => refuseCoveredFiles({ task: { ...taskInfo('t'), command, container } });
 }
 
-test.each(['data/seed', './data//seed'])('a file at %s would be hidden by the volume', (path) => {
+test.each(['data/seed', './data//seed'])('rejects output_file %s, which a volume would hide', (path) => {
   expect(launch(path)).toThrow(`output_file "${path}" would be hidden by the volume './data/' of the task`);
 });
 
-test.each([undefined, 'seed', 'database/seed'])('a file at %s would not', (path) => {
+test.each([undefined, 'seed', 'database/seed'])('accepts output_file %s, which is outside the volume', (path) => {
   expect(launch(path)).not.toThrow();
 });
 
@@ -26,7 +26,7 @@ test.each([
   ['web', 'root RW data, web RO data'],
   ['usual', 'web RO data, - RW data'],
   ['usual', 'root RW data, db RW database'],
-])("a volume of an executor is %s's among %s", (user, mounts) => {
+])("an executor's volume is owned by %s given the mounts %s", (user, mounts) => {
   const tasks = mounts.split(', ').map((text): mesos.TaskInfo => {
     const [name, mode, path = ''] = text.split(' ');
     const source = { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path } } as const;

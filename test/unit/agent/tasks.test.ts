@@ -38,13 +38,13 @@ describe('a command task', () => {
     [9, 'TASK_FAILED', 'Command terminated with signal Killed'],
     [11 | 0x80, 'TASK_FAILED', 'Command terminated with signal Segmentation fault (core dumped)'],
     [undefined, 'TASK_FAILED', 'Failed to get exit status for Command'],
-  ])('wait status %s is %s', (waitStatus, state, message) => {
+  ])('with wait status %s is %s', (waitStatus, state, message) => {
     const agent = new CoreHarness();
     agent.terminate(agent.start('t1'), { waitStatus });
     expect(agent.drain().at(-1)).toMatchObject({ state, message, source: 'SOURCE_EXECUTOR' });
   });
 
-  test('that hit its memory limit fails with the numbers, also while being killed', () => {
+  test('that exceeds its memory limit fails with the limitation, even while being killed', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.kill('t1');
@@ -62,7 +62,7 @@ describe('a command task', () => {
     });
   });
 
-  test('that ends before its launch is known was running all the same', () => {
+  test('that exits before its launch is confirmed still reports TASK_RUNNING', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     const containerId = agent.lastLaunch();
@@ -72,7 +72,7 @@ describe('a command task', () => {
     expect(statesOf(agent.drain())).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_FINISHED']);
   });
 
-  test('whose container cannot be made has failed', () => {
+  test('fails if its container cannot be created', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     agent.post({ kind: 'container-launch-failed', containerId: agent.lastLaunch(), message: 'no such user' });
@@ -85,7 +85,7 @@ describe('a command task', () => {
     expect(agent.core.view.launchErrors).toBe(1);
   });
 
-  test('may begin only after it and its container are durable', () => {
+  test('starts only after the task and its container are checkpointed', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     const containerId = agent.lastLaunch();
@@ -98,14 +98,14 @@ describe('a command task', () => {
     ]);
   });
 
-  test('is not launched twice when its order comes twice', () => {
+  test('is launched once if RunTasks arrives twice', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     agent.frame(runTasks([taskInfo('t1')]));
     expect(agent.launches).toHaveLength(1);
   });
 
-  test('may use the id of a task that is over and acknowledged', () => {
+  test('may reuse the ID of an acknowledged terminal task', () => {
     const agent = new CoreHarness();
     agent.terminate(agent.start('t1'), { waitStatus: 0 });
     agent.drain();
@@ -113,7 +113,7 @@ describe('a command task', () => {
     expect(statesOf(agent.drain())).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_FAILED']);
   });
 
-  test('is ended when its time to complete is over', () => {
+  test('is destroyed when max_completion_time expires', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1', { max_completion_time: { nanoseconds: 5e9 } }, { framework_info: KILLING });
     agent.advance(4_999);
@@ -130,7 +130,7 @@ describe('a command task', () => {
   });
 });
 
-describe('what is not supported', () => {
+describe('task validation on the agent', () => {
   const image = { type: 'APPC' as const, appc: { name: 'debian' } };
   test.each([
     ['executor', { executor: { executor_id: { value: 'e' } } }],
@@ -166,7 +166,7 @@ describe('what is not supported', () => {
       },
     ],
     ['limits.disk', { limits: { disk: { value: 1 } } }],
-  ])('%s is named and nothing is run', (field, more) => {
+  ])('fails a task with unsupported %s and names the field', (field, more) => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1', more)]));
     expect(agent.launches).toHaveLength(0);
@@ -177,7 +177,7 @@ describe('what is not supported', () => {
     expect(agent.store.read().tasks).toHaveLength(0);
   });
 
-  test('the built-in executor takes groups only, and groups have an executor', () => {
+  test('rejects a group without an executor, and a single task for the default executor', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1'), taskInfo('t2')], { group: true }));
     agent.frame(runTasks([taskInfo('t3')], { executor: { executor_id: { value: 'e' } } }));
@@ -199,13 +199,13 @@ describe('what is not supported', () => {
     ['no shared pid namespace', { container: { type: 'MESOS' as const, linux_info: { share_pid_namespace: false } } }],
     ['limits of cpu and memory', { limits: { cpus: { value: 2 }, mem: { value: Number.POSITIVE_INFINITY } } }],
     ['another name than its file', { command: { value: '/bin/busybox', shell: false, arguments: ['ls', '-l'] } }],
-  ])('%s is no reason to refuse', (_what, more) => {
+  ])('accepts a task with %s', (_what, more) => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1', more)]));
     expect(agent.launches).toHaveLength(1);
   });
 
-  test('a task without a command has failed', () => {
+  test('fails a task without a command', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1', { command: undefined }), taskInfo('t2', { command: {} })]));
     expect(agent.drain().map(({ state, message }) => [state, message])).toEqual([
@@ -216,7 +216,7 @@ describe('what is not supported', () => {
 });
 
 describe('a kill', () => {
-  test('is SIGTERM, a grace period, then the end of the container', () => {
+  test('sends SIGTERM, waits for the grace period, then destroys the container', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1', {}, { framework_info: KILLING });
     agent.kill('t1');
@@ -232,7 +232,7 @@ describe('a kill', () => {
     expect(statuses.at(-1)?.reason).toBeUndefined();
   });
 
-  test('is not announced to a framework that does not know TASK_KILLING; exit 0 is killed, too', () => {
+  test('omits TASK_KILLING without the capability, and reports exit status 0 as TASK_KILLED', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.kill('t1');
@@ -240,7 +240,7 @@ describe('a kill', () => {
     expect(statesOf(agent.drain())).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_KILLED']);
   });
 
-  test('takes its grace from the call, then from the task', () => {
+  test('prefers the grace period of the call to that of the task', () => {
     const agent = new CoreHarness();
     agent.start('t1', { kill_policy: { grace_period: { nanoseconds: 10e9 } } });
     agent.start('t2', { kill_policy: { grace_period: { nanoseconds: 10e9 } } });
@@ -254,7 +254,7 @@ describe('a kill', () => {
     expect(agent.take('destroy-container')).toHaveLength(1);
   });
 
-  test('can be hastened by another and never delayed', () => {
+  test('can be shortened but not extended by a later kill', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.kill('t1', 20_000);
@@ -268,7 +268,7 @@ describe('a kill', () => {
     expect(agent.take('terminate-container')).toHaveLength(1);
   });
 
-  test('begins its grace when SIGTERM is sent, which waits for the disk', () => {
+  test('starts its grace period only when SIGTERM has been sent', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.signals = false;
@@ -282,7 +282,7 @@ describe('a kill', () => {
     expect(agent.take('destroy-container')).toHaveLength(1);
   });
 
-  test('can be given no grace any more before SIGTERM was sent', () => {
+  test('with zero grace overrides an earlier kill whose SIGTERM is still pending', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.signals = false;
@@ -291,7 +291,7 @@ describe('a kill', () => {
     expect(agent.take('destroy-container')).toHaveLength(1);
   });
 
-  test('without grace destroys at once', () => {
+  test('with zero grace destroys the container immediately', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.kill('t1', 0);
@@ -299,7 +299,7 @@ describe('a kill', () => {
     expect(agent.take('destroy-container')).toHaveLength(1);
   });
 
-  test('is repeated for a container that does not end', () => {
+  test('is retried if the container does not exit', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.kill('t1', 0);
@@ -308,7 +308,7 @@ describe('a kill', () => {
     expect(agent.take('destroy-container')).toHaveLength(1);
   });
 
-  test('before the first instruction gives the launch up', () => {
+  test('aborts the launch if the command has not started', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     const containerId = agent.lastLaunch();
@@ -339,7 +339,7 @@ describe('a kill', () => {
     expect(statesOf(agent.drain())).toEqual(['TASK_STARTING', 'TASK_KILLING', 'TASK_KILLED']);
   });
 
-  test('is recorded before the signal', () => {
+  test('is checkpointed before the signal is sent', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.effects = [];
@@ -350,7 +350,7 @@ describe('a kill', () => {
     expect(agent.effects.find((effect) => effect.kind === 'terminate-container')?.type).toBe('afterPersist');
   });
 
-  test('of an unknown task is answered, of an unknown framework not', () => {
+  test('reports TASK_DROPPED for an unknown task and nothing for an unknown framework', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.takeUpdates();
@@ -362,7 +362,7 @@ describe('a kill', () => {
     expect(agent.takeUpdates()).toHaveLength(0);
   });
 
-  test('of a task that has ended changes nothing', () => {
+  test('of a terminal task changes nothing', () => {
     const agent = new CoreHarness();
     agent.terminate(agent.start('t1'), { waitStatus: 0 });
     agent.kill('t1');
@@ -372,7 +372,7 @@ describe('a kill', () => {
 });
 
 describe('frameworks and executors', () => {
-  test('a framework that is shut down takes its tasks with it in silence', () => {
+  test('shutting down a framework kills its tasks without sending updates', () => {
     const agent = new CoreHarness();
     const running = agent.start('t1', {}, { framework_info: KILLING });
     agent.terminate(agent.start('t2'), { waitStatus: 0 });
@@ -389,7 +389,7 @@ describe('frameworks and executors', () => {
     expect(agent.core.view.completedFrameworks.get(FRAMEWORK_ID)?.completedTasks).toHaveLength(2);
   });
 
-  test('the executor of a command task is the task', () => {
+  test('shutting down a command executor kills its task', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     const ids = { framework_id: { value: FRAMEWORK_ID }, executor_id: { value: 't1' } };
@@ -402,7 +402,7 @@ describe('frameworks and executors', () => {
     expect(agent.core.view.ignoredMessages).toBe(1);
   });
 
-  test('an update of the framework is kept and sends what waits', () => {
+  test('a framework update is checkpointed and resends pending status updates', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.takeUpdates();

@@ -46,7 +46,7 @@ it('refuses a revoked ticket that was only used for short requests', async () =>
   expect(connect('ann').isRefused).toBe(true);
 });
 
-it('stops asking about a ticket that is no longer used, and forgets it when it expires', async () => {
+it('stops checking an unused ticket and evicts it when it expires', async () => {
   const { connect, findRevoked } = start();
   connect('ann').socket.destroy();
   await vi.advanceTimersByTimeAsync(TICKET_LIFE_MS + A_WHILE_MS);

@@ -11,7 +11,7 @@ import {
 } from './core-harness.js';
 
 describe('status updates', () => {
-  test('are one at a time under way, in order', () => {
+  test('are sent one at a time, in order', () => {
     const agent = new CoreHarness();
     agent.terminate(agent.start('t1'), { waitStatus: 0 });
     const first = agent.takeUpdates();
@@ -20,7 +20,7 @@ describe('status updates', () => {
     expect(statesOf(agent.takeUpdates())).toEqual(['TASK_RUNNING']);
   });
 
-  test('carry the newest state', () => {
+  test("include the task's latest state", () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.sent = [];
@@ -31,7 +31,7 @@ describe('status updates', () => {
     });
   });
 
-  test('are sent again after 10 s, then twice that, at most 10 min', () => {
+  test('are retried with exponential backoff from 10 s to 10 min', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.takeUpdates();
@@ -42,14 +42,14 @@ describe('status updates', () => {
       return [early, agent.takeUpdates().length];
     };
     for (const seconds of [10, 20, 40, 80, 160, 320, 600, 600]) {
-      // The master stays in touch meanwhile.
+      // Pings keep the link from timing out.
       agent.frame({ ping: { connected: true } });
       agent.core.step([], { monotonicMs: agent.monotonicMs, unixMs: agent.unixMs });
       expect([seconds, sentAfter(seconds * 1000)]).toEqual([seconds, [0, 1]]);
     }
   });
 
-  test('start their pauses anew with each update', () => {
+  test('reset the backoff for each new update', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.advance(30_000);
@@ -72,7 +72,7 @@ describe('status updates', () => {
     expect(effects.filter((effect) => effect.kind === 'send').map(({ type }) => type)).toEqual(['afterPersist']);
   });
 
-  test('are acknowledged by the uuid of the head only', () => {
+  test('accept an acknowledgement only for the oldest pending update', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     const [starting] = agent.takeUpdates();
@@ -88,7 +88,7 @@ describe('status updates', () => {
     expect(agent.core.view.pendingUpdates).toBe(1);
   });
 
-  test('rest while no master counts the agent in and leave at once when one does', () => {
+  test('pause while the agent is disconnected and resume on reregistration', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.takeUpdates();
@@ -110,7 +110,7 @@ describe('reconciliation', () => {
     { framework_id: { value: 'fw3' }, task_id: { value: 'lost' } },
   ];
 
-  test('answers for tasks that are not here, and for those only', () => {
+  test('sends updates only for tasks that the agent does not know', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.takeUpdates();
@@ -121,7 +121,7 @@ describe('reconciliation', () => {
     ]);
   });
 
-  test('is answered until the answer is acknowledged, and once', () => {
+  test('creates one update per task and retries it until it is acknowledged', () => {
     const agent = new CoreHarness();
     agent.frame({ reconcile_tasks: { tasks: tasks.slice(1, 2) } });
     const [first] = agent.takeUpdates();
@@ -137,7 +137,7 @@ describe('reconciliation', () => {
 });
 
 describe('registration', () => {
-  test('asks for an id first and keeps it', () => {
+  test('obtains an agent ID and reuses it after a restart', () => {
     const agent = new CoreHarness({ joined: false });
     agent.post({ kind: 'link-up', welcome: welcome(3) });
     agent.advance(0);
@@ -155,7 +155,7 @@ describe('registration', () => {
     expect(next.sent).toMatchObject([{ reregister: { agent_info: { id: { value: 'S7' } } } }]);
   });
 
-  test('brings everything the agent holds', () => {
+  test('reports all frameworks and all live or unacknowledged tasks', () => {
     const agent = new CoreHarness();
     agent.start('t1', { labels: { labels: [{ key: 'a' }] } });
     agent.terminate(agent.start('t2'), { waitStatus: 0 });
@@ -178,7 +178,7 @@ describe('registration', () => {
     expect(reregister?.tasks?.[0]).not.toHaveProperty('executor_id');
   });
 
-  test('is tried again with growing pauses until it is answered', () => {
+  test('is retried with exponential backoff', () => {
     const agent = new CoreHarness({ joined: false });
     agent.post({ kind: 'link-up', welcome: { ...welcome(), total_ping_timeout_seconds: 1e6 } });
     const times: number[] = [];
@@ -196,7 +196,7 @@ describe('registration', () => {
     });
   });
 
-  test('waits for its turn in the herd', () => {
+  test('is delayed by the jitter that the master requests', () => {
     const agent = new CoreHarness({ joined: false });
     agent.post({ kind: 'link-up', welcome: { ...welcome(), reregister_jitter_ms: 1e9 } });
     agent.advance(1_000);
@@ -214,7 +214,7 @@ describe('registration', () => {
     expect(agent.restart({ joined: false }).core.view.highestTerm).toBe(5);
   });
 
-  test('pings are answered; one that says "not connected" makes the agent register again', () => {
+  test('is repeated after a ping that reports the agent as disconnected', () => {
     const agent = new CoreHarness();
     agent.sent = [];
     agent.frame({ ping: { connected: true } });
@@ -229,7 +229,7 @@ describe('registration', () => {
     agent.frame({ kill_task: { framework_id: { value: 'f' }, task_id: { value: 't' } } });
   });
 
-  test('a silent master is given up', () => {
+  test('reconnects when the master sends no ping within the timeout', () => {
     const agent = new CoreHarness();
     agent.advance(74_999);
     agent.frame({ ping: { connected: true } });
@@ -239,13 +239,13 @@ describe('registration', () => {
     expect(agent.take('reconnect')).toHaveLength(1);
   });
 
-  test('another id than its own is fatal', () => {
+  test('is fatal if the master assigns a different agent ID', () => {
     const agent = new CoreHarness();
     agent.frame({ registered: { agent_id: { value: 'S9' }, master_info: welcome().master_info, reregistered: true } });
     expect(agent.take('end')).toMatchObject([{ end: { kind: 'failed' } }]);
   });
 
-  test('after its machine got another address names that, and keeps it', () => {
+  test('reports and checkpoints a new address of the host', () => {
     const agent = new CoreHarness();
     agent.post({ kind: 'link-lost' });
     agent.take('send');
@@ -260,7 +260,7 @@ describe('registration', () => {
     expect(agent.store.read().agent?.agent_info.hostname).toBe('10.0.0.9');
   });
 
-  test('by a master that turns it away nothing is killed; only as the second process of one agent it ends', () => {
+  test('kills nothing when rejected, and stops the agent only if it is a duplicate process', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.post({ kind: 'link-lost' });
@@ -274,7 +274,7 @@ describe('registration', () => {
     expect(tasks).toMatchObject([{ container: { id: containerId }, state: 'TASK_RUNNING' }]);
   });
 
-  test('orders before it are ignored', () => {
+  test('must complete before the agent accepts tasks', () => {
     const agent = new CoreHarness({ joined: false });
     agent.post({ kind: 'link-up', welcome: welcome() });
     agent.frame(runTasks([taskInfo('t1')]));
@@ -282,7 +282,7 @@ describe('registration', () => {
   });
 });
 
-describe('the end of the agent', () => {
+describe('agent shutdown', () => {
   test('by SIGUSR1: the agent unregisters first, then kills its tasks and reports nothing about them', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
@@ -309,7 +309,7 @@ describe('the end of the agent', () => {
     expect(agent.sent.at(-1)).toEqual({ unregister: {} });
   });
 
-  test('by SIGUSR1 while disconnected: the tasks run until a master has taken the agent back and can report them', () => {
+  test('by SIGUSR1 while disconnected: tasks keep running until the agent has reregistered', () => {
     const agent = new CoreHarness();
     agent.start('t1');
     agent.drain();
@@ -321,7 +321,7 @@ describe('the end of the agent', () => {
     expect(agent.take('terminate-container')).toHaveLength(1);
   });
 
-  test('by SIGUSR1 while a master takes it in: that master hears of it', () => {
+  test('by SIGUSR1 during registration: the agent unregisters once it is registered', () => {
     const agent = new CoreHarness({ joined: false });
     agent.post({ kind: 'link-up', welcome: welcome() });
     agent.advance(1_000);
@@ -333,7 +333,7 @@ describe('the end of the agent', () => {
     expect(agent.take('end')).toHaveLength(1);
   });
 
-  test('by SIGUSR1 before it asked any master is at once', () => {
+  test('by SIGUSR1 before any registration attempt: the agent exits immediately', () => {
     const agent = new CoreHarness({ joined: false });
     agent.post({ kind: 'unregister' });
     expect(agent.take('end')).toHaveLength(1);
@@ -352,7 +352,7 @@ describe('the end of the agent', () => {
     expect(agent.take('end')).toHaveLength(1);
   });
 
-  test('by order of the master: TASK_KILLED is not sent, because it could overtake TASK_LOST', () => {
+  test('by the master: TASK_KILLED is not sent, because it could overtake TASK_LOST', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.drain();
@@ -361,7 +361,7 @@ describe('the end of the agent', () => {
     expect(agent.takeUpdates()).toEqual([]);
   });
 
-  test('by order of the master: tasks are killed, everything is forgotten', () => {
+  test('by the master: tasks are killed and the checkpoint is cleared', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');
     agent.frame({ shutdown: { message: 'marked gone' } });

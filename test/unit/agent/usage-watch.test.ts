@@ -1,12 +1,12 @@
-/** What containers used, as the agent remembers it: in few points, however long they live, and for a while after their end. */
+/** Tests the agent's usage history: a bounded number of points per container, retained for a while after it exits. */
 import { describe, expect, test } from 'vitest';
 import type { UseReading } from '../../../src/daemon/agent/oversubscription/gauges.js';
 import { UsageCurve } from '../../../src/daemon/agent/usage/usage-curve.js';
 import { UsageMonitor } from '../../../src/daemon/agent/usage/usage-monitor.js';
 import { CoreHarness } from './core-harness.js';
 
-describe('the curve of a container', () => {
-  /** Half a core for `secs`, memory that rises, with one peak. */
+describe('the usage curve of a container', () => {
+  /** Simulates `secs` seconds at half a core, with rising memory use and one peak at `peakAt`. */
   function live(secs: number, peakAt: number): UsageCurve {
     const curve = new UsageCurve();
     for (let at = 0; at <= secs; at++)
@@ -14,17 +14,20 @@ describe('the curve of a container', () => {
     return curve;
   }
 
-  test.each([30, 240, 3_600, 1_000_000])('of %i s has few points that add up, and its peak', (secs) => {
-    const { points } = live(secs, 20);
-    expect(points.length).toBeLessThanOrEqual(120);
-    expect(points.length).toBeGreaterThan(secs < 60 ? 10 : 55);
-    const used = points.reduce((sum, { at, cpus = 0 }, i) => sum + cpus * (at - (points[i - 1]?.at ?? 0)), 0);
-    expect(used).toBeCloseTo((points.at(-1)?.at ?? 0) / 2);
-    expect(points.at(-1)?.at).toBeGreaterThan(secs - 11);
-    expect(Math.max(...points.map(({ memBytes = 0 }) => memBytes))).toBe(1e9);
-  });
+  test.each([30, 240, 3_600, 1_000_000])(
+    'over %i s has at most 120 points and preserves total CPU time and peak memory',
+    (secs) => {
+      const { points } = live(secs, 20);
+      expect(points.length).toBeLessThanOrEqual(120);
+      expect(points.length).toBeGreaterThan(secs < 60 ? 10 : 55);
+      const used = points.reduce((sum, { at, cpus = 0 }, i) => sum + cpus * (at - (points[i - 1]?.at ?? 0)), 0);
+      expect(used).toBeCloseTo((points.at(-1)?.at ?? 0) / 2);
+      expect(points.at(-1)?.at).toBeGreaterThan(secs - 11);
+      expect(Math.max(...points.map(({ memBytes = 0 }) => memBytes))).toBe(1e9);
+    },
+  );
 
-  test('of one whose memory nobody counts has its cpus', () => {
+  test('records CPU usage even without memory accounting', () => {
     const curve = new UsageCurve();
     curve.add({ at: 0, cpuSecs: 0, memBytes: undefined });
     curve.add({ at: 2, cpuSecs: 4, memBytes: undefined });
@@ -35,8 +38,8 @@ describe('the curve of a container', () => {
   });
 });
 
-describe('the watch', () => {
-  test('knows those that run, and the last that ended', () => {
+describe('the usage monitor', () => {
+  test('keeps the history of running and recently exited containers', () => {
     const agent = new CoreHarness({});
     const { view } = agent.core;
     let secs = 0;
@@ -72,19 +75,19 @@ describe('the watch', () => {
     turn();
     turn();
     turn();
-    // Too many for one turn, and nobody is passed over.
+    // One poll cannot sample all containers, but none is starved.
     expect(others.filter((id) => watch.find(id).length === 0)).toEqual([]);
     others.forEach(end);
     turn();
     end(first);
     turn();
-    // The one that lived longest ended last: another had to go.
+    // Eviction is by exit time, so the oldest container, which exited last, is kept.
     expect(watch.find(first).length).toBeGreaterThan(2);
     expect(others.filter((id) => watch.find(id).length === 0)).toHaveLength(1);
     watch.close();
   });
 
-  test('asks for what the kernel does not count', async () => {
+  test('falls back to the containerizer when there are no kernel counters', async () => {
     const agent = new CoreHarness({});
     const { view } = agent.core;
     const ids = Array.from({ length: 5 }, (_, i) => agent.start(`t${i}`, {}));
@@ -94,7 +97,7 @@ describe('the watch', () => {
     const clock = { now: () => ({ monotonicMs: 1000 * secs, unixMs: 1000 * secs }) };
     const usage = () => {
       const used = { cpus_user_time_secs: secs, cpus_system_time_secs: secs, mem_total_bytes: 7 };
-      // Of an engine that does not answer there is only what it may use.
+      // While the Docker Engine is unresponsive, only the limits are available.
       return Promise.resolve({ timestamp: secs, cpus_limit: 4, ...(secs > 8 && secs < 15 ? {} : used) });
     };
     const watch = new UsageMonitor({ clock, gauges: { readUse: () => undefined }, view, usage });

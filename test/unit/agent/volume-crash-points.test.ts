@@ -1,7 +1,6 @@
 /**
- * An agent that dies at each point of a CREATE and of a DESTROY: before and after each commit, and after each step on the
- * file system. The core and the directories are the real ones; the next process goes on from what the dead one left.
- * Nothing is lost, no data is left for another role.
+ * Crashes an agent at each point of a CREATE and a DESTROY: before and after each commit, and after each file system
+ * step. The core and the directories are real. After recovery no data is lost, and none is exposed to another role.
  */
 import {
   existsSync,
@@ -30,7 +29,7 @@ type Job = 'CREATE' | 'DESTROY';
 const UUID = new Uint8Array(16).fill(9);
 const MB = 64;
 
-describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies', (kind) => {
+describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that crashes', (kind) => {
   let scratch: string;
   let root: string;
   let directories: VolumeDirectories;
@@ -84,7 +83,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
       this.frame({ apply_operation: { framework_id: { value: FRAMEWORK_ID }, uuid, info } });
     }
 
-    /** What the shell does. */
+    /** Performs pending volume changes, as the shell would. */
     async changeDirectories(): Promise<void> {
       for (const { uuid, create, destroy } of this.take('change-volumes')) {
         await directories.change({ key: formatUuid(uuid), create, destroy });
@@ -92,7 +91,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
       }
     }
 
-    /** The outcome of one operation, which is acknowledged. */
+    /** Acknowledges an operation's outcome and returns its state. */
     settle(uuid: Uint8Array): mesos.OperationState | undefined {
       let state: mesos.OperationState | undefined;
       for (const { operation_update: update } of this.sent.splice(0)) {
@@ -113,7 +112,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
     }
   }
 
-  /** After a CREATE or a DESTROY that found its disk reserved, and for DESTROY a volume with data. */
+  /** Returns an agent that is ready for `job`: its disk is reserved, and for DESTROY it has a volume with data. */
   async function prepare(job: Job): Promise<Agent> {
     const agent = new Agent();
     if (kind !== 'mount') {
@@ -129,7 +128,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
     return agent;
   }
 
-  /** Each leaves the file system one step further. */
+  /** Returns the individual file system steps of `job`, in order. */
   function stepsOf(job: Job): readonly (() => void)[] {
     const destroyed = join(root, 'volumes/destroyed', `${formatUuid(UUID)}-0`);
     if (job === 'CREATE')
@@ -150,7 +149,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
     ];
   }
 
-  /** Starts the next process, lets it come to rest, and says what became of the operation. */
+  /** Restarts the agent, completes recovery and returns the operation's outcome. */
   async function recover(
     store: MemoryCheckpointStore,
   ): Promise<{ next: Agent; state: mesos.OperationState | undefined }> {
@@ -168,7 +167,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
       .map(({ name }) => name);
   }
 
-  /** What the agent has, what is on disk, and what the next role may see. */
+  /** Checks the agent's resources, the files on disk, and that the next role sees no old data. */
   async function check(agent: Agent, job: Job, done: boolean): Promise<void> {
     const exists = (job === 'CREATE') === done;
     const ids = agent.core.view.total
@@ -192,7 +191,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
   }
 
   describe.each<Job>(['CREATE', 'DESTROY'])('in a %s', (job) => {
-    test('before the intent is durable has done nothing, and the master is told so', async () => {
+    test('before the operation is checkpointed changes nothing and reports OPERATION_DROPPED', async () => {
       const agent = await prepare(job);
       const before = agent.store.fork();
       agent.order(operation(job, 'eng'), UUID);
@@ -201,7 +200,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
       await check(next, job, false);
     });
 
-    test('after the intent is durable and after each step on disk goes on and finishes', async () => {
+    test('after the checkpoint or any file system step finishes the operation on restart', async () => {
       for (let done = 0; done <= stepsOf(job).length; done++) {
         for (const name of readdirSync(root)) rmSync(join(root, name), { recursive: true });
         const agent = await prepare(job);
@@ -223,7 +222,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
       await check(next, job, true);
     });
 
-    test('after the outcome is durable tells the same outcome again', async () => {
+    test('after the outcome is durable resends the same outcome', async () => {
       const agent = await prepare(job);
       agent.order(operation(job, 'eng'), UUID);
       await agent.changeDirectories();
@@ -235,7 +234,7 @@ describe.each<Kind>(['root', 'path', 'mount'])('on a %s disk, an agent that dies
       await check(next, job, true);
     });
 
-    test('before the acknowledgement is durable tells it once more, and has forgotten it after', async () => {
+    test('resends the outcome only if the acknowledgement was not yet durable', async () => {
       const agent = await prepare(job);
       agent.order(operation(job, 'eng'), UUID);
       await agent.changeDirectories();

@@ -13,12 +13,12 @@ test.each([
   [35, 'terminated with signal Real-time signal 1'],
   [33, 'terminated with signal Unknown signal 33'],
   [(19 << 8) | 0x7f, 'stopped on signal Stopped (signal)'],
-])('%i reads "%s"', (status, text) => {
+])('wait status %i is described as "%s"', (status, text) => {
   expect(describeWaitStatus(status)).toBe(text);
   expect(isSuccess(status)).toBe(status === 0);
 });
 
-test('a cause that is known is told with the status', () => {
+test('a known cause of termination is appended to the status message', () => {
   expect(outcomeOfTermination({ waitStatus: 9, cause: 'the machine ran out of memory' }, undefined)).toEqual({
     state: 'TASK_FAILED',
     source: 'SOURCE_EXECUTOR',

@@ -1,4 +1,4 @@
-// A post office behind a real HTTP server, with one process that keeps what it gets.
+// A libprocess transport behind a real HTTP server, with one process that records the messages it receives.
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
@@ -37,7 +37,7 @@ export async function startPeer(options?: PeerOptions): Promise<LibprocessPeer> 
   return peer;
 }
 
-/** A port that does with its connections what the test says. Resolves with a UPID at it. */
+/** Starts a TCP server that passes each connection to `onSocket`. Resolves to a UPID at its address. */
 export async function startPort(onSocket: (socket: Socket) => void): Promise<string> {
   const sockets: Socket[] = [];
   const server = createServer((socket) => {

@@ -24,8 +24,8 @@ function linkTo(office: LibprocessTransport, to: string) {
   return { link, heard, exit };
 }
 
-describe('a link', () => {
-  it('writes the form of libmesos 0.22', async () => {
+describe('a libprocess link', () => {
+  it('writes the request format of libmesos 0.22', async () => {
     const { office } = await startOffice();
     let text = '';
     const to = await startPort((socket) =>
@@ -42,7 +42,7 @@ describe('a link', () => {
       .toBe(`${head}Transfer-Encoding: chunked\r\n\r\na\r\n0123456789\r\n0\r\n\r\n${head}\r\n`);
   });
 
-  it('row 13: waits for no answer, and writes what waits when it is closed', async () => {
+  it('row 13: does not wait for responses, and flushes its queue on close', async () => {
     const { office } = await startOffice();
     const peer = await startPeer({ answers: false });
     const { link, heard } = linkTo(office, peer.pid);
@@ -53,7 +53,7 @@ describe('a link', () => {
     expect(heard).toEqual([]);
   });
 
-  it('row 24: dials again when the connection closes, and tells of the gap', async () => {
+  it('row 24: reconnects when the connection closes, and reports a gap', async () => {
     const { office } = await startOffice();
     const peer = await startPeer();
     const { link, heard } = linkTo(office, peer.pid);
@@ -66,7 +66,7 @@ describe('a link', () => {
     expect([heard, peer.received[1]?.connection]).toEqual([['reached', 'gap'], 2]);
   });
 
-  it('row 23: is over when the port refuses', async () => {
+  it('row 23: reports an exit when the connection is refused', async () => {
     const { office } = await startOffice();
     const peer = await startPeer();
     const { heard, exit } = linkTo(office, peer.pid);
@@ -76,7 +76,7 @@ describe('a link', () => {
     expect(office.linkCount).toBe(0);
   });
 
-  it('is over when another process has the port', async () => {
+  it('reports an exit when a different process owns the port', async () => {
     const { office } = await startOffice();
     const peer = await startPeer({ id: 'scheduler-new' });
     const { link, exit } = linkTo(office, peer.pid.replace('new', 'old'));
@@ -84,7 +84,7 @@ describe('a link', () => {
     expect(await exit()).toBe('exited: another process has its port');
   });
 
-  it('is over when every connection is closed at once', async () => {
+  it('reports an exit when the peer closes every connection immediately', async () => {
     const { office } = await startOffice({ limits: { shortestLifeMs: 600_000 } });
     let connections = 0;
     const to = await startPort((socket) => {
@@ -97,14 +97,14 @@ describe('a link', () => {
   it.each([
     [{ maxQueuedBytes: 1 << 20 }, 'exited: it reads too slowly'],
     [{ stallMs: 50 }, 'exited: it reads nothing'],
-  ])('is over when the peer does not read: %j', async (limits, why) => {
+  ])('reports an exit when the peer does not read: %j', async (limits, why) => {
     const { office } = await startOffice({ limits });
     const { link, exit } = linkTo(office, await startPort((socket) => socket.pause()));
     for (let i = 0; i < 48; i++) link.send(NAME, Buffer.alloc(1 << 20));
     expect(await exit()).toBe(why);
   });
 
-  it('row 11: is not over for being idle', async () => {
+  it('row 11: stays open while idle', async () => {
     const { office } = await startOffice({ limits: { stallMs: 20 } });
     const peer = await startPeer();
     const { link, heard } = linkTo(office, peer.pid);
@@ -115,7 +115,7 @@ describe('a link', () => {
     expect([heard, peer.connections]).toEqual([['reached'], 1]);
   });
 
-  it('tells when much has left', async () => {
+  it('calls onDrained when a large queue has been written', async () => {
     const { office } = await startOffice();
     const { link, heard } = linkTo(office, await startPort((socket) => socket.resume()));
     link.send(NAME, Buffer.alloc(1 << 20));
@@ -124,7 +124,7 @@ describe('a link', () => {
     expect(link.queuedBytes).toBe(0);
   });
 
-  it.each([{ maxLinks: 1 }, { maxLinksToHost: 1 }])('is refused beyond %j, after the call', async (limits) => {
+  it.each([{ maxLinks: 1 }, { maxLinksToHost: 1 }])('fails asynchronously beyond the limit %j', async (limits) => {
     const { office } = await startOffice({ limits });
     const peer = await startPeer();
     const first = linkTo(office, peer.pid);

@@ -1,4 +1,4 @@
-// Rows are those of the old driver protocol's test table.
+// Row numbers refer to the test table of the v0 driver protocol.
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
@@ -14,13 +14,13 @@ const message = (body: string, from = FROM, to = 'master@127.0.0.1:1') =>
 const bodies = (got: readonly { body: Uint8Array }[]) => got.map(({ body }) => Buffer.from(body).toString());
 const statuses = (text: string) => Array.from(text.matchAll(/HTTP\/1\.1 (\d+)/g), ([, status]) => Number(status));
 
-describe('messages that come', () => {
+describe('incoming libprocess messages', () => {
   it.each<[string, SenderForm, number[]]>([
     ['1', 'libmesos', [202, 202]],
     ['2', 'libmesos-0.21', []],
     ['3', 'mesos-go', [202, 202]],
     ['3', 'pesos', [202, 202]],
-  ])('row %s: are taken as %s writes them, on one connection', async (_row, form, answers) => {
+  ])('row %s: are accepted in the format of %s on one connection', async (_row, form, answers) => {
     const { office, port, got } = await startOffice();
     office.open('slave(1)', (one) => got.push(one));
     const peer = await startPeer({ form });
@@ -33,7 +33,7 @@ describe('messages that come', () => {
     expect(got[1]?.connection).toBe(got[0]?.connection);
   });
 
-  it('rows 4 and 5: keep their order, three in one write or byte by byte', async () => {
+  it('rows 4 and 5: keep their order when pipelined or sent byte by byte', async () => {
     const { port, got } = await startOffice();
     const { socket } = rawClient(port, '');
     await once(socket.setNoDelay(true), 'connect');
@@ -46,7 +46,7 @@ describe('messages that come', () => {
     expect(bodies(got)).toEqual(['a', 'b', 'c', 'd']);
   });
 
-  it('rows 6, 7, 8 and 14: what is refused has no effect, and the connection stays', async () => {
+  it('rows 6, 7, 8 and 14: are not delivered if rejected, and the connection stays open', async () => {
     const { port, got, told } = await startOffice();
     const client = rawClient(
       port,
@@ -66,7 +66,7 @@ describe('messages that come', () => {
     expect(told).toHaveLength(1);
   });
 
-  it('row 11: a connection that has sent one outlasts the idle time of HTTP', async () => {
+  it('row 11: exempt their connection from the HTTP idle timeout', async () => {
     const httpLimits = { keepAliveTimeoutMs: 50, connectionCheckIntervalMs: 20 };
     const { port, got } = await startOffice({ httpLimits, limits: { stallMs: 50 } });
     const driver = rawClient(port, message('before'));
@@ -76,7 +76,7 @@ describe('messages that come', () => {
     await until('the second', () => got.length === 2);
   });
 
-  it('row 12: are all taken from a sender that reads no answer', async () => {
+  it('row 12: are all delivered even if the sender reads no responses', async () => {
     const { port, got } = await startOffice();
     const socket = connect(port, '127.0.0.1')
       .pause()
@@ -89,13 +89,13 @@ describe('messages that come', () => {
     socket.destroy();
   });
 
-  it('are taken from a sender that closes right after them', async () => {
+  it('are delivered if the sender closes right after sending', async () => {
     const { port, got } = await startOffice();
     rawClient(port, '').socket.end(message('last'));
     await until('it', () => got.length === 1);
   });
 
-  it('go on after a receiver has thrown', async () => {
+  it('are still delivered after a receiver has thrown', async () => {
     const { office, port, got, told } = await startOffice();
     office.open('broken', () => {
       throw new Error('a fault of ours');
@@ -109,7 +109,7 @@ describe('messages that come', () => {
     ['too large', { maxBodyBytes: 10 }, message('x'.repeat(11)), 413],
     ['too slow', { messageTimeoutMs: 20 }, message('xyz').slice(0, -3), 408],
     ['too much at once', { maxBytesInFlight: 9000 }, message('x'.repeat(20_000)).slice(0, -3), 503],
-  ])('end their connection if they are %s', async (_what, limits, text, status) => {
+  ])('close their connection if they are %s', async (_what, limits, text, status) => {
     const { port, got } = await startOffice({ limits });
     const client = rawClient(port, text);
     await client.ended;
@@ -117,8 +117,8 @@ describe('messages that come', () => {
   });
 });
 
-describe('other connections of the port', () => {
-  it('reach the server whole, also when their first line comes in pieces', async () => {
+describe('ordinary HTTP connections on the libprocess port', () => {
+  it('reach the HTTP server intact even if the request line is fragmented', async () => {
     const { port } = await startOffice();
     const client = rawClient(port, 'PO');
     await once(client.socket.setNoDelay(true), 'connect');
@@ -129,14 +129,14 @@ describe('other connections of the port', () => {
     expect(statuses(client.text())).toEqual([200, 200]);
   });
 
-  it.each(['', 'POST /mas'])('are told that %j came too slowly', async (text) => {
+  it.each(['', 'POST /mas'])('get 408 if they stall after %j', async (text) => {
     const { port } = await startOffice({ httpLimits: { headersTimeoutMs: 30 } });
     const client = rawClient(port, text);
     await client.ended;
     expect(statuses(client.text())).toEqual([408]);
   });
 
-  it.each(['', 'POST /mas'])('are forgotten when they end after %j', async (text) => {
+  it.each(['', 'POST /mas'])('are cleaned up when they close after %j', async (text) => {
     const { port, server } = await startOffice({ httpLimits: { headersTimeoutMs: 600_000 } });
     const client = rawClient(port, text);
     await until('the connection', () => server.connectionCount === 1);
@@ -145,7 +145,7 @@ describe('other connections of the port', () => {
   });
 });
 
-describe('the UPID that a sender names', () => {
+describe("validation of a sender's UPID", () => {
   it.each([
     ['s@192.0.2.1:7', '192.0.2.1', false, 's@192.0.2.1:7'],
     ['s@192.0.2.2:7', '192.0.2.1', false, undefined],

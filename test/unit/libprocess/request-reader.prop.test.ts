@@ -21,11 +21,11 @@ function cutAt(bytes: Buffer, places: readonly number[]): Buffer[] {
   return sorted.map((from, i) => bytes.subarray(from, sorted[i + 1]));
 }
 
-describe('the reader of requests', () => {
+describe('the libprocess request reader', () => {
   const form = fc.constantFrom<SenderForm>('libmesos-0.21', 'libmesos', 'mesos-go', 'pesos');
   const messages = fc.array(fc.tuple(form, fc.uint8Array({ maxLength: 300 })), { minLength: 1, maxLength: 5 });
 
-  it('finds the messages of every sender, however the bytes are cut', () => {
+  it('parses every sender format regardless of how the bytes are split', () => {
     fc.assert(
       fc.property(messages, fc.array(fc.nat(), { maxLength: 40 }), (sent, places) => {
         const bytes = Buffer.concat(sent.map(([one, body]) => requestBytes(one, PIDS, 'mesos.internal.X', body)));
@@ -36,7 +36,7 @@ describe('the reader of requests', () => {
     );
   });
 
-  it('reads damaged bytes the same however they are cut, and holds no more than its limits', () => {
+  it('parses corrupt input identically for any split, with bounded buffering', () => {
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
     fc.assert(
       fc.property(messages, damage, fc.array(fc.nat(), { maxLength: 20 }), (sent, changes, places) => {
@@ -49,7 +49,7 @@ describe('the reader of requests', () => {
     );
   });
 
-  it('joins chunks, and passes over their extensions and trailers', () => {
+  it('joins chunks and skips their extensions and trailers', () => {
     const chunks = `${'2;x=y\r\nab\r\n'.repeat(200)}A\r\n0123456789\r\n0\r\nLast: word\r\n\r\n`;
     const { requests } = readAll([Buffer.from(`POST /a/b HTTP/1.1\r\nTransfer-Encoding: Chunked\r\n\r\n${chunks}`)]);
     expect(requests.map(({ body }) => Buffer.from(body).toString())).toEqual([`${'ab'.repeat(200)}0123456789`]);

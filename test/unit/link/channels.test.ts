@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Channels } from '../../../src/daemon/link/channels.js';
 
-test('sequences run per channel and direction, from 1, without gaps', () => {
+test('sequence numbers start at 1 per channel and direction, and gaps are detected', () => {
   const channels = new Channels();
   expect(channels.receive(1, 1)).toBe('deliver');
   expect(channels.receive(1, 2)).toBe('deliver');
@@ -14,7 +14,7 @@ test('sequences run per channel and direction, from 1, without gaps', () => {
   expect(channels.nextSent(2)).toBe(1);
 });
 
-test('a closed channel drops what is under way, sends nothing and never opens again', () => {
+test('a closed channel drops in-flight frames, sends nothing and never reopens', () => {
   const channels = new Channels();
   channels.receive(1, 1);
   channels.receive(2, 1);

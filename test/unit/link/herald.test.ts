@@ -10,7 +10,7 @@ afterEach(() => void vi.useRealTimers());
 
 const WATCHERS = Array.from({ length: 2 * NOTIFY_BATCH.count + 1 }, (_, at) => at);
 
-test('watchers are told round by round, each once', () => {
+test('notifies each watcher of a leader change once, in batches', () => {
   const told: number[] = [];
   new LeaderChangeNotifier().tell(WATCHERS, (watcher) => told.push(watcher));
   expect(told).toHaveLength(NOTIFY_BATCH.count);
@@ -21,7 +21,7 @@ test('watchers are told round by round, each once', () => {
   expect(vi.getTimerCount()).toBe(0);
 });
 
-test('newer news ends the telling of the older', () => {
+test('a newer leader change cancels the remaining batches of the previous one', () => {
   const herald = new LeaderChangeNotifier();
   const [older, newer]: [number[], number[]] = [[], []];
   herald.tell(WATCHERS, (watcher) => older.push(watcher));
@@ -30,6 +30,6 @@ test('newer news ends the telling of the older', () => {
   expect([older.length, newer.length]).toEqual([NOTIFY_BATCH.count, WATCHERS.length]);
 });
 
-test('only agents beyond what the queue of a port holds wait before they dial again', () => {
+test('reconnect jitter applies only when agents outnumber the listen backlog', () => {
   expect([1, 4_096, 6_096, 50_096].map(plaintextReconnectJitterMs)).toEqual([undefined, undefined, 1_000, 23_000]);
 });

@@ -1,4 +1,4 @@
-// Both ends of the agent link against each other over real sockets, and each against a peer that breaks the rules.
+// Tests both ends of the agent link over real sockets, against each other and against peers that violate the protocol.
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { createServer, type Server, type Socket } from 'node:net';
@@ -86,7 +86,7 @@ class Agent {
   readonly frames: link.MasterFrame[] = [];
   readonly refusals: link.Refused[] = [];
   hello: Omit<link.Hello, 'min_version' | 'max_version'> = {};
-  /** One for each Hello and Welcome, and for a notice while the link is down. */
+  /** Calls of the `hello` callback: one per Hello, per Welcome, and per leader notice while the link is down. */
   hellosMade = 0;
   onLost: (() => void) | undefined;
   readonly client: LinkClient;
@@ -187,7 +187,7 @@ describe('handshake and frames', () => {
     expect(agent.frames.map((frame) => Number(frame.sequence))).toEqual(Array.from({ length: 50 }, (_, i) => i + 1));
   });
 
-  test('a large re-registration passes', async () => {
+  test('delivers a 3 MB registration', async () => {
     const [master, address] = await startMaster();
     const agent = startAgent([address]);
     await until('up', () => agent.client.isUp);
@@ -197,7 +197,7 @@ describe('handshake and frames', () => {
     expect(master.frames[0]?.frame.register?.version).toBe(version);
   });
 
-  test('an agent that closes knows when the master has read its last word', async () => {
+  test('close resolves after the master has read the last frame', async () => {
     const [master, address] = await startMaster();
     const agent = startAgent([address]);
     await until('up', () => agent.client.isUp);
@@ -207,7 +207,7 @@ describe('handshake and frames', () => {
     expect(master.closed).toHaveLength(1);
   });
 
-  test('closing the last channel ends the connection, the agent comes back on a new one', async () => {
+  test('closing the last channel closes the connection, and the agent reconnects', async () => {
     const [master, address] = await startMaster();
     const agent = startAgent([address]);
     await until('up', () => agent.client.isUp);
@@ -232,15 +232,15 @@ describe('handshake and frames', () => {
   });
 });
 
-describe('many registrations at once', () => {
+describe('queued registrations', () => {
   const large = (version: string): link.Reregister => ({ ...AGENT, version, full: 'x'.repeat(BATCH_LIMIT.bytes / 16) });
   const said = ({ channel, frame }: Frame) => `${channel} ${frame.reregister?.version ?? 'pong'}`;
 
-  test('wait in line while frames of other channels pass; a channel keeps its order and says the newest', async () => {
+  test('do not block other channels, keep channel order, and are replaced by newer ones', async () => {
     const [master, address] = await startMaster();
     const { client } = startAgent([address]);
     await until('it is up', () => client.isUp);
-    // Some 20 KB in one write, which is read in one turn.
+    // About 20 KB in one write, which the master reads in one event-loop tick.
     const last = BATCH_LIMIT.count + 3;
     for (let channel = 1; channel < last - 1; channel++) client.send(channel, { reregister: AGENT });
     client.send(last - 1, { reregister: large('old') });
@@ -259,12 +259,12 @@ describe('many registrations at once', () => {
     expect(master.frames.at(-1)?.frame.reregister).toEqual(large('new'));
   });
 
-  test('one that cannot be read when its turn comes ends the link', async () => {
+  test('close the link if they cannot be decoded when dequeued', async () => {
     const [master] = await startMaster();
     const raw = rawLink(master.port, [{ hello: HELLO }]);
     await until('it is welcome', () => master.hellos === 1);
     const agent = { channel: 1, sequence: 1, term: LEADING.term, reregister: large('1') };
-    // The last byte of a text: it is no UTF-8 any more.
+    // Corrupt the last byte of a string so that it is invalid UTF-8.
     const bytes = encodeProtobuf(link.LinkRecord, { agent });
     raw.socket.write(encodeRecord(bytes.fill(0xff, bytes.length - 1)));
     await until('it is closed', () => master.closed.length === 1);
@@ -272,12 +272,12 @@ describe('many registrations at once', () => {
   });
 });
 
-describe('refusals', () => {
+describe('rejections and redirects', () => {
   test.each([
     ['VERSION', { min_version: 9, max_version: 9 }],
     ['CLUSTER', { ...HELLO, cluster_id: 'other' }],
     ['LOWER_TERM', { ...HELLO, highest_term: 8 }],
-  ])('%s', async (code, hello) => {
+  ])('the master rejects an incompatible Hello with %s', async (code, hello) => {
     const [master] = await startMaster();
     const client = rawLink(master.port, [{ hello }]);
     await client.ended;
@@ -285,7 +285,7 @@ describe('refusals', () => {
     expect(master.closed).toEqual([]);
   });
 
-  test('an agent is told of them and keeps trying, slowly', async () => {
+  test('a rejected agent receives the reason and keeps retrying', async () => {
     const [master, address] = await startMaster();
     const agent = new Agent([address]);
     agents.push(agent);
@@ -298,7 +298,7 @@ describe('refusals', () => {
     expect(master.acceptor.connectionCount).toBe(1);
   });
 
-  test('a follower sends the agent to the leader', async () => {
+  test('a follower redirects the agent to the leader', async () => {
     const [leader, leaderAddress] = await startMaster();
     const [follower, followerAddress] = await startMaster();
     follower.leadership = {
@@ -313,7 +313,7 @@ describe('refusals', () => {
     expect(leaderAddress).toContain(String(leader.port));
   });
 
-  test('two masters that point at each other do not make the agent spin', async () => {
+  test('an agent in a redirect loop between two masters connects once one leads', async () => {
     const [one, oneAddress] = await startMaster();
     const [two] = await startMaster();
     one.leadership = { leading: false, message: 'two', leader: { ip: '127.0.0.1', port: two.port } };
@@ -340,7 +340,7 @@ describe('refusals', () => {
     await until('up', () => agent.client.isUp);
   });
 
-  test('dead masters are passed over', async () => {
+  test('unreachable masters are skipped', async () => {
     const [, address] = await startMaster();
     const dead = createServer();
     await new Promise<void>((resolve) => dead.listen(0, '127.0.0.1', resolve));
@@ -361,7 +361,7 @@ describe('refusals', () => {
     await client.ended;
   });
 
-  test('wrong path, wrong protocol and foreign host get an HTTP answer', async () => {
+  test('a wrong path, protocol or Host header gets an HTTP error', async () => {
     const [master] = await startMaster();
     const wrongPath = rawLink(master.port, [], '/other');
     const wrongProtocol = rawClient(
@@ -402,7 +402,7 @@ describe('broken peers', () => {
     },
   );
 
-  test('a frame of a lower term is dropped, the link lives on', async () => {
+  test('a frame with a lower term is dropped without closing the link', async () => {
     const [master] = await startMaster();
     const client = rawLink(master.port, [{ hello: HELLO }, frame({ term: 6 }), frame({ sequence: 2 })]);
     await until('the second frame', () => master.frames.length === 1);
@@ -423,14 +423,14 @@ describe('broken peers', () => {
     expect(master.acceptor.connectionCount).toBe(0);
   });
 
-  test('an agent that falls silent is cut by the master', async () => {
+  test('the master disconnects an idle agent', async () => {
     const [master] = await startMaster({ totalPingTimeoutMs: 100 });
     const client = rawLink(master.port, [{ hello: HELLO }, frame({})]);
     await client.ended;
     expect(master.closed).toHaveLength(1);
   });
 
-  test('a master that falls silent is left by the agent', async () => {
+  test('the agent disconnects from an idle master', async () => {
     const sockets: Socket[] = [];
     const silent = createServer((socket) => {
       sockets.push(socket);
@@ -454,7 +454,7 @@ describe('broken peers', () => {
     await closed;
   });
 
-  test('a master of a lower term than was seen is not served', async () => {
+  test('an agent that has seen a higher term is rejected with LOWER_TERM', async () => {
     const [, address] = await startMaster();
     const agent = new Agent([address]);
     agents.push(agent);
@@ -464,7 +464,7 @@ describe('broken peers', () => {
     expect(agent.client.isUp).toBe(false);
   });
 
-  test('an agent that comes while the master shuts down is sent away', async () => {
+  test('an agent that connects during master shutdown gets 503', async () => {
     const [master] = await startMaster();
     master.acceptor.close();
     const headers = { Connection: 'Upgrade', Upgrade: LINK_UPGRADE_PROTOCOL };
@@ -474,7 +474,7 @@ describe('broken peers', () => {
     expect(response.statusCode).toBe(503);
   });
 
-  test('a queue above its bound closes the link, no frame is skipped', async () => {
+  test('exceeding the send queue limit closes the link', async () => {
     const [master] = await startMaster({ limits: { maxQueuedBytes: 1_000_000 } });
     const client = rawLink(master.port, [{ hello: HELLO }, frame({})]);
     await until('the frame', () => master.frames.length === 1);
@@ -503,7 +503,7 @@ function welcome(term: number): link.Welcome {
   };
 }
 
-describe('hearing of leaders', () => {
+describe('leader notices', () => {
   async function startLeader(term: number): Promise<[Master, string]> {
     const started = await startMaster();
     started[0].leadership = { ...LEADING, term };
@@ -516,7 +516,7 @@ describe('hearing of leaders', () => {
     return started;
   }
 
-  test('a leader that says nothing is left for the one that another master names', async () => {
+  test('an agent leaves a silent leader when another master announces a new one', async () => {
     const [, silent] = await startLeader(3);
     const [follower, followerAt] = await startFollower();
     const [next, nextAt] = await startLeader(4);
@@ -533,7 +533,7 @@ describe('hearing of leaders', () => {
     ]);
   });
 
-  test('what is queued for a leader that hangs is dropped when another one leads', async () => {
+  test('frames queued for a hung leader are dropped when the leader changes', async () => {
     const [hung, hungAt] = await startLeader(3);
     const [follower, followerAt] = await startFollower();
     const [next] = await startLeader(4);
@@ -543,7 +543,7 @@ describe('hearing of leaders', () => {
     agent.client.send(1, { pong: {} });
     await until('it is heard', () => hung.frames.length === 1);
     for (const socket of hung.sockets) socket.pause();
-    // More than the kernel takes for one who does not read.
+    // This exceeds the kernel's socket buffers.
     agent.client.send(1, { register: { ...AGENT, version: 'v'.repeat(64 * 1024 * 1024) } });
     follower.acceptor.announceLeader({ term: 4, address: { ip: '127.0.0.1', port: next.port } });
     await until('it moved', () => agent.events.some((event) => event.startsWith('up 4 ')));
@@ -552,7 +552,7 @@ describe('hearing of leaders', () => {
     expect(hung.frames.length).toBe(1);
   });
 
-  test('a master that is watched and comes to lead is watched no more: another one is', async () => {
+  test('an agent watches another master when the watched one becomes leader', async () => {
     const [first, firstAt] = await startLeader(3);
     const [second, secondAt] = await startFollower();
     const agent = startAgent([firstAt, secondAt]);
@@ -565,7 +565,7 @@ describe('hearing of leaders', () => {
     await until('the old watch is gone', () => second.acceptor.connectionCount === 1);
   });
 
-  test('who loses its leader waits for the word of the master that it watches, and dials once', async () => {
+  test('an agent that loses its leader waits for a notice and then connects once', async () => {
     const [dying, dyingAt] = await startLeader(3);
     const [follower, followerAt] = await startFollower();
     const [next] = await startLeader(4);
@@ -578,7 +578,7 @@ describe('hearing of leaders', () => {
     expect([follower.hellos, next.hellos]).toEqual([1, 1]);
   });
 
-  test('who loses a link to a leader that lives on is told nothing, and dials again', async () => {
+  test('an agent reconnects to the same leader if no notice arrives', async () => {
     const [leader, leaderAt] = await startLeader(3);
     const [follower, followerAt] = await startFollower();
     const agent = startAgent([leaderAt, followerAt], { noticeTimeoutMs: 20 });
@@ -590,7 +590,7 @@ describe('hearing of leaders', () => {
     expect(agent.events.slice(1)).toEqual(['lost peer-closed', 'up 3 c1 12']);
   });
 
-  test('a master that is about to lead keeps who comes, and word of it makes nobody dial anew', async () => {
+  test('an elected master holds connections until it is ready, and its notice causes no reconnect', async () => {
     const [elected, electedAt] = await startMaster();
     elected.leadership = { leading: false, message: 'not yet', isElected: true };
     const [follower, followerAt] = await startFollower();
@@ -606,7 +606,7 @@ describe('hearing of leaders', () => {
     expect(elected.frames[0]?.connectionId).toBe(1);
   });
 
-  test('an old notice moves nobody, and who comes late is told the last one', async () => {
+  test('a stale notice is ignored, and a new watcher receives the latest notice', async () => {
     const [, leaderAt] = await startLeader(5);
     const [follower, followerAt] = await startFollower();
     follower.acceptor.announceLeader({ term: 4, address: { ip: '127.0.0.1', port: 1 } });
@@ -619,7 +619,7 @@ describe('hearing of leaders', () => {
   });
 });
 
-describe('a cluster that was restored from a snapshot of the agent’s', () => {
+describe("a cluster restored from a snapshot of the agent's cluster", () => {
   const RESTORED = { ...LEADING, term: 2, clusterId: 'c2', succeeds: (id: string) => id === 'c1' };
   const OLD = { cluster_id: 'c1', highest_term: 9 };
 
@@ -629,7 +629,7 @@ describe('a cluster that was restored from a snapshot of the agent’s', () => {
     return agent;
   }
 
-  test('is followed, although its terms begin lower, when nobody else answers', async () => {
+  test('is joined despite its lower term when no other master responds', async () => {
     const [gone, goneAt] = await startMaster();
     await gone.server.close(10);
     const [restored, restoredAt] = await startMaster();
@@ -643,7 +643,7 @@ describe('a cluster that was restored from a snapshot of the agent’s', () => {
   test.each([
     ['a master of the old one', 'c1'],
     ['a master that does not say whose it is', undefined],
-  ])('is not followed while %s answers, and is when that one is gone', async (_, clusterId) => {
+  ])('is not joined while %s responds, only after it stops', async (_, clusterId) => {
     const [old, oldAt] = await startMaster();
     old.leadership = { leading: false, message: 'No master leads yet', clusterId };
     const [restored, restoredAt] = await startMaster();
@@ -657,7 +657,7 @@ describe('a cluster that was restored from a snapshot of the agent’s', () => {
     expect(agent.events).toEqual(['up 2 c2 12']);
   });
 
-  test('a cluster that does not say so is none', async () => {
+  test('is not joined unless it claims to be the successor', async () => {
     const [other, otherAt] = await startMaster();
     other.leadership = { ...RESTORED, succeeds: () => false };
     const agent = agentOfOld([otherAt]);
@@ -666,7 +666,7 @@ describe('a cluster that was restored from a snapshot of the agent’s', () => {
     expect(agent.events).toEqual([]);
   });
 
-  test('an agent of an older release is refused as ever', async () => {
+  test('rejects an agent of an older release', async () => {
     const [restored] = await startMaster();
     restored.leadership = RESTORED;
     const raw = rawLink(restored.port, [{ hello: { ...HELLO, ...OLD } }]);

@@ -153,7 +153,7 @@ test('an agent does not bypass a proxy in front of the only master', async () =>
   expect([known.all, existsSync(join(workDir, 'masters.json'))]).toEqual([['proxy:1'], false]);
 });
 
-test('a removed master is forgotten only when the leader knows the address of every member', () => {
+test('a removed master is dropped only when the leader knows the address of every member', () => {
   const learned = ['a:1', 'b:1', 'c:1'];
   expect(updateLearned(learned, masterListOf(['b:1', 'd:1', undefined]))).toEqual([...learned, 'd:1']);
   expect(updateLearned(learned, masterListOf(['b:1']))).toEqual(['b:1']);

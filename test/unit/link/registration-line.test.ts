@@ -1,4 +1,4 @@
-// The pace at which registrations go in, turn by turn of the event loop.
+// Tests how many registrations the queue admits per event-loop tick.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import {
@@ -15,7 +15,7 @@ class Line {
   readonly line = new RegistrationQueue(() => this.isBusy);
   readonly admitted: number[] = [];
 
-  /** Channels from 0, ten on a connection. */
+  /** Enqueues `count` registrations with channels numbered from 0, ten per connection. */
   constructor(count: number, bytes = 100) {
     for (let channel = 0; channel < count; channel++) {
       const admit = () => this.admitted.push(channel);
@@ -23,7 +23,7 @@ class Line {
     }
   }
 
-  /** How many are in now, and after each turn until nobody waits. */
+  /** Returns the number of admitted registrations now and after each tick, until the queue is empty. */
   async counts(): Promise<number[]> {
     const counts = [this.admitted.length];
     while (this.line.length > 0) {
@@ -34,18 +34,18 @@ class Line {
   }
 }
 
-test('a lot goes in at once and one with each turn, in their order', async () => {
+test('admits one batch of registrations immediately and one per tick, in order', async () => {
   const many = new Line(2 * BATCH_LIMIT.count + 1);
   expect(await many.counts()).toEqual([BATCH_LIMIT.count, 2 * BATCH_LIMIT.count, 2 * BATCH_LIMIT.count + 1]);
   expect(many.admitted).toEqual([...many.admitted.keys()]);
 });
 
-test('of large ones fewer go in, and at least one', async () => {
+test('admits fewer large registrations per batch, but at least one', async () => {
   expect(await new Line(5, BATCH_LIMIT.bytes / 2).counts()).toEqual([2, 4, 5]);
   expect(await new Line(3, BATCH_LIMIT.bytes * 10).counts()).toEqual([1, 2, 3]);
 });
 
-test('a master that is behind takes them more slowly, but takes them', async () => {
+test('a busy master admits registrations at a lower rate', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
   const busy = new Line(4, BATCH_LIMIT.bytes);
@@ -61,7 +61,7 @@ test('a master that is behind takes them more slowly, but takes them', async () 
 test.each([
   [2.5, 2],
   [100, MAX_BATCHES_PER_TICK],
-])('after a turn of %d intervals it takes %d lots', async (intervals, lots) => {
+])('after a tick that lasts %d intervals, a busy master admits %d batches', async (intervals, lots) => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
   const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
   onTestFinished(() => {
@@ -79,11 +79,11 @@ test.each([
   await busy.counts();
 });
 
-test('what waits is bounded: beyond that the first go in at once', async () => {
+test('admits the oldest registrations immediately when the queue exceeds its byte limit', async () => {
   expect(await new Line(6, MAX_WAITING_BYTES / 2).counts()).toEqual([4, 5, 6]);
 });
 
-test('however small they are, not more than so many wait', () => {
+test('limits the number of queued registrations regardless of their size', () => {
   const tiny = new Line(MAX_WAITING_COUNT + 2 * BATCH_LIMIT.count, 1);
   onTestFinished(() => {
     for (let connectionId = 0; tiny.line.length > 0; connectionId++) tiny.line.drop(connectionId);
@@ -91,7 +91,7 @@ test('however small they are, not more than so many wait', () => {
   expect(tiny.line.length).toBe(MAX_WAITING_COUNT);
 });
 
-test('those of a connection or channel that has ended never go in', async () => {
+test('drops the queued registrations of a closed connection or channel', async () => {
   const some = new Line(22, BATCH_LIMIT.bytes);
   some.line.drop(0);
   some.line.drop(1);

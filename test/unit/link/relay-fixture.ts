@@ -1,4 +1,5 @@
-// Masters that are nothing but their links, over real sockets. Who leads is said by the test, and each has a clock that moves only when it is told to.
+// Fake masters that consist only of their links, over real sockets. The test chooses the leader and advances each
+// master's clock.
 import type { Socket } from 'node:net';
 import type { Clock } from '../../../src/base/clock.js';
 import { seededRandom } from '../../../src/base/random.js';
@@ -30,7 +31,7 @@ export class HandClock implements Clock {
 
   now() {
     return {
-      // Whole numbers: with a fraction, the difference of two moments may be a hair less than what has passed.
+      // Use integers: with fractions, rounding can make a difference slightly less than the elapsed time.
       monotonicMs: Math.floor(this.#start.monotonicMs) + this.#passedMs,
       unixMs: this.#start.unixMs + this.#passedMs + this.#movedMs,
     };
@@ -58,7 +59,7 @@ export async function endAll(): Promise<void> {
 export interface FakeMasterOptions {
   readonly keys?: KeyRing;
   readonly limits?: Partial<LinkLimits>;
-  /** false: as a master of an older release. */
+  /** False simulates a master of an older release, which cannot relay. */
   readonly relays?: boolean;
   readonly reconnectJitterMs?: number;
   readonly totalPingTimeoutMs?: number;
@@ -71,7 +72,7 @@ export class FakeMaster {
   readonly frames: Parameters<LinkAcceptorObserver['onFrame']>[0][] = [];
   readonly closed: number[] = [];
   readonly logs: string[] = [];
-  /** Of all Upgrades, in their order. */
+  /** The sockets of all HTTP upgrades, in order of arrival. */
   readonly sockets = { links: [] as Socket[], trunks: [] as Socket[] };
   readonly relay: LinkRelay;
   acceptor: LinkAcceptor;
@@ -132,7 +133,7 @@ export class FakeMaster {
     return this.relay.counts().held;
   }
 
-  /** Elected, and not ready. */
+  /** Enters the state of an elected leader that is still recovering. */
   recover(): void {
     this.#become(NO_LEADER, 'recovering');
   }
@@ -154,14 +155,14 @@ export class FakeMaster {
     this.#become(NO_LEADER, 'none');
   }
 
-  /** In order. */
+  /** Shuts down gracefully. */
   async stop(): Promise<void> {
     this.relay.close();
     this.acceptor.close();
     await this.#server.close(10);
   }
 
-  /** Without a word. */
+  /** Simulates a crash by destroying all sockets first. */
   async die(): Promise<void> {
     for (const socket of [...this.sockets.links, ...this.sockets.trunks]) socket.destroy();
     await this.stop();
@@ -201,9 +202,9 @@ export class FakeAgent {
   readonly client: LinkClient;
   welcome: link.Welcome | undefined;
 
-  /** It tries `masters` in their order. */
+  /** Starts an agent that tries `masters` in the given order. */
   constructor(masters: readonly { readonly address: string }[], options: Partial<LinkClientOptions> = {}) {
-    // The first draws leave that order as it is; the others make waits short.
+    // The first random values make the shuffle keep that order; later values keep the backoff short.
     let draws = masters.length - 1;
     const later = seededRandom(1);
     this.client = new LinkClient({

@@ -1,4 +1,4 @@
-// What a master does with records that no agent and no standby of ours would send.
+// Tests how a master handles invalid records from agents and standbys.
 import type { Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { dialLink } from '../../../src/daemon/link/link-dial.js';
@@ -31,7 +31,7 @@ async function say(master: FakeMaster, headers: Record<string, string>, payloads
   return socket;
 }
 
-describe('a held connection ends', () => {
+describe('the relay closes a connection', () => {
   test.each([
     ['that begins with a frame', [PONG], 'must be Hello'],
     ['that begins with no record', [NO_RECORD], 'must be Hello'],
@@ -48,7 +48,7 @@ describe('a held connection ends', () => {
     expect(master.held).toEqual({ own: 0, carried: 0, waiting: 0, watching: 0 });
   });
 
-  test('on which no Hello comes', async () => {
+  test('that sends no Hello in time', async () => {
     const master = await FakeMaster.start();
     const socket = await say(master, { [RELAY_HEADER]: '1' }, []);
     master.clock.advance(10_001);
@@ -76,13 +76,13 @@ describe('a trunk', () => {
     ['a link that is opened twice', ofTrunk({ link: 1, open })],
     ['a number that is skipped', ofTrunk({ link: 3, open })],
     ['a record of a link that was never opened', ofTrunk({ link: 2, record: HELLO })],
-  ])('ends with all its links after %s', async (_what, payload) => {
+  ])('closes with all its links after %s', async (_what, payload) => {
     const { master, socket } = await sayAfterFirstLink([payload]);
     await until('the end', () => socket.destroyed);
     expect(master.closed).toHaveLength(1);
   });
 
-  test('drops what was on its way for a link that has ended; in an open cluster it names addresses, but no nodes', async () => {
+  test('drops records for a closed link, and conveys addresses but no node IDs in an unsecured cluster', async () => {
     const { master } = await sayAfterFirstLink(
       [
         { link: 1, end: 'it has left' },

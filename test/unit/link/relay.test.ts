@@ -1,4 +1,4 @@
-// Agents at any master: what becomes of their links when leaders change, and when standbys fail.
+// Tests relayed agent links across leader changes and standby failures.
 import { once } from 'node:events';
 import { createServer, type Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
@@ -27,7 +27,7 @@ import {
 
 afterEach(endAll);
 
-/** The first leads term 1. */
+/** Starts three masters. The first leads in term 1. */
 async function startThree(options: (at: number) => FakeMasterOptions = () => ({})) {
   const start = (at: number) => FakeMaster.start(options(at));
   const [a, b, c] = await Promise.all([start(0), start(1), start(2)]);
@@ -42,7 +42,7 @@ async function up(agent: FakeAgent, event: string): Promise<FakeAgent> {
   return agent;
 }
 
-/** Returns what the leader has seen of it. */
+/** Sends a pong and returns the frame as the leader received it. */
 async function pong(agent: FakeAgent, leader: FakeMaster) {
   const before = leader.frames.length;
   agent.client.send(1, { pong: {} });
@@ -57,7 +57,7 @@ const message = (bytes: number) => ({
 });
 
 describe('a standby', () => {
-  test('carries the frames of its agents both ways, in order, on one connection', async () => {
+  test("relays its agents' frames in both directions", async () => {
     const [a, b, c] = await startThree();
     const agents = await Promise.all([1, 2, 3].map(() => up(new FakeAgent([b, c]), 'up 1 carried')));
     for (let i = 0; i < 50; i++) for (const { client } of agents) client.send(1 + (i % 2), { pong: {} });
@@ -74,7 +74,7 @@ describe('a standby', () => {
     await until('the log', () => b.logs.some((line) => line.includes('"carried":3')));
   });
 
-  test('tells the leader of an agent that has left, and ends a link that the leader ends', async () => {
+  test('propagates link closure from the agent to the leader and vice versa', async () => {
     const [a, b, c] = await startThree();
     const leaving = await up(new FakeAgent([b, c]), 'up 1 carried');
     const staying = await up(new FakeAgent([b, c]), 'up 1 carried');
@@ -88,25 +88,25 @@ describe('a standby', () => {
     expect(staying.frames).toMatchObject([{ shutdown: { message: 'last words' } }]);
   });
 
-  test('passes on what the leader refuses', async () => {
+  test("forwards the leader's rejection to the agent", async () => {
     const [, b, c] = await startThree();
     const agent = new FakeAgent([b, c], { hello: () => ({ cluster_id: 'another' }) });
     await up(agent, 'refused CLUSTER');
   });
 
-  test('sends an agent to the leader that knows no other master', async () => {
+  test('redirects an agent that knows no other master to the leader', async () => {
     const [a, b] = await startThree();
     await up(new FakeAgent([b]), 'up 1');
     expect(a.held.own).toBe(0);
   });
 
-  test.each(['leader', 'standby'])('is no way to the leader if the %s is of an older release', async (older) => {
+  test.each(['leader', 'standby'])('does not relay if the %s runs an older release', async (older) => {
     const [a, b, c] = await startThree((at) => ({ relays: (at === 0) !== (older === 'leader') }));
     await up(new FakeAgent([b, c]), 'up 1');
     expect(a.sockets.links).toHaveLength(1);
   });
 
-  test('is one of all masters that agents spread over', async () => {
+  test('gets a share of the agents, which spread across all masters', async () => {
     const masters = await startThree();
     const random = seededRandom(1);
     const agents = Array.from({ length: 30 }, () => new FakeAgent(masters, { random }));
@@ -115,8 +115,8 @@ describe('a standby', () => {
   });
 });
 
-describe('when another master leads', () => {
-  test('all agents are with it over connections that were there before the leader died', async () => {
+describe('after a leader change', () => {
+  test('all agents reach the new leader over their existing connections', async () => {
     const [a, b, c] = await startThree();
     const ofLeader = await up(new FakeAgent([a, c]), 'up 1');
     const ofNext = await up(new FakeAgent([b, c]), 'up 1 carried');
@@ -132,14 +132,14 @@ describe('when another master leads', () => {
     await Promise.all([up(ofLeader, 'up 2 carried'), up(ofNext, 'up 2'), up(ofOther, 'up 2 carried')]);
     expect(ofOther.events).toEqual(['up 1 carried', 'lost term-over', 'up 2 carried']);
     expect([b.held.own, c.held.carried]).toEqual([1, 2]);
-    // The one connection more that may be there by now is the watch of the new leader's agent.
+    // The only new connection that may exist by now is the watch of the new leader's own agent.
     expect(b.sockets.links).toEqual(atB);
     expect(atC.filter(({ destroyed }) => !destroyed)).toHaveLength(2);
     for (const agent of [ofLeader, ofNext, ofOther])
       expect((await pong(agent, b)).frame).toMatchObject({ term: 2, sequence: 1 });
   });
 
-  test('the one that was deposed carries its agents on, and nothing of the old term arrives', async () => {
+  test('the deposed leader relays its agents, and no frame of the old term arrives', async () => {
     const [a, b, c] = await startThree();
     const agent = await up(new FakeAgent([a, c], { noticeTimeoutMs: 60_000 }), 'up 1');
     await until('the watch', () => c.held.watching === 1);
@@ -157,22 +157,25 @@ describe('when another master leads', () => {
     expect(a.held.carried).toBe(1);
   });
 
-  test.each(['hangs', 'is cut off'])('agents of one that %s go over to the master that tells them', async (how) => {
-    const [a, b, c] = await startThree();
-    const agent = await up(new FakeAgent([a, c], { noticeTimeoutMs: 20 }), 'up 1');
-    await until('the watch', () => c.held.watching === 1);
-    if (how === 'is cut off') {
-      a.loseLeader();
-      await up(agent, 'lost term-over');
-    }
-    b.lead(2);
-    c.follow(b, 2);
-    await up(agent, 'up 2 carried');
-    expect(c.sockets.links).toHaveLength(1);
-    expect(c.held.carried).toBe(1);
-  });
+  test.each(['hangs', 'is cut off'])(
+    'agents of an old leader that %s move to the master that they watch',
+    async (how) => {
+      const [a, b, c] = await startThree();
+      const agent = await up(new FakeAgent([a, c], { noticeTimeoutMs: 20 }), 'up 1');
+      await until('the watch', () => c.held.watching === 1);
+      if (how === 'is cut off') {
+        a.loseLeader();
+        await up(agent, 'lost term-over');
+      }
+      b.lead(2);
+      c.follow(b, 2);
+      await up(agent, 'up 2 carried');
+      expect(c.sockets.links).toHaveLength(1);
+      expect(c.held.carried).toBe(1);
+    },
+  );
 
-  test('a leader of an older release gets the agents as ever', async () => {
+  test('agents connect directly to a new leader that runs an older release', async () => {
     const [a, b, c] = await startThree((at) => ({ relays: at !== 2 }));
     const agent = await up(new FakeAgent([b, a]), 'up 1 carried');
     c.lead(2);
@@ -182,8 +185,8 @@ describe('when another master leads', () => {
   });
 });
 
-describe('agents go elsewhere', () => {
-  test.each(['stop', 'die'] as const)('when their standby does: %s', async (how) => {
+describe('failover of relayed agents', () => {
+  test.each(['stop', 'die'] as const)('moves them to another master when their standby exits (%s)', async (how) => {
     const [a, b, c] = await startThree();
     const agent = await up(new FakeAgent([b, c]), 'up 1 carried');
     const { connectionId } = await pong(agent, a);
@@ -192,7 +195,7 @@ describe('agents go elsewhere', () => {
     await until('the leader has noticed', () => a.closed.includes(connectionId));
   });
 
-  test('not first to the standby that they have lost, which may hang, even if they came there by their watch', async () => {
+  test('does not retry the lost standby first, even if they reached it through a watch', async () => {
     const [a, b, c] = await startThree();
     const agent = await up(new FakeAgent([a, c, b]), 'up 1');
     await until('the watch', () => c.held.watching === 1);
@@ -206,7 +209,7 @@ describe('agents go elsewhere', () => {
     expect(agent.last).toBe('up 2');
   });
 
-  test('to the leader, when no master is left that they were told of', async () => {
+  test('connects to the leader when all configured masters are down', async () => {
     const [, b, c] = await startThree();
     const agent = await up(new FakeAgent([b, c]), 'up 1 carried');
     await c.stop();
@@ -214,7 +217,7 @@ describe('agents go elsewhere', () => {
     await up(agent, 'up 1');
   });
 
-  test('when their standby has had no leader for a while, and not before', async () => {
+  test('starts only after their standby has been leaderless for the grace period', async () => {
     const [a, b, c] = await startThree();
     const agent = await up(new FakeAgent([b, c]), 'up 1 carried');
     b.loseLeader();
@@ -227,7 +230,7 @@ describe('agents go elsewhere', () => {
     await up(agent, 'up 2');
   });
 
-  test('when their standby hears nothing of the leader any more', async () => {
+  test('starts when their standby stops receiving data from the leader', async () => {
     const [a, b, c] = await startThree();
     const agent = await up(new FakeAgent([b, c]), 'up 1 carried');
     b.loseLeader();
@@ -238,7 +241,7 @@ describe('agents go elsewhere', () => {
     });
   });
 
-  test('when their standby says nothing for longer than it has promised', async () => {
+  test('starts when their standby is silent for longer than its announced interval', async () => {
     const [, , c] = await startThree();
     const masterInfo = { id: 'm', ip: 0, port: 1 };
     const welcome = { version: 1, cluster_id: 'c', term: 1, master_info: masterInfo, is_carried: true };
@@ -262,7 +265,7 @@ describe('agents go elsewhere', () => {
     expect(agent.events).toEqual(['up 1 carried', 'lost idle', 'up 1 carried']);
   });
 
-  test('but not while it keeps its promise', async () => {
+  test('is prevented by heartbeats from the standby', async () => {
     const [, b, c] = await startThree();
     await up(new FakeAgent([b, c]), 'up 1 carried');
     const socket = present(b.sockets.links[0], 'its connection');
@@ -271,7 +274,7 @@ describe('agents go elsewhere', () => {
     await until('a word', () => socket.bytesWritten > before);
   });
 
-  test('and the leader gives up the links of a standby that is silent', async () => {
+  test('includes the leader closing the links of a silent standby', async () => {
     const [a, b, c] = await startThree();
     const { connectionId } = await pong(await up(new FakeAgent([b, c]), 'up 1 carried'), a);
     for (const trunk of a.sockets.trunks) trunk.pause();
@@ -279,7 +282,7 @@ describe('agents go elsewhere', () => {
     await until('the end', () => a.closed.includes(connectionId));
   });
 
-  test('in time, at any size: before the last ping that they could answer', () => {
+  test('completes before the last ping at any cluster size', () => {
     const times = relayTimes(75_000);
     const spreadMs = 75_000 / 3;
     expect(heartbeatIntervalFor(10, times) + times.graceMs).toBe(10_000);
@@ -287,7 +290,7 @@ describe('agents go elsewhere', () => {
   });
 });
 
-describe('one agent does not end the others', () => {
+describe('other relayed agents are not disconnected', () => {
   const limits = { maxHelloBytes: 1_000, maxRecordBytes: 200_000, maxQueuedBytes: 400_000 };
 
   async function startTwoAgents() {
@@ -303,13 +306,13 @@ describe('one agent does not end the others', () => {
     return { a, b, bad, good, connectionId, expectOnlyOneEnded };
   }
 
-  test('by a record that is too large', async () => {
+  test('by an oversized record from one agent', async () => {
     const { bad, expectOnlyOneEnded } = await startTwoAgents();
     bad.client.send(1, { executor_message: message(limits.maxRecordBytes) });
     await expectOnlyOneEnded();
   });
 
-  test('by one that is sent to it', async () => {
+  test('by an oversized record to one agent', async () => {
     const { a, connectionId, expectOnlyOneEnded } = await startTwoAgents();
     expect(a.acceptor.send(connectionId, 1, { framework_message: message(limits.maxRecordBytes) })).toBe(false);
     await expectOnlyOneEnded();
@@ -318,13 +321,13 @@ describe('one agent does not end the others', () => {
   test.each([
     ['no record', Uint8Array.of(0xff, 0xff)],
     ['a gap', encodeProtobuf(link.LinkRecord, { agent: { channel: 1, sequence: 9, term: 1, pong: {} } })],
-  ])('by %s', async (_what, payload) => {
+  ])('by one agent that sends %s', async (_what, payload) => {
     const { b, expectOnlyOneEnded } = await startTwoAgents();
     b.sockets.links[0]?.push(encodeRecord(payload));
     await expectOnlyOneEnded();
   });
 
-  test('by not reading', async () => {
+  test('by one agent that stops reading', async () => {
     const { a, b, connectionId, expectOnlyOneEnded } = await startTwoAgents();
     b.sockets.links[0]?.cork();
     await until('its queue is full', () => !a.acceptor.send(connectionId, 1, { framework_message: message(50_000) }));
@@ -332,11 +335,11 @@ describe('one agent does not end the others', () => {
     expect(b.logs.join()).toContain('queue-full');
   });
 
-  test('by saying more than the leader takes: it has to wait, and nothing is lost', async () => {
+  test('by one agent that sends too fast, which is paused without losing frames', async () => {
     const { a, b, bad, good } = await startTwoAgents();
     for (const trunk of a.sockets.trunks) trunk.pause();
     const [ofBad, ofGood] = b.sockets.links;
-    // More than the kernel takes.
+    // This exceeds the kernel's socket buffers.
     const sent = 400;
     for (let i = 0; i < sent; i++) bad.client.send(2, { executor_message: message(50_000) });
     await until('it is not read any more', () => ofBad?.isPaused() === true && ofBad.readableLength > 0);
@@ -362,7 +365,7 @@ describe('in a secured cluster', () => {
     return { masters, agent, change };
   }
 
-  test('the leader knows node and address of an agent, whose wait after the loss of its standby is bounded', async () => {
+  test("the leader learns a relayed agent's node ID and address, and reconnect jitter is capped", async () => {
     const { agent, masters } = await startSecured();
     expect(await pong(agent, masters[0])).toMatchObject({
       nodeId: ID,
@@ -372,7 +375,7 @@ describe('in a secured cluster', () => {
     expect(agent.welcome?.reconnect_jitter_ms).toBe(PING_TIMEOUT_MS / 3);
   });
 
-  test('only a master of the cluster, in its term, may carry agents', async () => {
+  test('only a master with the same cluster ID and term may open a trunk', async () => {
     const [a] = (await startSecured()).masters;
     const statusOf = (trust: Trust, more: Readonly<Record<string, string>> = {}) =>
       new Promise((resolve) => {
@@ -392,13 +395,13 @@ describe('in a secured cluster', () => {
     expect(await statusOf({ keys }, { 'mesoctl-term': '2' })).toBe(409);
   });
 
-  test('a link ends when the standby hears that its node was revoked', async () => {
+  test('a link closes when the standby learns that the agent was revoked', async () => {
     const { agent, change } = await startSecured();
     change(1, { revoked: new Set([ID]) });
     await up(agent, 'lost peer-closed');
   });
 
-  test('the leader does not believe a standby that has not heard of it', async () => {
+  test('the leader rejects a revoked agent that the standby still accepts', async () => {
     const { agent, change, masters } = await startSecured();
     const [a, b] = masters;
     change(0, { revoked: new Set([ID]) });
@@ -408,7 +411,7 @@ describe('in a secured cluster', () => {
     expect(agent.events).toEqual(['up 1 carried', 'lost term-over']);
   });
 
-  test('nor one that has not heard of the end of an authority', async () => {
+  test('the leader rejects a certificate of a retired CA that the standby still trusts', async () => {
     const { agent, change, masters } = await startSecured();
     const [a, b] = masters;
     const next = newAuthority();
@@ -423,7 +426,7 @@ describe('in a secured cluster', () => {
     await pong(agent, a);
   });
 
-  test('all links of a standby end when that is revoked', async () => {
+  test('all links of a standby close when the standby is revoked', async () => {
     const { agent, change, masters } = await startSecured();
     const { connectionId } = await pong(agent, masters[0]);
     change(0, { revoked: new Set([STANDBY]) });
@@ -432,7 +435,7 @@ describe('in a secured cluster', () => {
   });
 
   test.each(['has expired', 'is of a former authority'])(
-    'a certificate that %s keeps its link, and gets no other',
+    'a certificate that %s keeps its link but cannot open a new one',
     async (how) => {
       const { agent, change, masters } = await startSecured();
       const [a, b] = masters;
@@ -447,7 +450,7 @@ describe('in a secured cluster', () => {
 });
 
 describe('without a relay', () => {
-  test('a watch is not cut for its silence, as a link is', async () => {
+  test('an idle watch stays open while an idle link is closed', async () => {
     const a = await FakeMaster.start({ relays: false, totalPingTimeoutMs: 100 });
     a.lead(1);
     const socketOf = async (watch: boolean) => {
@@ -466,7 +469,7 @@ describe('without a relay', () => {
     expect(a.acceptor.connectionCount).toBe(1);
   });
 
-  test('an agent dials again before it is unreachable, however many there are', async () => {
+  test('an agent reconnects promptly even if the master requests a huge jitter', async () => {
     const authority = newAuthority();
     const keys = ringOf(authority, 'master');
     const master = await FakeMaster.start({ keys, relays: false, totalPingTimeoutMs: 200, reconnectJitterMs: 1e9 });
@@ -477,7 +480,7 @@ describe('without a relay', () => {
   });
 });
 
-test('masters relay where the cluster is secured, or where they are told to', () => {
+test('masters relay by default only in a secured cluster, and the flag overrides the default', () => {
   const modes = ['off', 'optional', 'required'] as const;
   const of = (relayAgents: boolean | undefined) => modes.map((mode) => relaysAgents({ relayAgents }, mode));
   expect([undefined, true, false].map(of)).toEqual([

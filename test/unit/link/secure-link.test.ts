@@ -1,4 +1,4 @@
-// The agent link of a secured cluster, over real sockets: who may open it.
+// Tests authentication of the agent link in a secured cluster, over real sockets.
 import { once } from 'node:events';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { afterEach, expect, it } from 'vitest';
@@ -102,7 +102,7 @@ async function upgrade(port: number, options: ConnectionOptions = {}) {
   return { status: String(answer).split(' ')[1], session };
 }
 
-it('is open to agents with a certificate of the cluster, which are known by it', async () => {
+it('the secured link accepts and identifies an agent by its cluster certificate', async () => {
   const { nodes, port } = await startMaster();
   const id = '00000000-0000-4000-8000-00000000000a';
   const events = startAgent(port, { keys: ringOf(authority, 'agent', { id }), role: 'master' });
@@ -111,7 +111,7 @@ it('is open to agents with a certificate of the cluster, which are known by it',
   expect(events).toEqual(['up']);
 });
 
-it('answers 401 without a certificate, also to a resumed session and to a master', async () => {
+it('the secured link responds 401 to no certificate, a resumed session or a master certificate', async () => {
   const { port } = await startMaster();
   for (const maxVersion of ['TLSv1.3', 'TLSv1.2'] as const) {
     const { certificate: cert, key } = identityOf(authority, 'agent');
@@ -126,7 +126,7 @@ it('answers 401 without a certificate, also to a resumed session and to a master
   }
 });
 
-it('tells an agent why it is not taken', async () => {
+it('an agent without a certificate logs a hint to run mesoctl agent join', async () => {
   const { port } = await startMaster();
   const plain = startAgent(port, undefined);
   const stranger = startAgent(port, { authorities: [authority.certificate], role: 'master' });
@@ -135,7 +135,7 @@ it('tells an agent why it is not taken', async () => {
   expect(stranger[0]).toContain('mesoctl agent join');
 });
 
-it('takes agents without certificates while a cluster is being secured', async () => {
+it('the link accepts agents without certificates while a cluster is being secured', async () => {
   const { nodes, port } = await startMaster('taken');
   startAgent(port, undefined);
   startAgent(port, { keys: ringOf(authority, 'agent'), role: 'master' });
@@ -143,7 +143,7 @@ it('takes agents without certificates while a cluster is being secured', async (
   expect(nodes.filter((node) => node === undefined)).toHaveLength(1);
 });
 
-it('takes agents of the cluster that this one was restored from, if they show a certificate', async () => {
+it('a restored cluster accepts agents of its predecessor only with a certificate', async () => {
   const { port } = await startMaster('taken');
   const keys = ringOf(authority, 'agent');
   const followers = startAgent(port, { keys, role: 'master' }, 'c1');
@@ -155,7 +155,7 @@ it('takes agents of the cluster that this one was restored from, if they show a 
   expect(unknown).toContain('CLUSTER');
 });
 
-it('ends when the node is revoked', async () => {
+it('the secured link closes when the node is revoked', async () => {
   const { acceptor, keys, nodes, port } = await startMaster();
   const id = '00000000-0000-4000-8000-00000000000b';
   const events = startAgent(port, { keys: ringOf(authority, 'agent', { id }), role: 'master' });
@@ -165,7 +165,7 @@ it('ends when the node is revoked', async () => {
   await until('the end', () => events.some((event) => event.includes('which was revoked')));
 });
 
-it('is dialled again by all agents over the time that the master asked for', async () => {
+it('agents spread their reconnections over the jitter that the master requested', async () => {
   const reconnectJitterMs = 600;
   const { acceptor, port } = await startMaster('refused', reconnectJitterMs);
   const agents = Array.from({ length: 8 }, () =>
@@ -180,6 +180,6 @@ it('is dialled again by all agents over the time that the master asked for', asy
     while (backMs.length < ups() - agents.length) backMs.push(performance.now() - lostMs);
     return backMs.length === agents.length;
   });
-  // Those that draw a short time come at once, and the last one cannot: of eight none would have drawn more than a sixth of it.
+  // Of eight agents, at least one draws a delay above a sixth of the jitter.
   expect(Math.max(...backMs)).toBeGreaterThan(reconnectJitterMs / 6);
 });

@@ -1,4 +1,4 @@
-// What both ends of the link say in their logs while agents and masters do not find each other.
+// Tests what both ends of the link log while agents cannot connect to a master.
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, test } from 'vitest';
@@ -29,7 +29,7 @@ class HandClock implements Clock {
   }
 }
 
-test('an agent without a master says whom it tried and why each failed', async () => {
+test('an agent without a master logs each address it tried and why it failed', async () => {
   const { words, logger } = listener();
   const { server, port } = await startServer({});
   const nobody = await startServer({});
@@ -55,7 +55,7 @@ test('an agent without a master says whom it tried and why each failed', async (
   });
 });
 
-test('an agent says so when a master does not go by the name that it was given', async () => {
+test('a 403 from the master is reported with a hint about --allowed-hosts', async () => {
   const master = createServer((_, response) => response.writeHead(403).end());
   await new Promise<void>((resolve) => master.listen(0, '127.0.0.1', resolve));
   const { port } = master.address() as AddressInfo;
@@ -64,7 +64,7 @@ test('an agent says so when a master does not go by the name that it was given',
   expect(outcome).toEqual({ kind: 'failed', status: 403, detail: expect.stringContaining('--allowed-hosts') });
 });
 
-test('it says so at once, then every minute, and at once again after it was taken in', () => {
+test('connection failures are logged once a minute, and immediately again after a success', () => {
   const clock = new HandClock();
   const { words, logger } = listener();
   const attempts = new FailedAttempts(clock, logger);
@@ -81,7 +81,7 @@ test('it says so at once, then every minute, and at once again after it was take
   expect(words).toHaveLength(4);
 });
 
-test('it waits until every master was tried, wherever it began', () => {
+test('connection failures are logged only after every master was tried', () => {
   const { words, logger } = listener();
   const attempts = new FailedAttempts(new HandClock(), logger);
   for (const [master, why] of [
@@ -96,7 +96,7 @@ test('it waits until every master was tried, wherever it began', () => {
   expect(words[0]?.fields).toEqual({ tried: { m1: 'revoked', m2: 'nobody', m3: 'nobody' } });
 });
 
-test('a master says once a minute that agents of another cluster ask to join', () => {
+test('a master logs join attempts from another cluster once a minute', () => {
   const clock = new HandClock();
   const { words, logger } = listener();
   const refused = new RejectedAgentLog(clock, logger);

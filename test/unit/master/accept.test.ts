@@ -22,7 +22,7 @@ describe('ACCEPT with LAUNCH', () => {
     expect(harness.core.view.offers.size).toBe(0);
   });
 
-  it('returns the rest with the filter of the call, five seconds unless it says otherwise', () => {
+  it('filters the unused resources for 5 seconds unless the call sets a filter', () => {
     const { harness, scheduler } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.launch(offer, taskInfo(offer, 't1'));
@@ -39,8 +39,9 @@ describe('ACCEPT with LAUNCH', () => {
     expect(scheduler.offers).toHaveLength(1);
   });
 
-  // Master::accept: `offers_accepted` counts every offer of the call; a LAUNCH of nothing is a "decline message" besides.
-  it('of no operations or no tasks is accepted, and its filter holds', () => {
+  // In Mesos' Master::accept, `offers_accepted` counts every offer of the call, and an empty LAUNCH also counts as a
+  // decline message.
+  it('counts an empty call as accepted and applies its filter', () => {
     const { harness, scheduler } = offeredPair();
     scheduler.accept([scheduler.takeOffer()], []);
     harness.advance(4_000);
@@ -60,7 +61,7 @@ describe('ACCEPT with LAUNCH', () => {
     ]);
   });
 
-  it('counts tasks that ask for the same each for itself, and those between them that do not', () => {
+  it('accounts for each task separately when identical and different requests are mixed', () => {
     const { harness, scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();
     const alike = () => cpusMem(1.5, 64);
@@ -88,7 +89,7 @@ describe('ACCEPT with LAUNCH', () => {
     ]);
   });
 
-  it('judges each task on its own', () => {
+  it('validates each task independently', () => {
     const { scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.launch(offer, taskInfo(offer, 'big', { resources: cpusMem(100, 1) }), taskInfo(offer, 'small'));
@@ -103,7 +104,7 @@ describe('ACCEPT with LAUNCH', () => {
     expect(agent.received('run_tasks')).toHaveLength(1);
   });
 
-  it('takes several offers of one agent and role together', () => {
+  it('combines several offers of one agent and role', () => {
     const resources = [...cpusMem(2, 1000)];
     const { harness, scheduler, agent } = offeredPair({}, {}, { resources });
     const first = scheduler.takeOffer();
@@ -119,7 +120,7 @@ describe('ACCEPT with LAUNCH', () => {
     ['an unknown offer', (offer) => [offer.id, { value: 'm1-O99' }]],
     ['an offer twice', (offer) => [offer.id, offer.id]],
     ['offers of two agents', (offer, other) => [offer.id, other.id]],
-  ])('drops all tasks for %s and takes the valid offers back without a filter', (_what, idsOf) => {
+  ])('drops all tasks for %s and recovers the valid offers without a filter', (_what, idsOf) => {
     const { harness, scheduler } = offeredPair({ capabilities: PARTITION_AWARE });
     harness.agent({ hostname: 'other' }).register();
     harness.settle();
@@ -141,14 +142,14 @@ describe('ACCEPT with LAUNCH', () => {
     expect(scheduler.offers).toHaveLength(valid.length);
   });
 
-  it('says TASK_LOST to frameworks that are not partition-aware', () => {
+  it('sends TASK_LOST for an invalid offer to frameworks that are not partition-aware', () => {
     const { scheduler } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.accept([{ ...offer, id: { value: 'gone' } }], [launchOf(taskInfo(offer, 't'))]);
     expect(scheduler.lastUpdate.state).toBe('TASK_LOST');
   });
 
-  it('refuses offers of another framework and leaves them there', () => {
+  it("rejects another framework's offers and leaves them outstanding", () => {
     const { harness, scheduler } = offeredPair();
     const offer = scheduler.takeOffer();
     const thief = harness.scheduler({ capabilities: PARTITION_AWARE });
@@ -159,7 +160,7 @@ describe('ACCEPT with LAUNCH', () => {
     expect(harness.core.view.offers.has(offer.id.value)).toBe(true);
   });
 
-  it('answers operations it does not carry out with OPERATION_ERROR, if they have an id', () => {
+  it('sends OPERATION_ERROR for rejected operations that have an ID', () => {
     const { harness, scheduler } = offeredPair();
     const offer = scheduler.takeOffer();
     const reserve = { resources: [resource('cpus', 1, 'a')] };
@@ -182,7 +183,7 @@ describe('ACCEPT with LAUNCH', () => {
   });
 });
 
-describe('executors', () => {
+describe('executor handling in the master', () => {
   const executor = (more: Partial<mesos.ExecutorInfo> = {}): mesos.ExecutorInfo => ({
     executor_id: { value: 'e' },
     type: 'CUSTOM',
@@ -193,7 +194,7 @@ describe('executors', () => {
   const executorTask = (offer: mesos.Offer, id: string, more: Partial<mesos.ExecutorInfo> = {}) =>
     taskInfo(offer, id, { command: undefined, executor: executor(more) });
 
-  it('pays for a new executor once and has it launched once', () => {
+  it('allocates and launches a new executor only once', () => {
     const { harness, scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.launch(offer, executorTask(offer, 't1'), executorTask(offer, 't2'));
@@ -203,14 +204,14 @@ describe('executors', () => {
     expect(used?.scalar('cpus')).toBe(3);
   });
 
-  it('refuses another executor under the same id', () => {
+  it('rejects a different executor with the same ID', () => {
     const { scheduler } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.launch(offer, executorTask(offer, 't1'), executorTask(offer, 't2', { command: { value: 'other' } }));
     expect(scheduler.lastUpdate).toMatchObject({ task_id: { value: 't2' }, state: 'TASK_ERROR' });
   });
 
-  it('gives its resources back when it exits, and the framework hears FAILURE', () => {
+  it('recovers the resources of an exited executor and sends FAILURE', () => {
     const { harness, scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.launch(offer, executorTask(offer, 't1'));
@@ -226,7 +227,7 @@ describe('executors', () => {
     expect(scheduler.types().filter((type) => type === 'FAILURE')).toHaveLength(1);
   });
 
-  it('passes messages both ways', () => {
+  it('forwards framework messages in both directions', () => {
     const { scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.launch(offer, executorTask(offer, 't1'));
@@ -272,7 +273,7 @@ describe('LAUNCH_GROUP', () => {
     expect(run?.tasks?.every(({ executor }) => executor?.executor_id.value === 'g')).toBe(true);
   });
 
-  it('lets only the built-in executor check a task in a network of its own', () => {
+  it("allows an HTTP health check on a task's own network only with the default executor", () => {
     const accept = (executor: mesos.ExecutorInfo) => {
       const { scheduler, agent } = pair();
       const offer = scheduler.takeOffer();
@@ -412,7 +413,7 @@ describe('validation of launches', () => {
     expect(agent.received('run_tasks')).toEqual([]);
   });
 
-  it('refuses an id that is live or unreachable, and allows one that is completed', () => {
+  it('rejects the ID of a live task and allows the ID of a completed one', () => {
     const { harness, scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.accept([offer], [launchOf(taskInfo(offer, 't'), taskInfo(offer, 't'))], { refuse_seconds: 0 });
@@ -426,7 +427,7 @@ describe('validation of launches', () => {
     expect(agent.received('run_tasks')).toHaveLength(2);
   });
 
-  it('accepts infinite limits, zero gpus and the type of an old health check', () => {
+  it('accepts infinite limits and zero gpus, and infers a missing health check type', () => {
     const { scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.launch(
@@ -440,14 +441,14 @@ describe('validation of launches', () => {
     expect(agent.received('run_tasks')[0]?.tasks?.[0]?.health_check?.type).toBe('HTTP');
   });
 
-  it('refuses limits on agents that cannot keep them', () => {
+  it('rejects limits if the agent lacks the capability', () => {
     const { scheduler } = offeredPair({}, {}, { capabilities: ['MULTI_ROLE'] });
     const offer = scheduler.takeOffer();
     scheduler.launch(offer, taskInfo(offer, 't', { limits: { cpus: { value: 2 } } }));
     expect(scheduler.lastUpdate.message).toContain('limits');
   });
 
-  it('refuses the same ports twice', () => {
+  it('rejects ports that overlap between a task and its executor', () => {
     const ports = (begin: number, end: number): mesos.Resource => ({
       name: 'ports',
       type: 'RANGES',

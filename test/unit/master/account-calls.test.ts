@@ -1,4 +1,4 @@
-/** Who may ask what about accounts and tokens, and what the calls answer. */
+/** Tests the authorization and the responses of account and token calls. */
 import { X509Certificate } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
@@ -74,7 +74,7 @@ const createdToken = async (create_token: NonNullable<api.Call['create_token']>,
 
 const refusal = (code: string, message: string) => ({ code, message });
 
-describe('who may', () => {
+describe('authorization of account calls', () => {
   test.each<[string, api.Call]>([
     ['see all accounts', { type: 'LIST_USERS' }],
     ['change accounts', { type: 'SET_USER', set_user: { name: 'ann', level: 'ADMIN' } }],
@@ -91,7 +91,7 @@ describe('who may', () => {
     expect(await answer(call, root)).toMatchObject({ type: call.type });
   });
 
-  test('everybody has own tokens, and finds and deletes no others', async () => {
+  test('a user can list and delete only their own tokens', async () => {
     const own = await createdToken({}, ann);
     expect(own.token).toMatchObject({ user: 'ann', created_by: 'ann' });
     const other = await createdToken({ user: 'vic' }, root);
@@ -107,7 +107,7 @@ describe('who may', () => {
     expect(await deleteToken(own.token.id, root)).toMatchObject({ code: 'not-found' });
   });
 
-  test('a principal of --credentials gets, sees and deletes no tokens of the user who has the same name', async () => {
+  test('a --credentials principal cannot access the tokens of an account with the same name', async () => {
     await answer({ type: 'SET_USER', set_user: { name: 'old', create: true, level: 'ADMIN' } }, root);
     const { token } = await createdToken({ user: 'old' }, root);
     const calls: readonly api.Call[] = [
@@ -124,7 +124,7 @@ describe('who may', () => {
   });
 });
 
-test('an open cluster has no accounts, and says so', async () => {
+test('an unsecured cluster rejects account calls with a conflict', async () => {
   const open = siteWith(undefined);
   for (const call of [{ type: 'LIST_USERS' }, { type: 'GET_TICKET', get_ticket: { agent_id: 'a-S1' } }] as const)
     expect(await answer(call, ANONYMOUS_CALLER, open)).toMatchObject({
@@ -134,7 +134,7 @@ test('an open cluster has no accounts, and says so', async () => {
   expect(whoAmI(open, ANONYMOUS_CALLER).whoami).toMatchObject({ principal: undefined, security: 'off' });
 });
 
-test('whoever asks hears who they are', () => {
+test("WHOAMI returns the caller's identity and permissions", () => {
   const caller: Caller = { ...ann, roles: ['web'], expiresAtMs: NOW };
   expect(whoAmI(site, caller)).toEqual({
     type: 'WHOAMI',
@@ -149,7 +149,7 @@ test('whoever asks hears who they are', () => {
   });
 });
 
-test('whoever asks hears that rules keep them from some tasks', () => {
+test("WHOAMI reports whether ACLs restrict the caller's tasks", () => {
   const ruled = (acls: unknown, caller: Caller) => {
     const config = { ...site.config, acls: parseAcls(acls) } as MasterHandlerContext['config'];
     return whoAmI({ ...site, config }, caller).whoami?.ruled === true;
@@ -169,7 +169,7 @@ describe('tickets', () => {
   const read = (text: string, audience: string) =>
     verifyTicket(text, { audience, nowMs: NOW, authorities: [authority.certificate] });
 
-  test('make their bearer known to one agent', async () => {
+  test('authenticate their bearer to one agent only', async () => {
     const answered = await ticketFor('a-S1', vic);
     const { ticket = '', expires_at } = isRejection(answered) ? {} : (answered.ticket ?? {});
     expect(expires_at).toBe(NOW / 1000 + 300);
@@ -178,7 +178,7 @@ describe('tickets', () => {
     expect(await ticketFor('a-S9', vic)).toMatchObject(refusal('not-found', 'No agent a-S9 is registered'));
   });
 
-  test('are for somebody; as long as a cluster takes nobody as well, clients hear that they need none', async () => {
+  test('are refused to anonymous callers, with a conflict if authentication is optional', async () => {
     expect(await ticketFor('a-S1', ANONYMOUS_CALLER)).toMatchObject({ code: 'unauthenticated' });
     const call: api.Call = { type: 'GET_TICKET', get_ticket: { agent_id: 'a-S1' } };
     const optional = siteWith({ ...desk, mode: 'optional' });
@@ -186,7 +186,7 @@ describe('tickets', () => {
     expect(await answer({ type: 'LIST_USERS' }, ANONYMOUS_CALLER, optional)).toMatchObject({ code: 'unauthenticated' });
   });
 
-  test('have room for the most that an account can be bound to, and the longest certificate', async () => {
+  test('stay within the size limit with the maximum roles and a long certificate', async () => {
     const names = Array.from({ length: 8 }, (_, i) => `node-${i}.${'x'.repeat(40)}.example`);
     const { key, publicKey } = createKey();
     const node = { role: 'master', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' } as const;
@@ -207,14 +207,14 @@ describe('tickets', () => {
   });
 });
 
-test('a master that leads no more says that it is not done here', async () => {
+test('a deposed leader rejects account changes as unavailable', async () => {
   records.change = () => Promise.reject(new MesoError('NOT_LEADER', 'this master leads no more'));
   expect(await answer({ type: 'DELETE_USER', delete_user: { name: 'ann' } }, root)).toMatchObject(
     refusal('unavailable', 'this master leads no more'),
   );
 });
 
-test('as long as some master is too old for accounts the answer names it', async () => {
+test('an account change names the master that is too old to support it', async () => {
   const message = 'master m2 runs a version that does not know this operation: upgrade it first';
   records.change = () => Promise.resolve({ ok: false, message });
   const call: api.Call = { type: 'SET_USER', set_user: { name: 'adm', create: true, level: 'ADMIN' } };

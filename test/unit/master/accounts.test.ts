@@ -1,4 +1,4 @@
-/** Accounts over records in memory: who counts, for how long, and what lets nodes join. */
+/** Tests accounts on an in-memory record store: authentication, expiry and join tokens. */
 import { createHmac } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -52,7 +52,7 @@ describe('tokens for drivers', () => {
     return parseCramResponse(challenge, Buffer.from(`${principal} ${digest}`)) as CramResponse;
   }
 
-  test('answer a challenge, also with the line end of their file, and count over HTTP', async () => {
+  test('pass CRAM-MD5 with or without a trailing newline, and also work over HTTP', async () => {
     await addUser('marathon', { level: 'FRAMEWORK' });
     await create({ user: 'marathon', driver: true });
     const { secret, token } = await create({ user: 'marathon', driver: true });
@@ -62,7 +62,7 @@ describe('tokens for drivers', () => {
       expect(accounts.checkAnswer(answer('marathon', secret + end), nowMs)).toEqual(caller);
   });
 
-  test('are the only ones that do, for their own user, while they count', async () => {
+  test('are required for CRAM-MD5, and work only for their own user while valid', async () => {
     await addUser('marathon', { level: 'FRAMEWORK' });
     await addUser('ann');
     const [plain, { secret }] = [await create({ user: 'marathon' }), await create({ user: 'marathon', driver: true })];
@@ -76,7 +76,7 @@ describe('tokens for drivers', () => {
     expect(isRejection(accounts.checkAnswer(answer('marathon', secret), nowMs))).toBe(true);
   });
 
-  test('are not kept themselves', async () => {
+  test('are not stored in plaintext', async () => {
     await addUser('marathon', { level: 'FRAMEWORK' });
     const { secret, token } = await create({ user: 'marathon', driver: true });
     const kept = Buffer.from(records.get('token', token.id) ?? []).toString('latin1');
@@ -86,7 +86,7 @@ describe('tokens for drivers', () => {
 });
 
 describe('access tokens', () => {
-  test('say who somebody is and what binds them, as the account is now', async () => {
+  test("resolve to the account's current level and restrictions", async () => {
     await addUser('ann', { roles: { names: ['web'] } });
     const { secret, token } = await create({ user: 'ann' });
     expect(secret).toMatch(/^mct_[a-z0-9]{10}\.[\w-]{43}$/);
@@ -103,7 +103,7 @@ describe('access tokens', () => {
     expect(accounts.checkToken(secret, nowMs)).toMatchObject({ level: 'view', roles: undefined, runAs: ['www'] });
   });
 
-  test('an expired token is refused and says since when, a deleted one is unknown', async () => {
+  test('are rejected with the time since expiry when expired, and as unknown when deleted', async () => {
     await addUser('ann');
     const { secret, token } = await create({ user: 'ann', ttl_seconds: 60 });
     expect(accounts.checkToken(secret, nowMs + 59_999)).toMatchObject({ principal: 'ann' });
@@ -115,18 +115,18 @@ describe('access tokens', () => {
     expect(await accounts.deleteToken(token.id)).toMatchObject(rejected('not-found', /no token/));
   });
 
-  test('the secret decides, not the id', async () => {
+  test('require the exact secret, not just a valid ID', async () => {
     await addUser('ann');
     const { secret, token } = await create({ user: 'ann', ttl_seconds: 0 });
     const other = await create({ user: 'ann' });
     const wrong = `mct_${token.id}.${other.secret.split('.')[1]}`;
     for (const text of [wrong, '', 'mct_', secret.slice(0, -1), `${secret} `, secret.toUpperCase()])
       expect(accounts.checkToken(text, nowMs)).toMatchObject({ code: 'unauthenticated' });
-    // One without an end.
+    // A token with a TTL of 0 never expires.
     expect(accounts.checkToken(secret, nowMs + 1e15)).toMatchObject({ principal: 'ann' });
   });
 
-  test('they go with their account, and do not come back with its name', async () => {
+  test('are deleted with their account and stay invalid if its name is reused', async () => {
     await addUser('ann');
     const { secret } = await create({ user: 'ann' });
     expect(await accounts.deleteUser('ann')).toBeUndefined();
@@ -137,7 +137,7 @@ describe('access tokens', () => {
     expect(await accounts.createToken({ user: 'vic' }, 'root')).toMatchObject(rejected('not-found', /no user vic/));
   });
 
-  test('no record has a secret', async () => {
+  test('are not stored in plaintext, nor are passwords, sessions or join tokens', async () => {
     await addUser('ann', { password: 'correct horse battery' });
     const { secret } = await create({ user: 'ann' });
     const joining = await create({ join: 'AGENT' });
@@ -152,7 +152,7 @@ describe('access tokens', () => {
 });
 
 describe('accounts', () => {
-  test('a new one has to be new, and another has to be there', async () => {
+  test('cannot be created twice, or changed or deleted if missing', async () => {
     await addUser('ann');
     expect(await accounts.setUser({ name: 'ann', create: true, level: 'VIEW' }, 'root')).toMatchObject(
       rejected('conflict', /already/),
@@ -163,7 +163,7 @@ describe('accounts', () => {
     expect(await accounts.deleteUser('vic')).toMatchObject(rejected('not-found', /no user vic/));
   });
 
-  test('two changes at once both count', async () => {
+  test('keep both of two concurrent changes', async () => {
     await addUser('ann');
     await Promise.all([
       accounts.setUser({ name: 'ann', roles: { names: ['web'] } }, 'root'),
@@ -172,7 +172,7 @@ describe('accounts', () => {
     expect(accounts.users()).toMatchObject([{ name: 'ann', roles: ['web'], run_as: ['www'], created_by: 'root' }]);
   });
 
-  test('there are as many as there may be', async () => {
+  test('and tokens are limited in total number', async () => {
     const value = Buffer.from('x');
     await records.change(Array.from({ length: MAX_USERS }, (_, i) => ({ kind: 'user', id: `u${i}`, value })));
     expect(await accounts.setUser({ name: 'ann', create: true, level: 'VIEW' }, 'root')).toMatchObject(
@@ -182,7 +182,7 @@ describe('accounts', () => {
     expect(await accounts.createToken({ join: 'AGENT' }, 'root')).toMatchObject(rejected('conflict', /100000 tokens/));
   });
 
-  test('one account does not take the tokens of all others', async () => {
+  test('are limited to 1,000 tokens each', async () => {
     await addUser('ann');
     await addUser('vic');
     for (let i = 0; i < 1_000; i++) await create({ user: 'ann' });
@@ -195,7 +195,7 @@ describe('accounts', () => {
 describe('passwords and sessions', () => {
   const password = 'correct horse battery';
 
-  test('a password is right, wrong, or not there', async () => {
+  test('only the correct password authenticates, and all failures get the same message', async () => {
     await addUser('ann', { password });
     await addUser('vic');
     expect(accounts.users().map(({ has_password }) => has_password)).toEqual([true, false]);
@@ -211,16 +211,16 @@ describe('passwords and sessions', () => {
     expect(await accounts.checkPassword('ann', password)).toMatchObject({ code: 'unauthenticated' });
   });
 
-  test('two are worked on, sixteen wait, and the next is told to come again', async () => {
+  test('password checks beyond 2 running and 16 queued are rejected as unavailable', async () => {
     await addUser('ann', { password });
     const answers = await Promise.all(Array.from({ length: 19 }, () => accounts.checkPassword('ann', password)));
     const refused = answers.filter(isRejection);
     expect(refused).toMatchObject([{ code: 'unavailable' }]);
-    // The places are free again.
+    // The slots are free again.
     expect(await accounts.checkPassword('ann', password)).toMatchObject({ principal: 'ann' });
   });
 
-  test('a session counts with its key only, is no access token, and ends', async () => {
+  test('a session requires its key, is not an access token, expires and can be closed', async () => {
     await addUser('ann');
     const session = await accounts.openSession('ann');
     if (isRejection(session)) throw new Error(session.message);
@@ -240,7 +240,7 @@ describe('passwords and sessions', () => {
     expect(accounts.checkSession(secret, key, nowMs)).toMatchObject({ code: 'unauthenticated' });
   });
 
-  test('a session ends with the token that it was opened with', async () => {
+  test('a session is invalidated when the token that opened it is deleted or expires', async () => {
     await addUser('ann');
     const [lasting, short] = [await create({ user: 'ann' }), await create({ user: 'ann', ttl_seconds: 60 })];
     const open = async (id: string) => {
@@ -257,7 +257,7 @@ describe('passwords and sessions', () => {
     expect(second()).toMatchObject({ code: 'unauthenticated' });
   });
 
-  test('a new password ends sessions, and the oldest of too many goes', async () => {
+  test('a password change closes all sessions, and the 51st session evicts the oldest', async () => {
     await addUser('ann');
     const sessions: Awaited<ReturnType<typeof accounts.openSession>>[] = [];
     for (let i = 0; i < 51; i++) {
@@ -275,14 +275,14 @@ describe('passwords and sessions', () => {
 });
 
 describe('join tokens', () => {
-  test('of two nodes that come with the last use at once one is let in', async () => {
+  test('admit only one of two nodes that race for the last use', async () => {
     const { secret, token } = await create({ join: 'AGENT', uses: 1 });
     expect(secret).toMatch(new RegExp(`^mcj_[a-z0-9]{10}\\.[\\w-]{43}\\.${PIN}$`));
     const answers = await Promise.all([join(secret, 'agent'), join(secret, 'agent')]);
     expect(answers).toMatchObject([{ credential: token.id }, rejected('forbidden', /is used up$/)]);
   });
 
-  test('without a limit it counts again and again, until it expires', async () => {
+  test('without a use limit are reusable until they expire', async () => {
     const { secret, token } = await create({ join: 'AGENT' });
     const credential = token.id;
     expect(await join(secret, 'agent')).toEqual({ credential, replacesAgent: undefined });
@@ -291,7 +291,7 @@ describe('join tokens', () => {
     expect(await join(secret, 'agent')).toMatchObject(rejected('forbidden', /expired 3h ago$/));
   });
 
-  test('one for agents makes no masters, one for masters lets one in within the hour', async () => {
+  test('are specific to agents or masters, and master tokens allow one use within an hour', async () => {
     const agent = await create({ join: 'AGENT' });
     expect(await join(agent.secret, 'master')).toMatchObject(rejected('forbidden', /other kind/));
     const master = await create({ join: 'MASTER' });
@@ -300,13 +300,13 @@ describe('join tokens', () => {
     expect(await join(master.secret, 'master')).toMatchObject({ credential: master.token.id });
   });
 
-  test('one that may take an agent over says so, and counts once', async () => {
+  test('that replace an agent return its ID and are single-use', async () => {
     const { secret } = await create({ join: 'AGENT', replaces_agent: 'a-S1' });
     expect(await join(secret, 'agent')).toMatchObject({ replacesAgent: 'a-S1' });
     expect(await join(secret, 'agent')).toMatchObject({ code: 'forbidden' });
   });
 
-  test('neither kind of token is taken for the other', async () => {
+  test('and access tokens are not interchangeable', async () => {
     await addUser('ann');
     const access = await create({ user: 'ann' });
     const joining = await create({ join: 'AGENT' });
@@ -318,8 +318,8 @@ describe('join tokens', () => {
   });
 });
 
-describe('what counts no more goes', () => {
-  test('sessions at once, tokens a week later', async () => {
+describe('cleanup of expired tokens', () => {
+  test('deletes sessions on expiry and tokens a week later', async () => {
     await addUser('ann');
     await accounts.openSession('ann');
     await create({ user: 'ann', ttl_seconds: 60 });
@@ -332,7 +332,7 @@ describe('what counts no more goes', () => {
     expect(accounts.tokens().map(({ user, expires_at }) => [user, expires_at])).toEqual([['ann', undefined]]);
   });
 
-  test('only the leader does it', async () => {
+  test('runs only on the leader', async () => {
     await addUser('ann');
     for (let i = 0; i < 600; i++) await create({ user: 'ann', ttl_seconds: 1 });
     let isLeading = false;
@@ -361,7 +361,7 @@ describe('reserved combinations', () => {
     expect(created).toMatchObject(rejected('invalid', /reserved/));
   });
 
-  test('refuses an admin that is bound, whichever of the two is set last', async () => {
+  test('rejects role or user restrictions on an admin, whichever is set last', async () => {
     await addUser('ann', { roles: { names: ['a'] } });
     await addUser('adm', { level: 'ADMIN' });
     const changes: readonly SetUser[] = [
@@ -373,7 +373,7 @@ describe('reserved combinations', () => {
       expect(await accounts.setUser(change, 'root')).toMatchObject(rejected('invalid', /Cannot bind the admin/));
   });
 
-  test('treats a bound admin from an earlier version as level operate', () => {
+  test('treats a restricted admin from an earlier version as level operate', () => {
     const stored = { user: { name: 'old', level: 'ADMIN' as const, roles: ['a'] }, account: 'x' };
     expect(callerOfAccount(stored, 'token')).toMatchObject({ level: 'operate', roles: ['a'] });
   });

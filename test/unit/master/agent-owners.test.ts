@@ -1,4 +1,4 @@
-// Whoever learns the id of an agent cannot be that agent.
+// Knowing an agent's ID must not be enough to impersonate the agent.
 import { expect, it } from 'vitest';
 import { AgentOwners } from '../../../src/daemon/master/ca/agent-owners.js';
 import { RecordCache, type RecordStore } from '../../../src/daemon/master/registry/record-store.js';
@@ -7,7 +7,7 @@ import { Harness } from './support/harness.js';
 
 const [A, B] = ['node-a', 'node-b'];
 
-it('refuses an agent that comes back with the certificate of another node, and leaves the real one alone', () => {
+it("rejects reregistration with another node's certificate without affecting the real agent", () => {
   const harness = new Harness({ ownerOf: () => A });
   const agent = harness.agent({ ip: '10.0.0.1', nodeId: A, instance: 'a' }).register();
   const thief = harness.agent({ ip: '10.0.0.2', nodeId: B, instance: 'b' });
@@ -23,7 +23,7 @@ it('refuses an agent that comes back with the certificate of another node, and l
   expect(agent.reregister().received('registered')).toHaveLength(1);
 });
 
-it('does not give the agent at an address to another node that says to be there', () => {
+it("rejects another node that claims a disconnected agent's address", () => {
   const harness = new Harness({ ownerOf: () => A });
   const agent = harness.agent({ ip: '10.0.0.1', nodeId: A }).register();
   agent.disconnect();
@@ -33,7 +33,7 @@ it('does not give the agent at an address to another node that says to be there'
   expect(agent.reregister().received('registered')).toHaveLength(1);
 });
 
-/** Applies changes when it is told to. */
+/** Creates a record store that applies changes only while `isOpen.value` is true. */
 function bookOf(shelf: RecordCache, isOpen = { value: true }): RecordStore {
   return {
     get: (kind, id) => shelf.get(kind, id),
@@ -47,7 +47,7 @@ function bookOf(shelf: RecordCache, isOpen = { value: true }): RecordStore {
   };
 }
 
-it('remembers the first owner until it is written down', async () => {
+it("keeps an agent's first owner in memory until it can be persisted", async () => {
   const shelf = new RecordCache();
   const isOpen = { value: false };
   const owners = new AgentOwners(bookOf(shelf, isOpen), silentLogger);
