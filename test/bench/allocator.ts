@@ -1,14 +1,12 @@
 /**
- * The allocator's benchmarks (performance goals A1 to A4 and B1), its growth curves, and how long the event loop stands
- * still while it runs. Prints the conditions, CSV rows as they come, then a summary in markdown for README.md,
- * which ends with what was measured beside its goal.
+ * Runs the allocator benchmarks (goals A1 to A4 and B1), growth curves and event loop stall measurement. Prints the
+ * test conditions, CSV rows, and a Markdown summary for README.md that compares results with goals.
  *
  *   node --max-old-space-size=8192 --import tsx test/bench/allocator.ts [PART...] [--csv FILE] [--quick]
  *     [--cells 10000/1000,20000/2000] [--rounds 5]
  *
- * PART: cycles, quota, sorter, placements, growth, stall; default: all of them. `--cells` (agents/frameworks) replaces the
- * grid of 48 cells, `--quick` takes small cells of everything. The whole takes seven to
- * twelve minutes.
+ * PART is cycles, quota, sorter, placements, growth or stall (default: all). `--cells` (agents/frameworks) replaces the
+ * grid of 48 sizes, and `--quick` uses small sizes throughout. A full run takes 7 to 12 minutes.
  */
 import { parseArgs } from 'node:util';
 import { type Cell, measureCycles } from './allocator/cycles.js';
@@ -50,7 +48,7 @@ const { quick } = flags;
 const rounds = Number(flags.rounds);
 if (!(rounds >= 5)) throw new Error('--rounds is at least 5');
 
-/** The grid, largest cells last; A2 names one beside it. */
+/** Returns the cluster sizes to measure: by default the grid in ascending order, plus one extra size for goal A2. */
 function cellsOf(): Cell[] {
   const named = flags.cells ?? (quick ? '1000/50,5000/500' : undefined);
   if (named === undefined)

@@ -1,4 +1,6 @@
-/** Takes upgrades with `node:http` and sends back what it gets. Started by `fork`; sends { port } when it listens. */
+/**
+ * Baseline `node:http` server that accepts upgrades and echoes data. Started by `fork`; sends { port } once it listens.
+ */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 

@@ -1,6 +1,7 @@
 /**
- * Beside C1: how long Node alone needs to bring so many agents to a new server. Each dials, upgrades, and has two words sent back, as for Hello and its
- * registration. No election, no connections to close, no frameworks, and nothing is read.
+ * Baseline for goal C1: the time that plain Node needs to connect many agents to a new server. Each client connects,
+ * upgrades and makes two round trips, which stand for Hello and registration. There is no election, no old connection
+ * to close, no framework and no parsing.
  * Run: node --import tsx test/bench/bare-dials.ts [AGENTS] [RUNS]
  */
 import { once } from 'node:events';

@@ -1,14 +1,14 @@
 /**
- * What Node alone needs for a document that a master writes: `JSON.stringify` of the same document, and a plain `node:http` server that sends
- * its bytes. Started by `fork`; sends { port } when it listens. Sent the address of a document, it reads it and answers with processor
- * times; `begin` and `end`: what is between them is measured.
+ * Plain Node baseline for a master's JSON responses: times `JSON.stringify` of the same document and serves its bytes
+ * with `node:http`. Started by `fork`; sends { port } once it listens. Given a URL, it fetches the document and replies
+ * with the CPU time to serialize it. The messages `begin` and `end` delimit a CPU time measurement.
  */
 import { createServer, get } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { cpuMs } from './generated-master.js';
 
 export interface BareFigures {
-  /** The least of some. */
+  /** CPU time of the fastest of `RUNS` serializations. */
   readonly stringifyMs: number;
 }
 

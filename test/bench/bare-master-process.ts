@@ -1,6 +1,6 @@
 /**
- * What Node alone needs for the work that a master does beside it: streams of heartbeats, and updates of the tasks that a RECONCILE names,
- * in JSON. Nothing is checked. Started by `fork`; sends { port } when it listens.
+ * Plain Node baseline for a master: streams heartbeats and one update per task of a RECONCILE call, in JSON and without
+ * validation. Started by `fork`; sends { port } once it listens.
  */
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';

@@ -1,6 +1,7 @@
 /**
- * What Node alone needs for the hops of an offer (B4): a message of an agent comes in on one socket, and an UPDATE and an OFFERS event leave on the
- * stream of a scheduler, in JSON. Nothing is checked or kept. Started by `fork`; sends { port } when it listens. Whoever asks for an upgrade is the agent.
+ * Plain Node baseline for offer latency (goal B4): each agent message produces an UPDATE and an OFFERS event on the
+ * scheduler's stream, in JSON, without validation or state. Any client that requests an upgrade is treated as the
+ * agent. Started by `fork`; sends { port } once it listens.
  */
 import { createServer, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';

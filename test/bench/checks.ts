@@ -1,7 +1,8 @@
 /**
- * What checks cost the agent: 1,000 tasks, each with a health check by HTTP once a second, through core, shell and network as in an agent,
- * beside as many loops of bare `node:http` that do nothing but ask. Both in this process, in turns, against one server in a process of its
- * own; compared is processor time for a check. Run: node --import tsx test/bench/checks.ts [SECONDS] [ROUNDS] [TASKS]
+ * Measures the agent's CPU time per health check: 1,000 tasks with one HTTP check per second each, through the agent's
+ * core, shell and network code. The baseline is the same number of plain `node:http` request loops. The two alternate
+ * in this process, against a server in another process.
+ * Run: node --import tsx test/bench/checks.ts [SECONDS] [ROUNDS] [TASKS]
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -21,12 +22,12 @@ const SERVER = `require('node:http').createServer((_, answer) => answer.end('ok'
   .listen(0, '127.0.0.1', function () { console.log(this.address().port); })`;
 
 interface Run {
-  /** Ended ones so far. */
+  /** Returns the number of completed checks. */
   readonly count: () => number;
   readonly stop: () => Promise<void>;
 }
 
-/** The end of a request, then a second, then the next one, as checks do it. */
+/** Starts the baseline loops. Like health checks, each waits one second between a response and the next request. */
 function startBare(port: number): Run {
   let count = 0;
   let isOver = false;
@@ -86,7 +87,7 @@ function startOurs(port: number): Run {
   };
 }
 
-/** Microseconds of processor time for a check, once all have begun. */
+/** Returns the CPU time per check in microseconds, measured after all loops have started. */
 async function measure(run: Run): Promise<number> {
   await pause(2_000);
   const before = { count: run.count(), cpu: process.cpuUsage() };

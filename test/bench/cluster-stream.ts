@@ -1,8 +1,8 @@
 /**
- * A cluster that exists only as its event stream: what a master of that size would write to subscribers of the extension
- * API, from one seed. It drives the benchmark of the view model and stands behind a fake master. It keeps its own books, so
- * that what it says always adds up: usage is the sum of tasks and offers, a launch follows an accepted offer, ends free what
- * launches took. Reads no clock: time is what `advance` says. Events are never changed after they were handed out.
+ * Generates, from a seed, the extension API events of a simulated cluster, for the view model benchmark and the fake
+ * master. It tracks state so that the events are consistent: usage is the sum of tasks and offers, a launch follows an
+ * accepted offer, and terminal tasks release their resources. Time comes from `advance`, not from a clock. Events are
+ * never mutated after they are returned.
  */
 import { formatUuid, type Random, randomUuidBytes, seededRandom } from '../../src/base/random.js';
 import { Timers } from '../../src/base/timers.js';
@@ -12,22 +12,22 @@ import type * as mesos from '../../src/wire/gen/mesos.js';
 export interface ClusterStreamOptions {
   readonly seed: number;
   readonly agents: number;
-  /** Live ones; their number stays about this. */
+  /** Approximate number of live tasks to maintain. */
   readonly tasks: number;
   readonly frameworks: number;
-  /** Events a second without the ones that come once a second (usage, roles, counts). */
+  /** Event rate, excluding the once-per-second events (usage, roles, counts). */
   readonly eventsPerSecond: number;
   readonly startUnixMs: number;
-  /** Completed tasks that the master remembers; the oldest are forgotten. */
+  /** Maximum number of completed tasks to retain. The oldest are evicted. */
   readonly completedTasks?: number | undefined;
-  /** Seconds between two agents that fall silent for a while; 0: none ever does. */
+  /** Interval at which a random agent becomes temporarily unreachable. 0 disables this. */
   readonly unreachableEverySeconds?: number | undefined;
   readonly clusterName?: string | undefined;
-  /** Where all agents say that they are reached; default: addresses that nobody may be asked at. */
+  /** Address that all agents advertise. By default they have fictitious addresses, which must not be contacted. */
   readonly agentsAt?: { readonly ip: string; readonly port: number } | undefined;
 }
 
-/** At most so many things in one event. */
+/** Maximum number of items per event. */
 const BATCH = 500;
 const OFFER_TIMEOUT_SECONDS = 120;
 const SILENCE_MS = 30_000;
@@ -84,9 +84,9 @@ interface SimTask {
   readonly agent: SimAgent;
   readonly framework: SimFramework;
   readonly books: Books;
-  /** What the stream says about it now; replaced, never changed. */
+  /** Current API representation of the task. It is replaced, never mutated. */
   wire: api.Task;
-  /** Where it stands in the list of live tasks; -1: it ended. */
+  /** Index in the list of live tasks, or -1 once the task is terminal. */
   position: number;
 }
 
@@ -113,7 +113,7 @@ const TASK_SHAPES: readonly Books[] = [
 const NAMES = ['shop', 'spark', 'jobs', 'ci', 'search', 'ads', 'mail', 'billing', 'video', 'maps'];
 const ROLE_NAMES = ['web/front', 'web/checkout', 'analytics', 'batch', 'dev', 'ops/infra', 'ops/backup', 'ml'];
 
-/** How a task fails: reason, words of the agent, share of all failures. */
+/** Task failure modes: cumulative probability, reason and status message. */
 const FAILURES: readonly (readonly [number, mesos.TaskStatus_Reason, string])[] = [
   [0.4, 'REASON_CONTAINER_LIMITATION_MEMORY', 'Memory limit exceeded: limit 512.0 MB, peak 512.0 MB'],
   [0.7, 'REASON_COMMAND_EXECUTOR_FAILED', 'Command exited with status 1'],
@@ -133,7 +133,7 @@ export class ClusterStream {
   readonly #completed: SimTask[] = [];
   #completedFrom = 0;
   readonly #offers: SimOffer[] = [];
-  /** Second halves of what already began: they go out before anything new. */
+  /** Follow-up events of changes in progress. They are emitted before any new change. */
   readonly #backlog: ((time: number) => api.Event | undefined)[] = [];
   readonly #usedAgents = new Set<SimAgent>();
   readonly #usedFrameworks = new Set<SimFramework>();
@@ -169,7 +169,7 @@ export class ClusterStream {
     return this.#live.length;
   }
 
-  /** What a new subscriber is told first: SUBSCRIBED, SNAPSHOTs, SNAPSHOT_END, all as of now. Take it without a pause. */
+  /** Yields a new subscriber's initial events: SUBSCRIBED, SNAPSHOTs and SNAPSHOT_END. Consume them synchronously. */
   *subscribe(): Generator<api.Event> {
     const time = this.#nowMs / 1000;
     yield {
@@ -233,7 +233,7 @@ export class ClusterStream {
     };
   }
 
-  /** Another master leads from now on, and counts from zero. Subscribers must come again. */
+  /** Simulates a leader change and resets the counters. Subscribers must resubscribe. */
   elect(leader: number): void {
     this.#leader = leader;
     this.#term++;
@@ -246,7 +246,7 @@ export class ClusterStream {
     return this.#live.map(({ wire }) => wire);
   }
 
-  /** The last that ended. */
+  /** Returns the retained completed tasks. */
   allCompleted(): readonly api.Task[] {
     return this.#completed.slice(this.#completedFrom).map(({ wire }) => wire);
   }
@@ -263,14 +263,14 @@ export class ClusterStream {
     return true;
   }
 
-  /** One more task runs, out of turn; it is the newest. */
+  /** Starts an extra task immediately. It becomes the newest task. */
   startTask(): api.Event {
     const time = ++this.#nowMs / 1000;
     const task = this.#place(pick(this.#agents, this.#random), pick(this.#frameworks, this.#random), time);
     return tasksUpdated(time, [update(task, { state: 'TASK_RUNNING', ...this.#runningFacts(task) })]);
   }
 
-  /** A live task has finished, out of turn. `key`: `FRAMEWORK/TASK`. */
+  /** Finishes a live task immediately. `key` has the form `FRAMEWORK/TASK`. */
   finishTask(key: string): api.Event {
     const task = this.#byTaskKey.get(key);
     if (task === undefined || task.position < 0) throw new Error(`${key} is no live task`);
@@ -493,7 +493,7 @@ export class ClusterStream {
     if (agent.state !== 'ACTIVE') return undefined;
     const task = this.#place(agent, framework, time);
     this.#counts.launched++;
-    // A few wait for their image until people notice.
+    // A few tasks simulate a noticeably slow image pull.
     this.#arm(task, 'TASK_STARTING', this.#random.next() < 0.002 ? 90_000 : 400);
     return tasksUpdated(time, [task.wire]);
   }
@@ -560,7 +560,7 @@ export class ClusterStream {
     this.#timers.arm(this.#nowMs + everyMs, { kind: 'silence' });
   }
 
-  /** An agent is unreachable: its offers are rescinded, its tasks may still run. */
+  /** Marks a random agent unreachable and rescinds its offers. Its tasks may still be running. */
   #silence(time: number): api.Event | undefined {
     this.#armSilence();
     const agent = pick(this.#agents, this.#random);

@@ -1,6 +1,7 @@
 /**
- * What old drivers cost. A launch through the adapter against one by the v1 API, in turns at one master with an emulated agent (goal: at most 2 ms
- * more). Then masters that no driver speaks to, in turns: as they are by default, with --no-v0-drivers, and of another built checkout (goal: the same).
+ * Measures the overhead of v0 driver support. First it alternates launches through the adapter and through the v1 API
+ * on one master with an emulated agent (goal: at most 2 ms more). Then it compares masters without driver traffic:
+ * default flags, --no-v0-drivers, and another built checkout (goal: no difference).
  * Run: node --import tsx test/bench/drivers.ts [LAUNCHES] [ROUNDS] [CHECKOUT]
  */
 import { resolve } from 'node:path';

@@ -1,6 +1,7 @@
 /**
- * 10,000 jobs that are due in the same minute, on 1,000 agents. Goal: all started within 30 s, each once. The core of the services in this process,
- * without store and network: what it costs, and its longest step. Run: node --import tsx test/bench/due-jobs.ts [JOBS] [AGENTS]
+ * Starts 10,000 jobs that are due in the same minute on 1,000 agents. Goal: each starts exactly once, within 30 s. Runs
+ * the services core in this process, without store or network, and reports its CPU time and longest step.
+ * Run: node --import tsx test/bench/due-jobs.ts [JOBS] [AGENTS]
  */
 import { seededRandom } from '../../src/base/random.js';
 import type { ServicesEffect, ServicesEvent } from '../../src/services/core/protocol.js';
@@ -39,7 +40,7 @@ function step(): readonly ServicesEffect[] {
   return effects;
 }
 
-/** What it accepts runs at once, and what is left of an offer comes back as another one. */
+/** Simulates the master: accepted tasks run and finish immediately, and a new offer replaces the accepted one. */
 function follow(effects: readonly ServicesEffect[]): void {
   for (const effect of effects) {
     if (effect.type !== 'afterPersist' || effect.kind !== 'accept') continue;

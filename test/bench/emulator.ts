@@ -1,6 +1,6 @@
 /**
- * The agents of `mesoctl emulate` for benchmarks and tests that bring their own frameworks. A task runs at once; one whose command is `sleep SECONDS`
- * finishes after them.
+ * Wraps the agents of `mesoctl emulate` for benchmarks and tests that have their own frameworks. Tasks run immediately;
+ * a task whose command is `sleep SECONDS` finishes after that time.
  */
 import { seededRandom } from '../../src/base/random.js';
 import { systemClock } from '../../src/base/system/clock.js';
@@ -16,13 +16,12 @@ export interface EmulatorOptions {
   /** Agents that share one connection. */
   readonly agentsPerConnection: number;
   readonly resources: readonly mesos.Resource[];
-  /** Called just before an update leaves: once when a task runs, and once when it has ended. */
+  /** Called just before a status update is sent: once when a task is running, and once when it is terminal. */
   readonly onUpdate?: ((taskId: string, state: mesos.TaskState) => void) | undefined;
-  /** Of all agents, for whoever dials their tasks; undefined: each has a name of its own, which leads nowhere. */
+  /** Hostname of all agents, for clients that connect to tasks. By default each has a unique, unresolvable name. */
   readonly hostname?: string | undefined;
 }
 
-/** Name and quantity as a scalar resource. */
 export function scalar(name: string, value: number): mesos.Resource {
   return { name, type: 'SCALAR', scalar: { value } };
 }
@@ -68,7 +67,7 @@ export class Emulator {
     if (status_update === undefined) return;
     const { state, task_id } = status_update.status;
     const runs = state === 'TASK_RUNNING';
-    // It is repeated.
+    // Ignore retried updates.
     if (runs === this.#running.has(task_id.value)) return;
     if (runs) this.#running.add(task_id.value);
     else this.#running.delete(task_id.value);

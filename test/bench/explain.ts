@@ -1,14 +1,14 @@
 /**
- * What explaining costs: recording declines for it, on and off with one seed in one process (the goal is less than 5 % of
- * an allocation cycle), and single answers on large clusters.
+ * Measures the cost of explain queries: the overhead of recording declines (goal: under 5% of an allocation cycle),
+ * with one seed in one process, and the time of single queries on large clusters.
  *
- *   node --max-old-space-size=8192 --expose-gc --import tsx test/bench/explain.ts [recording] [--cells 1000/50,5000/200]
- *     [--rounds 10] [--seconds 60]
+ *   node --max-old-space-size=8192 --expose-gc --import tsx test/bench/explain.ts [recording]
+ *     [--cells 1000/50,5000/200] [--rounds 10] [--seconds 60]
  *
- * A cycle is one allocation and the declines of all its offers, which is where recording happens. A sample is the processor time of some
- * rounds on a new allocator. Samples come in blocks on, off, off, on, so that a drift of the machine falls on both sides; each block gives
- * one ratio, and what is told is the median of the ratios with its 95 % confidence interval (order statistics, so nothing is
- * assumed of the noise). Two cells of a minute each by default; `recording` leaves the answers out.
+ * A cycle is one allocation plus the declines of all its offers. A sample is the CPU time of several rounds on a new
+ * allocator. Samples run in blocks of on, off, off, on to cancel machine drift, and each block gives one ratio. The
+ * result is the median ratio with a distribution-free 95% confidence interval from order statistics. The default is two
+ * cells of one minute each; `recording` skips the queries.
  */
 import { parseArgs } from 'node:util';
 import type { Instant } from '../../src/base/clock.js';
@@ -32,7 +32,7 @@ const seconds = Number(flags.seconds);
 const MIN_BLOCKS = 9;
 const WARM_UP_BLOCKS = 2;
 
-/** Processor time of all rounds, ms; the first one apart, which fills the books of a new master. */
+/** Allocates and declines all offers in each round, and returns the total CPU time in ms. */
 function declineAll(agents: number, frameworks: number, isRecorded: boolean): number {
   const allocator = newAllocator();
   addFrameworks(allocator, frameworks);
@@ -114,7 +114,7 @@ function measureAnswers(agents: number, frameworks: number): void {
   }
 }
 
-/** Processor time, ms, as the master slices an answer while the cluster changes. */
+/** Returns the CPU time in ms of the longest slice when an explain query is time-sliced as in the master. */
 function longestSlice(work: IncrementalExplain, now: Instant): number {
   let longest = 0;
   let isDone = false;

@@ -1,7 +1,8 @@
 /**
- * What the extension API costs a master: the snapshot for a new watcher (time to SNAPSHOT_END, longest step), every event with
- * one watcher, the telling of usage, FIND. The real core and allocator in this process, driven step by step, each event encoded
- * as the shell would; no sockets. All times but one are processor time. Run: node --import tsx test/bench/extension-stream.ts [AGENTS] [TASKS]
+ * Measures the master's cost of the extension API: the snapshot for a new watcher (time to SNAPSHOT_END, longest step),
+ * events with one watcher, usage events and FIND. It steps the real core and allocator in this process and encodes
+ * events like the shell, without sockets. All figures but one are CPU time.
+ * Run: node --import tsx test/bench/extension-stream.ts [AGENTS] [TASKS]
  */
 import { assert } from '../../src/base/assert.js';
 import { encodeEvent } from '../../src/daemon/http/send-message.js';
@@ -35,7 +36,7 @@ class Driver extends GeneratedMaster {
   }
 }
 
-/** Teams, each of which sees its own of the frameworks. */
+/** Numbers of additional watchers to measure. Each may view only its team's framework. */
 const TEAMS = [1, 20, 100];
 const teamOf = (i: number): Caller => ({
   proof: 'token',
@@ -68,7 +69,7 @@ function measureSnapshot(driver: Driver): number {
   return watcher;
 }
 
-/** Status updates, ten in a step; health changes with each, so that each is news. Microseconds for one. */
+/** Returns the microseconds per status update, at ten per step. Each update changes health, so it is published. */
 function measureUpdates(driver: Driver, round: number): number {
   const updates = Array.from({ length: UPDATES }, (_, i) =>
     driver.updateOf((i * 7919) % taskCount, 2, { healthy: round % 2 === 0 }),
@@ -78,7 +79,7 @@ function measureUpdates(driver: Driver, round: number): number {
   return ((cpuMs() - startedMs) * 1000) / UPDATES;
 }
 
-/** Every agent's total changes a little: all of them and all frameworks and roles are told in one second. */
+/** Changes every agent's total, so that the usage of all agents, frameworks and roles is published in one second. */
 function measureUsage(driver: Driver): void {
   for (let i = 0; i < agentCount; i++) {
     const total_resources = [scalar('cpus', 16), scalar('mem', 65_536 - 1), scalar('disk', 100_000)];

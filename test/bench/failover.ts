@@ -1,7 +1,9 @@
 /**
- * From the leader's kill -9 under load to the first acknowledged write (performance row C2): ours, etcd and ZooKeeper, three
- * members each on this machine, one after the other. Run: node --import tsx test/bench/failover.ts [KILLS] [SYSTEM,...];
- * SYSTEM: mesoctl, etcd, etcd-tuned, zookeeper. Needs a built dist/, etcd-server, zookeeper, default-jre-headless, python3-kazoo.
+ * Measures the time from kill -9 of the leader under load to the first acknowledged write (goal C2). Runs mesoctl, etcd
+ * and ZooKeeper sequentially, with three local members each.
+ * Run: node --import tsx test/bench/failover.ts [KILLS] [SYSTEM,...]
+ * SYSTEM is mesoctl, etcd, etcd-tuned or zookeeper. Requires a built dist/, etcd-server, zookeeper,
+ * default-jre-headless and python3-kazoo.
  */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,13 +16,13 @@ import { printHeader, printSamples } from './report.js';
 
 const kills = Number(process.argv[2] ?? 50);
 const systems = systemsOf(process.argv[3]);
-/** Between a member's return and the next kill: it must have caught up. Ms. */
+/** Time for a restarted member to catch up before the next kill. */
 const SETTLE_MS = 750;
 const RETURN_DEADLINE_MS = 60_000;
 const WRITES_IN_FLIGHT = 4;
 const FIRST_WRITE_DEADLINE_MS = 30_000;
 
-/** Keeps writing; tells when a write that began after `sinceMs` was acknowledged. */
+/** Writes continuously, and reports when a write that started after `sinceMs` is acknowledged. */
 class Load {
   #isOver = false;
   #waiting: { readonly sinceMs: number; readonly resolve: (atMs: number) => void } | undefined;
@@ -70,7 +72,7 @@ async function measure(name: string, start: (directory: string) => Promise<Group
       samples.push((await firstWrite(loads, killed.at)) - killed.at);
       await killed.exited;
       group.restart(killed.index);
-      // Without it the next kill leaves no majority, and the figure is that of a start.
+      // Otherwise the next kill would leave no majority, and the sample would measure startup time.
       await until('the member is back', () => group.isBack(killed.index), { deadlineMs: RETURN_DEADLINE_MS });
     }
   } finally {

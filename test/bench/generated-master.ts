@@ -1,6 +1,7 @@
 /**
- * A master's core with a generated cluster in its books: agents that returned with all they run, by which their frameworks became known.
- * The real core and allocator, a registry that answers at once, no sockets. For benchmarks at sizes that no agents could be run for.
+ * A master core populated with a generated cluster, for benchmarks too large for real agents. Agents reregister with
+ * their tasks, from which the master recovers the frameworks. It uses the real core and allocator, a registry that
+ * responds immediately, and no sockets.
  */
 
 import { seededRandom } from '../../src/base/random.js';
@@ -28,13 +29,13 @@ export interface ClusterSize {
   readonly frameworks: number;
 }
 
-/** Of connections: each agent has its own. */
+/** Connection id of the first agent. Each agent has its own connection. */
 const FIRST_AGENT = 1_000_000;
 
-/** Time is the machine's. */
+/** Drives the master core on the real clock. */
 export class GeneratedMaster {
   readonly core: MasterCore;
-  /** Processor time of each step, what it led to included. */
+  /** CPU time of each step, including its effects. */
   readonly stepsMs: number[] = [];
   onEffect: ((effect: MasterEffect) => void) | undefined;
   readonly #store = new MemoryRegistryStore();
@@ -66,7 +67,7 @@ export class GeneratedMaster {
     return this.#nextId++;
   }
 
-  /** As much of it as the routes that read need. */
+  /** Returns a partial handler context that is sufficient for read-only routes. */
   site(documents: ResponseCache): MasterHandlerContext {
     return {
       config: { flags: { port: '5050' } },
@@ -82,12 +83,12 @@ export class GeneratedMaster {
     } as unknown as MasterHandlerContext;
   }
 
-  /** Timers of the next `ms` become due. */
+  /** Advances the clock by `ms`. */
   skip(ms: number): void {
     this.#aheadMs += ms;
   }
 
-  /** Steps until nothing is left to do now. */
+  /** Steps the core until it is idle. */
   run(...events: readonly MasterEvent[]): void {
     let pending: readonly MasterEvent[] = events;
     for (;;) {
@@ -107,7 +108,7 @@ export class GeneratedMaster {
     return [{ kind: 'registry-applied', changeId: effect.changeId, results }];
   }
 
-  /** Every agent has tasks of many frameworks. */
+  /** Builds task `i`. Tasks are spread so that every agent runs tasks of many frameworks. */
   taskOf(i: number): mesos.Task {
     const framework = this.#frameworkOf(i);
     const taskId = `service-${i % 500}.${(i * 2654435761).toString(16)}-${i}`;
@@ -133,7 +134,7 @@ export class GeneratedMaster {
     };
   }
 
-  /** What the agent of task `i` says of it. `sequence`: of the agent's frames. */
+  /** Builds a status update for task `i`. `sequence` is the sequence number of the agent's frame. */
   updateOf(i: number, sequence: number, change: Partial<mesos.TaskStatus>): MasterEvent {
     const { task_id, framework_id } = this.taskOf(i);
     const status = { task_id, state: 'TASK_RUNNING' as const, timestamp: 1, ...change };
@@ -181,7 +182,7 @@ export class GeneratedMaster {
   }
 }
 
-/** Processor time of this process so far, garbage collection included: other work on the machine does not show in it. */
+/** Returns this process's CPU time in ms, including garbage collection. Other processes do not affect it. */
 export function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;

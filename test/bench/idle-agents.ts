@@ -1,7 +1,7 @@
 /**
- * The cost of idle agents: N emulated agents, one connection each, registered and pinged at the default rate. Prints the
- * master's memory and processor time per agent. Both ends hold one open file
- * an agent, so a process limit of 20,000 bounds N. Run: node --import tsx test/bench/idle-agents.ts [AGENTS] [SECONDS]
+ * Measures the master's memory and CPU time per idle agent: N emulated agents with one connection each, pinged at the
+ * default rate. Both sides need one file descriptor per agent, so an open file limit of 20,000 caps N.
+ * Run: node --import tsx test/bench/idle-agents.ts [AGENTS] [SECONDS]
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { startMaster } from '../harness/cluster.mjs';

@@ -1,8 +1,9 @@
 /**
- * Ten images as people have them, in the store of an agent and in that of a Docker engine: what they take on the disk, and how long it takes to
- * pull them one after the other. Eight share a Debian base, and some of them what lies above it; two are made from nothing.
- * Needs root and Debian's debootstrap, docker.io and docker-registry. Everything runs in namespaces of its own, but for what brings the packages,
- * once, into DIR. Run: node --import tsx test/bench/image-store.ts DIR [ROUNDS]
+ * Compares an agent's image store with Docker's: disk usage and sequential pull time of ten typical images. Eight share
+ * a Debian base, some with further shared layers; two are built from scratch. Requires root and Debian's debootstrap,
+ * docker.io and docker-registry. Everything runs in private namespaces, except the one-time download of packages into
+ * DIR.
+ * Run: node --import tsx test/bench/image-store.ts DIR [ROUNDS]
  */
 import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -18,7 +19,7 @@ import { printHeader, printRuns } from './report.js';
 const dir = resolve(process.argv[2] ?? 'image-store');
 const rounds = Number(process.argv[3] ?? 5);
 
-/** What each layer holds: files of packages, or of this machine. */
+/** Debian packages that are unpacked into each layer. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   python: ['python3-minimal', 'python3.11-minimal', 'libpython3.11-minimal', 'libpython3.11-stdlib', 'libexpat1'],
   nginx: ['nginx', 'nginx-common', 'iproute2'],
@@ -42,7 +43,7 @@ const IMAGES: Readonly<Record<string, readonly string[]>> = {
   tini: ['tini'],
 };
 
-/** Layers as `<name>.tar` and packed, each there as a whole or not at all. */
+/** Builds the missing layers as `<name>.tar` and `<name>.tar.gz`. The `.tar` appears only once both are complete. */
 function prepare(): void {
   mkdirSync(dir, { recursive: true });
   const make = (name: string, fill: (target: string) => void) => {
@@ -62,7 +63,7 @@ function prepare(): void {
   for (const [name, packages] of Object.entries(PACKAGES))
     make(name, (target) => {
       execFileSync('apt-get', ['download', ...packages], { cwd: target, stdio: ['ignore', 'ignore', 'inherit'] });
-      // As in the base: a directory of that name would hide the link to /usr there.
+      // Use the base layer's symlinks into /usr. A real directory of the same name would hide them.
       const links = 'mkdir -p usr/bin usr/sbin usr/lib && ln -s usr/bin usr/sbin usr/lib .';
       const unpack =
         'for file in *.deb; do dpkg-deb --fsys-tarfile "$file" | tar -x --keep-directory-symlink && rm "$file"; done';

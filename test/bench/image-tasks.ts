@@ -1,6 +1,7 @@
 /**
- * Tasks in an image beside tasks in the file system of the machine, on one real agent that has the image: LAUNCH to TASK_RUNNING, one at a time
- * and taking turns; then many that stay at once, until all run and until all are gone. Needs root and /bin/busybox, statically linked.
+ * Compares tasks in a cached image with tasks on the host file system, on one real agent. First it alternates single
+ * launches and times LAUNCH to TASK_RUNNING. Then it times starting and killing many concurrent tasks. Requires root
+ * and a statically linked /bin/busybox.
  * Run: node --import tsx test/bench/image-tasks.ts [LAUNCHES] [AT_ONCE]
  */
 import { readFileSync } from 'node:fs';
@@ -15,7 +16,7 @@ const launches = Number(process.argv[2] ?? 200);
 const atOnce = Number(process.argv[3] ?? 100);
 const CPUS = 0.05;
 
-/** Launches tasks and hears how they fare. */
+/** Launches tasks and tracks their states. */
 class Tasks {
   #offers: Json[] = [];
   #wake: () => void = () => undefined;
@@ -57,7 +58,7 @@ class Tasks {
       });
   }
 
-  /** Resolves once the agent can take them. */
+  /** Waits for sufficient offers, sends the launch and returns the task ids. */
   async launch(count: number, seconds: number, inImage: boolean): Promise<readonly string[]> {
     const ids = Array.from({ length: count }, () => `task-${this.#count++}`);
     const container = { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name: this.image } } } };

@@ -1,6 +1,7 @@
 /**
- * What it costs to install the Debian package and start it for the first time, beside Debian's docker.io, zookeeper and etcd-server. Each gets a copy of a bare
- * Debian, in turns. Run as root: node --import tsx test/bench/installation.ts FILE.deb [ROUNDS]. Needs mmdebstrap.
+ * Compares installing and first starting the Debian package with Debian's docker.io, zookeeper and etcd-server. Each
+ * gets a fresh copy of a minimal Debian system. Requires root and mmdebstrap.
+ * Run: node --import tsx test/bench/installation.ts FILE.deb [ROUNDS]
  */
 import { copyFileSync, mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +12,7 @@ import { bareDebian } from '../release/bare-debian.js';
 interface Subject {
   readonly name: string;
   readonly start: string;
-  /** It has started when the answer to `asked`, at this port, has a line like `answer`. */
+  /** Port of the readiness probe, which sends `asked` and expects a line that matches `answer`. */
   readonly port: number;
   readonly asked: string;
   readonly answer: string;
@@ -41,7 +42,7 @@ const SUBJECTS: readonly Subject[] = [
 const [file, rounds = '3'] = process.argv.slice(2);
 if (file === undefined) throw new Error('usage: installation.ts FILE.deb [ROUNDS]');
 
-/** In processes and mounts of its own, which end with it. */
+/** Runs `script` in a chroot with private pid and mount namespaces, so that it leaves no processes or mounts. */
 async function inside(root: string, script: string, { isOffline }: { isOffline: boolean }): Promise<string> {
   const prepare = `${isOffline ? 'ip link set lo up && ' : ''}mount --bind "$0" "$0" && mount -t proc proc "$0/proc" && mount --rbind /dev "$0/dev" &&
     mount -t sysfs -o ro sysfs "$0/sys" && mount -t cgroup2 -o ro none "$0/sys/fs/cgroup"; exec chroot "$0" bash -c "$1"`;

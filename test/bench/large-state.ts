@@ -1,8 +1,10 @@
 /**
- * What reads of a large cluster cost its master, and everybody else who wants something of it (E1, E2, E3): `/state`, GET_STATE in both formats,
- * `/state-summary`, `/tasks`, `/roles`. First and last byte, processor time beside `JSON.stringify` of the same document and a plain server that sends
- * as many bytes, longest turn of the event loop, memory; at rest and while the cluster changes all the time; twenty pollers; `/health` meanwhile.
- * Run: node --import tsx test/bench/large-state.ts [AGENTS] [TASKS] [CHANGES A SECOND] [READ...], each a path or GET_STATE.json or GET_STATE.protobuf
+ * Measures what reads of a large cluster cost the master and its other clients (goals E1 to E3): `/state`, GET_STATE in
+ * both formats, `/state-summary`, `/tasks` and `/roles`. Reports time to first and last byte, CPU time against
+ * `JSON.stringify` plus a plain server, the longest event loop tick and memory. Covers an idle cluster, a changing one,
+ * twenty pollers, and `/health` latency under that load.
+ * Run: node --import tsx test/bench/large-state.ts [AGENTS] [TASKS] [CHANGES_PER_SECOND] [READ...]
+ * Each READ is a path, GET_STATE.json or GET_STATE.protobuf.
  */
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -28,10 +30,10 @@ const reads = process.argv.length > 5 ? process.argv.slice(5) : READS;
 const RUNS = 5;
 const POLLERS = 20;
 const POLLS = 50;
-/** Of the polls, at either end. */
+/** Fraction of the poll times that the trimmed mean drops at each end. */
 const TRIMMED = 0.02;
 
-/** A server in a process of its own that answers questions. */
+/** A server in a child process that reports measurements over IPC. */
 class Server {
   readonly #reader: LeanReader;
 
@@ -45,7 +47,7 @@ class Server {
   static async start(program: string, words: readonly number[]): Promise<Server> {
     const nodeArgs = ['--import', 'tsx', '--expose-gc', '--max-old-space-size=8192'];
     const server = new Server(...(await startServer(join(projectRoot, 'test/bench', program), words, nodeArgs)));
-    // Whoever waits for its answer would wait for ever.
+    // Exit if the child crashes, because a pending request would hang forever.
     server.child.once('exit', (code) => {
       if (code !== 0) process.exit(1);
     });
@@ -58,7 +60,7 @@ class Server {
     return answer;
   }
 
-  /** What its process does while `act` runs. */
+  /** Measures the server process while `act` runs. */
   async during(act: () => Promise<unknown>, how: Question = 'begin'): Promise<Measured> {
     await this.ask(how);
     await act();
@@ -93,7 +95,7 @@ interface Figures {
   readonly longestTurnMs: number;
 }
 
-/** Medians, and each last byte; the longest turn of once more, because to watch turns costs time. */
+/** Times `RUNS` reads. The longest tick comes from one extra read, because monitoring ticks adds overhead. */
 async function measure(server: Server, read: string): Promise<Figures> {
   const replies: Reply[] = [];
   const costs: number[] = [];
@@ -125,7 +127,7 @@ async function tellMemory(when: string, master: Server): Promise<void> {
   );
 }
 
-/** A plain server that sends the bytes of the document, and what `JSON.stringify` of it takes. */
+/** Returns the baseline CPU time in ms: `JSON.stringify` of the document plus sending it from a plain server. */
 async function measureBare(bare: Server, master: Server, path: string): Promise<number> {
   const { stringifyMs } = await bare.ask<BareFigures>(`http://127.0.0.1:${master.port}${path}`);
   const costs: number[] = [];
@@ -167,7 +169,7 @@ async function measureOne(): Promise<void> {
   master.end();
 }
 
-/** Of somebody else, while `load` runs. */
+/** Measures the `/health` latency of a second client while `load` runs. */
 async function measureHealth(master: Server, what: string, load: () => Promise<unknown>): Promise<void> {
   const waits: number[] = [];
   const other = new LeanReader(master.port);
@@ -191,7 +193,7 @@ async function measureHealth(master: Server, what: string, load: () => Promise<u
   );
 }
 
-/** How long each poll took. Each asks for `/state` again as soon as it has it. */
+/** Runs concurrent clients that poll `/state` without pauses, and returns the duration of each poll. */
 async function poll({ port }: Server, polls: number): Promise<number[]> {
   const times: number[] = [];
   const pollAlone = async () => {
@@ -203,7 +205,7 @@ async function poll({ port }: Server, polls: number): Promise<number[]> {
   return times;
 }
 
-/** 100 agents, 20,000 tasks, nothing changes. Beside them a plain server. */
+/** Measures pollers on an idle cluster of 100 agents and 20,000 tasks, with a plain server as the baseline. */
 async function measurePollers(): Promise<void> {
   const master = await Server.start('state-master-process.ts', [100, 20_000, 20, 0]);
   const bare = await Server.start('bare-document-process.ts', []);

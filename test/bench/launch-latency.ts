@@ -1,6 +1,7 @@
 /**
- * G3 and G4 with real processes on one real agent. G3: scheduler call LAUNCH to TASK_RUNNING read, one task at a time, idle
- * machine. G4: short tasks a second, with a bounded number in flight. Then groups of three, one at a time.
+ * Measures launches of real processes on one real agent: the time from LAUNCH to TASK_RUNNING for single tasks on an
+ * idle machine (goal G3), short tasks per second with limited concurrency (goal G4), and the latency of single task
+ * groups of three.
  * Run: node --import tsx test/bench/launch-latency.ts [LAUNCHES] [SHORT_TASKS] [IN_FLIGHT] [GROUPS]
  */
 import { Agent } from 'node:http';
@@ -36,10 +37,10 @@ async function run(
   };
   const launch = (offer: Json) => {
     const cpus = offer.resources.find((one: Json) => one.name === 'cpus')?.scalar.value ?? 0;
-    // The executor of a group takes as much as a task.
+    // A group's executor needs as much CPU as one task.
     const fitting = Math.floor(cpus / 0.1 + 1e-6) - (options.inGroups === true ? 1 : 0);
     const room = Math.min(fitting, options.width - (started - ended), options.count - started);
-    // A group begins when all of the one before it have ended.
+    // Launch a group only after every task of the previous group is terminal.
     const length = options.inGroups === true && room < options.width ? 0 : room;
     const infos = Array.from({ length }, () => {
       const taskId = `${options.name}-${started++}`;

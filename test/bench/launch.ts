@@ -1,11 +1,14 @@
 /**
- * G1: start and end of a static `true` in fresh pid, mount, ipc, uts and cgroup namespaces: ours (with a fresh cgroup where
- * the machine has cgroup v2, log files, a durable exit status) beside unshare, bubblewrap, crun and runc, interleaved.
- * Ours is timed from `launch` to `onTerminated`, the others from spawn to exit; "bare spawn" is what a spawn alone costs.
- * unshare, bubblewrap and ours run on the root file system of the host; crun and runc pivot into a directory, and so does ours once: into an
- * overlay with that directory below, with all devices and with /proc and /sys closed as images need it.
- * A peer that is not installed or does not run here is left out, with its reason. crun refuses hybrid cgroups: run this
- * in a mount namespace that shows cgroup v2 only to have it too. Needs root and a C compiler.
+ * Times a static `true` from start to exit in new pid, mount, ipc, uts and cgroup namespaces (goal G1). Runs of mesoctl
+ * (with log files, a durable exit status and, under cgroup v2, a new cgroup) are interleaved with unshare, bubblewrap,
+ * crun and runc. mesoctl is timed from `launch` to `onTerminated`, the others from spawn to exit; "bare spawn" is the
+ * baseline.
+ *
+ * unshare, bubblewrap and mesoctl use the host's root file system. crun and runc pivot into a directory. One mesoctl
+ * variant pivots into an overlay of that directory, with the devices and the /proc and /sys restrictions of an image.
+ *
+ * Runtimes that are missing or fail are skipped, with the reason. crun rejects hybrid cgroups; to include it, use a
+ * mount namespace with only cgroup v2. Requires root and a C compiler.
  * Run: node --import tsx test/bench/launch.ts [ROUNDS] [CONTAINERS_IN_FLIGHT]
  */
 import { execFileSync, spawn } from 'node:child_process';
@@ -126,7 +129,7 @@ async function runOne(containerizer: LinuxContainerizer, more: Partial<Container
   await ended;
 }
 
-/** What an agent does for each container of an image that it has. */
+/** Runs a container on an overlay root, as an agent does for a cached image. */
 async function runWithRoot(containerizer: LinuxContainerizer): Promise<void> {
   const changesDir = mkdtempSync(join(dir, 'changes-'));
   for (const name of ['upper', 'work']) mkdirSync(join(changesDir, name));

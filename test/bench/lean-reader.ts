@@ -1,18 +1,18 @@
 /**
- * A client that only counts what it gets, over one connection and into one buffer. That of `node:http` makes a buffer for each read and copies it:
- * it takes longer over a large body than its server does, on the same two cores.
+ * Minimal HTTP client that only counts bytes, using one connection and one buffer. The `node:http` client allocates and
+ * copies a buffer per read, which makes it slower on large bodies than the server that shares its two cores.
  */
 import { connect, type Socket } from 'node:net';
 import { assert, present } from '../../src/base/assert.js';
 
 export interface Reply {
-  /** Of the body. */
+  /** Time until the first byte of the body. */
   readonly firstMs: number;
   readonly lastMs: number;
   readonly bytes: number;
 }
 
-/** For all readers: what is read is looked at once. */
+/** Read buffer that all readers share. This is safe because data is consumed synchronously. */
 const BUFFER = Buffer.alloc(1024 * 1024);
 const END_OF_HEAD = '\r\n\r\n';
 
@@ -30,14 +30,14 @@ export class LeanReader {
     return this.#ask(`GET ${path} HTTP/1.1\r\nHost: localhost${END_OF_HEAD}`);
   }
 
-  /** `call`: in JSON. */
+  /** Posts `call`, which is JSON text. */
   post(path: string, call: string, accept: string): Promise<Reply> {
     const fields = ['Host: localhost', 'Content-Type: application/json', `Accept: ${accept}`];
     const head = [`POST ${path} HTTP/1.1`, ...fields, `Content-Length: ${call.length}`].join('\r\n');
     return this.#ask(head + END_OF_HEAD + call);
   }
 
-  /** The next request opens another connection. */
+  /** Closes the connection. The next request opens a new one. */
   close(): void {
     this.#socket?.destroy();
   }

@@ -1,6 +1,6 @@
-// The log worker's disk: entries of 256 bytes per second at 1, 64 and 1000 per transaction, with applying and compaction, and the
-// latency of a single entry beside that of a bare fdatasync (see the header).
-// node --import tsx test/bench/log-store.ts [--seconds 3] [--dir DIR]
+// Measures the Raft log store: 256-byte entries per second at 1, 64 and 1000 per transaction, including apply and
+// compaction, and commit latency. The printed header gives plain fdatasync latency for comparison.
+// Run: node --import tsx test/bench/log-store.ts [--seconds 3] [--dir DIR]
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -42,7 +42,7 @@ function openStore(directory: string): LogStore {
 
 interface Result {
   readonly perSecond: number;
-  /** Of this process, per entry: what the entry costs besides waiting for the disk. */
+  /** CPU time per entry, which excludes waiting for the disk. */
   readonly cpuUs: number;
   readonly latenciesMs: readonly number[];
 }

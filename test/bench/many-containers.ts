@@ -1,5 +1,5 @@
 /**
- * G2 with real processes: how long one agent takes to start many tasks that stay, and to end them all.
+ * Measures how long one agent takes to start many long-running tasks and to kill them all (goal G2).
  * Run: node --import tsx test/bench/many-containers.ts [TASKS]
  */
 import { type Json, scalars, TERMINAL_STATES, TestScheduler } from '../harness/api.mjs';
@@ -17,7 +17,7 @@ try {
   const running = new Set<string>();
   const ended = new Map<string, string>();
   let onChange: () => void = () => undefined;
-  /** Milliseconds since `beganMs`. */
+  /** Waits for `isDone` and resolves to the milliseconds since `beganMs`. */
   const until = (what: string, isDone: () => boolean, beganMs: number) =>
     new Promise<number>((resolve, reject) => {
       const timer = setTimeout(() => reject(new Error(`${what}: not in time`)), DEADLINE_MS);

@@ -1,7 +1,8 @@
 /**
- * What metrics cost a master (E4): `/metrics/snapshot` and `/metrics` of 18,000 connected and 2,000 disconnected frameworks, and the former of
- * 100,000 counters. The real core, allocator and HTTP server in this process; times are those of a client on loopback, beside that of a program
- * that does nothing. Run: node --import tsx test/bench/metrics.ts [FRAMEWORKS] [COUNTERS]
+ * Measures the master's metrics endpoints (goal E4): `/metrics/snapshot` and `/metrics` with 18,000 connected and 2,000
+ * disconnected frameworks, and `/metrics/snapshot` with 100,000 counters. The real core, allocator and HTTP server run
+ * in this process. Times are taken by a loopback client, with `node -e 0` as a reference.
+ * Run: node --import tsx test/bench/metrics.ts [FRAMEWORKS] [COUNTERS]
  */
 import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
@@ -23,7 +24,7 @@ const ROLES = 100;
 
 type Site = Parameters<typeof addDaemonRoutes>[1];
 
-/** A tenth of the frameworks has left its stream. */
+/** Builds a master core with `frameworkCount` frameworks, a tenth of them disconnected. */
 function fillMaster(): MetricSources {
   const harness = new Harness({ allocator: realAllocator() });
   for (let i = 0; i < 100; i++) harness.agent({ hostname: `h${i}`, port: 6_000 + i }).register();
@@ -62,7 +63,7 @@ async function measure(what: string, path: string, site: Pick<Site, 'expose' | '
   printRuns(`${what}, processor time`, processor, 'ms');
 }
 
-/** The number of bytes; whoever reads them is not measured. */
+/** Returns the size of the response in bytes. It does not parse the body, to keep client time out of the result. */
 async function read(url: string): Promise<number> {
   const [answer] = (await once(get(url), 'response')) as [IncomingMessage];
   let bytes = 0;

@@ -1,7 +1,7 @@
 /**
- * B4: from a freed resource to the OFFERS event at the scheduler, idle cluster. A real master process, one emulated
- * agent in this process, one scheduler in this process: the time is from before the terminal update is encoded to
- * after the event is decoded. Beside it a bare server with the same hops (bare-offer-process.ts).
+ * Measures the time from freeing a resource to the scheduler's OFFERS event on an idle cluster (goal B4). The master is
+ * a real process; one emulated agent and the scheduler run in this one. Timing starts before the terminal update is
+ * encoded and stops after the event is decoded. The baseline is bare-offer-process.ts, with the same hops.
  * Run: node --import tsx test/bench/offer-latency.ts [ROUNDS]
  */
 import { once } from 'node:events';
@@ -17,7 +17,7 @@ import { startServer } from './port-process.js';
 import { printHeader, printSamples } from './report.js';
 
 const rounds = Number(process.argv[2] ?? 1000);
-/** Of each task: all processes go to sleep meanwhile. */
+/** Task duration, long enough for all processes to become idle. */
 const TASK_MS = 20;
 printHeader(`B4 offer latency, ${rounds} rounds (goal: p50 <= 0.5 ms, p99 <= 2 ms)`);
 
@@ -50,7 +50,7 @@ async function measure(): Promise<number[]> {
   await new Promise<void>((resolve, reject) => {
     const limit = setTimeout(() => reject(new Error(`only ${samples.length} rounds in time`)), rounds * 200 + 20_000);
     scheduler.onEvent = (event) => {
-      // After the offer that has come with it.
+      // Defer the acknowledgement until the offer that arrived with the update has been timed.
       if (event.type === 'UPDATE') setImmediate(() => void scheduler.acknowledge(event.update.status)?.catch(reject));
       if (event.type !== 'OFFERS') return;
       if (finishedAt !== undefined) samples.push(performance.now() - finishedAt);
@@ -94,7 +94,7 @@ async function measureBare(port: number): Promise<number[]> {
   return samples;
 }
 
-/** The last third too: the compiler takes up code that has run some hundred times. */
+/** Prints all samples, then the last third separately, because the JIT needs a few hundred rounds to warm up. */
 function tell(name: string, samples: readonly number[]): void {
   printSamples(name, samples, 'ms');
   printSamples('  the last third', samples.slice(-Math.ceil(rounds / 3)), 'ms');

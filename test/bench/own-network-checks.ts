@@ -1,7 +1,8 @@
 /**
- * What it costs to check a task in a network of its own, beside one in that of the machine: HTTP checks one after the other, several at a time, in
- * turns, against the same server. Counted is the processor time of this process, and of the supervisor that passes the bytes on; the server's and the
- * kernel's own are not. For root. Run: node --import tsx test/bench/own-network-checks.ts [CHECKS] [ROUNDS]
+ * Compares the cost of HTTP checks in a task's own network namespace and in the host network, in alternating rounds
+ * against the same server program. It measures the CPU time of this process and of the supervisor that relays the
+ * bytes, but not that of the server or of kernel threads. Requires root.
+ * Run: node --import tsx test/bench/own-network-checks.ts [CHECKS] [ROUNDS]
  */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
@@ -31,7 +32,7 @@ function cpuMsOf(pid: number): number {
   return MS_PER_TICK * (Number(fields[11]) + Number(fields[12]));
 }
 
-/** Microseconds of processor time for a check, and milliseconds until its answer. */
+/** Returns the CPU time per check in microseconds and the latency in milliseconds. */
 async function measure(network: TaskNetwork, port: number, supervisorPid?: number): Promise<readonly [number, number]> {
   const target = { containerId: '', host: '127.0.0.1', port, scheme: 'http', path: '/' } as const;
   const before = { own: process.cpuUsage(), other: supervisorPid === undefined ? 0 : cpuMsOf(supervisorPid) };
@@ -67,7 +68,7 @@ try {
   const plain: TaskNetwork = { connect: dial };
   const own: TaskNetwork = { connect: (target) => new PortConnection(container.recordDir, target) };
   const results: Record<'plain' | 'own', (readonly [number, number])[]> = { plain: [], own: [] };
-  // To warm up.
+  // Warm-up runs.
   await measure(plain, port);
   await measure(own, PORT);
   for (let i = 0; i < rounds; i++) {

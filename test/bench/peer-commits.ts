@@ -1,8 +1,8 @@
 /**
- * Durable writes of some 256 bytes through the public interface of three members on this machine (performance rows D1 and D2):
- * ours by HTTP, etcd by its HTTP gateway, ZooKeeper by kazoo, in turn, so that all have the same neighbours. The client is one
- * process and shares the two cores. Run: node --import tsx test/bench/peer-commits.ts [SECONDS] [RUNS] [SYSTEM,...]; see
- * failover.ts for what it needs.
+ * Measures durable writes of about 256 bytes through the public API of three local members (goals D1 and D2): mesoctl
+ * over HTTP, etcd through its HTTP gateway and ZooKeeper through kazoo. The systems alternate, so that all see the same
+ * background load. The client is one process on the same two cores. See failover.ts for prerequisites.
+ * Run: node --import tsx test/bench/peer-commits.ts [SECONDS] [RUNS] [SYSTEM,...]
  */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,28 +1,36 @@
 /**
- * Many small tasks onto emulated nodes, in the shape of Nomad's Million Container Challenge (performance row B2): ours, Nomad and
- * Kubernetes, one server each with its state on disk, in turn on this machine. The clock runs from the first submission, when all
- * nodes have joined, until the system has taken in that the last task runs. No task is a process, and each reports once.
+ * Launches many small tasks on emulated nodes, modelled on Nomad's Million Container Challenge (C1M; goal B2). mesoctl,
+ * Nomad and Kubernetes run sequentially, each as one local server with its state on disk. Timing starts at the first
+ * submission, after all nodes have joined, and stops when the system has recorded the last task as running. Tasks are
+ * not real processes, and each reports its status once.
  *
- *   node --import tsx test/bench/peer-launches.ts [--nodes 50] [--jobs NODES/5] [--tasks-per-job 1000] [--runs 1] [--systems A,B]
+ *   node --import tsx test/bench/peer-launches.ts [--nodes 50] [--jobs NODES/5] [--tasks-per-job 1000]
+ *     [--runs 1] [--systems A,B]
  *
- * Systems: mesoctl, nomad (services), nomad-batch, kubernetes. Needs a built dist/, and in PATH nomad, etcd, kube-apiserver and
- * kube-scheduler: `micromamba create -p FOLDER -c conda-forge nomad kubernetes-server etcd`. Written for Nomad 1.11, Kubernetes 1.34.
+ * Systems: mesoctl, nomad (services), nomad-batch, kubernetes. Requires a built dist/, and nomad, etcd, kube-apiserver
+ * and kube-scheduler in PATH. Written for Nomad 1.11 and Kubernetes 1.34. To install them:
  *
- * The work is not the same in these ways:
- * - Durability. Nomad and Kubernetes write each task and its state to the server's disk before they answer. Our master keeps tasks in
- *   memory: real agents checkpoint them and real frameworks store them, and the emulated ones do neither.
- * - Placement. Their servers score nodes for each task. Our master shares out offers, and ten emulated frameworks fill each as it comes,
- *   at the cost of the emulator. They know no jobs; nor does Kubernetes here, whose pods the benchmark makes in place of a controller.
- * - Nomad signs an identity for each task with RSA, which cannot be switched off. A node has two connections to it, not one with streams.
- * - A node of Nomad gathers its reports for 200 ms, as real ones do; the others report at once.
- * - Kubernetes speaks TLS, the others do not, and stores an event for each pod. Its kubelets renew no leases; the other nodes heartbeat.
- * - C1M's jobs had constraints; these have none. conda-forge's etcd is 3.4, older than what Kubernetes is released with.
- * - Our clock stops when the framework has heard of the last task, theirs when the node has its answer.
- * - Peak memory is the kernel's mark: for them it includes the mapped files of their stores.
+ *   micromamba create -p FOLDER -c conda-forge nomad kubernetes-server etcd
  *
- * Published (https://www.hashicorp.com/c1m, /c2m), with real Docker containers and constraints: five servers of Nomad 0.3.1 scheduled
- * 1,000 jobs of 1,000 tasks on 5,000 hosts in under five minutes, 3,750 a second; three of Nomad 1.0 two million on 6,100 hosts in
- * 22 minutes 14 seconds, nearly 1,500 a second.
+ * The systems do different work:
+ * - Durability. Nomad and Kubernetes write each task and its state to the server's disk before responding. The mesoctl
+ *   master keeps tasks in memory. Real agents and frameworks persist them, but the emulated ones do not.
+ * - Placement. Nomad and Kubernetes score nodes for each task. The mesoctl master sends offers, which ten emulated
+ *   frameworks fill on arrival, using the emulator's CPU time. They have no concept of jobs. Neither has Kubernetes
+ *   here, because the benchmark creates the pods instead of a controller.
+ * - Nomad signs an identity for each task with RSA, which cannot be disabled. Each node uses two connections instead of
+ *   one multiplexed connection.
+ * - Nomad nodes batch their updates for 200 ms, like real ones; the others report immediately.
+ * - Only Kubernetes uses TLS, and it stores an event for each pod. Its kubelets renew no leases; the other nodes send
+ *   heartbeats.
+ * - C1M's jobs had constraints; these have none. conda-forge's etcd is 3.4, older than the one Kubernetes ships with.
+ * - For mesoctl, timing stops when the framework receives the last update; for the others, when the node receives its
+ *   response.
+ * - Peak memory is the kernel's high-water mark, which for Nomad and Kubernetes includes memory-mapped store files.
+ *
+ * Published results with real Docker containers and constraints (https://www.hashicorp.com/c1m, /c2m): five Nomad 0.3.1
+ * servers scheduled 1,000 jobs of 1,000 tasks on 5,000 hosts in under five minutes, 3,750 per second. Three Nomad 1.0
+ * servers scheduled two million on 6,100 hosts in 22 minutes 14 seconds, nearly 1,500 per second.
  */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -33,7 +41,7 @@ import { systemsOf, versionOf } from './peers/launches/systems.js';
 import { type Launches, tasksOf, type Work } from './peers/launches/work.js';
 import { printHeader, printRuns } from './report.js';
 
-/** As in C1M. */
+/** The same task density as in C1M. */
 const TASKS_PER_NODE = 200;
 
 const { values } = parseArgs({
@@ -77,7 +85,7 @@ for (let run = 1; run <= runs; run++)
     try {
       const own = [...(results.get(name) ?? []), await system.launch(work, directory)];
       results.set(name, own);
-      // As soon as they are complete: a large run of the next system may take an hour, or fail.
+      // Print results as soon as they are complete, because the next system may take an hour or fail.
       if (run === runs) for (const [what, unit, of] of FIGURES) printRuns(`${name}: ${what}`, own.map(of), unit);
     } finally {
       await sweep(directory);

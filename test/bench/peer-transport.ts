@@ -1,7 +1,7 @@
 /**
- * The peer transport between two processes over loopback: appends of 64 entries of 256 bytes, each answered, as many as the
- * window of a follower allows and at the paced rate of the goal; the round trip of a tiny message; and what the codec of
- * appends costs against the tables of src/wire.
+ * Measures the Raft peer transport between two processes over loopback: acknowledged appends of 64 entries of 256
+ * bytes, both with a full window and at the goal's fixed rate; the round trip of a small message; and the append codec
+ * against the table-driven codec of src/wire.
  *
  *   node --import tsx test/bench/peer-transport.ts [SECONDS]
  */
@@ -19,7 +19,7 @@ import { printHeader, printSamples } from './report.js';
 
 const ENTRIES = 64;
 const ENTRY_BYTES = 256;
-/** `maxInflightMessages` would allow more; this keeps about half a MiB on its way. */
+/** Number of appends in flight, about half a MiB. `maxInflightMessages` would allow more. */
 const WINDOW = 32;
 const PACED_ENTRIES_PER_SECOND = 50_000;
 const ROUND_TRIPS = 10_000;
@@ -87,7 +87,7 @@ class Leader {
     this.transport.send({ kind: 'append', ...ends, prevIndex, prevTerm: 7, entries, commit: prevIndex });
   }
 
-  /** Keeps the window full for `seconds`; returns entries that were answered. */
+  /** Keeps the window full for `seconds`. Returns the number of acknowledged entries. */
   async saturate(seconds: number): Promise<number> {
     let answered = 0;
     const endMs = performance.now() + seconds * 1000;
@@ -106,7 +106,7 @@ class Leader {
     return answered * ENTRIES;
   }
 
-  /** A message at its time, whatever has been answered. */
+  /** Sends at a fixed rate without waiting for responses. Returns the number of acknowledged entries. */
   async pace(seconds: number, entriesPerSecond: number): Promise<number> {
     const total = Math.round((seconds * entriesPerSecond) / ENTRIES);
     const startedMs = performance.now();
@@ -126,7 +126,7 @@ class Leader {
     return answered * ENTRIES;
   }
 
-  /** Microseconds each. */
+  /** Returns the duration of each heartbeat round trip in microseconds. */
   async roundTrips(count: number): Promise<number[]> {
     const samples: number[] = [];
     for (let round = 0; round < count; round++) {

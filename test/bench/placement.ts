@@ -1,7 +1,8 @@
 /**
- * One pass of placement: waiting instances into offers. Goal: 10,000 in 100 shapes and 5,000 offers in at most 100 ms, no slice longer than
- * 10 ms. Nothing is under way before, and no bound on that: a pass of the services places 1,000 at most. Run: node --import tsx
- * test/bench/placement.ts [RUNS]
+ * Measures one placement pass, which matches pending instances to offers. Goal: 10,000 instances with 100 resource
+ * profiles on 5,000 offers within 100 ms, with no slice over 10 ms. The pass starts with no launches in flight, and
+ * most cases lift the production limit of 1,000 placements per pass.
+ * Run: node --import tsx test/bench/placement.ts [RUNS]
  */
 import { seededRandom } from '../../src/base/random.js';
 import { matchInSlices } from '../../src/services/placement/match-offers.js';
@@ -42,13 +43,13 @@ const offers = Array.from({ length: OFFERS }, (_, i) => offerOf(`agent-${i}`, { 
 
 interface Run {
   readonly ms: number;
-  /** Of the whole process: the collector works beside. */
+  /** CPU time of the whole process, including concurrent garbage collection. */
   readonly cpuMs: number;
   readonly longestMs: number;
   readonly result: PlacementResult;
 }
 
-/** As whoever has other things to do: a slice ends after SLICE_MS. */
+/** Runs one pass in time slices of `SLICE_MS`, like a caller that yields to other work. */
 function run(input: PlacementInput): Run {
   const pass = matchInSlices(input);
   const before = process.cpuUsage();

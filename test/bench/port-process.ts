@@ -1,8 +1,8 @@
-/** Servers in processes of their own, so that their work is not counted as anybody else's. */
+/** Starts servers in child processes, so that their CPU time is measured separately. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 
-/** The program sends { port } when it listens. */
+/** Forks the program and waits for the { port } message that it sends once it listens. */
 export async function startServer(
   path: string,
   words: readonly number[],
@@ -16,7 +16,7 @@ export async function startServer(
   return [child, port];
 }
 
-/** What Node alone needs; see there. */
+/** Starts the plain Node baseline in bare-master-process.ts. */
 export function startBareMaster(): ReturnType<typeof startServer> {
   return startServer(fileURLToPath(new URL('bare-master-process.ts', import.meta.url)), [], process.execArgv);
 }

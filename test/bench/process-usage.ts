@@ -1,4 +1,4 @@
-/** Memory and processor time of a process, in the units that benchmarks print. */
+/** Memory and CPU time of a process, in the units that benchmarks print. */
 import { readFileSync } from 'node:fs';
 import { readProcessUsage as usageInBytes } from '../../src/daemon/emulator/process-usage.js';
 
@@ -15,12 +15,12 @@ export function usageOf(pid: number): Usage {
   return { rssMb: memoryBytes / MEGABYTE, peakMb: peakBytes / MEGABYTE, cpuSeconds };
 }
 
-/** How long its main thread has had a processor, far finer than in ticks (proc(5): schedstat). */
+/** Returns the CPU time of the process's main thread from schedstat (proc(5)), which is far finer than clock ticks. */
 export function mainThreadMs(pid: number): number {
   return Number(readFileSync(`/proc/${pid}/schedstat`, 'utf8').split(' ')[0]) / 1e6;
 }
 
-/** What it has had written to disks (proc(5): io). */
+/** Returns the bytes that the process has written to storage (proc(5): io). */
 export function bytesWrittenBy(pid: number): number {
   return Number(/^write_bytes: (\d+)$/m.exec(readFileSync(`/proc/${pid}/io`, 'utf8'))?.[1]);
 }

@@ -1,8 +1,8 @@
 /**
- * Durable commits of three members on one machine (performance rows D1 and D2): each member is a process with its own directory,
- * threads and socket, and an fdatasync comes before every acknowledgement. Proposers are in the leader's process; those that
- * wait together share an entry, as the registry does it. Beside each figure that of bare processes (raft/bare-group.ts).
- * Run: node --import tsx test/bench/raft-commits.ts [SECONDS] [RUNS] [D1,D2].
+ * Measures durable commits of three local Raft members (goals D1 and D2). Each member is a process with its own
+ * directory, threads and socket, and calls fdatasync before every acknowledgement. Proposers run in the leader's
+ * process, and concurrent proposals share an entry, as in the registry. The baseline is raft/bare-group.ts.
+ * Run: node --import tsx test/bench/raft-commits.ts [SECONDS] [RUNS] [D1,D2]
  */
 import { bareCommits } from './raft/bare-group.js';
 import { BenchGroup } from './raft/bench-group.js';
@@ -50,7 +50,7 @@ async function measureLatency(): Promise<void> {
   printSamples('bare processes, the same', await bareCommits(256, SEQUENTIAL), 'ms');
 }
 
-/** A record holds a value of each client. */
+/** Measures the baseline throughput. Each record holds one value per client. */
 async function measureBareThroughput(clients: number, bytes: number): Promise<void> {
   const latenciesMs = await bareCommits(clients * bytes, BARE_RECORDS);
   const rate = ((clients * BARE_RECORDS) / latenciesMs.reduce((sum, ms) => sum + ms)) * 1000;

@@ -1,7 +1,7 @@
 /**
- * What an acknowledgement is worth (performance row D1): three members under strace, one client, one commit after the other. For
- * each commit the traces must show that the page with its value was written and then synced, on two members at least, before
- * the client had its acknowledgement. Exits with 1 if one was acknowledged earlier. Needs strace.
+ * Verifies that acknowledged commits are durable (goal D1), with three members under strace and one sequential client.
+ * For each commit, the traces must show that at least two members wrote and synced the page with its value before the
+ * acknowledgement. Exits with 1 otherwise. Requires strace.
  * Run: node --import tsx test/bench/raft-durability.ts [COMMITS]
  */
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { printHeader } from './report.js';
 
 const count = Number(process.argv[2] ?? 500);
 
-/** When each commit was first durable on a member: by its number. Unix ms. */
+/** Maps a commit number to the Unix time in ms at which it became durable on one member. */
 type DurableAt = ReadonlyMap<number, number>;
 
 /**

@@ -1,7 +1,8 @@
 /**
- * Whether reads of the whole cluster grow faster than it does: the processor time of each, for every task, at several sizes with twenty tasks on an
- * agent. Documents the first time, when all is written, and again, when nothing has changed; the snapshots of new watchers; `/metrics`. The real
- * core and writers in this process, no sockets. Only the main thread counts: the others are the collector's, whose work comes when it likes.
+ * Checks that whole-cluster reads scale linearly, by measuring CPU time per task at several sizes with twenty tasks per
+ * agent. Covers state responses (uncached, then cached), snapshots for new watchers, and `/metrics`. The real core and
+ * serializers run in this process, without sockets. Only the main thread is measured, because garbage collector threads
+ * run unpredictably.
  * Run: node --max-old-space-size=8192 --import tsx test/bench/read-growth.ts [TASKS...]
  */
 import { tmpdir } from 'node:os';
@@ -35,14 +36,14 @@ function readsOf(generated: GeneratedMaster): ReadonlyMap<string, Read> {
   const { view } = generated.core;
   const site = generated.site(new ResponseCache());
   const document = (write: RenderFunction) => {
-    // Each has its own: some share their pieces.
+    // Each read gets its own cache, because some would otherwise share cached chunks.
     const desk = new ResponseCache();
     return () => desk.ask('read', write);
   };
   const subscribed = (format: MessageFormat) => {
     const event = { type: 'SUBSCRIBED' } as const;
     const ask = document((draft) => wholeMessage(format, draft.fill(snapshotEvent(view, event, format))));
-    // A record is put together; documents leave in pieces, which large-state.ts measures.
+    // A stream record must be concatenated. Other responses are sent in chunks, which large-state.ts measures.
     return async () => joinParts(await ask());
   };
   return new Map<string, Read>([
@@ -88,12 +89,12 @@ function scraperOf({ core: { view } }: GeneratedMaster): Read {
 }
 
 function spentMs(): number {
-  // The kernel counts for a thread that runs only at its ticks, and at this call.
+  // The kernel updates a running thread's CPU time only at scheduler ticks and on this call.
   process.cpuUsage();
   return mainThreadMs(process.pid);
 }
 
-/** By read: ms of the first time, and the median of those after it. */
+/** Returns, for each read, the time of the first run and the median of later runs, in ms. */
 async function measure(tasks: number): Promise<ReadonlyMap<string, readonly [number, number]>> {
   const generated = new GeneratedMaster({ agents: tasks / TASKS_OF_AGENT, tasks, frameworks: 20 });
   generated.fill();

@@ -1,8 +1,9 @@
 /**
- * Explicit reconciliation (E5), as Mesos' SchedulerReconcileTasks: one scheduler names N tasks that nobody knows in one call and reads an
- * update for each. Prints the time from the call to the last update and the master's processor time; beside it those of a bare server that
- * parses the same call and writes the same updates (bare-master-process.ts), in turns. Then how long the master's event loop was held up.
- * Run: node --import tsx test/bench/reconcile.ts [TASKS] [RUNS] [CHECKOUT], the last one another built checkout to measure as well.
+ * Measures explicit reconciliation (goal E5), like Mesos' SchedulerReconcileTasks: one scheduler lists N unknown tasks
+ * in one call and reads an update for each. Prints the time until the last update and the master's CPU time,
+ * alternating with the baseline in bare-master-process.ts, and then the master's longest event loop tick.
+ * Run: node --import tsx test/bench/reconcile.ts [TASKS] [RUNS] [CHECKOUT]
+ * CHECKOUT is another built checkout to compare with.
  */
 import { randomUUID } from 'node:crypto';
 import { type IncomingMessage, request } from 'node:http';
@@ -21,10 +22,10 @@ import { bareStartMs, printHeader, printRuns } from './report.js';
 const [tasks = 100_000, runs = 5] = process.argv.slice(2, 4).map(Number);
 const checkout = process.argv[4];
 const MAX_RECORD_BYTES = 1024 * 1024;
-/** Smaller than any other event. Bytes. */
+/** Maximum size of a heartbeat record in bytes. All other events are larger. */
 const MAX_HEARTBEAT = 20;
 
-/** Counts what comes but for heartbeats, and reads only the last of it: others are to have the processors. */
+/** Counts events other than heartbeats and decodes only the last one, to leave the CPU to the server. */
 class Reader {
   readonly #format: MessageFormat;
   #left = 0;
@@ -94,7 +95,7 @@ async function reconcile(port: number, pid: number, format: MessageFormat): Prom
   return { ms, cpuMs };
 }
 
-/** Of a master of its own: looking takes processor time. */
+/** Measures the longest event loop tick on a separate master, because the monitoring uses CPU time. */
 async function measureTurns(): Promise<void> {
   const nodeArgs = ['--import', new URL('turn-times.mjs', import.meta.url).href];
   const master = await startMaster({ nodeArgs });

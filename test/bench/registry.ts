@@ -1,7 +1,7 @@
-// The registry of 50,000 agents, through the real threads and disk of a cluster of one: admitted, marked unreachable, marked
-// reachable, removed; then the start of a master with them, pruning, and the part of a recovery that the main thread does (performance row D3).
-// Beside it SQLite alone with the same rows. Needs a built dist/.
-// node --import tsx test/bench/registry.ts [--agents 50000] [--runs 3] [--dir DIR]
+// Measures a registry of 50,000 agents with the real threads and disk of a single-member cluster (goal D3): admitting,
+// marking unreachable and reachable, removing, master startup, pruning, and the main thread's share of recovery. The
+// baseline is plain SQLite with the same rows. Requires a built dist/.
+// Run: node --import tsx test/bench/registry.ts [--agents 50000] [--runs 3] [--dir DIR]
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ const agents = Number(values.agents);
 const runs = Number(values.runs);
 const figures = new Map<string, number[]>();
 
-/** As large as a real one: resources, attributes, a domain. */
+/** Builds an AgentInfo of realistic size, with resources, attributes and a domain. */
 function agentInfo(i: number): mesos.AgentInfo {
   const scalar = (name: string, value: number): mesos.Resource => ({ name, type: 'SCALAR', scalar: { value } });
   return {
@@ -73,7 +73,7 @@ async function time(name: string, work: () => Promise<unknown>): Promise<void> {
   const [started, cpu] = [performance.now(), process.cpuUsage()];
   await work();
   note(name, performance.now() - started);
-  // Of all threads: what a machine with other work does not change much.
+  // CPU time of all threads, which is less sensitive to other load on the machine.
   const { user, system } = process.cpuUsage(cpu);
   note(`${name}: processor time`, (user + system) / 1000);
 }
@@ -84,7 +84,9 @@ async function mustPropose(solo: SoloRegistry, operations: readonly registry.Ope
   if (refused !== undefined || results.length !== operations.length) throw new Error(JSON.stringify(refused));
 }
 
-/** Of the built program, Node's own start included: threads that load from sources take longer than all the rest. */
+/**
+ * Times the startup of a built master, including Node's. Loading worker threads from source would dominate the time.
+ */
 async function timeStart(name: string, scratchDir: string, workDir: string): Promise<void> {
   const started = performance.now();
   const master = await startMaster({ scratchDir, workDir, args: ['--name', 'm1'] });
@@ -132,7 +134,7 @@ async function run(): Promise<void> {
   }
 }
 
-/** What the main thread does of a recovery. */
+/** Times the part of recovery that runs on the main thread. */
 async function decode(): Promise<void> {
   const store = new MemoryRegistryStore();
   for (const agent_info of infos) applyOperation(store, { admit_agent: { agent_info } });

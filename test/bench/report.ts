@@ -1,6 +1,6 @@
 /**
- * What every benchmark prints around its figures: the conditions (revision, machine, load, cost of an fsync) and
- * median, minimum and maximum of its runs. Figures are read by people; nothing here ever decides a test.
+ * Output helpers for benchmarks: the test conditions (revision, machine, load, fsync cost) and summary statistics. The
+ * figures are informational; no test depends on them.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { closeSync, fdatasyncSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
@@ -36,7 +36,7 @@ function fsyncMedianMs(): number {
   return quantile(times, 0.5);
 }
 
-/** How long `node -e 0` takes now, ms: what a time means on a busy machine. */
+/** Returns the duration of `node -e 0` in ms, as a reference for the machine's current speed. */
 export function bareStartMs(): number {
   const startedMs = performance.now();
   spawnSync(process.execPath, ['-e', '0']);

@@ -1,8 +1,10 @@
 /**
- * A new leader takes its agents back (C3, C4), in one process, as Mesos' AgentReregistrationDelay: each with 10 tasks of 10 labels, of 10 among 200 frameworks
- * that are subscribed. Timed: from the bytes of the registry and of the agents' frames to the bytes of the answers and offers. Completed tasks are in no
- * frame (link.proto, Reregister), so C4 is the same work.
- * Run: node --max-semi-space-size=64 --max-old-space-size=8192 --import tsx test/bench/reregistration.ts [RUNS] [AGENTS...]
+ * Measures agent reregistration with a new leader in one process (goals C3 and C4), like Mesos'
+ * AgentReregistrationDelay. Each agent has 10 tasks with 10 labels, from 10 of 200 subscribed frameworks. The time runs
+ * from decoding the registry and agent frames to encoding the responses and offers. Frames contain no completed tasks
+ * (link.proto, Reregister), so C4 is the same work.
+ * Run: node --max-semi-space-size=64 --max-old-space-size=8192 --import tsx \
+ *   test/bench/reregistration.ts [RUNS] [AGENTS...]
  */
 import { assert } from '../../src/base/assert.js';
 import { merged } from '../../src/base/merged.js';
@@ -88,7 +90,7 @@ function frameEvent(bytes: Uint8Array, connectionId: number): MasterEvent {
   return { kind: 'agent-frame', connectionId, channel: 1, remoteIp: '10.0.0.1', caller: ANONYMOUS_CALLER, frame };
 }
 
-/** By the name of the figure, ms. */
+/** Simulates one failover and returns its timings in ms, by name. */
 function failOver(stored: Uint8Array, reports: readonly Uint8Array[]): Record<string, number> {
   const [startMs, startCpuMs] = [performance.now(), mainThreadMs(process.pid)];
   const now = () => ({ monotonicMs: performance.now() - startMs, unixMs: Date.now() });

@@ -1,7 +1,8 @@
 /**
- * How long load balancers wait for all apps with all tasks, which they ask for after each event: `node --import tsx test/bench/services-list.ts [APPS] [TASKS]`.
- * The reader is a process of its own. Prints the first answer, later ones after one change each, and the longest turn of the event loop, by
- * processor time: the machine may have other work.
+ * Measures listing all apps with their tasks, which load balancers do after each event. The client is a separate
+ * process. Prints the time of the first response, of later ones after one change each, and the longest event loop tick,
+ * which is in CPU time because the machine may be busy.
+ * Run: node --import tsx test/bench/services-list.ts [APPS] [TASKS]
  */
 import { execFile } from 'node:child_process';
 import { openSync, readSync } from 'node:fs';
@@ -52,13 +53,13 @@ const port = await startHttp({
 
 const stat = openSync('/proc/thread-self/schedstat', 'r');
 const buffer = Buffer.alloc(64);
-/** Of this thread, without its helpers. */
+/** Returns the CPU time of this thread alone. */
 function processorMs(): number {
   const length = readSync(stat, buffer, 0, buffer.length, 0);
   return Number(buffer.toString('latin1', 0, length).split(' ')[0]) / 1e6;
 }
 
-/** Longest turn since it was asked for last, ms. */
+/** Longest event loop tick during the current request. */
 let longestMs = 0;
 let isWatching = true;
 function watch(sinceMs: number): void {

@@ -1,4 +1,4 @@
-/** A real master with its services, and emulated agents in this process: what the benchmarks of apps run on. */
+/** Fixture for app benchmarks: a real master with its services subprocess, and emulated agents in this process. */
 import { apiBeside, ask, servicesPid } from '../e2e/services-fixture.js';
 import { type Daemon, freePorts, startMaster } from '../harness/cluster.mjs';
 import { sweep, until } from '../harness/process.mjs';
@@ -9,7 +9,7 @@ export const PATIENCE = { deadlineMs: 15 * 60_000 };
 const PORTS = { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31_000, end: 32_000 }] } } as const;
 
 export class ServicesSite {
-  /** As the agents see it. */
+  /** Task counts as observed by the agents. */
   readonly tasks = { launched: 0, running: 0, fewest: 0, most: 0 };
   #onLaunch: () => void = () => undefined;
   readonly #emulator: Emulator;
@@ -50,7 +50,7 @@ export class ServicesSite {
     return { services: usageOf(this.pid), master: usageOf(this.master.pid) };
   }
 
-  /** Once, and for as long as it takes. */
+  /** Sends a request, without retries or a timeout. */
   async send(method: string, path: string, body: unknown): Promise<void> {
     const headers = { 'Content-Type': 'application/json' };
     const response = await fetch(`${this.api}${path}`, { method, headers, body: JSON.stringify(body) });
@@ -58,7 +58,7 @@ export class ServicesSite {
     if (!response.ok) throw new Error(`${method} ${path}: ${response.status} ${text.slice(0, 500)}`);
   }
 
-  /** Resolves when agents have been given so many tasks, in all. */
+  /** Resolves once agents have received `count` tasks in total. */
   launched(count: number): Promise<void> {
     return new Promise((resolve) => {
       this.#onLaunch = () => this.tasks.launched >= count && resolve();
@@ -66,7 +66,7 @@ export class ServicesSite {
     });
   }
 
-  /** The same, and services know that all is as wanted. They are not asked before: that would be part of what they cost. */
+  /** Waits for `count` launches, then for all deployments to finish. Polling earlier would add to the measured cost. */
   async deployed(count: number): Promise<void> {
     await this.launched(count);
     const isDone = async () => ((await (await ask(this.api, '/v2/deployments')).json()) as unknown[]).length === 0;

@@ -1,6 +1,7 @@
 /**
- * Apps from the request to the agents, through a real master and its process of services: `node --import tsx test/bench/services.ts [PART...]`.
- * Agents are emulated. Needs a built dist/.
+ * Benchmarks apps from the API request to emulated agents, through a real master and its services subprocess. Requires
+ * a built dist/.
+ * Run: node --import tsx test/bench/services.ts [PART...]
  */
 import { once } from 'node:events';
 import { createServer, request } from 'node:http';
@@ -79,13 +80,13 @@ async function latency(site: ServicesSite): Promise<void> {
     await Promise.all([site.send('POST', '/v2/apps', app), site.launched(i + 1)]);
     times.push(performance.now() - startedMs);
     if (i === 0) console.log(`services with one app: ${site.usage().services.rssMb.toFixed(0)} MB`);
-    // Idle again: services ask for offers once a second at most.
+    // Wait until the scheduler is idle again: it requests offers at most once per second.
     await sleep(1_100);
   }
   printSamples('POST of an app to its TASK_RUNNING', times, 'ms');
 }
 
-/** Percent of a core. */
+/** Returns the CPU usage over `WATCH_SECONDS`, as a percentage of one core. */
 async function shareOf(cpuSeconds: () => number): Promise<number> {
   const before = cpuSeconds();
   await sleep(WATCH_SECONDS * 1000);
@@ -101,7 +102,7 @@ async function large(site: ServicesSite): Promise<void> {
   });
   await sleep(10_000);
   const { pid } = site;
-  // Several: a full collection falls into one of them.
+  // Take several samples, because one will include a full garbage collection.
   const shares: string[] = [];
   while (shares.length < 4) shares.push((await shareOf(() => usageOf(pid).cpuSeconds)).toFixed(1));
   console.log(
@@ -128,7 +129,10 @@ async function large(site: ServicesSite): Promise<void> {
   );
 }
 
-/** Server and bare client are in this process: what the client costs is what both do, less the server alone. */
+/**
+ * Measures health checks. The server and the baseline client share this process, so the client's cost is their total
+ * minus the server's.
+ */
 async function checks(site: ServicesSite): Promise<void> {
   let served = 0;
   const server = createServer((_, response) => response.end(`${++served}`)).listen(0, '127.0.0.1');
@@ -163,7 +167,7 @@ async function checks(site: ServicesSite): Promise<void> {
   );
 }
 
-/** Real agents, which find the next leader by themselves. */
+/** Measures failover after the scheduling master is killed. Uses real agents, because they discover the new leader. */
 async function hostLoss(): Promise<void> {
   const cluster = await startServicesCluster({ masters: 3 });
   try {

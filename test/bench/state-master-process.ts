@@ -1,6 +1,6 @@
 /**
- * The HTTP server of a master over a generated cluster, in a process of its own. Started by `fork` with agents,
- * tasks, frameworks, and changes a second; sends { port }. It answers what it is sent with what it measured; see `Question`.
+ * Serves a generated cluster through the master's HTTP server in a child process. Started by `fork` with the numbers of
+ * agents, tasks, frameworks and changes per second; sends { port }. Replies to each `Question` with measurements.
  */
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
@@ -17,17 +17,21 @@ import { silentLogger } from '../unit/http/fixture.js';
 import { cpuMs, GeneratedMaster } from './generated-master.js';
 
 /**
- * `begin` and `end`: what is between them is measured; `watch`: as `begin`, and looks at each turn of the event loop, which takes a processor
- * of its own. `change`: from then on the cluster changes all the time. `join`: joins the pieces of `/state`, the least that anybody could do.
+ * Command from the parent process.
+ *
+ * - `begin` and `end` delimit a measurement.
+ * - `watch` is like `begin`, but also times each event loop tick, which keeps one core busy.
+ * - `change` starts continuous changes to the cluster.
+ * - `join` concatenates the chunks of `/state`, a lower limit for the cost of serving it.
  */
 export type Question = 'begin' | 'watch' | 'end' | 'change' | 'collect' | 'join';
 
 export interface Measured {
   readonly cpuMs: number;
-  /** By the clock; other work on the machine shows in it. */
+  /** Longest event loop delay in wall-clock time, so other load on the machine affects it. */
   readonly longestStallMs: number;
   readonly p99StallMs: number;
-  /** Processor time of the main thread in one turn of the event loop, if they were watched. */
+  /** Main thread CPU time of the longest event loop tick. Measured only after `watch`. */
   readonly longestTurnMs: number;
   readonly rssMb: number;
   readonly heapMb: number;
@@ -77,7 +81,7 @@ function measured(): Measured {
 let isWatching = false;
 let longestTurnMs = 0;
 
-/** proc(5): nanoseconds that the main thread ran. */
+/** Returns the main thread's CPU time in ms. schedstat reports nanoseconds (proc(5)). */
 function mainThreadMs(): number {
   return Number(readFileSync('/proc/self/schedstat', 'latin1').split(' ')[0]) / 1e6;
 }
@@ -91,7 +95,7 @@ function watchTurns(sinceMs: number): void {
 
 async function begin(): Promise<void> {
   delay.enable();
-  // What went before must not show.
+  // Let earlier work finish, so that it is not measured.
   await pause(100);
   delay.reset();
   startedCpuMs = cpuMs();

@@ -1,8 +1,9 @@
 /**
- * F2: status updates from an executor to the acknowledgement of their framework, durable at the agent. Nothing is emulated: a master, an agent
- * with its checkpoint on the disk, one executor on the v1 API with many tasks (update-executor-process.ts), and a framework on the SDK in this
- * process. An update of a task leaves the agent only when the one before it is acknowledged there. Prints who spent the processor time.
- * Run: node --import tsx test/bench/status-updates.ts [TASKS] [UPDATES OF EACH IN A RUN] [RUNS]
+ * Measures checkpointed status updates from the executor to the framework's acknowledgement (goal F2). Nothing is
+ * emulated: it runs a master, an agent that checkpoints to disk, one v1 executor with many tasks
+ * (update-executor-process.ts), and an SDK framework in this process. The agent forwards a task's update only after the
+ * previous one is acknowledged. Prints the CPU time of each component.
+ * Run: node --import tsx test/bench/status-updates.ts [TASKS] [UPDATES_PER_TASK_AND_RUN] [RUNS]
  */
 import { fileURLToPath } from 'node:url';
 import { assert, present } from '../../src/base/assert.js';
@@ -22,9 +23,9 @@ const EXECUTOR_ID = { value: 'updates' };
 /** Launches all tasks on its first offer, and acknowledges every update. */
 class Framework {
   readonly client: SchedulerClient;
-  /** Updates whose acknowledgement the master has taken. */
+  /** Number of acknowledgements that the master has accepted. */
   acknowledged = 0;
-  /** The executor's, with its pid. */
+  /** The executor's first message, which contains its pid. */
   greeting: scheduler.Event_Message | undefined;
 
   constructor(master: string) {
@@ -94,7 +95,7 @@ async function measure({ agents, master }: Cluster, framework: Framework): Promi
     const us = Object.values(spenders).map((spentMs, i) => ((spentMs() - (before[i] ?? 0)) * 1000) / updates);
     return { rate, us, bytes: (bytesWrittenBy(agent.pid) - writtenBefore) / updates };
   };
-  // Code is compiled in this one.
+  // Warm-up run for the JIT.
   await run();
   const results: Awaited<ReturnType<typeof run>>[] = [];
   for (let i = 0; i < runs; i++) results.push(await run());

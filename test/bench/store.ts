@@ -1,6 +1,6 @@
-// The store of frameworks: writes of 1 KiB by 100 clients over HTTP, whether agents are admitted more slowly while somebody writes 10 MiB a second, and what
-// a full store costs a master at its start.
-// node --import tsx test/bench/store.ts [--clients 100] [--seconds 10] [--agents 1000] [--mib 256] [--dir DIR]
+// Measures the framework key-value store: 1 KiB writes from 100 HTTP clients, agent admission during a write load of 10
+// MiB per second, and master startup with a full store.
+// Run: node --import tsx test/bench/store.ts [--clients 100] [--seconds 10] [--agents 1000] [--mib 256] [--dir DIR]
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -27,10 +27,10 @@ const { values } = parseArgs({
   },
 });
 const VALUE_BYTES = 1_024;
-/** As many as one write may hold. */
+/** Number of changes that fit into one write. */
 const CHANGES = 400;
 
-/** Several namespaces: one may be written 1,000 times a second. */
+/** Measures write throughput across several namespaces, because each is limited to 1,000 writes per second. */
 async function write(): Promise<void> {
   const master = await startMaster();
   const endsMs = performance.now() + Number(values.seconds) * 1000;
@@ -56,12 +56,12 @@ async function write(): Promise<void> {
     await sweep(master.scratchDir);
   }
   console.log(`${(times.length / ((performance.now() - startedMs) / 1000)).toFixed(0)} writes a second`);
-  // What a machine with other work does not change much.
+  // CPU time is less sensitive to other load on the machine.
   console.log(`processor time of the master: ${((cpuSeconds / times.length) * 1000).toFixed(2)} ms a write`);
   printSamples('a write', times, 'ms');
 }
 
-/** 10 MiB a second, as far as the master takes them. Returns how many were taken and refused. */
+/** Attempts to write 10 MiB per second until aborted. Returns the numbers of accepted and rejected writes. */
 async function flood(masters: string, signal: AbortSignal): Promise<Readonly<Record<string, number>>> {
   const client = new OperatorClient({ masters });
   const answers: Record<string, number> = {};
@@ -84,12 +84,12 @@ async function flood(masters: string, signal: AbortSignal): Promise<Readonly<Rec
   return answers;
 }
 
-/** From the first connection until all are registered. */
+/** Returns the time in ms from the first agent connection until all agents are registered. */
 async function admit(isFlooded: boolean): Promise<number> {
   const master = await startMaster();
   const stop = new AbortController();
   const flooding = isFlooded ? flood(master.address, stop.signal) : undefined;
-  // What may be written in advance is gone by then.
+  // Wait until the rate limiter's burst allowance is used up.
   if (isFlooded) await new Promise((resolve) => setTimeout(resolve, 3_000));
   const agents = Number(values.agents);
   const emulator = new Emulator({
@@ -110,7 +110,7 @@ async function admit(isFlooded: boolean): Promise<number> {
   return tookMs;
 }
 
-/** Keys as small as those of 100,000 tasks: rows cost more than bytes. */
+/** Fills the store with small entries, like those of 100,000 tasks, because rows cost more than bytes. */
 async function fill(workDir: string): Promise<void> {
   const solo = new SoloRegistry(workDir, { id: 'm', ip: 16_777_343, port: 5050 });
   await solo.lead();
@@ -150,7 +150,7 @@ async function start(name: string, workDir: string): Promise<void> {
 printHeader(`store: ${values.clients} clients, ${values.mib} MiB`);
 await write();
 const [alone, flooded]: [number[], number[]] = [[], []];
-// In turn: the machine may have other work.
+// Alternate the two cases, because the machine's load may vary.
 for (let i = 0; i < 3; i++) {
   alone.push(await admit(false));
   flooded.push(await admit(true));

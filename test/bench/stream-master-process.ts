@@ -1,7 +1,7 @@
 /**
- * A StreamMaster in a process of its own, so that its work is not counted as anybody else's. Started by `fork`; arguments:
- * AGENTS TASKS EVENTS_PER_SECOND. Sends { port } when it listens; on { mark } it says in the stream that an agent of that
- * name is unreachable, and answers { marked, atUnixMs }.
+ * Runs a `StreamMaster` in a child process, so that its CPU time is measured separately. Started by `fork` with AGENTS
+ * TASKS EVENTS_PER_SECOND; sends { port } once it listens. On { mark } it publishes that an agent of that name is
+ * unreachable, and replies with { marked, atUnixMs }.
  */
 import { StreamMaster } from '../harness/stream-master.js';
 

@@ -1,7 +1,8 @@
 /**
- * Open event streams (F1): N subscribers of the operator API at one master, all idle. Prints the master's memory for each and how late
- * heartbeats are at their readers; beside it the same of a bare server that only keeps responses open (bare-master-process.ts).
- * Run: node --import tsx test/bench/streams.ts [STREAMS] [SECONDS] [CHECKOUT], the last one another built checkout to measure as well.
+ * Measures N idle operator API event streams on one master (goal F1): memory per stream and heartbeat jitter at the
+ * clients. The baseline is bare-master-process.ts, which only keeps responses open.
+ * Run: node --import tsx test/bench/streams.ts [STREAMS] [SECONDS] [CHECKOUT]
+ * CHECKOUT is another built checkout to compare with.
  */
 import { connect, type Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -15,10 +16,10 @@ const [streams = 19_000, seconds = 120] = process.argv.slice(2, 4).map(Number);
 const checkout = process.argv[4];
 const HEARTBEAT_MS = 15_000;
 const HEARTBEAT = '"HEARTBEAT"';
-/** Connections that are on their way at a time. */
+/** Number of concurrent connection attempts. */
 const AT_A_TIME = 64;
 const SETTLE_MS = 5_000;
-/** Each address has its own ports. */
+/** Number of source addresses. Each has its own range of ephemeral ports. */
 const ADDRESSES = 4;
 
 const CALL = '{"type":"SUBSCRIBE"}';
@@ -34,14 +35,14 @@ const request = [
 
 interface Readers {
   readonly sockets: readonly Socket[];
-  /** By how much the time between two heartbeats of a stream was not the interval, ms. */
+  /** Deviation of each observed heartbeat gap from the nominal interval, in ms. */
   readonly jitters: number[];
 }
 
 async function subscribeAll(port: number): Promise<Readers> {
   const sockets: Socket[] = [];
   const jitters: number[] = [];
-  // One for all: what is read is looked at once.
+  // All sockets share one buffer, because data is consumed synchronously.
   const buffer = Buffer.alloc(64 * 1024);
   const open = (index: number) =>
     new Promise<void>((resolve, reject) => {

@@ -1,4 +1,7 @@
-/** What a seccomp filter costs a program: system calls of one byte each, without a filter, with one that allows them, and with one that looks at an argument. */
+/**
+ * Measures seccomp overhead on one-byte reads and writes: without a filter, with a filter that allows them, and with
+ * one that inspects an argument.
+ */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +19,7 @@ const calls = await readSystemCalls(getSupervisorPath());
 const machine = { architecture: 0xc000_003e, architectureNames: ['amd64'], kernel: [6, 0] as const, calls };
 
 function filterWith(args: readonly object[]): Buffer {
-  // As many gaps as Docker's own has.
+  // Leave as many gaps in the allowed system calls as Docker's default profile has.
   const names = [...calls.keys()].filter((name, index) => name !== 'write' && (index % 8 !== 7 || name === 'execve'));
   const syscalls = [
     { names, action: 'SCMP_ACT_ALLOW' },

@@ -1,7 +1,8 @@
 /**
- * The HTTP server and the agent links of a master, without what is behind them, for `tls.ts`; or a server of `node:tls` alone, which answers each
- * piece of a request in the shortest way. Started by `fork`; is sent its identity, or an empty one for plain HTTP, and answers { port }; then
- * { turns } to whatever it is sent: the longest turns of its event loop since the last time, ms.
+ * Server process for `tls.ts`: either the master's HTTP server and agent links without a core, or a minimal `node:tls`
+ * server as the baseline. Started by `fork`. The first message gives its identity (none for plain HTTP), and it replies
+ * with { port }. To later messages it replies with its connection count and the longest event loop delay in ms since
+ * the previous message.
  */
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
@@ -33,7 +34,7 @@ interface Started {
   connections(): number;
 }
 
-/** With Node's own settings: all that it does more than the other is to know its clients. */
+/** Starts the baseline server with Node's default TLS settings, plus client certificate verification. */
 async function serveBare({ authorities, certificate, key }: NodeIdentity): Promise<Started> {
   let open = 0;
   const rules = { ca: [...authorities], requestCert: true, rejectUnauthorized: true };

@@ -1,7 +1,7 @@
 /**
- * What TLS costs a master: a request over a connection that is there, a request with a connection of its own, an idle agent link, and all agents
- * that come after a change of leader. The same without TLS beside it, and what a server of `node:tls` alone takes for as many connections, in turns.
- * All figures of time are processor time of the server.
+ * Measures the master's cost of TLS: a request on an open connection, a request on a new connection, an idle agent
+ * link, and all agents reconnecting after a leader change. Runs alternate with plain HTTP and a minimal `node:tls`
+ * server. Costs are given as server CPU time.
  * Run: node --import tsx test/bench/tls.ts [AGENTS] [REQUESTS] [ROUNDS] [SPREAD_MS]
  */
 import { type ChildProcess, fork } from 'node:child_process';
@@ -19,8 +19,8 @@ import { usageOf } from './process-usage.js';
 import { bareStartMs, printHeader, printRuns } from './report.js';
 
 /**
- * `spreadMs`: over which agents come back, for each of them; the leader asks for 3 (reconnect_jitter_ms), which is what a handshake costs. More on a busy machine,
- * or handshakes run out of time and begin anew.
+ * `spreadMs` is the reconnection window per agent. The leader requests 3 ms (reconnect_jitter_ms), the cost of a
+ * handshake. Raise it on a busy machine, or handshakes time out and are retried.
  */
 const [agents = 10_000, requests = 20_000, rounds = 3, spreadMs = 3] = process.argv.slice(2).map(Number);
 const KEPT = 16;
@@ -71,7 +71,7 @@ async function get(port: number, agent: Agent | undefined, own: Trust | undefine
   await once(response, 'end');
 }
 
-/** Microseconds of the server for each request. */
+/** Returns the server's CPU time per request in microseconds. */
 async function costOf(server: Server, count: number, one: () => Promise<void>): Promise<number> {
   const work = async (share: number) => {
     for (let i = 0; i < share; i++) await one();
@@ -82,7 +82,7 @@ async function costOf(server: Server, count: number, one: () => Promise<void>): 
   return ((server.usage.cpuSeconds - before) * 1e6) / count;
 }
 
-/** All of them, as after a change of leader. */
+/** Connects all agents, as after a leader change. */
 async function connectAll(server: Server, own: Trust | undefined): Promise<readonly LinkClient[]> {
   let up = 0;
   const clients = Array.from(
@@ -107,14 +107,14 @@ async function connectAll(server: Server, own: Trust | undefined): Promise<reado
         },
       }),
   );
-  // As agents do whose leader has asked for it (reconnect_jitter_ms).
+  // Spread the connections, as agents do when the leader sets reconnect_jitter_ms.
   const untilMs = own === undefined ? 0 : agents * spreadMs;
   for (const client of clients) setTimeout(() => client.start(), Math.random() * untilMs);
   while (up < agents) await pause(20);
   return clients;
 }
 
-/** As many connections that say nothing. */
+/** Opens one idle TLS connection per agent. */
 async function connectBare(server: Server, own: Trust): Promise<readonly { close(): void }[]> {
   return Promise.all(
     Array.from({ length: agents }, async () => {

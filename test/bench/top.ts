@@ -1,7 +1,8 @@
 /**
- * `mesoctl top` before a large and busy cluster: processor time and memory of its process, time from a key to the paint and
- * from an event to the screen. The cluster is a generated stream from another process; the terminal is a real pseudo
- * terminal. Run: node --import tsx test/bench/top.ts [SECONDS] [AGENTS] [TASKS] [EVENTS]; needs a built dist/.
+ * Measures `mesoctl top` on a large, busy cluster: CPU time, memory, and the latency from a key press or an event to
+ * the screen. Another process generates the event stream, and `top` runs in a real pseudo-terminal. Requires a built
+ * dist/.
+ * Run: node --import tsx test/bench/top.ts [SECONDS] [AGENTS] [TASKS] [EVENTS]
  */
 import { type ChildProcess, fork } from 'node:child_process';
 import { join } from 'node:path';
@@ -45,10 +46,10 @@ async function measureIdle(top: PtyProgram, name: string): Promise<void> {
   );
 }
 
-/** From writing the key to the first output that moves the selection. */
+/** Measures the time from a key press to the first output that moves the selection. */
 async function measureKeys(top: PtyProgram, name: string): Promise<void> {
   const samples: number[] = [];
-  // Away from the first row: there, up is no key that changes anything.
+  // Move away from the first row, where the up key has no effect.
   for (let i = 0; i < 20; i++) top.type('\u001b[6~');
   await pause(1_000);
   for (let i = 0; i < KEYS; i++) {

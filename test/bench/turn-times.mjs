@@ -1,9 +1,9 @@
-// Loaded into a daemon by `--import`: at each SIGUSR2 it prints the longest turn of the event loop since the last one, in processor time, which a
-// busy machine makes no longer. It looks after every turn, so the process is never idle.
+// Loaded into a daemon with `--import`. On each SIGUSR2 it prints the longest event loop tick since the previous
+// signal, in CPU time, which other load does not inflate. It samples after every tick, so the process is never idle.
 import { openSync, readSync } from 'node:fs';
 import { isMainThread } from 'node:worker_threads';
 
-/** schedstat: nanoseconds on a processor, and others. */
+/** Returns the thread's CPU time in ms. The first field of schedstat gives it in nanoseconds. */
 function processorMs(file, buffer) {
   const length = readSync(file, buffer, 0, buffer.length, 0);
   return Number(buffer.toString('latin1', 0, length).split(' ')[0]) / 1e6;

@@ -1,7 +1,7 @@
 /**
- * An executor on the v1 API whose tasks do nothing but report. Each says TASK_RUNNING when it is launched, and as many times more as a message of
- * the framework says, each time when the agent has acknowledged the one before. It tells the framework its pid.
- * Started by an agent; see status-updates.ts.
+ * A v1 executor for status-updates.ts whose tasks only send status updates. Each task sends TASK_RUNNING at launch, and
+ * a framework message requests a number of further updates. Each update waits for the agent to acknowledge the previous
+ * one. The executor sends its pid to the framework.
  */
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
@@ -35,7 +35,7 @@ const pipe = new CallPipeline({
   onClosed: () => undefined,
 });
 const random = createBufferedRandom();
-/** By task: updates that are still to be sent. */
+/** Number of updates still to send, by task id. */
 const left = new Map<string, number>();
 
 function report(task_id: mesos.TaskID): void {

@@ -1,7 +1,8 @@
 /**
- * The view model on a large cluster: time to take in the snapshot, cost of the stream with four views open and one window of 50 rows a
- * second of each, other orders and filters, heap. Events are decoded from their protobuf form, as they come from a master; decoding is
- * told apart. Run: node --expose-gc --import tsx test/bench/view-model.ts [AGENTS] [TASKS] [EVENTS_PER_SECOND] [SECONDS]
+ * Measures the view model on a large cluster: applying the snapshot, processing the stream while four open views each
+ * read 50 rows per second, sorting, filtering and heap size. Events are decoded from protobuf, and decoding time is
+ * reported separately.
+ * Run: node --expose-gc --import tsx test/bench/view-model.ts [AGENTS] [TASKS] [EVENTS_PER_SECOND] [SECONDS]
  */
 import { isRejection } from '../../src/base/rejection.js';
 import { fieldsOf } from '../../src/views/fields/index.js';
@@ -17,7 +18,7 @@ const WINDOW_ROWS = 50;
 
 interface Recorded {
   readonly snapshot: readonly Uint8Array[];
-  /** One list for each second. */
+  /** Encoded events, grouped by second. */
   readonly stream: readonly (readonly Uint8Array[])[];
 }
 
@@ -49,7 +50,7 @@ function timed<T>(run: () => T): { readonly ms: number; readonly value: T } {
   return { ms: performance.now() - started, value };
 }
 
-/** Processor time of all threads, the collector's too: on a busy machine wall time says little. */
+/** Returns the CPU time of all threads, including garbage collection. Wall time is unreliable on a busy machine. */
 function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;

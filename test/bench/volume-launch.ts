@@ -1,6 +1,6 @@
 /**
- * What a persistent volume costs a launch: LAUNCH to TASK_RUNNING read and LAUNCH to TASK_FINISHED, one task at a time on one
- * real agent, with a volume and without in turns, so that both see the same machine.
+ * Measures the launch overhead of a persistent volume: the time from LAUNCH to TASK_RUNNING and to TASK_FINISHED on one
+ * real agent. Single tasks with and without a volume alternate, so that both see the same load.
  * Run: node --import tsx test/bench/volume-launch.ts [PAIRS]
  */
 import { scalars, TERMINAL_STATES, TestScheduler } from '../harness/api.mjs';

@@ -1,4 +1,4 @@
-/** The web UI of a master in a process of its own, over the stream of another. Started by `fork` with that one's port; sends { port }. */
+/** Serves the web UI in a child process. Started by `fork` with the port of the master to watch; sends { port }. */
 import { serveWebUi } from '../harness/serve-web-ui.js';
 
 const server = await serveWebUi(Number(process.argv[2]));

@@ -1,7 +1,8 @@
 /**
- * How soon a page of the web UI is there, beside one of a single line in the same browser: first paint, first rows of a cluster of 5,000
- * tasks, and the processor time of the page's main thread until then. Cold: the master has no picture of the cluster yet.
- * Run: node --import tsx test/bench/web-paint.ts [ROUNDS] [AGENTS] [TASKS]; needs a built dist/.
+ * Measures web UI page load against a one-line page in the same browser: first paint, first rows for a cluster of 5,000
+ * tasks, and main thread CPU time until then. In the cold case the master's web backend has no cluster snapshot yet.
+ * Requires a built dist/.
+ * Run: node --import tsx test/bench/web-paint.ts [ROUNDS] [AGENTS] [TASKS]
  */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -19,12 +20,12 @@ const MARKS = ['first-contentful-paint', 'whole'];
 
 interface Paint {
   readonly firstMs: number;
-  /** What was waited for is drawn. */
+  /** Time until the awaited element is painted. */
   readonly wholeMs: number;
   readonly processorMs: number;
 }
 
-/** Runs in the page: marks the frame after `selector` fits something. */
+/** Runs in the page: sets a performance mark after the first frame in which `selector` matches. */
 function markWhen(selector: string): void {
   new MutationObserver((_, observer) => {
     if (document.querySelector(selector) === null) return;

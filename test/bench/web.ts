@@ -1,7 +1,8 @@
 /**
- * The web UI before a large and busy cluster: first paint, what the page's main thread does while it scrolls, memory and processor time of
- * tab and master; beside it what Mesos' pages do, which is to load all of /state again and again. Chromium is Debian's.
- * Run: node --import tsx test/bench/web.ts [SECONDS] [AGENTS] [TASKS] [EVENTS]; needs a built dist/.
+ * Measures the web UI on a large, busy cluster: first paint, main thread activity while scrolling, and the memory and
+ * CPU time of the page and the master. The baseline loads all of /state, as the Mesos UI does on every poll. Requires
+ * Debian's Chromium and a built dist/.
+ * Run: node --import tsx test/bench/web.ts [SECONDS] [AGENTS] [TASKS] [EVENTS]
  */
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -15,7 +16,7 @@ import { printHeader, quantile } from './report.js';
 
 const [seconds = 20, agents = 10_000, tasks = 100_000, events = 1_000] = process.argv.slice(2).map(Number);
 const LONG_MS = 50;
-/** One turn of a wheel, at 60 a second. */
+/** Scroll distance per wheel event. About 60 events are sent per second. */
 const WHEEL_PIXELS = 120;
 
 interface Task {
@@ -23,7 +24,7 @@ interface Task {
   readonly processorMs: number;
 }
 
-/** Of the page's main thread, while `act` runs. */
+/** Traces the page's main thread while `act` runs, and returns its tasks. */
 async function tasksOf(browser: Browser, page: Page, act: () => Promise<void>): Promise<readonly Task[]> {
   await browser.startTracing(page, { categories: ['toplevel'] });
   await act();
@@ -42,7 +43,7 @@ interface TraceEvent {
   readonly ph: string;
   readonly pid: number;
   readonly tid: number;
-  /** Microseconds, by the clock and of processor time. */
+  /** Wall-clock duration in microseconds. `tdur` is the CPU time. */
   readonly dur?: number;
   readonly tdur?: number;
   readonly args: { readonly name?: string };
@@ -66,7 +67,7 @@ async function firstPaint(page: Page, url: string): Promise<void> {
   console.log(`first paint after ${Number(paintMs).toFixed(0)} ms, first rows after ${rowsMs.toFixed(0)} ms`);
 }
 
-/** What scripts hold, and all of the process of the largest page. */
+/** Formats the page's JavaScript heap size and the resident memory of the largest renderer process. */
 async function memoryOf(browser: Browser, page: Page): Promise<string> {
   const session = await page.context().newCDPSession(page);
   await session.send('HeapProfiler.collectGarbage');

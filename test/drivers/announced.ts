@@ -9,10 +9,10 @@ import { until } from '../harness/process.mjs';
 import type { ZooKeeperServer } from '../harness/zookeeper.js';
 import { type Child, ZooKeeperReader } from './zookeeper-reader.js';
 
-/** Outlasts every deadline of a test: nodes that go were taken away, and a slow machine loses none. */
+/** Session timeout above every test deadline, so that znodes disappear only by deletion, even on a slow machine. */
 export const LONG_SESSION = ['--zk-session-timeout', '10mins'];
 
-/** As Mesos 1.11 writes it. */
+/** Contents of a master's znode as written by Mesos 1.11. */
 export const MASTER_OF_MESOS = Buffer.from(
   '{"address":{"hostname":"old","ip":"10.0.0.5","port":5050},"capabilities":[{"type":"AGENT_UPDATE"}],"hostname":"old",' +
     '"id":"7d3b1c0e-5a55-4c0b-8d5e-2f6d1a9b7c11","ip":83886090,"pid":"master@10.0.0.5:5050","port":5050,"version":"1.11.0"}',
@@ -40,7 +40,10 @@ export async function clusterOf(context: TestContext, options: Parameters<typeof
   return cluster;
 }
 
-/** The next nodes that are `wanted`. Fails if a reader could ever see anything but nothing, or both forms of one leader. */
+/**
+ * Waits for leader znodes that satisfy `wanted`. Fails unless the path is always either empty or holds both the
+ * protobuf and the JSON znode of one leader.
+ */
 export function nextPair(
   reader: ZooKeeperReader,
   path: string,
@@ -66,7 +69,7 @@ export async function textOf(master: Daemon, path: string): Promise<string> {
   return (await fetch(`${master.url}${path}`, { redirect: 'manual' })).text();
 }
 
-/** undefined: it has no such metric. */
+/** Returns the master's `mesoctl_master_zookeeper_announced` metric, or undefined if it is absent. */
 export async function metricOf(master: Daemon): Promise<number | undefined> {
   const value = /^mesoctl_master_zookeeper_announced (\d)$/m.exec(await textOf(master, '/metrics'))?.[1];
   return value === undefined ? undefined : Number(value);

@@ -1,6 +1,6 @@
 /**
- * A scheduler in a process of its own, led by two files of JSON lines: it does what `orders` says, and writes what it learns into `diary`. Whichever
- * starts in its place reads both from the beginning.
+ * Controls a scheduler process through two JSON Lines files: it reads commands from `orders` and logs events to
+ * `diary`. A restarted scheduler replays both from the beginning.
  */
 import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,11 +10,11 @@ import { type Exit, StartedProcess, until } from '../harness/process.mjs';
 import { buildGo } from '../interop/go-programs.mjs';
 
 export type Order =
-  /** `text`: for a shell, in which MESOS_TASK_ID is set. */
+  /** Launches a task. `text` is a shell command that runs with MESOS_TASK_ID set. */
   | { readonly kind: 'launch'; readonly id: string; readonly text: string }
-  /** One such task for each offer from now on; empty: no more. */
+  /** Launches the command `text` on every offer from now on. An empty `text` stops this. */
   | { readonly kind: 'fill'; readonly text: string }
-  /** To the executor of that task. */
+  /** Sends a message to the executor of task `id`. */
   | { readonly kind: 'message'; readonly id: string; readonly text: string }
   | { readonly kind: 'kill' | 'reconcile'; readonly id: string }
   | { readonly kind: 'stop' };
@@ -31,32 +31,32 @@ export interface Entry {
     | 'executor-lost'
     | 'error'
     | 'ended';
-  /** Of the framework, the task or the executor. */
+  /** Framework, task or executor id, depending on `kind`. */
   readonly id?: string;
   readonly agent?: string;
-  /** Of a task; of the driver when it has ended. */
+  /** Task state, or the driver's status for `ended`. */
   readonly state?: string;
   readonly reason?: string;
-  /** Of a registration: the master's UPID. */
+  /** Message text. For a registration, the master's UPID. */
   readonly text?: string;
 }
 
 export interface FrameworkOptions {
   readonly name: string;
-  /** Gets a directory of that name. */
+  /** Parent of the framework's directory, which is named after `name`. */
   readonly scratchDir: string;
-  /** The scheduler; it is given `--name` and `--dir` as well. */
+  /** The scheduler's command line. `--name` and `--dir` are appended. */
   readonly program: readonly [command: string, ...args: string[]];
-  /** More for the message of a wait that fails. */
+  /** Returns extra diagnostics for timeout errors. */
   readonly explain: () => string;
 }
 
-/** Flags of an agent whose executors are to come back after a restart, however busy the machine is. */
+/** Agent flags that give executors enough time to reregister after a restart, even on a busy machine. */
 export const PATIENT_AGENT = ['--executor-reregistration-timeout', '15secs'];
 
 const LAST_ENTRIES = 20;
 
-/** The scheduler on mesos-go's old driver; go/main.go has its flags. */
+/** Returns the command line of the scheduler that uses mesos-go's v0 driver. See go/main.go for its flags. */
 export function goScheduler(...args: string[]): FrameworkOptions['program'] {
   return [buildGo('old-driver', fileURLToPath(new URL('go', import.meta.url))), ...args];
 }
@@ -84,7 +84,7 @@ export class Framework {
     return this.#process.end('SIGKILL');
   }
 
-  /** After it has ended. */
+  /** Starts the scheduler again. The previous process must have exited. */
   restart(): void {
     this.#process = this.#start();
   }
@@ -93,7 +93,7 @@ export class Framework {
     appendFileSync(join(this.#directory, 'orders'), `${JSON.stringify(order)}\n`);
   }
 
-  /** Those that have all of `like`. */
+  /** Returns the logged events that match every field of `like`. */
   entries(like: Partial<Entry> = {}): readonly Entry[] {
     const wanted = Object.entries(like) as [keyof Entry, string][];
     return readFileSync(join(this.#directory, 'diary'), 'utf8')
@@ -103,12 +103,12 @@ export class Framework {
       .filter((entry) => wanted.every(([key, value]) => entry[key] === value));
   }
 
-  /** Waits for the `nth` entry that has all of `like`. */
+  /** Waits for the `nth` logged event that matches every field of `like`. */
   learns(like: Partial<Entry>, nth = 1): Promise<Entry> {
     return this.until(`learns ${JSON.stringify(like)} (${nth})`, () => this.entries(like)[nth - 1]);
   }
 
-  /** Tears the framework down; resolves when its scheduler has ended. */
+  /** Tears the framework down and resolves when the scheduler has exited. */
   async stop(): Promise<Exit> {
     this.order({ kind: 'stop' });
     await this.until('ends', () => !this.running);

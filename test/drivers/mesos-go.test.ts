@@ -35,13 +35,13 @@ function frameworkOn(context: TestContext, { logs, scratchDir }: Cluster, name: 
   return framework;
 }
 
-/** A task that notes each start of itself, and runs until it is let go. */
+/** A task that records each of its starts and runs until the test releases it. */
 class HeldTask {
   readonly id: string;
   readonly #framework: Framework;
   readonly #path: string;
 
-  /** Resolves when it runs, and its scheduler knows. */
+  /** Resolves once the task is running and its scheduler has received TASK_RUNNING. */
   static async launch({ scratchDir }: Cluster, framework: Framework, id: string): Promise<HeldTask> {
     const task = new HeldTask(framework, id, join(scratchDir, id));
     const text = `echo began >> ${task.#path}.starts; until [ -e ${task.#path}.go ]; do sleep 0.1; done`;
@@ -61,7 +61,7 @@ class HeldTask {
     writeFileSync(`${this.#path}.go`, '');
   }
 
-  /** It ran once, and its scheduler hears that it has finished. */
+  /** Releases the task, and asserts that it ran once and that its scheduler receives TASK_FINISHED. */
   async finish(): Promise<void> {
     this.letGo();
     await ends(this.#framework, this.id, 'TASK_FINISHED');
@@ -92,7 +92,7 @@ async function echo(framework: Framework, task: HeldTask, text: string): Promise
   });
 }
 
-/** Resolves when no message of the driver is on its way: it sends in order, and the answer to the last one has come. */
+/** Waits until the driver has no message in flight. It sends in order, so a response to the last one proves this. */
 async function fallsSilent(cluster: Cluster, framework: Framework): Promise<void> {
   const holdsNoOffer = async () => (await frameworksOf(cluster))?.every(({ offers }) => offers.length === 0);
   await framework.until('has declined what it does not need', holdsNoOffer);
@@ -101,9 +101,9 @@ async function fallsSilent(cluster: Cluster, framework: Framework): Promise<void
   await framework.learns({ id, state: 'TASK_LOST', reason: 'REASON_RECONCILIATION' });
 }
 
-/** The driver ends as it should, and so do the framework and its executor. */
+/** Stops the driver, and asserts a clean exit that leaves no framework or executor behind. */
 async function tearDown(cluster: Cluster, framework: Framework): Promise<void> {
-  // It gives its last message two seconds to leave.
+  // The driver allows only two seconds for sending its last message.
   await fallsSilent(cluster, framework);
   deepStrictEqual(await framework.stop(), { code: 0, signal: null });
   deepStrictEqual(framework.entries().at(-1), { kind: 'ended', state: 'DRIVER_STOPPED' });
@@ -113,7 +113,7 @@ async function tearDown(cluster: Cluster, framework: Framework): Promise<void> {
   await framework.until('leaves no executor', () => findProcesses(sandboxes).length === 0);
 }
 
-/** undefined: the leader has just changed. */
+/** Returns the leader's frameworks, or undefined if the leader has just changed. */
 async function frameworksOf(cluster: Cluster): Promise<readonly Json[] | undefined> {
   const { status, text } = await get(`${(await leaderOf(cluster)).url}/state`);
   return status === 200 ? JSON.parse(text).frameworks : undefined;
@@ -123,7 +123,7 @@ function leaderOf(cluster: Cluster): Promise<Daemon> {
   return until('a master leads', () => findLeader(cluster.masters), { pollMs: 100, explain: cluster.logs });
 }
 
-/** What the one executor of the one framework has printed. */
+/** Waits until the framework's only executor has printed `word`. */
 function executorSays(cluster: Cluster, framework: Framework, word: string): Promise<boolean> {
   const [{ id = '' } = {}] = framework.entries({ kind: 'registered' });
   const sandbox = join(frameworksDir(agentOf(cluster).workDir), id, 'executors/own/runs/latest');
@@ -164,7 +164,7 @@ test.concurrent(
     const cluster = await clusterOn(context);
     const framework = frameworkOn(context, cluster, 'go', '--master', cluster.master.address);
     const task = await HeldTask.launch(cluster, framework, 'held');
-    // A driver whose message fails never speaks to this master again.
+    // After one failed message, the driver never contacts this master again.
     await fallsSilent(cluster, framework);
     await cluster.master.kill();
     await cluster.master.restart();
@@ -209,7 +209,8 @@ test.concurrent(
     const framework = frameworkOn(context, cluster, 'go', '--master', cluster.master.address, '--with-executor');
     const early = await HeldTask.launch(cluster, framework, 'early');
     const late = await HeldTask.launch(cluster, framework, 'late');
-    // The driver shuts down at the second message that fails. It sends in order: with this answer nothing of it is on its way.
+    // The executor driver shuts down after two failed messages. It sends in order, so none is in flight after this
+    // reply.
     await echo(framework, late, 'before');
     await agentOf(cluster).kill();
     early.letGo();
@@ -240,7 +241,7 @@ test.concurrent(
     const wrong = start('wrong', '--principal', 'ada', '--secret', 'wrong-secret');
     const none = start('none');
     await runOne(right, 'task');
-    // The driver tells this to its log only.
+    // The driver reports this only in its log.
     await wrong.until('is refused', () => wrong.log().includes('refused authentication'));
     await none.until('is refused', () => none.entries({ kind: 'error' })[0]?.text?.includes('is not authenticated'));
     const registered = (await frameworksOf(cluster))?.map(({ name, principal }) => [name, principal]);

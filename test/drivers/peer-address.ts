@@ -1,6 +1,6 @@
 /**
- * A driver that names another address than it comes from, as behind NAT. Runs in a network of its own (peer-address.test.ts), where that
- * address can be listened at and yet is none of the machine's.
+ * Tests a driver that advertises an address other than its source address, as behind NAT. peer-address.test.ts runs it
+ * in a private network namespace, where that address can be bound without belonging to an interface.
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';

@@ -1,19 +1,19 @@
-/** Between a client and its server, on loopback: a network that a test can break. */
+/** A loopback TCP proxy through which tests inject network faults. */
 import { once } from 'node:events';
 import { type AddressInfo, createConnection, createServer, type Socket } from 'node:net';
 
 export class Relay {
-  /** Nothing passes, and nobody is told. */
+  /** Whether all traffic is dropped silently. */
   isCut = false;
-  /** A request that this is true of reaches the server; its connection is closed in place of the answer. */
+  /** Selects requests that reach the server but lose their response: the client's connection is closed instead. */
   losesAnswerTo: (request: Buffer) => boolean = () => false;
-  /** One that this is true of waits, until what stands for it in `heldBack` is called. */
+  /** Selects requests that are delayed until their callback in `heldBack` is called. */
   holdsBack: (request: Buffer) => boolean = () => false;
   readonly heldBack: (() => void)[] = [];
   readonly #sockets = new Set<Socket>();
   readonly #server = createServer((client) => this.#join(client));
 
-  /** `port`: of the server; connections to come go to the one of their moment. */
+  /** `port` is the server's port. Changing it affects only new connections. */
   private constructor(public port: number) {}
 
   static async open(port: number): Promise<Relay> {
@@ -26,7 +26,7 @@ export class Relay {
     return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Closes the connections that there are, and lets new ones pass. */
+  /** Closes all open connections and resumes forwarding for new ones. */
   reset(): void {
     for (const socket of this.#sockets) socket.destroy();
     this.isCut = false;

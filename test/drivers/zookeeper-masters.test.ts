@@ -101,7 +101,7 @@ test.concurrent(
       master: { args: ['--zk', `file://${file}`, ...LONG_SESSION] },
     });
     await reports(mistaken, 0);
-    // A slow machine may have used up the warning of the first minute.
+    // Warnings are limited to one per minute, and a slow machine may already have logged a different one.
     await until('a warning', () => mistaken.log().includes('NOAUTH: check user and password'), { deadlineMs: 90_000 });
     assert.doesNotMatch(mistaken.log(), /hunter3/);
   },
@@ -164,7 +164,7 @@ test.concurrent(
       return values.includes(1) && living[values.indexOf(undefined)];
     });
 
-    // Without a majority nobody leads, and nobody is announced.
+    // Without a majority there is no leader to announce.
     await follower.stop();
     await until('the nodes are gone', async () => (await reader.children(path)).length === 0);
   },
@@ -220,7 +220,7 @@ test.concurrent(
     const server = await ZooKeeperServer.start();
     context.onTestFinished(() => server.stop());
     const reader = await readerOf(context, server);
-    // A master that waited for an answer would do so for 5 min.
+    // A master that blocked on a ZooKeeper response would hang for 5 minutes.
     const { master } = await clusterOf(context, { master: { args: ['--zk', server.url('/mesos'), ...LONG_SESSION] } });
     const { info } = await nextPair(reader, '/mesos');
     server.signal('SIGSTOP');

@@ -15,7 +15,7 @@ const OPTIONS = { timeout: 300_000 };
 
 const zooKeeper = shareZooKeeper();
 
-/** Its master id is `term-N`. */
+/** Starts announcing a leader whose master id is `term-N`. */
 function announce(context: TestContext, hosts: string, path: string, term: number, clusterId = 'lab') {
   const servers = parseAddresses(hosts);
   assert(!isRejection(servers));
@@ -29,7 +29,7 @@ function announce(context: TestContext, hosts: string, path: string, term: numbe
   });
   context.onTestFinished(() => announcement.end());
   let seen = 0;
-  /** Waits for the next report that is so. */
+  /** Waits for the next status report that matches. */
   const reports = async (isAnnounced: boolean, problem = /^$/) => {
     const isSo = (one: AnnouncementStatus, at: number) =>
       at >= seen && one.isAnnounced === isAnnounced && problem.test(one.problem ?? '');

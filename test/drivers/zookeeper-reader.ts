@@ -1,4 +1,4 @@
-/** Looks into ZooKeeper, and meddles there, by a client that nobody here wrote. */
+/** Reads and modifies ZooKeeper through a third-party client that is independent of mesoctl's. */
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { promisify } from 'node:util';
@@ -10,14 +10,14 @@ const NO_NODE = -101;
 export interface Child {
   readonly name: string;
   readonly data: Buffer;
-  /** The session whose end it goes with, in hex. */
+  /** Id of the session that owns the ephemeral znode, in hex. */
   readonly owner: string;
 }
 
 export class ZooKeeperReader {
   readonly #client;
 
-  /** `credentials`: `user:password`. */
+  /** Connects to the server. `credentials` has the form `user:password`. */
   static async connect(address: string, credentials?: string): Promise<ZooKeeperReader> {
     const reader = new ZooKeeperReader(address);
     if (credentials !== undefined) reader.#client.addAuthInfo('digest', Buffer.from(credentials));
@@ -30,7 +30,7 @@ export class ZooKeeperReader {
     this.#client = zookeeper.createClient(address, { sessionTimeout: 300_000 });
   }
 
-  /** Of one moment, by their numbers; none where the path is missing. */
+  /** Returns a consistent snapshot of the children, ordered by sequence number. It is empty if the path is missing. */
   async children(path: string): Promise<readonly Child[]> {
     for (;;) {
       const names = (await unlessMissing<string[]>(this.#call('getChildren', path))) ?? [];
@@ -40,7 +40,7 @@ export class ZooKeeperReader {
     }
   }
 
-  /** `scheme:id:rights`, the rights as a number: 1 is to read, 31 all. */
+  /** Returns the ACL entries as `scheme:id:permissions`, where 1 means read and 31 means all. */
   async acl(path: string): Promise<readonly string[]> {
     const entries = await this.#call<{ permission: number; id: { scheme: string; id: string } }[]>('getACL', path);
     return entries.map(({ id, permission }) => `${id.scheme}:${id.id}:${permission}`);
@@ -50,12 +50,12 @@ export class ZooKeeperReader {
     await this.#call('mkdirp', path);
   }
 
-  /** As a master of Mesos does: ephemeral, and with a number after `prefix`. Resolves with the path. */
+  /** Creates an ephemeral sequential znode, as a Mesos master does, and resolves with its path. */
   contend(prefix: string, data: Buffer): Promise<string> {
     return this.#call('create', prefix, data, zookeeper.CreateMode.EPHEMERAL_SEQUENTIAL);
   }
 
-  /** Rejects with an error that has ZooKeeper's `name` for it. */
+  /** Deletes a znode. On failure, the error's `name` is ZooKeeper's error code. */
   async remove(path: string): Promise<void> {
     await this.#call('remove', path);
   }

@@ -1,7 +1,7 @@
-/** The public operator API of a set of masters, as a client without any library sees it. Every request has a deadline. */
+/** A minimal operator API client that does not use the SDK. Every request has a deadline. */
 
 export interface Answer {
-  /** HTTP status; 0: no answer in time, or the connection broke. */
+  /** HTTP status, or 0 after a timeout or a connection error. */
   readonly status: number;
   readonly body: unknown;
 }
@@ -18,8 +18,8 @@ interface Read {
 }
 
 /**
- * The body as text; undefined: no answer in time, or the connection broke. The deadline does not rely on `fetch`, which forgets its signal
- * when the request is collected, and then waits for ever for the body.
+ * Returns the status and body, or undefined after a timeout or a connection error. The deadline uses its own timer,
+ * because `fetch` loses its abort signal when the request is garbage-collected and then waits forever for the body.
  */
 async function ask(url: string, timeoutMs: number, init: Omit<RequestInit, 'signal'> = {}): Promise<Read | undefined> {
   const abort = new AbortController();
@@ -55,7 +55,7 @@ export async function callMaster(url: string, call: object, timeoutMs: number): 
   return { status, body: ok && text !== '' ? JSON.parse(text) : text };
 }
 
-/** The one that says it leads; of several, as after a partition, any. `except`: not that one. */
+/** Returns a master other than `except` that claims to be the leader. During a partition there may be several. */
 export async function findLeader<Master extends MasterAt>(
   masters: readonly Master[],
   except?: Master,
@@ -73,7 +73,7 @@ export function updateWeight(role: string, weight: number): object {
   return { type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: [{ role, weight }] } };
 }
 
-/** Of GET_WEIGHTS. */
+/** Extracts the weights by role from a GET_WEIGHTS response. */
 export function weightsOf(body: unknown): ReadonlyMap<string, number> {
   const { get_weights: { weight_infos: infos = [] } = {} } = body as {
     readonly get_weights?: { readonly weight_infos?: readonly { readonly role: string; readonly weight: number }[] };
@@ -81,7 +81,7 @@ export function weightsOf(body: unknown): ReadonlyMap<string, number> {
   return new Map(infos.map(({ role, weight }) => [role, weight]));
 }
 
-/** Of GET_AGENTS: how many the leader holds as registered and connected. */
+/** Returns the number of active agents in a GET_AGENTS response. */
 export function activeAgentsOf(body: unknown): number {
   const { get_agents: { agents = [] } = {} } = body as {
     readonly get_agents?: { readonly agents?: readonly { readonly active: boolean }[] };
@@ -102,7 +102,7 @@ export interface Members {
   }[];
 }
 
-/** The masters as one of them sees them; undefined: no answer. */
+/** Returns one master's view of the Raft membership, or undefined if the request fails. */
 export async function membersOf(url: string): Promise<Members | undefined> {
   const answer = await ask(`${url}/api/mesoctl/v1`, 1_000, posted({ type: 'MEMBERS' }));
   return answer?.ok === true ? (JSON.parse(answer.text) as { readonly members: Members }).members : undefined;

@@ -1,6 +1,6 @@
 /**
- * A small network of its own: one network namespace per node and one that switches between them, so that nodes can be cut
- * off without touching the machine's own network. Needs root and iproute2. Everything is removed by `remove`.
+ * A private test network with one network namespace per node and one for the switch, so that nodes can be partitioned
+ * without touching the host's network. Requires root and iproute2. `remove` deletes all of it.
  */
 import { spawnSync } from 'node:child_process';
 
@@ -48,7 +48,6 @@ export class Network {
     this.#in(this.#switch, 'link', 'set', 'br0', 'up');
   }
 
-  /** Adds a node. */
   add(name: string): void {
     run('ip', 'netns', 'add', this.#namespaceOf(name));
     this.#connect(name);
@@ -65,12 +64,12 @@ export class Network {
     this.#in(namespace, 'link', 'set', 'eth0', 'up');
   }
 
-  /** The command that runs another one at that node, in its own place. (`ip netns exec` would hide the machine's cgroups.) */
+  /** Returns the command prefix that execs a program on the node. `ip netns exec` would hide the host's cgroups. */
   launcherOf(name: string): readonly string[] {
     return launcherIn(this.#namespaceOf(name));
   }
 
-  /** The same where all traffic passes, at `br0`. */
+  /** The command prefix that execs a program in the switch's namespace, where all traffic crosses `br0`. */
   get launcherOfSwitch(): readonly string[] {
     return launcherIn(this.#switch);
   }
@@ -79,12 +78,12 @@ export class Network {
     return `${SUBNET}.${this.#nodes.indexOf(name) + 1}`;
   }
 
-  /** Gives a node its address, or takes it, and its routes with it. */
+  /** Adds or removes a node's IP address. Removing it also removes its routes. */
   setAddress(action: 'add' | 'del', name: string): void {
     this.#in(this.#namespaceOf(name), 'addr', action, `${this.ipOf(name)}/24`, 'dev', 'eth0');
   }
 
-  /** Nothing passes any more, in both directions or in one: packets vanish, nobody is told. */
+  /** Silently drops the node's packets in one or both directions. */
   cut(name: string, cut: Cut): void {
     this.#setLoss('add', name, cut);
   }
@@ -117,7 +116,7 @@ export class Network {
     }
   }
 
-  /** What leaves the node is lost at its own end of the wire, what comes to it at the other. */
+  /** Outgoing packets are dropped at the node's end of the veth pair, and incoming ones at the switch's end. */
   #setLoss(action: 'add' | 'del', name: string, cut: Cut): void {
     const loss = action === 'add' ? ['root', 'blackhole'] : ['root'];
     const port = `p${this.#nodes.indexOf(name) + 1}`;

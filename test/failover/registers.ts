@@ -1,7 +1,7 @@
 /**
- * Clients that read and write weights as registers through the public operator API while faults happen, and what they saw, for
- * the search for an order that explains it (test/sim/linearizability.ts). Each round has registers of its own, which keeps
- * the search small.
+ * Clients that read and write role weights as registers through the operator API during faults, and record a history
+ * for the linearizability checker (test/sim/linearizability.ts). Each round uses new registers to keep its search
+ * small.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Operation } from '../sim/linearizability.js';
@@ -27,12 +27,12 @@ export class RegisterClients {
     this.#running = Array.from({ length: CLIENTS }, (_, at) => this.#run(at));
   }
 
-  /** New registers from here on. */
+  /** Switches to a new set of registers. */
   nextRound(): void {
     this.#round += 1;
   }
 
-  /** Everything that was seen, once all of it has come back. */
+  /** Stops the clients, waits for pending requests and returns the history. */
   async end(): Promise<readonly Operation[]> {
     this.#isOver = true;
     await Promise.all(this.#running);
@@ -53,7 +53,7 @@ export class RegisterClients {
     const value = this.#lastValue;
     const calledAt = performance.now();
     const { status } = await callMaster(master.url, updateWeight(key, value), TIMEOUT_MS);
-    // Sent elsewhere: it did not happen. Anything else but 200 may or may not have.
+    // A redirected write did not happen. Any other status except 200 has an unknown outcome.
     if (status === 307) return;
     const isDone = status === 200;
     if (isDone) this.answered.writes += 1;

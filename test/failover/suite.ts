@@ -177,7 +177,7 @@ export class Suite {
       command: this.#schedulerPath,
       args: [
         ...['-masters', this.#masters.map(({ address }) => address).join(',')],
-        // Opening a pipe waits for its writer: tasks that cost nothing and all end when they are told to.
+        // Opening a FIFO blocks until it has a writer, so these tasks use no CPU and can all be released together.
         ...['-tasks', String(TASKS), '-command', `cat ${this.#fifo} >/dev/null`],
       ],
     });
@@ -185,7 +185,7 @@ export class Suite {
     await until(`${TASKS} tasks run`, running, { deadlineMs: 120_000, pollMs: 100, explain: () => this.#logs() });
   }
 
-  /** What the scheduler printed: with the time, Unix ms. */
+  /** Returns the scheduler's output lines with their timestamps in Unix ms. */
   #lines(): { readonly atMs: number; readonly text: string }[] {
     const log = readFileSync(join(this.#scratchDir, 'scheduler.log'), 'utf8');
     return log
@@ -243,7 +243,7 @@ export class Suite {
     else this.#network.heal(leader.name, fault.slice('cut '.length) as Cut);
   }
 
-  /** A key of its own for each write, so that a lost one cannot be covered by the next. */
+  /** Tries one write on each master until one succeeds. Keys are unique, so a later write cannot mask a lost one. */
   async #writeNext(masters: readonly Daemon[]): Promise<boolean> {
     const role = `write-${this.#acknowledged.size + 1}`;
     const weight = this.#acknowledged.size + 1;
@@ -270,14 +270,14 @@ export class Suite {
     return status === 200 && activeAgentsOf(body) === AGENTS;
   }
 
-  /** Every master is connected with the leader and has all of its log. */
+  /** Whether there is a leader and every master has caught up with its log. */
   async #isWhole(): Promise<boolean> {
     const leader = await findLeader(this.#masters);
     if (leader === undefined) return false;
     const members = await membersOf(leader.url);
     if (members === undefined) return false;
     const commit = Number(members.commit_index);
-    // Writes go on: a member that is a few entries behind has caught up.
+    // Writes continue, so a member that is only a few entries behind is treated as caught up.
     return members.members.every(({ self, durable_index: index }) => self || Number(index ?? 0) >= commit - 100);
   }
 
@@ -312,7 +312,7 @@ export class Suite {
   async #endTasks(): Promise<void> {
     const scheduler = this.#scheduler;
     if (scheduler === undefined) throw new Error('no scheduler runs');
-    // Readers that wait for a writer get one, and the end of the pipe when it closes; late ones the next.
+    // Opening and closing the FIFO gives the blocked readers EOF. Late readers get it on the next attempt.
     const release = async () => {
       const writer = openSync(this.#fifo, 'r+');
       await pause(20);

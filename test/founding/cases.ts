@@ -1,6 +1,6 @@
 /**
- * What operators do to clusters, with the commands that they use: disks are lost, and masters start again with the command line that they
- * always had. Each case takes the round, so that the next one does it in another order.
+ * Operator scenarios, run with the real CLI, in which masters lose their disks and restart with an unchanged command
+ * line. Cases use the round number to vary their steps.
  */
 import type { Machine } from './machine.js';
 import type { Site } from './site.js';
@@ -35,7 +35,7 @@ async function firstOfThree(site: Site, round: number): Promise<undefined> {
   await site.holdsEverything([m1, m2, m3]);
 }
 
-/** The command lines of m1 to m3 name just them. In odd rounds the leader loses its power as well, and comes back with its disk. */
+/** The `--peers` of m1 to m3 list only those three. In odd rounds the leader also crashes, but keeps its disk. */
 async function lastOfTheFirst(site: Site, round: number): Promise<undefined> {
   const [m1, m2, m3, m4, m5] = await grownToFive(site);
   await site.mesoctl('master', 'transfer', 'm4');
@@ -53,7 +53,10 @@ async function lastOfTheFirst(site: Site, round: number): Promise<undefined> {
   await site.holdsEverything([m3, m4, m5]);
 }
 
-/** Two have everything, and no majority. In odd rounds the command lines of the lost ones name just them, otherwise all five. */
+/**
+ * The two survivors have all data but no majority. In odd rounds the `--peers` of the three wiped masters list only
+ * those three, otherwise all five.
+ */
 async function threeOfFive(site: Site, round: number): Promise<undefined> {
   const [m1, m2, m3, m4, m5] = round % 2 === 1 ? await grownToFive(site) : await foundedByFive(site);
   await site.loseMajority([m1, m2, m3], [m4, m5]);
@@ -76,7 +79,10 @@ async function firstOfTwo(site: Site): Promise<undefined> {
   site.keepEverything([m2]);
 }
 
-/** In even rounds m1 was alone once, and its command line has got a `--join` since, as the manual has it: nobody else may be up in time. */
+/**
+ * In even rounds m1 began as a single master. It restarts with `--join`, as the manual advises, because its peers may
+ * not be up in time.
+ */
 async function powerCut(site: Site, round: number): Promise<undefined> {
   const hasList = round % 2 === 1;
   const [m1, m2, m3] = hasList ? await foundedByThree(site) : await grownToThree(site);
@@ -100,7 +106,10 @@ async function emptyOneFirst(site: Site): Promise<undefined> {
   await site.holdsEverything([m1, m2, m3]);
 }
 
-/** Nobody waits for more than that `master list` shows the new one. In even rounds with `--join`, as the manual has it. */
+/**
+ * Between reinstallations, this waits only until `master list` would show the new member. Even rounds use `--join`, as
+ * the manual advises.
+ */
 async function installedAnew(site: Site, round: number): Promise<undefined> {
   const machines = await grownToFive(site);
   for (const machine of machines.slice(0, 3)) {
@@ -113,7 +122,7 @@ async function installedAnew(site: Site, round: number): Promise<undefined> {
   await site.holdsEverything(machines);
 }
 
-/** In even rounds the last one comes late. */
+/** In even rounds the third master starts late. */
 async function threeNewOnes(site: Site, round: number): Promise<string> {
   const [m1, m2, m3] = site.machines('m1', 'm2', 'm3');
   const founders = [m1, m2, m3];
@@ -165,7 +174,7 @@ async function foundedByFive(site: Site): Promise<Five> {
   return machines;
 }
 
-/** The command line of m1 names nobody. */
+/** Starts m1 without `--peers` or `--join`, then adds two masters. */
 async function grownToThree(site: Site): Promise<Three> {
   const [m1, m2, m3] = site.machines('m1', 'm2', 'm3');
   m1.start([]);
@@ -175,7 +184,7 @@ async function grownToThree(site: Site): Promise<Three> {
   return [m1, m2, m3];
 }
 
-/** The command lines of m1 to m3 name just them. */
+/** Bootstraps m1 to m3 with `--peers` that list only those three, then adds two masters. */
 async function grownToFive(site: Site): Promise<Five> {
   const [m1, m2, m3, m4, m5] = site.machines('m1', 'm2', 'm3', 'm4', 'm5');
   await found(site, [m1, m2, m3]);

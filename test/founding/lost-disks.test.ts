@@ -32,7 +32,7 @@ async function claimAddresses(): Promise<{ readonly prefix: string; readonly loc
 }
 
 const slots = new Semaphore(CONCURRENT_CASES);
-/** By test title. */
+/** The cluster of each case, by test title. */
 const sites = new Map<string, Site>();
 let addresses: Awaited<ReturnType<typeof claimAddresses>>;
 

@@ -1,15 +1,16 @@
 /**
- * One machine of an operator: a master at a loopback address of its own, with the ports of the manual, a disk that can be lost, and a
- * command line that stays as it is. No other program listens at these addresses, so nothing that is sent to a dead master reaches a stranger.
+ * Simulates one host: a master with its own loopback address, the default ports, a disk that can be wiped and a fixed
+ * command line. No other program listens on these addresses, so traffic for a dead master cannot reach an unrelated
+ * process.
  */
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { mesoctlPath, StartedProcess } from '../harness/process.mjs';
 
-/** As a service manager starts again what ended by itself. Ms. */
+/** Delay before a master that exited is restarted, as a service manager would do. */
 const RESTART_MS = 1_000;
-/** Of each log, when something fails. */
+/** Number of log lines per master in a failure message. */
 const TOLD_LINES = 20;
 
 /** A line of the log of a master. */
@@ -18,7 +19,7 @@ export interface LogLine {
   readonly msg: string;
   readonly clusterId?: string | undefined;
   readonly memberId?: string | undefined;
-  /** What to do about it. */
+  /** Suggested action for the operator. */
   readonly advice?: string | undefined;
 }
 
@@ -50,24 +51,24 @@ export class Machine {
     return this.#isOn;
   }
 
-  /** How many masters have been started here; the last is the one of now. */
+  /** Number of master processes started on this host, including the current one. */
   get starts(): number {
     return this.#starts;
   }
 
-  /** How often its master ended by itself. */
+  /** Number of times that the master exited without being killed. */
   get timesGivenUp(): number {
     return this.#timesGivenUp;
   }
 
-  /** With the flags of the last start, unless there are new ones. */
+  /** Starts the master, by default with the flags of the previous start. */
   start(flags: readonly string[] = this.#flags): void {
     this.#flags = flags;
     this.#isOn = true;
     this.#run();
   }
 
-  /** Like a power cut. */
+  /** Kills the master with SIGKILL and does not restart it, like a power failure. */
   async kill(): Promise<void> {
     this.#isOn = false;
     await this.#process?.end('SIGKILL');
@@ -78,25 +79,25 @@ export class Machine {
     rmSync(this.workDir, { recursive: true, force: true });
   }
 
-  /** What the master of now has logged. */
+  /** Returns the log of the current master process. */
   log(): readonly LogLine[] {
     return this.#lines(this.#starts)
       .filter((line) => line.startsWith('{') && line.endsWith('}'))
       .map((line) => JSON.parse(line) as LogLine);
   }
 
-  /** The cluster that one of its masters has led, if it ever did: it can be in one only. */
+  /** Returns the id of the cluster that process number `start` led, if any. A process belongs to only one cluster. */
   ledCluster(start: number): string | undefined {
     const line = this.#lines(start).find((one) => one.includes('"msg":"this master leads"') && one.endsWith('}'));
     return line === undefined ? undefined : (JSON.parse(line) as LogLine).clusterId;
   }
 
-  /** For people: the end of all that it said. */
+  /** Returns the tail of the current log, for failure messages. */
   words(): string {
     return this.#starts === 0 ? 'never started' : this.#lines(this.#starts).slice(-TOLD_LINES).join('\n');
   }
 
-  /** Without those that tell of writes, which are most of them. */
+  /** Returns the log lines of process number `start`, without the frequent ones about writes. */
   #lines(start: number): readonly string[] {
     const text = readFileSync(this.#logPath(start), 'utf8');
     return text.split('\n').filter((line) => line !== '' && !line.includes('"msg":"weights changed"'));

@@ -1,6 +1,6 @@
 /**
- * The machines of one case, what its operator does with them, and what must hold whatever he does: one cluster, and everything that was
- * acknowledged is in it.
+ * The hosts of one test case, the operator's actions on them, and the invariants: there is only one cluster, and it
+ * contains every acknowledged write.
  */
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -16,7 +16,10 @@ import { type Write, Writers } from './writers.js';
 
 const DEADLINE_MS = 120_000;
 const POLL_MS = 150;
-/** Exit statuses of commands: no such master; and no leader, refused for now, not in time, outcome unknown. */
+/**
+ * CLI exit status for an unknown master. `NOT_NOW` holds the retryable ones: no leader, temporarily rejected, timed out
+ * and outcome unknown.
+ */
 const NOT_FOUND = 3;
 const NOT_NOW: ReadonlySet<number> = new Set([5, 6, 7, 8]);
 
@@ -30,7 +33,7 @@ export class Site {
   #commands = 0;
   #hasEnded = false;
 
-  /** `network`: the first three numbers of addresses that nobody else uses. */
+  /** `network` is the first three octets of an address range reserved for this case. */
   constructor(network: string) {
     this.#network = network;
   }
@@ -44,7 +47,7 @@ export class Site {
 
   /* ---------------------------------------------------------------- what an operator does */
 
-  /** New ones, none of them started; each has a writer from now on. */
+  /** Creates hosts without starting their masters, and starts a writer for each. */
   machines<const Names extends readonly string[]>(...names: Names): { readonly [At in keyof Names]: Machine } {
     const added = names.map((name, at) => {
       const machine = new Machine(name, `${this.#network}.${this.#machines.length + at + 1}`, this.#scratchDir);
@@ -55,7 +58,7 @@ export class Site {
     return added as { readonly [At in keyof Names]: Machine };
   }
 
-  /** Resolves with what passes from `begin` to the next write that is acknowledged, in words. */
+  /** Calls `begin` and returns the formatted time until the next acknowledged write. */
   async untilWritten(begin: () => unknown): Promise<string> {
     const written = this.#writers.acknowledged.length;
     const begunMs = performance.now();
@@ -65,8 +68,8 @@ export class Site {
   }
 
   /**
-   * These lose their disks at once, and nobody has a majority then. What only they had is lost with them, which is no fault: so it comes
-   * when the others have everything.
+   * Wipes the disks of a majority at once. It first waits until `others` have every write, because writes stored only
+   * on the wiped disks would be lost legitimately.
    */
   async loseMajority(lost: readonly Machine[], others: readonly Machine[]): Promise<void> {
     await this.until('something is written', () => this.#writers.acknowledged.length > 0);
@@ -76,7 +79,7 @@ export class Site {
     this.#writers.goOn();
   }
 
-  /** One after the other, by the book: announced first, started while that waits. */
+  /** Adds masters sequentially, as documented: runs `master add` and starts the new master while the command waits. */
   async add(newcomers: readonly Machine[], to: Machine): Promise<void> {
     for (const newcomer of newcomers) {
       const added = this.mesoctl('master', 'add', `${newcomer.name}=${newcomer.raftAddress}`);
@@ -85,13 +88,13 @@ export class Site {
     }
   }
 
-  /** A command that changes the masters; again as long as it says that it may succeed later. */
+  /** Runs a membership command, and retries it while its exit status is retryable. */
   async mesoctl(...args: readonly string[]): Promise<void> {
     let attempts = 0;
     await this.until(`mesoctl ${args.join(' ')}`, async () => {
       attempts += 1;
       const { code, text } = await this.#run(args);
-      // One that was given up may have been done all the same.
+      // An earlier attempt may have taken effect although it reported failure.
       if (code === 0 || (attempts > 1 && (code === NOT_FOUND || text.includes('is a member already')))) return true;
       if (code !== null && NOT_NOW.has(code)) return false;
       throw new Error(`mesoctl ${args.join(' ')}: exit status ${code}\n${text}\n${this.#explain()}`);
@@ -113,7 +116,7 @@ export class Site {
 
   /* ---------------------------------------------------------------- what must hold */
 
-  /** These are the members, all of them vote, and each has what the leader has. */
+  /** Waits until exactly these masters are members, and all are connected voters that have caught up. */
   async whole(members: readonly Machine[]): Promise<void> {
     const names = members.map(({ name }) => name).join(', ');
     await this.until(`${names} are the voters`, async () => {
@@ -123,7 +126,7 @@ export class Site {
       const commit = Number(seen.commit_index);
       return (
         seen.members.map(({ name }) => name).join(', ') === names &&
-        // Writes go on: a member that is a few entries behind has caught up.
+        // Writes continue, so a member that is only a few entries behind is treated as caught up.
         seen.members.every(
           ({ role, self, connected, durable_index: index }) =>
             role === 'VOTER' && connected === true && (self || Number(index ?? 0) >= commit - 20),
@@ -132,7 +135,7 @@ export class Site {
     });
   }
 
-  /** The cluster knows the directory that this one has now. */
+  /** Waits until the leader lists the member id of the host's current work directory. */
   async lists(machine: Machine): Promise<void> {
     const others = this.#machines.filter((other) => other !== machine);
     await this.until(`${machine.name} is listed`, async () => {
@@ -147,7 +150,7 @@ export class Site {
     return this.until('a master leads', () => findLeader(among));
   }
 
-  /** Like that of the harness; ends at once when there is a second cluster. */
+  /** Like the harness's `until`, but fails early if a second cluster appears. */
   until<T>(what: string, probe: () => T | undefined | false | Promise<T | undefined | false>): Promise<T> {
     const watched = async () => {
       // A case that timed out or was interrupted must not continue to start masters.
@@ -158,7 +161,7 @@ export class Site {
     return until(what, watched, { deadlineMs: DEADLINE_MS, pollMs: POLL_MS, explain: () => this.#explain() });
   }
 
-  /** Everything that was acknowledged, by whomever, is in the cluster of these masters. */
+  /** Asserts that the cluster of `members` contains every write that any master acknowledged. */
   async holdsEverything(members: readonly Machine[]): Promise<void> {
     await this.until('a write is acknowledged', () => this.#writers.acknowledged.length > 0);
     const written = [...this.#writers.acknowledged];
@@ -170,7 +173,7 @@ export class Site {
     this.#mustBeNone(lostFrom(weights, written), 'in the cluster');
   }
 
-  /** The same of the disks of masters that have no leader. */
+  /** Asserts that each master's disk contains every acknowledged write. This works without a leader. */
   keepEverything(machines: readonly Machine[]): void {
     for (const machine of machines) this.#mustBeNone(this.#lostOn(machine), `on the disk of ${machine.name}`);
   }
@@ -201,21 +204,21 @@ export class Site {
     return new Error(`${message}\n${this.#explain()}`);
   }
 
-  /** Each has met a cluster that it may not be in by itself, and says so. */
+  /** Waits until each master logs that it found a cluster and is waiting to be added. */
   async waits(machines: readonly Machine[]): Promise<void> {
     const hasSaidSo = (machine: Machine) =>
       machine.log().some(({ msg, clusterId }) => clusterId !== undefined && msg.startsWith('waiting'));
     await this.until('the empty masters wait', () => machines.every(hasSaidSo));
   }
 
-  /** Each says why it waits: for which cluster, and what its operator can do. */
+  /** Waits until each master logs which cluster it is waiting for, with advice for the operator. */
   async askForHelp(machines: readonly Machine[]): Promise<void> {
     const hasAsked = (machine: Machine) =>
       machine.log().some(({ clusterId = '', advice = '' }) => this.#clusters().has(clusterId) && advice !== '');
     await this.until('the empty masters say what to do', () => machines.every(hasAsked));
   }
 
-  /** Nobody takes a write until each of those that run has refused this many more. */
+  /** Asserts that no write is acknowledged while each running master rejects `refusals` more writes. */
   async takesNothing(refusals = 30): Promise<void> {
     // The response to an earlier write may still arrive from a master that has just been killed.
     const { lastWeight } = this.#writers;
@@ -230,7 +233,7 @@ export class Site {
     });
   }
 
-  /** Writes that were acknowledged, by the cluster that its master led: one that led another one is a fault, even if it took none. */
+  /** Maps each cluster id to descriptions of its leaders. A second id is a violation even if it accepted no writes. */
   #clusters(): ReadonlyMap<string, string[]> {
     const clusters = new Map<string, string[]>();
     for (const machine of this.#machines)
@@ -245,7 +248,7 @@ export class Site {
 
   async #mustBeOneCluster(): Promise<void> {
     if (this.#clusters().size <= 1) return;
-    // What follows is for people: whether both are in use.
+    // Let the writers continue, so that the failure message shows whether both clusters accept writes.
     await pause(3_000);
     const clusters = [...this.#clusters()].map(([id, masters]) => `${id}: ${masters.join(', ')}`);
     throw this.#recordViolation(`there are ${clusters.length} clusters\n${clusters.join('\n')}`);

@@ -1,6 +1,6 @@
 /**
- * One writer for each master, which asks that master alone and follows no redirect: what is acknowledged was acknowledged by it. Every
- * write has a key of its own, so that a lost one cannot be covered by the next.
+ * Runs one writer per master. Writers follow no redirects, so each acknowledgement is attributable to one master. Keys
+ * are unique, so a later write cannot mask a lost one.
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { callMaster, updateWeight } from '../failover/api.js';
@@ -13,7 +13,7 @@ export interface Write {
   readonly role: string;
   readonly weight: number;
   readonly by: Machine;
-  /** Which of the masters that were started there. */
+  /** Number of the master process on that host that acknowledged the write (see `Machine.starts`). */
   readonly start: number;
 }
 
@@ -35,7 +35,7 @@ export class Writers {
     await Promise.all(this.#running);
   }
 
-  /** What was begun is answered, and nothing is written until `goOn`. */
+  /** Pauses the writers until `goOn`, and waits for pending writes to complete. */
   async rest(): Promise<void> {
     this.#isResting = true;
     await until('every write is answered', () => this.#underWay === 0);
@@ -54,7 +54,7 @@ export class Writers {
     return this.#acknowledged;
   }
 
-  /** How often this master answered that it takes no write. */
+  /** Returns the number of writes that this master has rejected. */
   refusedBy(machine: Machine): number {
     return this.#refused.get(machine) ?? 0;
   }

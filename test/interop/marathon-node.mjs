@@ -1,4 +1,5 @@
-// marathon-node and marathon-event-bus-client, as npm has them, against a real cluster. Arguments: the URLs of two processes of services.
+// Runs the unmodified npm packages marathon-node and marathon-event-bus-client against a real cluster. Arguments: the
+// services API URLs of two masters.
 import { setTimeout as sleep } from 'node:timers/promises';
 import MarathonEventBusClient from 'marathon-event-bus-client';
 import createMarathon from 'marathon-node';

@@ -1,5 +1,6 @@
-// A framework on the npm package mesos-framework, unmodified, over JSON. Runs a few tasks to TASK_FINISHED and prints one
-// line per fact; ends with status 0 only when every task did. Arguments: host:port of the master, a directory for its log.
+// A framework on the unmodified npm package mesos-framework, using JSON. It runs a few tasks, prints one line per
+// event, and exits with status 0 only if all reach TASK_FINISHED. Arguments: the master's host:port and a log
+// directory.
 import { createRequire } from 'node:module';
 import { userInfo } from 'node:os';
 
@@ -16,7 +17,7 @@ const scheduler = new Scheduler({
   port,
   frameworkName: 'interop npm',
   user: userInfo().username,
-  // Longer than the interval of heartbeats: its default of ten seconds gives a quiet master up.
+  // This must exceed the heartbeat interval. The library's default of ten seconds disconnects from an idle master.
   masterConnectionTimeout: 60,
   logging: { path: logDir, fileName: 'mesos-framework.log', level: 'error' },
   tasks: {

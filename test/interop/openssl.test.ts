@@ -1,4 +1,4 @@
-// What another implementation of TLS sees at a port: the program openssl as a client.
+// Tests the TLS listener against an independent client, `openssl s_client`.
 import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import type { Server } from 'node:http';
@@ -39,7 +39,7 @@ async function serve(secure: SecurePort | undefined): Promise<number> {
   return (await listen(server, { ip: '127.0.0.1', port: 0, backlog: 16 }, () => undefined)).port;
 }
 
-/** Asks for /; what the program says of handshake and answer. */
+/** Requests / and returns the output of `s_client`, which includes the handshake and the response. */
 function sClient(port: number, ...options: readonly string[]): Promise<string> {
   return new Promise((resolve) => {
     const child = execFile(
@@ -53,7 +53,7 @@ function sClient(port: number, ...options: readonly string[]): Promise<string> {
 }
 
 describe('openssl s_client', () => {
-  it('is shown a certificate that it can verify, in both versions', async () => {
+  it('verifies the server certificate over TLS 1.2 and 1.3', async () => {
     const port = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
     const trusted = [
       '-CAfile',
@@ -70,7 +70,7 @@ describe('openssl s_client', () => {
     }
   });
 
-  it('speaks no older version, no cipher without forward secrecy and none without authentication of what it carries', async () => {
+  it('cannot connect with TLS below 1.2, or with ciphers that lack forward secrecy or AEAD', async () => {
     const port = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
     for (const options of [
       ['-tls1_1', '-cipher', 'ALL:@SECLEVEL=0'],
@@ -84,7 +84,7 @@ describe('openssl s_client', () => {
     }
   });
 
-  it('is known by a certificate of the cluster', async () => {
+  it("is identified by a client certificate from the cluster's CA", async () => {
     const port = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
     const id = '00000000-0000-4000-8000-00000000000c';
     const { certificate, key } = identityOf(authority, 'agent', { id });
@@ -92,7 +92,7 @@ describe('openssl s_client', () => {
     expect(said).toContain(`hello ${id}`);
   });
 
-  it('meets what the flags of Mesos say', async () => {
+  it('is subject to the Mesos TLS flags for protocol versions, ciphers and client certificates', async () => {
     const { certificate, key } = identityOf(newAuthority(), 'master');
     const files: TlsConfig = {
       tlsEnabled: true,

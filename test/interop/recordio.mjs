@@ -1,6 +1,6 @@
-// Follows a master's event stream through the npm package @dcos/recordio, unmodified, as the UI of DC/OS does. Launches a task once it is
-// subscribed and prints one line for each event; ends with status 0 when the task's framework is gone again.
-// Argument: host:port of the master.
+// Follows a master's event stream with the unmodified npm package @dcos/recordio, like the DC/OS UI. It launches a task
+// once subscribed, prints one line per event, and exits with status 0 after the task's framework is removed.
+// Argument: the master's host:port.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createRequire } from 'node:module';
@@ -9,7 +9,7 @@ import { mesoctlPath } from '../harness/process.mjs';
 const { read } = createRequire(import.meta.url)('@dcos/recordio');
 const [master] = process.argv.slice(2);
 
-/** Characters of two, three and four bytes: the package counts them from a string. */
+/** Contains two-, three- and four-byte characters, because the package computes byte lengths from a string. */
 const TASK = 'größe € 😀';
 
 async function* eventsOf(response) {

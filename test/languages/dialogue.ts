@@ -1,4 +1,4 @@
-/** Every call of an example, held against what a framework has to say. */
+/** Checks every call of an example framework against a scripted exchange. */
 import assert from 'node:assert/strict';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 import type { Event } from '../../src/wire/gen/scheduler.js';
@@ -21,7 +21,7 @@ function offers(cpusById: Readonly<Record<string, number>>): Event {
   return { type: 'OFFERS', offers: { offers: all } };
 }
 
-/** Only what an agent says has to be acknowledged. */
+/** Builds an UPDATE event. Only updates from an agent have a uuid and need an acknowledgement. */
 function update(task: string, state: mesos.TaskState, message: string, by: 'agent' | 'master' = 'agent'): Event {
   const uuid = by === 'agent' ? Buffer.alloc(16, 1) : undefined;
   return { type: 'UPDATE', update: { status: { task_id: { value: task }, agent_id, state, message, uuid } } };

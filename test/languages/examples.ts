@@ -1,4 +1,4 @@
-/** The examples that were built, and runs of them. */
+/** Runs the built example frameworks. */
 import { userInfo } from 'node:os';
 import { execa } from 'execa';
 import { cleanEnvironment } from '../harness/cluster.mjs';
@@ -10,9 +10,9 @@ export interface Example {
 }
 
 export interface Outcome {
-  /** undefined: it was killed, at the deadline for example. */
+  /** Exit status. Undefined if the process was killed, for example at the deadline. */
   readonly status: number | undefined;
-  /** Of stdout. Sorted, for tasks end in any order: the last one that it prints comes first. */
+  /** Lines of stdout, sorted because tasks finish in any order. The final summary line sorts first. */
   readonly lines: readonly string[];
   readonly stderr: string;
 }
@@ -42,7 +42,7 @@ export async function run(
   return { status: exitCode, lines: stdout === '' ? [] : stdout.split('\n').sort(), stderr };
 }
 
-/** Does the same with all at once. Fails with what went wrong in each language. */
+/** Runs `act` on all examples concurrently. The error lists the failure of each language. */
 export async function withEach(examples: readonly Example[], act: (example: Example) => Promise<void>): Promise<void> {
   if (examples.length === 0) throw new Error('no example was built');
   const results = await Promise.allSettled(examples.map(act));

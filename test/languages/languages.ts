@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { execa } from 'execa';
 import { projectRoot } from '../harness/process.mjs';
 
-/** `env`: beside the usual one. */
+/** A command line. `env` is added to the default environment. */
 export interface Program {
   readonly command: string;
   readonly args: readonly string[];
@@ -13,9 +13,9 @@ export interface Program {
 export interface Language {
   readonly name: string;
   readonly source: string;
-  /** Into `folder`, with warnings as errors. */
+  /** Builds the example into `folder`, with warnings as errors. */
   build(folder: string): Promise<Program>;
-  /** The same program, which trusts the certificates in a PEM file. Default: by SSL_CERT_FILE. */
+  /** Configures the program to trust the certificates in a PEM file. If absent, SSL_CERT_FILE is used. */
   trusting?(program: Program, pemFile: string): Promise<Program>;
 }
 

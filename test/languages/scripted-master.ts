@@ -1,4 +1,4 @@
-/** A master that says what a test tells it to: what a real one does seldom, or at no moment that a test can choose. */
+/** A fake master that sends scripted events, for situations that are rare or cannot be timed with a real master. */
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -23,18 +23,18 @@ export class ScriptedMaster {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** The next calls, in short. */
+  /** Waits for the next `count` calls and returns their summaries. */
   async next(count: number): Promise<string[]> {
     await until(`${count} calls`, () => this.#calls.length >= count, { explain: () => this.#calls.join('\n') });
     return this.#calls.splice(0, count);
   }
 
-  /** All in one chunk. */
+  /** Sends all events in one HTTP chunk. */
   send(...events: Event[]): void {
     this.#stream?.write(Buffer.concat(events.map((event) => this.#record(event))));
   }
 
-  /** A chunk for each byte. */
+  /** Sends the event with one HTTP chunk per byte. */
   async trickle(event: Event): Promise<void> {
     for (const byte of this.#record(event)) await new Promise((sent) => this.#stream?.write(Buffer.of(byte), sent));
   }
@@ -48,7 +48,7 @@ export class ScriptedMaster {
     this.#server.closeAllConnections();
   }
 
-  /** JSON has its text as UTF-8, where our masters write escapes. */
+  /** Encodes an event as a record. JSON contains raw UTF-8, whereas real mesoctl masters write escapes. */
   #record(event: Event): Buffer {
     if (this.#isProtobuf) return encodeRecord(encodeProtobuf(Event, event));
     return encodeRecord(JSON.stringify(JSON.parse(encodeJson(Event, event))));
@@ -70,7 +70,7 @@ export class ScriptedMaster {
   }
 }
 
-/** Its type, and the ids in it. */
+/** Formats a call as its type followed by the ids that it contains. */
 function summarize({ type, subscribe, accept, decline, acknowledge, reconcile }: Call): string {
   const launched = accept?.operations?.flatMap(({ launch }) => launch?.task_infos ?? []) ?? [];
   const asked = reconcile?.tasks?.map(({ task_id, agent_id }) => `${task_id.value}@${agent_id?.value}`) ?? [];

@@ -79,7 +79,7 @@ describe('a user who is bound to a role', () => {
     expect(await cluster.output('ann', 'job', 'run', 'hello', '--role', 'a', ...SMALL, '--', 'echo hi')).toBe('hi\n');
   });
 
-  test("lists only the own team's apps and tasks", async () => {
+  test("lists only the apps and tasks of the user's team", async () => {
     for (const noun of ['app', 'task']) {
       const listed = await cluster.output('bob', noun, 'list');
       expect(listed).toContain('blog');

@@ -1,6 +1,6 @@
 /**
- * A real master core with the real allocator in this process, stepped by hand: the registry answers at once, time moves
- * only when it is told to, and events for schedulers and agents go to whoever asked for them. No sockets, no disk.
+ * Drives a real master core and allocator in this process, without sockets or disk. The registry responds immediately,
+ * time moves only through `advance`, and messages for schedulers and agents go to a `Listener`.
  */
 
 import { seededRandom } from '../../../src/base/random.js';
@@ -23,7 +23,7 @@ export interface Listener {
   readonly onAgentMessage: (effect: EffectOf<'agent-message'>) => void;
 }
 
-/** A long time: pings and other timers of the core stay out of the way. */
+/** Agent ping timeout, long enough that no ping timer fires during a benchmark. */
 const PATIENCE_MS = 3_600_000;
 export const ALLOCATION_INTERVAL_MS = DEFAULT_CONFIG.allocationIntervalMs;
 
@@ -55,7 +55,7 @@ export class CoreDriver {
     this.#nowMs += byMs;
   }
 
-  /** One step of the core. Returns what is to be handed to the next one; undefined: it is at rest. */
+  /** Runs one step of the core. Returns the events for the next step, or undefined if the core is idle. */
   step(events: readonly MasterEvent[]): readonly MasterEvent[] | undefined {
     const effects = this.core.step(events, this.#now());
     const answers: MasterEvent[] = [];
@@ -67,7 +67,7 @@ export class CoreDriver {
     return answers.length > 0 || effects.some(({ kind }) => kind === 'continue') ? answers : undefined;
   }
 
-  /** Steps until nothing is left to do now. */
+  /** Steps the core until it is idle. */
   run(...events: readonly MasterEvent[]): void {
     let pending: readonly MasterEvent[] | undefined = events;
     while (pending !== undefined) pending = this.step(pending);
@@ -88,11 +88,11 @@ export function agentFrame(connectionId: ConnectionId, body: Partial<link.AgentF
   return { kind: 'agent-frame', connectionId, channel: 1, remoteIp: '127.0.0.1', caller: ANONYMOUS_CALLER, frame };
 }
 
-/** Machine `number` with an agent of Mesos' benchmarks, on a connection of its own. */
+/** Builds the registration of agent `number`, with the resources used in Mesos' benchmarks. */
 export function registration(connectionId: ConnectionId, number: number, attributes: mesos.Attribute[]): MasterEvent {
   const agent_info = { hostname: `host-${number}`, port: 5051, attributes, resources: AGENT_TOTAL.toWire() };
   const capabilities: mesos.AgentInfo_Capability[] = [{ type: 'MULTI_ROLE' }, { type: 'HIERARCHICAL_ROLE' }];
-  // One agent an address: a second one would take the first one's place.
+  // Each agent needs a unique address, or it would replace the previous agent at that address.
   const ip = `10.${number >>> 16}.${(number >>> 8) & 255}.${number & 255}`;
   return agentFrame(connectionId, { register: { agent_info, version: '1.0.0', capabilities, ip } });
 }

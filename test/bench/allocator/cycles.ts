@@ -1,6 +1,7 @@
 /**
- * A1 and A2: the time of one whole allocation cycle. In every round the frameworks hand back what they were offered, in
- * one of three ways; only the cycle itself is timed. The first rounds count, too: a master pays for them.
+ * Measures the duration of a full allocation cycle (goals A1 and A2). After each round the frameworks return their
+ * offers in one of three ways; only the cycle is timed. Warm-up rounds are included, because a real master pays for
+ * them too.
  */
 import type { Allocator, OfferDecision } from '../../../src/offers/allocator/allocator.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
@@ -13,7 +14,7 @@ export interface Cell {
   readonly rounds: number;
 }
 
-/** Persistent volumes on each agent, in the three shapes that are measured. */
+/** Number of persistent volumes per agent in each measured variant. */
 const VOLUMES_PER_AGENT = [1, 8, 32];
 
 export function measureCycles(table: Table, cell: Cell): void {
@@ -22,7 +23,7 @@ export function measureCycles(table: Table, cell: Cell): void {
   for (const volumes of VOLUMES_PER_AGENT) persistentVolumes(table, cell, volumes);
 }
 
-/** Part of every agent is in use; everything offered is declined with a filter that does not end. */
+/** Measures cycles in which every agent is partly used and all offers are declined with a permanent filter. */
 function declineOffers(table: Table, cell: Cell): void {
   const allocator = newAllocator();
   addFrameworks(allocator, cell.frameworks);
@@ -36,7 +37,7 @@ function declineOffers(table: Table, cell: Cell): void {
   add(table, isNamed ? 'A1' : 'A2', 'DeclineOffers', { cell, samples, note: `${offered} offers` });
 }
 
-/** Before each round a further part of the frameworks suppresses; offers come back without a filter. */
+/** Measures cycles in which more frameworks suppress offers in each round. Offers are returned without a filter. */
 function suppressOffers(table: Table, cell: Cell): void {
   const allocator = newAllocator();
   addFrameworks(allocator, cell.frameworks);
@@ -50,7 +51,7 @@ function suppressOffers(table: Table, cell: Cell): void {
   add(table, 'A2', 'SuppressOffers', { cell, samples, note: '' });
 }
 
-/** Agents hold volumes reserved to the frameworks' role beside what is unreserved; everything is declined. */
+/** Measures cycles in which agents also have volumes reserved for the frameworks' role. All offers are declined. */
 function persistentVolumes(table: Table, cell: Cell, volumes: number): void {
   const allocator = newAllocator();
   addFrameworks(allocator, cell.frameworks, () => 'role');
@@ -71,7 +72,7 @@ function volumesOf(role: string, count: number): Resources {
   );
 }
 
-/** `after` says what the frameworks do with the offers of a round. */
+/** Times one allocation per round and passes its offers to `after`. */
 function inRounds(
   { rounds }: Cell,
   allocator: Allocator,

@@ -1,4 +1,4 @@
-/** The goals of the allocator's benchmarks, and what was measured beside them. They hold at their own sizes only. */
+/** Compares the allocator's benchmark results with their goals. Each goal applies to one cluster size only. */
 import { medianMs, type Row } from './samples.js';
 
 /** How long `node -e 0` takes on the machine that the goals were set for. */
@@ -9,7 +9,7 @@ interface Goal {
   readonly name: RegExp;
   readonly agents: number;
   readonly frameworks: number;
-  /** The median is at most this. */
+  /** Upper limit for the median. */
   readonly ms: number;
 }
 
@@ -28,7 +28,7 @@ const GOALS: readonly Goal[] = [
   { row: 'B1', name: /^all placed/, agents: 5_000, frameworks: 1_000, ms: 4_000 },
 ];
 
-/** `startMs`: how long `node -e 0` takes here and now. */
+/** Formats goals and results as a Markdown table. `startMs` is the duration of `node -e 0` on this machine. */
 export function goalTable(rows: readonly Row[], startMs: number): string[] {
   const lines = GOALS.flatMap((goal) => rows.filter((row) => isFor(goal, row)).map((row) => lineOf(goal, row)));
   if (lines.length === 0) return [];

@@ -17,16 +17,16 @@ interface Size {
 
 type Dimension = keyof Size;
 
-/** Microseconds of each event by its name. */
+/** Measured durations in microseconds, by event name. */
 type Costs = Readonly<Record<string, readonly number[]>>;
 
 export interface Curve {
   readonly dimension: Dimension;
   readonly sizes: readonly Size[];
   readonly event: string;
-  /** Microseconds of all events, by size. */
+  /** Measured durations in microseconds, one list per cluster size. */
   readonly times: readonly (readonly number[])[];
-  /** Their medians. */
+  /** Median duration in microseconds for each cluster size. */
   readonly us: readonly number[];
   readonly exponent: number;
 }
@@ -37,9 +37,9 @@ interface Sweep {
   readonly values: readonly number[];
 }
 
-/** A master's runs are 2 ms apart at least: so many share one when 10,000 agents come back in a second. */
+/** Agents per allocation run when 10,000 agents reregister in one second. A master's runs are at least 2 ms apart. */
 const AGENTS_PER_RUN = 20;
-/** Frameworks that have a task on each of them. */
+/** Number of frameworks with a task on each reregistering agent. */
 const HOLDERS = 8;
 const TASK = parsed('cpus:1;mem:128');
 
@@ -159,7 +159,7 @@ function timesUs(events: number, event: (i: number) => void): number[] {
   });
 }
 
-/** Of the least squares line through the logarithms. */
+/** Returns the slope of the least-squares line through (log size, log cost). */
 function slope(sizes: readonly number[], costs: readonly number[]): number {
   const x = sizes.map(Math.log);
   const y = costs.map(Math.log);

@@ -1,9 +1,10 @@
 /**
- * B1, the shape of the "one million containers" challenge in one process: 1,000 jobs of 1,000 tasks each on 5,000 agents. A
- * job is a framework whose offer constraints leave out a tenth of the agents (a regular expression on an attribute); it takes
- * at most TASKS_PER_ACCEPT tasks from an offer and declines what is left when it has all. A placement is committed when the
- * core has sent the task to its agent: allocator, validation and the core's books are in the time, building the calls is not.
- * Then every task is reported running and acknowledged.
+ * Runs the "one million containers" challenge (goal B1) in one process: 1,000 jobs of 1,000 tasks on 5,000 agents. Each
+ * job is a framework whose offer constraints exclude a tenth of the agents with a regular expression on an attribute.
+ * It launches at most `TASKS_PER_ACCEPT` tasks per offer and declines offers once all its tasks are placed.
+ *
+ * A placement is committed when the core sends the task to its agent. The time covers the allocator, validation and
+ * state updates, but not building the calls. Afterwards every task is reported running and acknowledged.
  */
 import { assert, present } from '../../../src/base/assert.js';
 import type { ConnectionId, MasterEvent } from '../../../src/daemon/master/core/protocol.js';
@@ -28,7 +29,7 @@ export interface PlacementResult {
   readonly agents: number;
   readonly jobs: number;
   readonly tasks: number;
-  /** Sums over all steps of the core. */
+  /** Total time of the core's steps during placement. */
   readonly placing: Sample;
   readonly running: Sample;
   readonly longestStepMs: number;
@@ -140,7 +141,7 @@ class Challenge {
     });
   }
 
-  /** Each job's answer to what it was offered. */
+  /** Builds an ACCEPT or DECLINE call for each outstanding offer. */
   #answers(): MasterEvent[] {
     return this.#jobs.flatMap((job) => job.offers.splice(0).map((offer) => this.#answer(job, offer)));
   }
@@ -202,7 +203,7 @@ class Challenge {
     );
   }
 
-  /** Steps with so many events at a time until the core is at rest, and adds its time to `sum`. */
+  /** Feeds `events` to the core in batches, steps it until it is idle, and adds the time to `sum`. */
   #timedSteps(sum: { ms: number; cpuMs: number }, events: readonly MasterEvent[]): void {
     for (let from = 0; from === 0 || from < events.length; from += EVENTS_PER_STEP) {
       let pending: readonly MasterEvent[] | undefined = events.slice(from, from + EVENTS_PER_STEP);
@@ -218,7 +219,7 @@ class Challenge {
   }
 }
 
-/** Tasks that fit into what is offered. */
+/** Returns the number of tasks that fit into the offer. */
 function roomIn({ resources }: mesos.Offer): number {
   const room = TASK.map(([name, amount]) => {
     const value = resources?.find((one) => one.name === name)?.scalar?.value ?? 0;

@@ -1,7 +1,7 @@
 /**
- * A3, "large and small quota": 3,000 roles with one framework each, 2,500 with a guarantee and limit of one agent and 500 of
- * two, on exactly the 3,500 agents this takes. Each repetition is a new cluster. The same again with these roles below 60 teams
- * in 6 departments, each with a guarantee and limit of what is below it: quota at three levels of the tree.
+ * The "large and small quota" benchmark (goal A3): 3,000 roles with one framework each, on exactly 3,500 agents. 2,500
+ * roles have a guarantee and limit of one agent, and 500 of two. Each repetition uses a new cluster. A nested variant
+ * puts the roles under 60 teams in 6 departments, where each parent's quota is the sum of its children's.
  */
 import { type Sample, type Table, timed } from './samples.js';
 import { addAgent, addAgents, addFrameworks, newAllocator, type Sorter } from './shapes.js';
@@ -10,7 +10,7 @@ const SORTERS: readonly Sorter[] = ['drf', 'random'];
 const SMALL = 2_500;
 const LARGE = 500;
 const AGENTS = SMALL + 2 * LARGE;
-/** Agents that are free afterwards, but not for anybody: all limits are reached. */
+/** Number of agents added after every role has reached its limit, so that they cannot be offered. */
 const SPARE = 3_000;
 const NO_OPS_PER_REPETITION = 4;
 
@@ -29,7 +29,7 @@ const SHAPES: readonly Shape[] = [
   },
 ];
 
-/** Both shapes in turn, so that they meet the same conditions. */
+/** Alternates between flat and nested quota, so that both are measured under the same conditions. */
 export function measureQuota(table: Table, repetitions: number): void {
   for (const sorter of SORTERS) {
     const samplesOf = new Map(SHAPES.map((shape) => [shape, new Map<string, Sample[]>()]));
@@ -79,7 +79,7 @@ function oneRepetition(sorter: Sorter, { roleOf }: Shape, record: (name: string,
     );
 }
 
-/** Of each role and of every role above it: how many agents it is guaranteed. */
+/** Returns the number of agents guaranteed to each role, including ancestor roles. */
 function agentsByRole(roleOf: (i: number) => string): Map<string, number> {
   const agentsOf = new Map<string, number>();
   for (let i = 0; i < SMALL + LARGE; i++) {

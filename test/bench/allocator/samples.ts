@@ -1,24 +1,24 @@
 /**
- * How the allocator's benchmarks measure and what a row of them holds. A sample has wall clock and processor time (all
- * threads of this process, collector included): on a busy machine only the second says much. Rows are collected, written
- * as CSV and summed up as markdown; nothing here decides a test.
+ * Timing helpers and the result table of the allocator benchmarks. A sample has wall-clock time and CPU time (all
+ * threads, including garbage collection); on a busy machine only CPU time is meaningful. Rows are written as CSV and
+ * summarized as Markdown. No test depends on them.
  */
 import { writeFileSync } from 'node:fs';
 import { quantile } from '../report.js';
 
 export interface Sample {
   readonly ms: number;
-  /** NaN where it is too short to be told. */
+  /** CPU time. NaN if the operation is too short to measure. */
   readonly cpuMs: number;
 }
 
-/** Processor time of this process so far. */
+/** Returns the CPU time that this process has used, in ms. */
 export function cpuMs(): number {
   const { user, system } = process.cpuUsage();
   return (user + system) / 1000;
 }
 
-/** Times `work` and hands its answer on. */
+/** Runs `work` and returns its result and duration. */
 export function timed<T>(work: () => T): Sample & { readonly result: T } {
   const startedCpuMs = cpuMs();
   const startedMs = performance.now();
@@ -28,7 +28,7 @@ export function timed<T>(work: () => T): Sample & { readonly result: T } {
 }
 
 export interface Row {
-  /** The row of the goals: A1 to A4, B1, growth, stall. */
+  /** Goal that this row measures: A1 to A4, B1, growth or stall. */
   readonly goal: string;
   readonly name: string;
   readonly agents: number;

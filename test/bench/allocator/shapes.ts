@@ -1,6 +1,6 @@
 /**
- * The clusters of Mesos' own allocator benchmarks: agents with cpus:24;mem:4096;disk:4096 and ports in 16 fragments, and
- * frameworks that can do MULTI_ROLE. Every agent registers objects of its own, as on a real master.
+ * Builds the clusters of Mesos' allocator benchmarks: agents with cpus:24;mem:4096;disk:4096 and 16 port ranges, and
+ * MULTI_ROLE frameworks. Agents share no resource objects, as on a real master.
  */
 import { isRejection } from '../../../src/base/rejection.js';
 import type { Allocator, OfferDecision } from '../../../src/offers/allocator/allocator.js';
@@ -13,7 +13,7 @@ export type Sorter = 'drf' | 'random';
 export const AGENT_COUNTS = [1_000, 5_000, 10_000, 20_000, 30_000, 50_000];
 export const FRAMEWORK_COUNTS = [1, 50, 100, 200, 500, 1_000, 3_000, 6_000];
 
-/** Longer than any run of a benchmark: a filter until then never ends. */
+/** Filter expiry time that no benchmark reaches. */
 export const NEVER_MS = 1e12;
 
 export function parsed(text: string): Resources {
@@ -53,7 +53,7 @@ export function addFrameworks(allocator: Allocator, count: number, roleOf: (i: n
 export interface AgentShape {
   /** Default: `AGENT_TOTAL`. */
   readonly total?: Resources;
-  /** Which framework has the usual part of agent `i` in use, under role `*`; default: none. */
+  /** Returns the framework that has `USED` allocated on agent `i`, under role `*`. By default agents are empty. */
   readonly usedBy?: (i: number) => string;
 }
 
@@ -63,7 +63,7 @@ const CAPABILITIES: ReadonlySet<mesos.AgentInfo_Capability_Type> = new Set([
   'RESERVATION_REFINEMENT',
 ]);
 
-/** `used`: by framework, tagged. */
+/** Adds an agent. `used` maps framework ids to resources that carry their allocation role. */
 export function addAgent(
   allocator: Allocator,
   id: string,
@@ -79,13 +79,13 @@ export function addAgent(
   });
 }
 
-/** Agents `agent-0` to `agent-{count - 1}`. */
+/** Adds the agents `agent-0` to `agent-{count - 1}`. */
 export function addAgents(allocator: Allocator, count: number, { total, usedBy }: AgentShape = {}): void {
   for (let i = 0; i < count; i++)
     addAgent(allocator, `agent-${i}`, total, usedBy && new Map([[usedBy(i), USED.allocatedTo('*')]]));
 }
 
-/** All offers come back; with `untilMs` each leaves a filter. */
+/** Returns the offered resources to the allocator. If `untilMs` is set, each offer installs a filter until then. */
 export function giveBack(allocator: Allocator, offers: readonly OfferDecision[], untilMs?: number): void {
   for (const { frameworkId, agentId, resources } of offers)
     allocator.recoverResources({

@@ -1,7 +1,7 @@
 /**
- * A4: the sorter's share of the work. A full sort of all clients after the cluster's total changed, the removal of every
- * agent while all frameworks hold something (the whole allocator, not its sorter alone), and UpdateAllocation: one holding
- * of many objects, turned into volumes and back.
+ * Sorter benchmarks (goal A4): a full sort of all clients after the cluster total changes; removal of every agent while
+ * all frameworks have allocations (this times the whole allocator); and UpdateAllocation, which converts one allocation
+ * of many resource objects into volumes and back.
  */
 import { AmountsBuffer, ClusterTotals, ScalarNames } from '../../../src/offers/allocator/quantities.js';
 import { ShareTable } from '../../../src/offers/allocator/share-table.js';
@@ -64,7 +64,7 @@ function removeAgents(table: Table, agents: number, frameworks: number, repetiti
   });
 }
 
-/** All `updates` together. */
+/** Returns the total time of `updates` conversions between plain disks and volumes. */
 function updateAllocation(objects: number, updates: number): Sample {
   const allocator = newAllocator();
   addFrameworks(allocator, 1, () => 'role');
@@ -82,7 +82,7 @@ function updateAllocation(objects: number, updates: number): Sample {
   });
 }
 
-/** Labels keep the objects apart, as reservations of many owners would be. */
+/** Builds a reserved disk with a unique label, so that disks do not merge, like reservations of different owners. */
 function reservedDisk(i: number, volume: string | undefined) {
   return {
     name: 'disk',

@@ -1,7 +1,7 @@
 /**
- * How long the event loop stands still while allocation runs in the slices of the master core: one turn of the loop a
- * step, as the master's shell does it, OFFERS encoded as the shell would. In each round all frameworks have declined what
- * they held with a filter, so each run offers every agent anew. perf_hooks.monitorEventLoopDelay sees the same from outside.
+ * Measures how long time-sliced allocation blocks the event loop. Like the master's shell, it runs one core step per
+ * tick and encodes the OFFERS events. Before each round all frameworks decline their offers with a filter, so every
+ * agent is offered again. `monitorEventLoopDelay` gives an independent measurement.
  */
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { encodeEvent } from '../../../src/daemon/http/send-message.js';
@@ -15,7 +15,7 @@ export interface StallResult {
   readonly agents: number;
   readonly frameworks: number;
   readonly offers: number;
-  /** Of all rounds. */
+  /** Duration of each step, across all rounds. */
   readonly steps: readonly Sample[];
   readonly longestDelayMs: number;
   readonly p99DelayMs: number;
@@ -74,7 +74,7 @@ class DecliningCluster {
     this.#driver.run();
   }
 
-  /** All in one step; they are offered everything at once. */
+  /** Subscribes all frameworks in one step. All resources are offered to them immediately. */
   subscribe(frameworks: number): void {
     const events = Array.from({ length: frameworks }, (_, i) => {
       const connectionId = this.#driver.newId();
@@ -92,7 +92,7 @@ class DecliningCluster {
     return offers;
   }
 
-  /** Offers go back with filters, and the time has come for the next interval. */
+  /** Declines all offers with filters and advances the clock by one allocation interval. */
   declineAll(): void {
     const filters = { refuse_seconds: DECLINE_SECONDS };
     const calls = [...this.#schedulers.values()].map(({ connectionId, frameworkId, offers }) =>
@@ -116,7 +116,7 @@ class DecliningCluster {
       steps.push({ ms: step.ms, cpuMs: step.cpuMs });
       pending = step.result;
     }
-    // The monitor looks once more, after the last step.
+    // Let the monitor take one more sample after the last step.
     await turnOfTheLoop();
   }
 }

@@ -90,7 +90,7 @@ export function placementLines({ tasks, placing, running, longestStepMs, rounds 
   ];
 }
 
-/** The same as rows of the table: a line each for a size and event, the stall, placing and running. */
+/** Converts growth curves into result rows, one per cluster size and event. */
 export function growthRows(curves: readonly Curve[]): Row[] {
   return curves.flatMap(({ dimension, event, sizes, times, exponent }) =>
     sizes.map(({ agents, frameworks, roles }, i): Row => {

@@ -1,4 +1,7 @@
-/** From a launch to TASK_RUNNING, one task at a time. The agent is emulated and answers at once, so the time is the master's and that of four hops. */
+/**
+ * Measures the time from launch to TASK_RUNNING, one task at a time. The emulated agent responds immediately, so the
+ * result covers the master and four network hops.
+ */
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
 import { present } from '../../../src/base/assert.js';
@@ -10,9 +13,9 @@ import { mainThreadMs } from '../process-usage.js';
 import { printSamples, quantile } from '../report.js';
 import { driverScheduler, type Listener, type Scheduler, v1Scheduler } from './schedulers.js';
 
-/** By the role in which each has a part of the agent to itself. */
+/** Scheduler factories, keyed by the role for which part of the agent is reserved. */
 const WAYS = { v1: v1Scheduler, driver: driverScheduler };
-/** Launches of each way that do not count: the compiler is at work. */
+/** Launches per scheduler that are discarded as JIT warm-up. */
 const WARM_UP = 300;
 const TASK_MS = 3;
 const DEADLINE_MS = 30_000;
@@ -24,7 +27,7 @@ const FIGURES = {
 } as const;
 type Sample = Readonly<Record<keyof typeof FIGURES, number>>;
 
-/** What comes is an event by the name of the state, or `offer`, with the time. */
+/** Times the launches of one scheduler. Emits `offer` and each task state as an event with the arrival time. */
 class Way extends EventEmitter implements Listener {
   readonly samples: Sample[] = [];
   scheduler: Scheduler | undefined;
@@ -58,7 +61,7 @@ class Way extends EventEmitter implements Listener {
     const began = performance.now();
     scheduler.socket.write(bytes);
     const [down = 0, whole = 0] = (await Promise.all(times)).map(([at]) => at - began);
-    // The last acknowledgement is on its way.
+    // Wait for the last acknowledgement to reach the master.
     await pause(2);
     this.samples.push({ whole, down, master: mainThreadMs(master.pid) - workedMs });
   }

@@ -1,6 +1,6 @@
 /**
- * One scheduler for each way to the master, as like as they can be, so that what differs is the master: both speak protobuf, write their calls as
- * finished bytes on a connection that stays, and read by node:http.
+ * A v0 driver scheduler and a v1 HTTP scheduler, kept as similar as possible so that only the master's work differs.
+ * Both use protobuf, write pre-encoded calls to a persistent connection and read with `node:http`.
  */
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
@@ -24,7 +24,7 @@ export interface Listener {
 }
 
 export interface Scheduler {
-  /** For calls. */
+  /** Connection to which calls are written. */
   readonly socket: Socket;
   launchBytes(offer: mesos.Offer, task: mesos.TaskInfo): Buffer;
   acknowledgementBytes(offer: mesos.Offer, status: mesos.TaskStatus): Buffer;

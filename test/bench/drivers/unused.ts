@@ -1,4 +1,4 @@
-/** Masters that no driver speaks to, in turns: their start, their memory, calls on connections that stay, and calls with a connection each. */
+/** Compares masters without driver traffic: startup time, memory, and calls on persistent and on new connections. */
 import { statSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ const TURNS = 25;
 const DEADLINE_MS = 30_000;
 const CALL = JSON.stringify({ type: 'GET_HEALTH' });
 
-/** By what is measured, with its unit after the last comma. */
+/** Measurements by label. The unit follows the label's last comma. */
 type Figures = Record<string, number>;
 
 export async function compareUnused(rounds: number, kinds: Readonly<Record<string, DaemonOptions>>): Promise<void> {
@@ -24,7 +24,7 @@ export async function compareUnused(rounds: number, kinds: Readonly<Record<strin
   for (let round = 0; round < rounds; round++) {
     const figures = await measure(order.map(([, options]) => options));
     for (const [at, [name]] of order.entries()) runs.get(name)?.push(figures[at] ?? {});
-    // None is always the first.
+    // Rotate the order, so that no variant always runs first.
     order.push(...order.splice(0, 1));
   }
   for (const figure of Object.keys([...runs.values()][0]?.[0] ?? {})) {
@@ -38,7 +38,10 @@ export async function compareUnused(rounds: number, kinds: Readonly<Record<strin
   }
 }
 
-/** New processes each time: two of one build differ by what their compilers have made of it. They take short turns, since the machine's speed drifts. */
+/**
+ * Measures one round on new processes, because JIT results vary between processes of the same build. The masters
+ * alternate in short bursts, because the machine's speed drifts.
+ */
 async function measure(kinds: readonly DaemonOptions[]): Promise<Figures[]> {
   const started: { master: Daemon; figures: Figures }[] = [];
   try {
@@ -79,7 +82,7 @@ async function takeTurn(master: Daemon): Promise<Figures> {
   };
 }
 
-/** Several clients at once, of which each makes `calls`. */
+/** Times concurrent clients that each make `calls` calls. */
 async function timed(master: Daemon, calls: number, client: () => Promise<void>) {
   const [began, workedMs] = [performance.now(), mainThreadMs(master.pid)];
   await Promise.all(Array.from({ length: AT_ONCE }, client));
@@ -90,7 +93,7 @@ async function timed(master: Daemon, calls: number, client: () => Promise<void>)
   };
 }
 
-/** One after the other on one connection, as bytes: node:http as a client would be slower than the master. */
+/** Sends sequential calls as raw bytes on one connection. A `node:http` client would be slower than the master. */
 function call({ address, ip, port }: Daemon, times: number): Promise<void> {
   const head = `POST /api/v1 HTTP/1.1\r\nHost: ${address}\r\nContent-Type: application/json\r\nContent-Length: ${CALL.length}\r\n`;
   return new Promise((resolve, reject) => {

@@ -11,7 +11,7 @@ interface Member {
   process: StartedProcess;
 }
 
-/** `timing`: flags such as --heartbeat-interval; none: etcd's own defaults. */
+/** Starts three etcd members. `timing` holds flags such as --heartbeat-interval that override etcd's defaults. */
 export async function startEtcd(directory: string, timing: readonly string[] = []): Promise<Group> {
   const ports = await freePorts(6);
   const names = ['e1', 'e2', 'e3'];

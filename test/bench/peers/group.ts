@@ -1,9 +1,9 @@
-/** Three members of a replicated store as a bench sees them, whatever software they are. */
+/** Common interface through which benchmarks drive a three-member replicated store. */
 import type { Exit } from '../../harness/process.mjs';
 import type { LoadResult } from './http-load.js';
 
 export interface Killed {
-  /** When, by `performance.now()`. */
+  /** Time of the kill, from `performance.now()`. */
   readonly at: number;
   readonly exited: Promise<Exit>;
   readonly index: number;
@@ -11,13 +11,13 @@ export interface Killed {
 
 export interface Group {
   readonly name: string;
-  /** One write through any living member; whether it was acknowledged within 250 ms. */
+  /** Writes once through any running member. Resolves to true if the write is acknowledged within 250 ms. */
   write(): Promise<boolean>;
-  /** `clients` that write some 256 bytes each, one write after the other, by way of the leader if that is cheaper. */
+  /** Runs `clients` loops of sequential writes of about 256 bytes, directly to the leader where that is cheaper. */
   load(clients: number, seconds: number): Promise<LoadResult>;
   killLeader(): Promise<Killed>;
   restart(index: number): void;
-  /** Whether this member runs and knows who leads. */
+  /** Whether the member is running and knows the leader. */
   isBack(index: number): Promise<boolean>;
   stop(): Promise<void>;
 }

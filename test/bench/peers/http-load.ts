@@ -1,4 +1,4 @@
-/** Clients that write by HTTP, each one request after the other over a connection of its own. */
+/** HTTP write load generator. Each client sends sequential requests on its own connection. */
 import { Agent, request } from 'node:http';
 import { setTimeout as pause } from 'node:timers/promises';
 
@@ -10,12 +10,12 @@ export interface WriteRequest {
 
 export interface LoadResult {
   readonly elapsedMs: number;
-  /** Of the acknowledged writes. */
+  /** Latencies of the acknowledged writes. */
   readonly latenciesMs: readonly number[];
   readonly failed: number;
 }
 
-/** `requestOf` makes the request of a client; an answer of 200 is an acknowledgement. */
+/** Runs the load. `requestOf` builds a client's next request, and status 200 is an acknowledgement. */
 export async function runHttpLoad(
   clients: number,
   seconds: number,

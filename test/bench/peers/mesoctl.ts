@@ -1,10 +1,10 @@
-/** Three masters of ours, written to by the public operator API: weights are registers. */
+/** Three mesoctl masters as a replicated store. Role weights, set through the operator API, serve as registers. */
 import { startMasters } from '../../harness/cluster.mjs';
 import { until } from '../../harness/process.mjs';
 import type { Group } from './group.js';
 import { runHttpLoad } from './http-load.js';
 
-/** Of a role, so that a write is as long as those to the others. */
+/** Role name length that makes a write as large as those sent to the other systems. */
 const NAME_LENGTH = 230;
 
 export async function startMesoctl(scratchDir: string): Promise<Group> {
@@ -59,7 +59,7 @@ export async function startMesoctl(scratchDir: string): Promise<Group> {
       return { at: performance.now(), exited: master.exited, index };
     },
     restart: (index) => {
-      // One that does not start is never back.
+      // A failed restart surfaces because `isBack` never returns true.
       masters[index]?.restart().catch(() => undefined);
     },
     isBack: async (index) => (await askLeader(masters[index]?.url ?? ''))?.ok === true,

@@ -1,4 +1,4 @@
-/** The stores that are compared, by the names that benches take. */
+/** The compared stores, keyed by their command-line names. */
 import { startEtcd } from './etcd.js';
 import type { Group } from './group.js';
 import { startMesoctl } from './mesoctl.js';
@@ -10,12 +10,12 @@ type Start = (directory: string) => Promise<Group>;
 const SYSTEMS: Readonly<Record<string, Start>> = {
   mesoctl: startMesoctl,
   etcd: (directory) => startEtcd(directory),
-  // Heartbeats and election timeouts as ours; etcd draws the timeout from one to two times its value.
+  // Matches mesoctl's heartbeat and election timeout. etcd randomizes the timeout between one and two times its value.
   'etcd-tuned': (directory) => startEtcd(directory, ['--heartbeat-interval', '150', '--election-timeout', '800']),
   zookeeper: startZooKeeper,
 };
 
-/** `names`: as `mesoctl,etcd`; undefined: all. */
+/** Resolves a comma-separated list of names, such as `mesoctl,etcd`. The default is all systems. */
 export function systemsOf(names = Object.keys(SYSTEMS).join(',')): readonly (readonly [string, Start])[] {
   return names.split(',').map((name) => {
     const start = SYSTEMS[name];

@@ -70,7 +70,7 @@ export async function startZooKeeper(directory: string): Promise<Group> {
   };
 }
 
-/** One of ZooKeeper's four-letter words. */
+/** Sends a ZooKeeper four-letter command and returns the response. */
 function ask(port: number, word: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = createConnection(port, '127.0.0.1', () => socket.end(word));

@@ -1,4 +1,4 @@
-/** The file of a member of bare-group.ts: written round and round as a write-ahead log is, so that it does not grow. */
+/** Log file of a bare-group.ts member. It is overwritten circularly, like a write-ahead log, so it never grows. */
 import { closeSync, fdatasyncSync, openSync, writeSync } from 'node:fs';
 
 const FILE_BYTES = 16 * 1024 * 1024;
@@ -9,7 +9,7 @@ export class BareDisk {
 
   constructor(path: string) {
     this.#file = openSync(path, 'w');
-    // Page by page: of a large write Linux may make large pages, and write a whole one back for each record.
+    // Preallocate page by page. After a large write, Linux may use large pages and flush a whole one for each record.
     const page = Buffer.alloc(4096);
     for (let at = 0; at < FILE_BYTES; at += page.length) writeSync(this.#file, page);
     this.sync();

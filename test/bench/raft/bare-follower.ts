@@ -1,4 +1,4 @@
-/** A follower of bare-group.ts: answers a byte for each record that is on its disk. Arguments: its file, the length of records. */
+/** Follower for bare-group.ts: replies with one byte per synced record. Arguments: the file and the record length. */
 import { type AddressInfo, createServer } from 'node:net';
 import { BareDisk } from './bare-disk.js';
 

@@ -1,6 +1,6 @@
 /**
- * The least that a durable commit of three members costs: this process sends a record to two others, each of the three writes it to a file and calls
- * fdatasync, and it counts when one of the two has answered. No threads, no log, no checksums, no state machine.
+ * Baseline for a durable three-member commit. This process sends a record to two followers, and all three write it and
+ * call fdatasync. It is committed once one follower responds. There are no threads, log, checksums or state machine.
  */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
@@ -11,10 +11,10 @@ import { join } from 'node:path';
 import { projectRoot } from '../../harness/process.mjs';
 import { BareDisk } from './bare-disk.js';
 
-/** Records that the slower follower may lack. */
+/** Maximum number of records by which the slower follower may lag. */
 const MAX_LAG = 16;
 
-/** Commits `count` records of `bytes`, one after the other; how long each took, ms. */
+/** Commits `count` records of `bytes` bytes sequentially, and returns each latency in ms. */
 export async function bareCommits(bytes: number, count: number): Promise<readonly number[]> {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
   const program = join(projectRoot, 'test/bench/raft/bare-follower.ts');

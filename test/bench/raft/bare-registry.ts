@@ -1,4 +1,7 @@
-/** The rows of a registry in SQLite alone: its tables and its durability, a transaction for each entry's worth. No log, no protobuf, no checks. */
+/**
+ * Plain SQLite baseline for the registry: the same tables and durability, with one transaction per entry-sized batch,
+ * but no Raft log, protobuf or validation.
+ */
 import Sqlite, { type Database } from 'better-sqlite3';
 import { MAX_ENTRY_OPERATIONS } from '../../../src/daemon/master/registry/registry-codec.js';
 import { MIGRATIONS } from '../../../src/daemon/master/registry/registry-schema.js';
@@ -12,7 +15,7 @@ export interface BareAgent {
 const CRC = 0x7fff_ffff;
 const AT = 1_790_000_000_123_456_789n;
 
-/** What is done, by the names of registry.ts, in order; the last one closes the file. */
+/** Returns the benchmark stages in order, named as in registry.ts. The last one closes the database. */
 export function bareStages(file: string, agents: readonly BareAgent[]): readonly (readonly [string, () => void])[] {
   const database = open(file);
   migrate(database, file, MIGRATIONS);

@@ -1,4 +1,4 @@
-/** Three members of the bench as processes. */
+/** Runs three Raft members as child processes for benchmarks. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -22,7 +22,7 @@ export class BenchGroup {
   readonly #directory = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
   readonly #members: Member[] = [];
 
-  /** `launcher`: a command that runs each member, with the place of its output, for example a tracer. */
+  /** Starts the members and waits for a leader. `launcher` returns a member's wrapper command, such as a tracer. */
   async start(launcher?: (name: string) => readonly string[]): Promise<void> {
     const ports = await freePorts(3);
     const peers = ports.map((port, at) => ({ name: `m${at + 1}`, address: `127.0.0.1:${port}` }));

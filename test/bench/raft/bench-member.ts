@@ -10,23 +10,23 @@ export interface Load {
   readonly clients: number;
   readonly bytes: number;
   readonly seconds: number;
-  /** Stops after so many commits, if that comes first. */
+  /** Stops the run early after this many commits. */
   readonly count?: number | undefined;
-  /** Values say which commit they are: `mark 17.`, padded. */
+  /** Whether each value contains its commit number, such as `mark 17.` plus padding. */
   readonly isMarked?: boolean | undefined;
 }
 
 export interface LoadResult {
   readonly commits: number;
   readonly elapsedMs: number;
-  /** Of up to 100,000 commits, evenly taken. */
+  /** Latencies of an even sample of up to 100,000 commits. */
   readonly latenciesMs: readonly number[];
-  /** When they began, on the wall clock, as many. Unix ms with a fraction. */
+  /** Start time of each sampled commit, in fractional Unix ms. */
   readonly begunUnixMs: readonly number[];
 }
 
 const MAX_SAMPLES = 100_000;
-/** Entries on their way at a time, and values of one entry. */
+/** Maximum number of entries in flight. `MAX_VALUES` limits the values per entry. */
 const PIPELINE = 4;
 const MAX_VALUES = 2_048;
 
@@ -46,7 +46,7 @@ const member = new RaftMember({
   },
 });
 
-/** Joins values that wait into entries. */
+/** Batches pending values into log entries. */
 class Batcher {
   #waiting: { readonly value: Uint8Array; readonly resolve: () => void }[] = [];
   #inFlight = 0;

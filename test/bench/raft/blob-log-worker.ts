@@ -1,5 +1,4 @@
-// The log thread of a member in benches: a state machine that counts what it is given and stores nothing of it, so that the
-// figures are those of the replicated log.
+// Log worker thread for benchmarks. Its state machine stores nothing, so only the replicated log is measured.
 import { type MessagePort, workerData } from 'node:worker_threads';
 import type { Database } from 'better-sqlite3';
 import { randomUuid } from '../../../src/base/system/random.js';

@@ -1,4 +1,4 @@
-/** Kills masters, agents and schedulers of the soak with -9, and starts them again. Whom and when follows from the seed. */
+/** Kills and restarts the soak test's masters, agents and schedulers. The seed determines victims and timing. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -9,7 +9,7 @@ import { findLeader } from '../../failover/api.js';
 import type { Daemon } from '../../harness/cluster.mjs';
 import type { Site } from './site.js';
 
-/** The kills of a round fall within this time, and each victim is away for up to as long. */
+/** Window within which a round's kills occur, and the maximum downtime of each victim. */
 const SPREAD_MS = 2_000;
 
 interface Strike {
@@ -19,7 +19,7 @@ interface Strike {
 }
 
 export class Killer {
-  /** Who was killed, round by round. */
+  /** The victims of each round. */
   readonly rounds: (readonly string[])[] = [];
   readonly #site: Site;
   readonly #random: Random;
@@ -29,7 +29,10 @@ export class Killer {
     this.#random = random;
   }
 
-  /** Up to one master, one agent and one scheduler, whose absences overlap. The first round takes the leader and one of each other kind. */
+  /**
+   * Kills up to one master, one agent and one scheduler, with overlapping downtime. The first round kills the leader,
+   * an agent and a scheduler.
+   */
   async round(): Promise<void> {
     const isFirst = this.rounds.length === 0;
     const master = this.#master(isFirst || this.#random.next() < 0.75 ? 'leader' : 'follower');
@@ -41,7 +44,7 @@ export class Killer {
       await pause(afterMs);
       await kill(awayMs);
     });
-    // Nobody may be started after a failure has ended the cluster.
+    // Wait for all restarts before throwing, so that no process starts after the cluster has been torn down.
     await Promise.allSettled(done);
     await Promise.all(done);
   }
@@ -73,7 +76,7 @@ export class Killer {
     return { victim: framework.name, kill };
   }
 
-  /** Its master starts another one. */
+  /** Kills the services subprocess that is scheduling. Its master restarts it. */
   async #killServices(): Promise<void> {
     const { cluster, services } = this.#site;
     await this.#site.until('the process that schedules apps and jobs is killed', async () => {

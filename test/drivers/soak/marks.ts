@@ -1,12 +1,12 @@
-/** What really ran, by the marks that task.sh leaves. Pure. */
+/** Pure functions that derive which tasks actually ran from the markers that task.sh writes. */
 
-/** One start of a task. */
+/** One execution of a task. */
 export interface Life {
   readonly id: string;
   readonly role: string;
-  /** Unix ms. */
+  /** Start time in Unix ms. */
   readonly beganAt: number;
-  /** undefined: it runs, or something has ended it. */
+  /** Exit time and status. Undefined if the task is still running or was killed. */
   end?: { readonly at: number; readonly status: number };
 }
 
@@ -26,7 +26,7 @@ export function readMarks(text: string): readonly Life[] {
   return lives;
 }
 
-/** How many tasks of each role ran between two moments, on average. */
+/** Returns the average number of running tasks per role between `from` and `to`. */
 export function meanTasks(lives: readonly Life[], from: number, to: number): ReadonlyMap<string, number> {
   const means = new Map<string, number>();
   for (const { beganAt, end, role } of lives) {

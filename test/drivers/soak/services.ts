@@ -1,4 +1,6 @@
-/** The built-in framework in the soak: a job of which runs always wait, and an app whose one task is to last. */
+/**
+ * Soak workload of the built-in framework: a job that always has queued runs, and an app with one long-running task.
+ */
 import { userInfo } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { OperatorClient } from '../../../src/client/operator-client.js';
@@ -11,9 +13,9 @@ import type { Heard } from './verdict.js';
 
 const JOB = 'short';
 const APP = '/long';
-/** More than its role is ever due. */
+/** Number of runs to keep queued. It exceeds the role's fair share. */
 const WAITING = 12;
-/** A history has the last 50 runs. */
+/** Poll interval. It must be short, because a job's history retains only the last 50 runs. */
 const LOOK_EVERY_MS = 500;
 const ANSWER_MS = 10_000;
 
@@ -38,7 +40,7 @@ export interface Work {
 
 export class Services {
   readonly #masters: OperatorClient;
-  /** By id, as each was seen last. */
+  /** Last observed state of each run, by id. */
   readonly #runs = new Map<string, Run>();
   #state: 'filling' | 'draining' | 'closed' = 'draining';
   #following: Promise<void> | undefined;
@@ -52,7 +54,7 @@ export class Services {
     const both = { cpus: 1, mem, role, user: userInfo().username };
     const job = { id: JOB, run: { ...both, cmd: short, retries: 0 } };
     await this.#insist('takes the job', (client, signal) => client.putJob(JOB, job, signal));
-    // Its task stays when its script has ended: another one would be started.
+    // Keep the task alive after its script exits, or the app would start a replacement.
     const app = { ...both, id: APP, cmd: `${long}; exec sleep 100000`, portDefinitions: [] };
     await this.#insist(
       'takes the app',
@@ -70,13 +72,13 @@ export class Services {
     return this.#insist('schedules', async (client, signal) => (await client.jobs(signal)) && client.address);
   }
 
-  /** By task. */
+  /** Returns the reported result of each job run, by task id. */
   heard(): ReadonlyMap<string, Heard> {
     const heardOf = ({ message = '', state }: Run) => ({ end: ENDS[state], words: `${state} ${message}`.trim() });
     return new Map([...this.#runs.values()].map((run) => [run.taskId, heardOf(run)]));
   }
 
-  /** Of the app. */
+  /** Returns the app's task ids, or an empty list unless all its instances are ready. */
   async runningTasks(): Promise<readonly string[]> {
     const { instances = [], ready } = await this.#insist('shows the app', (client, signal) => client.app(APP, signal));
     return ready === instances.length ? instances.map(({ taskId }) => taskId) : [];
@@ -117,7 +119,7 @@ export class Services {
     return until(`services ${what}`, () => this.#ask(request), { pollMs: 200, explain: () => this.describe() });
   }
 
-  /** undefined: no answer, as while somebody is killed. */
+  /** Sends one request. Returns undefined if it fails, for example while a process is down. */
   async #ask<T>(request: Request<T>): Promise<T | undefined> {
     const signal = AbortSignal.timeout(ANSWER_MS);
     try {

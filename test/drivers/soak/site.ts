@@ -1,4 +1,6 @@
-/** The cluster of the soak: three masters that ZooKeeper announces, three agents, and five frameworks, each in a role of its own. */
+/**
+ * The soak test's cluster: three masters announced in ZooKeeper, three agents, and five frameworks with one role each.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -12,7 +14,7 @@ import { Services } from './services.js';
 import { type Heard, PLACES, type Role, WEIGHTS } from './verdict.js';
 
 const AGENTS = 3;
-/** Of a task, MB, beside one cpu. So much that the executor's hardly counts in a share. */
+/** Memory per task in MB; each also has one CPU. It is large so that executor memory barely affects shares. */
 const MEM = 4096;
 const EXECUTOR_MEM = 64;
 const PATIENCE_MS = 120_000;
@@ -31,10 +33,10 @@ export class Site {
     const weights = Object.entries(WEIGHTS).map((pair) => pair.join('='));
     const args = [
       ...['--zk', url, '--services', '--services-port', '0', '--weights', weights.join(',')],
-      // Each offer has room for a task, and what is left of one is soon offered again.
+      // Every offer fits a task, and leftover resources are offered again quickly.
       ...['--min-allocatable-resources', `cpus:1;mem:${MEM}`, '--allocation-interval', '100ms'],
     ];
-    // What is offered counts in a share, so an agent has nothing that tasks do not use.
+    // Offered resources are part of a role's share, so agents have only the resources that tasks use.
     const places = PLACES / AGENTS;
     const agent = { resources: `cpus:${places};mem:${places * MEM + EXECUTOR_MEM};disk:0`, args: PATIENT_AGENT };
     const cluster = await startCluster({ masters: 3, master: { args }, agents: AGENTS, agent });
@@ -71,7 +73,7 @@ export class Site {
     this.services = new Services(masters);
   }
 
-  /** Each framework gets one task that is to outlast all kills, then as many short ones as it is offered. */
+  /** Gives each framework one task that must survive all kills, then fills its offers with short tasks. */
   async beginWork(): Promise<void> {
     for (const one of this.frameworks)
       one.order({ kind: 'launch', id: `${one.name}.long`, text: this.#command(one.name, 'long') });
@@ -92,7 +94,7 @@ export class Site {
     return readMarks(readFileSync(join(this.cluster.scratchDir, 'marks'), 'utf8'));
   }
 
-  /** By task; without that of the app. */
+  /** Returns the result that each framework received, by task id. The app's task is not included. */
   heard(): Map<string, Heard> {
     const heard = new Map(this.services.heard());
     for (const { id = '', kind, reason, state = '', text } of this.frameworks.flatMap((one) => one.entries())) {
@@ -104,7 +106,7 @@ export class Site {
     return heard;
   }
 
-  /** All that name the cluster's directory, but for daemons and what they keep beside them. */
+  /** Describes leftover processes: those that refer to the cluster's directory, except daemons and their children. */
   otherProcesses(): readonly string[] {
     const { agents, masters, scratchDir } = this.cluster;
     const own = new Set([...masters, ...agents].flatMap(({ pid }) => [pid, ...childrenOf(pid)]));
@@ -117,7 +119,7 @@ export class Site {
     return until(what, probe, { deadlineMs: PATIENCE_MS, pollMs: 250, explain: () => this.describe() });
   }
 
-  /** Waits until `find` finds no fault; fails with those that stay. */
+  /** Waits until `find` returns no violations. A timeout reports the remaining ones. */
   async untilFaultless(what: string, find: () => readonly string[]): Promise<void> {
     const explain = () => `${find().join('\n')}\n${this.describe()}`;
     await until(what, () => find().length === 0, { deadlineMs: PATIENCE_MS, pollMs: 250, explain });

@@ -17,9 +17,9 @@ import { meanTasks } from './marks.js';
 import { Site } from './site.js';
 import { findSafetyViolations, judgeShares, judgeTasks, PLACES, sharesOf, sum } from './verdict.js';
 
-/** Shares are back when they have held for about the life of a task. */
+/** Shares have recovered once they hold for this long, which is about one task's lifetime. */
 const HELD_MS = 4_000;
-/** In a shorter run one absence weighs too much to judge the shares of the whole. */
+/** Minimum duration for checking the shares of the whole run. In a shorter run, one outage skews them too much. */
 const WHOLE_JUDGED_FROM_MS = 5 * 60_000;
 const MARGIN_MS = 10 * 60_000;
 
@@ -90,7 +90,7 @@ async function allTasksEnd(site: Site): Promise<string> {
   const ofApp = await site.services.runningTasks();
   const heard = () => {
     const all = site.heard();
-    // It outlasts its script: that services still hold it for running is all they can know.
+    // The app's task outlives its script, so TASK_RUNNING is its expected final state.
     for (const id of ofApp) all.set(id, { end: 'finished', words: 'that it runs' });
     return all;
   };
@@ -99,7 +99,7 @@ async function allTasksEnd(site: Site): Promise<string> {
   );
   await Promise.all(site.frameworks.map((framework) => framework.stop()));
   await site.services.deleteApp();
-  // Once more, now that nobody can launch anything.
+  // Check again, now that no framework can launch tasks.
   await site.untilFaultless('no task began late', () => judgeTasks(site.lives(), heard()));
   const ran = new Set(site.lives().map(({ id }) => id));
   const lost = [...heard()].filter(([id]) => !ran.has(id)).map(([, { words }]) => words.split(' ', 2).join(' '));

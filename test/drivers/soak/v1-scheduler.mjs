@@ -1,5 +1,6 @@
-// The counterpart of ../go on the v1 API, for the soak: the same orders (launch, fill, stop) and the same diary (../framework.ts). It may be killed
-// at any moment. Plain JSON over node:http, no code of the project.
+// The v1 API counterpart of ../go for the soak test. It reads the same commands (launch, fill, stop) and writes the
+// same event log (../framework.ts). It may be killed at any time. It uses plain JSON over node:http and no product
+// code.
 import { appendFileSync, readFileSync } from 'node:fs';
 import { Agent } from 'node:http';
 import { userInfo } from 'node:os';
@@ -15,10 +16,10 @@ const text = { type: 'string' };
 const { values: flags } = parseArgs({ options: { masters: text, dir: text, name: text, role: text, mem: text } });
 
 let frameworkId;
-/** Of all tasks that were ever launched. */
+/** Maps the id of every task ever launched to its agent id. */
 const agentOf = new Map();
 const live = new Set();
-/** When to ask for those that have said nothing since their launch, or since the subscription. */
+/** Reconciliation time for each task that has had no update since its launch or since the subscription. */
 const unheard = new Map();
 const waiting = [];
 let filler = '';
@@ -48,7 +49,7 @@ function apply({ kind, id, agent, state }) {
   }
 }
 
-/** One task of each offer, so that the master decides who gets the rest. */
+/** Launches one task per offer, so that the master decides which framework gets the remainder. */
 function onOffer(scheduler, offer) {
   const { id, text: command } = waiting.shift() ?? { id: `${flags.name}.${agentOf.size}`, text: filler };
   if (command === '') return scheduler.launch(offer, [], { refuse_seconds: 3600 });
@@ -67,7 +68,7 @@ async function onEvent(scheduler, { type, offers, update, error }) {
   if (type === 'ERROR') write({ kind: 'error', text: error.message });
   if (type !== 'UPDATE') return;
   const { task_id, state, reason, message } = update.status;
-  // Before it is acknowledged: then it never comes again.
+  // Record the update first, because an acknowledged update is never resent.
   write({ kind: 'status', id: task_id.value, state, reason, text: message });
   await scheduler.acknowledge(update.status);
 }
@@ -89,7 +90,7 @@ async function reconcile(scheduler) {
   if (tasks.length > 0) await scheduler.call({ type: 'RECONCILE', reconcile: { tasks } });
 }
 
-/** Until its stream ends or a call fails. Calls leave one after the other. */
+/** Runs one subscription until its stream closes or a call fails. Calls are sent sequentially. */
 async function serve(master) {
   const scheduler = await TestScheduler.subscribe(master, {
     user: userInfo().username,

@@ -14,8 +14,8 @@ function shares(...tasks: number[]): readonly string[] {
   return judgeShares(new Map(Object.keys(WEIGHTS).map((role, at) => [role, tasks[at] ?? 0])));
 }
 
-describe('the verdict of the soak of drivers', () => {
-  it('takes true ends, and launches that were lost before they ran', () => {
+describe('driver soak test invariants', () => {
+  it('accepts correctly reported results, and launches that were lost before they ran', () => {
     expect([judge(FINISHED, 'finished'), judge(FAILED, 'failed'), judge('', 'other')].flat()).toEqual([]);
   });
 
@@ -27,7 +27,7 @@ describe('the verdict of the soak of drivers', () => {
     [FAILED, 'finished', 't ended with status 3; its framework heard finished'],
     ['', 'finished', 't never ran; its framework heard finished'],
     ['', undefined, 't never ran; its framework heard nothing'],
-  ])('finds fault %#', (marks, end, fault) => {
+  ])("reports a mismatch between a task's execution and its reported result (case %#)", (marks, end, fault) => {
     expect(judge(marks, end)).toEqual([fault]);
   });
 
@@ -43,16 +43,16 @@ describe('the verdict of the soak of drivers', () => {
     expect(findSafetyViolations(readMarks(marks), heard)).toEqual(violations);
   });
 
-  it('finds a task that nobody launched', () => {
+  it('reports a task that no framework launched', () => {
     expect(judgeTasks(readMarks(FINISHED), new Map())).toEqual(['t ran, and no framework knows of it']);
   });
 
-  it('counts of each task the part within the time, and what has not ended to the last', () => {
+  it('averages only the run time inside the window, and treats unfinished tasks as running', () => {
     const lives = readMarks(`${FINISHED}u role began 3000\nv other began 5000\n`);
     expect(Object.fromEntries(meanTasks(lives, 2000, 4000))).toEqual({ role: 1, other: 0 });
   });
 
-  it('takes shares within one place, of a cluster that is neither idle nor too full', () => {
+  it('accepts shares within one task slot, unless the cluster is mostly idle or overcommitted', () => {
     expect(shares(3, 4, 6, 8, 9)).toEqual([]);
     expect(shares(1, 2, 3, 4, 5)).toEqual([]);
     expect(shares(2, 4, 6, 10, 8)).toEqual(['v1-heavy had 10.0 places of 8', 'go-executor had 8.0 places of 10']);

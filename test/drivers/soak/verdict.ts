@@ -1,31 +1,32 @@
-/** What must hold in the soak. Pure; faults are told in words, and none is an empty list. */
+/** Invariants of the soak test, as pure functions. Each check returns a list of violation messages. */
 import type { Life } from './marks.js';
 
-/** By role; each has one framework. */
+/** Role weights. Each role has one framework. */
 export const WEIGHTS = { 'v1-light': 1, 'go-commands': 2, services: 3, 'v1-heavy': 4, 'go-executor': 5 } as const;
 export type Role = keyof typeof WEIGHTS;
-/** All tasks are of one size, and the cluster has room for so many: 2, 4, 6, 8 and 10 are due. */
+/** Cluster capacity in equally sized tasks. The fair shares are 2, 4, 6, 8 and 10. */
 export const PLACES = 30;
 /**
- * In places. Shares move by whole tasks, so nothing finer can be promised; neighbours are due two apart, so within it none passes another. It also
- * has room for the kills: a scheduler that is away a tenth of the time loses a tenth of its places, one of the ten that the largest has.
+ * Allowed deviation from the fair share, in tasks. Shares change by whole tasks, so it cannot be smaller. Fair shares
+ * are two apart, so no role can overtake another within it. It also covers the kills: a scheduler that is down a tenth
+ * of the time loses a tenth of its share, which is one task for the largest role.
  */
 const TOLERANCE = 1;
-/** Shares of a cluster that stands idle say nothing. */
+/** Minimum average number of running tasks. The shares of an idle cluster are meaningless. */
 const LEAST_IN_USE = PLACES / 2;
 
-/** What a framework has heard of a task that it launched: the first end counts. */
+/** The result that a framework received for a task. Only the first terminal status is used. */
 export interface Heard {
-  /** undefined: none. `other`: lost, dropped, killed. */
+  /** Undefined if no terminal status has arrived. `other` means lost, dropped or killed. */
   readonly end: 'finished' | 'failed' | 'other' | undefined;
-  /** As it was told. */
+  /** The received status as text, for failure messages. */
   readonly words: string;
 }
 
 export interface Share {
   readonly role: string;
   readonly due: number;
-  /** Its part of what ran, in places: what is free between two tasks is nobody's. */
+  /** The role's fraction of running tasks, scaled to cluster capacity so that idle time between tasks is ignored. */
   readonly had: number;
 }
 
@@ -46,7 +47,10 @@ export function judgeShares(meanTasks: ReadonlyMap<string, number>): readonly st
     .map(({ due, had, role }) => `${role} had ${had.toFixed(1)} places of ${due}`);
 }
 
-/** When all is over. A launch may be lost with a master or an agent, if the task never ran and its framework is told. */
+/**
+ * Compares executions with reported results after the run. A launch may be lost with a master or an agent, provided
+ * that the task never ran and its framework was notified.
+ */
 export function judgeTasks(lives: readonly Life[], heard: ReadonlyMap<string, Heard>): readonly string[] {
   const faults: string[] = [];
   const ran = new Set<string>();

@@ -1,4 +1,4 @@
-/** A client of a Kubernetes server on this machine, with connections of its own. */
+/** Client for a local Kubernetes API server, with its own connection pool. */
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { buffer } from 'node:stream/consumers';
@@ -15,7 +15,7 @@ export class KubernetesApi {
   readonly #access: Access;
   readonly #agent: Agent;
 
-  /** Requests beyond `maxSockets` wait for their turn. */
+  /** Requests beyond `maxSockets` are queued. */
   constructor(access: Access, maxSockets?: number) {
     this.#access = access;
     const secureContext = createSecureContext({ ca: access.authority });
@@ -26,7 +26,7 @@ export class KubernetesApi {
     return buffer(await this.open(method, path, body, type));
   }
 
-  /** Resolves when the answer begins; throws unless it is a success. */
+  /** Resolves when the response headers arrive. Rejects unless the status is 200 or 201. */
   async open(method: string, path: string, body?: Buffer | string, type = PROTOBUF): Promise<IncomingMessage> {
     const { port, token } = this.#access;
     const headers = { Authorization: `Bearer ${token}`, Accept: type, 'Content-Type': type };

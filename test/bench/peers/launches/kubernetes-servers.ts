@@ -1,4 +1,4 @@
-/** etcd, kube-apiserver and kube-scheduler, on loopback, with their limits of rate lifted. There is no controller manager. */
+/** Starts etcd, kube-apiserver and kube-scheduler on loopback, without rate limits or a controller manager. */
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,13 +7,13 @@ import { type Access, KubernetesApi } from './kubernetes-api.js';
 import { PROTOBUF } from './kubernetes-wire.js';
 import type { Trial } from './trial.js';
 
-/** The most that etcd advises; 2 GiB by default. */
+/** The maximum that etcd recommends. Its default is 2 GiB. */
 const ETCD_QUOTA_BYTES = 8 * 2 ** 30;
-/** The API server makes them in its --cert-dir. */
+/** The API server generates this certificate and key in its --cert-dir. */
 const CERTIFICATE = 'apiserver.crt';
 const KEY = 'apiserver.key';
 
-/** Resolves when pods would be scheduled. Paths are relative to the directory of the trial. */
+/** Starts the servers and resolves once pods can be scheduled. Paths are relative to `trial.directory`. */
 export async function startKubernetes(trial: Trial): Promise<Access> {
   const [peerPort = 0, etcdPort = 0, apiPort = 0, schedulerPort = 0] = await freePorts(4);
   const token = randomUUID();
@@ -35,7 +35,7 @@ function write(trial: Trial, name: string, content: Buffer | string): string {
   return name;
 }
 
-/** Returns its URL for clients. */
+/** Starts etcd and returns its client URL. */
 function startEtcd(trial: Trial, peerPort: number, clientPort: number): string {
   const [peer, client] = [`http://127.0.0.1:${peerPort}`, `http://127.0.0.1:${clientPort}`];
   trial.start('etcd', [
@@ -52,12 +52,12 @@ function startApiServer(trial: Trial, port: number, etcd: string, token: string)
   const accountKey = write(trial, 'accounts.key', privateKey.export({ type: 'sec1', format: 'pem' }));
   trial.start('kube-apiserver', [
     ...['--bind-address=127.0.0.1', `--secure-port=${port}`, '--cert-dir=.', `--etcd-servers=${etcd}`],
-    // It advertises loopback only if it keeps no endpoints of its own.
+    // The API server can advertise a loopback address only if the endpoint reconciler is off.
     ...['--advertise-address=127.0.0.1', '--endpoint-reconciler-type=none'],
     `--token-auth-file=${write(trial, 'tokens.csv', `${token},bench,bench,system:masters\n`)}`,
     `--service-account-issuer=https://127.0.0.1:${port}`,
     ...[`--service-account-key-file=${accountKey}`, `--service-account-signing-key-file=${accountKey}`],
-    // These wait for controllers: to make the default account, to take the taint off a new node.
+    // These plugins need controllers to create the default service account and to remove the taint from new nodes.
     '--disable-admission-plugins=ServiceAccount,TaintNodesByCondition',
     ...['--enable-priority-and-fairness=false', '--max-requests-inflight=0', '--max-mutating-requests-inflight=0'],
   ]);
@@ -79,11 +79,11 @@ function startScheduler(trial: Trial, port: number, apiPort: number, token: stri
     clientConnection: {
       kubeconfig: write(trial, 'kubeconfig.json', JSON.stringify(kubeconfig)),
       contentType: PROTOBUF,
-      // No limit; 50 a second by default.
+      // Disables the rate limit, which is 50 per second by default.
       qps: -1,
     },
     leaderElection: { leaderElect: false },
-    // The fewest that it can be told to ("Scheduler Performance Tuning"); it still looks for 100 nodes that fit.
+    // The lowest allowed value (see "Scheduler Performance Tuning"). The scheduler still finds 100 feasible nodes.
     percentageOfNodesToScore: 1,
     enableContentionProfiling: false,
   };

@@ -1,6 +1,6 @@
 /**
- * Kubernetes' protobuf, as far as pods are made and set running here; numbers as in generated.proto of k8s.io/api and
- * k8s.io/apimachinery. An object travels as four magic bytes and an envelope that names its kind.
+ * The subset of Kubernetes' protobuf needed to create pods and mark them running. Field numbers follow generated.proto
+ * of k8s.io/api and k8s.io/apimachinery. An object is encoded as four magic bytes and an envelope that names its kind.
  */
 import protobuf from 'protobufjs';
 import { TASK } from './work.js';
@@ -54,7 +54,7 @@ export function encodePod(pod: Pod): Buffer {
   return Buffer.concat([MAGIC, Envelope.encode(envelope).finish()]);
 }
 
-/** The pods that a watch tells of; each event has its length in front. */
+/** Yields the pods from a watch stream of length-prefixed events. */
 export async function* podsOf(watch: AsyncIterable<Buffer>): AsyncGenerator<Pod> {
   let rest = Buffer.alloc(0);
   for await (const chunk of watch) {

@@ -1,4 +1,7 @@
-/** Pods are made one by one, as a controller would; for each node an emulated kubelet watches its own and sets them running. */
+/**
+ * Kubernetes side of the launch benchmark. Pods are created individually, as a controller would create them. An
+ * emulated kubelet per node watches that node's pods and marks them running.
+ */
 import { KubernetesApi } from './kubernetes-api.js';
 import { startKubernetes } from './kubernetes-servers.js';
 import { encodePod, nameOf, newPod, type Pod, podsOf } from './kubernetes-wire.js';
@@ -7,7 +10,7 @@ import { type Launches, roomOf, tasksOf, type Work } from './work.js';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const JSON_TYPE = 'application/json';
-/** That all kubelets share for their updates. */
+/** Size of the connection pool that all kubelets share for status updates. */
 const UPDATE_CONNECTIONS = 128;
 
 export async function launchOnKubernetes(trial: Trial): Promise<Launches> {
@@ -27,7 +30,7 @@ export async function launchOnKubernetes(trial: Trial): Promise<Launches> {
     api.open('GET', `/api/v1/pods?watch=true&resourceVersion=0&fieldSelector=spec.nodeName%3D${node}`);
   const runKubelet = async (node: string, first: AsyncIterable<Buffer>) => {
     const started = new Set<string>();
-    // The server ends a watch after half an hour or more, and one that is read too slowly.
+    // Reopen the watch when the server closes it: after half an hour or more, or if it is read too slowly.
     for (let watch = first; ; watch = await watchPodsOf(node))
       for await (const pod of podsOf(watch)) {
         const name = nameOf(pod);
@@ -52,7 +55,7 @@ function nodeOf(name: string, work: Work): object {
   return { metadata: { name }, status: { capacity, conditions: [{ type: 'Ready', status: 'True' }] } };
 }
 
-/** All pods less those in another phase, so that they need not be read. */
+/** Counts running pods as all pods minus those in other phases, which avoids downloading them. */
 async function countRunning(api: KubernetesApi): Promise<number> {
   const count = async (query: string) => {
     const list = await api.send('GET', `${PODS}?${query}`, undefined, JSON_TYPE);

@@ -1,4 +1,4 @@
-/** Ours: `mesoctl emulate` starts the master, and is its agents and frameworks. */
+/** mesoctl side of the launch benchmark. `mesoctl emulate` starts the master and emulates agents and frameworks. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { EmulationRecord } from '../../../../src/cli/emulate/emulation-report.js';

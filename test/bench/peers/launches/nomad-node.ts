@@ -1,4 +1,4 @@
-/** What a Nomad client says to its server (client/client.go), without running anything. */
+/** Emulates the RPCs of a Nomad client (client/client.go) without running tasks. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { NomadRpc } from './nomad-rpc.js';
@@ -7,12 +7,12 @@ import { roomOf } from './work.js';
 
 export const DRIVER = 'raw_exec';
 export const TASK_NAME = 'task';
-/** How long a client gathers updates: `allocSyncIntv`. */
+/** Interval at which a Nomad client batches updates (`allocSyncIntv`). */
 const SYNC_MS = 200;
 
 interface Allocations {
   readonly Index: number;
-  /** By id, the index of its last change. */
+  /** Maps each allocation id to the index of its last change. */
   readonly Allocs: Readonly<Record<string, number>>;
 }
 
@@ -20,11 +20,11 @@ export class NomadNode {
   readonly #trial: Trial;
   readonly #id = randomUUID();
   readonly #secret = randomUUID();
-  /** A real client has streams of one connection for these; a blocking query holds up the one that it is on. */
+  /** Separate connection for blocking queries, which would delay writes. A real client multiplexes one connection. */
   readonly #queries: NomadRpc;
   readonly #writes: NomadRpc;
   readonly #known = new Set<string>();
-  /** Started, and not acknowledged as running yet. */
+  /** Ids of started allocations whose running status the server has not yet acknowledged. */
   readonly #unreported: string[] = [];
 
   constructor(trial: Trial, rpcPort: number) {
@@ -33,7 +33,7 @@ export class NomadNode {
     this.#writes = new NomadRpc(rpcPort);
   }
 
-  /** Resolves when tasks may be placed on it. */
+  /** Registers the node and resolves once it is schedulable. */
   async join(name: string): Promise<void> {
     const { cpu, memoryMb } = roomOf(this.#trial.work);
     const node = {
@@ -60,7 +60,7 @@ export class NomadNode {
     return rpc.call(method, { Region: 'global', AuthToken: this.#secret, ...request });
   }
 
-  /** Resolves with the time until the next, ms. */
+  /** Sends a heartbeat and resolves to the delay until the next one, in ms. */
   async #heartbeat(): Promise<number> {
     const status = { NodeID: this.#id, Status: 'ready' };
     const answer = await this.#call<{ readonly HeartbeatTTL: number }>(this.#writes, 'Node.UpdateStatus', status);
@@ -78,7 +78,7 @@ export class NomadNode {
       index = Math.max(index, Index);
       const fresh = Object.keys(Allocs).filter((id) => !this.#known.has(id));
       if (fresh.length === 0) continue;
-      // What is to be run, each with its job.
+      // Fetch the new allocations, each with its job.
       await this.#call(this.#queries, 'Alloc.GetAllocs', { AllocIDs: fresh, AllowStale: true });
       for (const id of fresh) this.#known.add(id);
       const isReporting = this.#unreported.length > 0;
@@ -87,7 +87,7 @@ export class NomadNode {
     }
   }
 
-  /** The server answers when the update is in its log and its state. */
+  /** Reports allocations as running. The server responds once it has logged and applied the update. */
   async #report(): Promise<void> {
     const running = { NodeID: this.#id, ClientStatus: 'running', TaskStates: { [TASK_NAME]: { State: 'running' } } };
     while (this.#unreported.length > 0) {

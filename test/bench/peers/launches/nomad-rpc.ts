@@ -1,6 +1,6 @@
 /**
- * A connection to the RPC port of a Nomad server (nomad/rpc.go): one byte that names the protocol, then Go's net/rpc in
- * MessagePack, a header and a body each way. The server answers one call after the other.
+ * Connection to the RPC port of a Nomad server (nomad/rpc.go). One byte selects the protocol, followed by Go's net/rpc
+ * in MessagePack, with a header and a body in each direction. The server responds to calls in order.
  */
 import { createConnection, type Socket } from 'node:net';
 import { decodeMultiStream, Encoder } from '@msgpack/msgpack';
@@ -15,7 +15,7 @@ export class NomadRpc {
 
   constructor(port: number) {
     this.#socket = createConnection({ host: '127.0.0.1', port, noDelay: true });
-    // The next call throws it.
+    // The next call throws the error.
     this.#socket.on('error', () => undefined);
     this.#socket.write(Uint8Array.of(PLAIN_RPC));
     this.#values = decodeMultiStream(this.#socket);
@@ -24,7 +24,7 @@ export class NomadRpc {
   async call<Answer>(method: string, request: object): Promise<Answer> {
     const parts = [{ ServiceMethod: method, Seq: this.#sequence++ }, request];
     this.#socket.write(Buffer.concat(parts.map((part) => encoder.encode(part))));
-    // Both are asked for at once, so that calls that overlap get their own.
+    // Request header and body together, so that concurrent calls each receive their own pair.
     const [header, body] = await Promise.all([this.#values.next(), this.#values.next()]);
     if (header.done === true || body.done === true) throw new Error(`${method}: Nomad has closed the connection`);
     const { Error: refusal } = header.value as { readonly Error: string };

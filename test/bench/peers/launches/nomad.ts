@@ -1,4 +1,4 @@
-/** One Nomad server, no client; jobs are submitted by its HTTP API. */
+/** Nomad side of the launch benchmark: one server without a real client. Jobs are submitted through its HTTP API. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '../../../harness/cluster.mjs';
@@ -6,7 +6,7 @@ import { DRIVER, NomadNode, TASK_NAME } from './nomad-node.js';
 import { forEachOf, type Trial } from './trial.js';
 import { type Launches, TASK } from './work.js';
 
-/** C1M ran services, for each task of which log2(nodes) nodes are scored; for a batch job two are. */
+/** C1M ran service jobs. Nomad scores log2(nodes) nodes per service task, and two per batch task. */
 type JobType = 'batch' | 'service';
 
 interface ListedJob {
@@ -25,7 +25,7 @@ export async function launchOnNomad(trial: Trial, type: JobType): Promise<Launch
     if (!response.ok) throw new Error(`${route}: status ${response.status}, ${await response.text()}`);
     return (await response.json()) as Answer;
   };
-  // Its leader makes the key after the election, and admits no node without.
+  // The leader generates the signing key after its election and admits no node before that.
   const hasKey = async () =>
     (await ask<{ readonly keys: readonly object[] }>('/.well-known/jwks.json')).keys.length > 0;
   await trial.until('Nomad has a key to sign with', () => hasKey().catch(() => false));
@@ -44,7 +44,7 @@ function jobOf(id: string, type: JobType, count: number): object {
     Config: { command: 'sleep', args: ['infinity'] },
     Resources: { CPU: TASK.cpu, MemoryMB: TASK.memoryMb },
   };
-  // No deployment, which would follow the health of each task: the others have none.
+  // Disable deployments, which track each task's health, because the other systems do no such work.
   const update = type === 'service' ? { MaxParallel: 0 } : undefined;
   return { ID: id, Type: type, TaskGroups: [{ Name: 'group', Count: count, Update: update, Tasks: [task] }] };
 }

@@ -1,4 +1,4 @@
-/** The schedulers that are compared, by the names that the bench takes. */
+/** The compared schedulers, keyed by their command-line names. */
 import { spawnSync } from 'node:child_process';
 import { launchOnKubernetes } from './kubernetes.js';
 import { launchOnMesoctl } from './mesoctl.js';
@@ -7,9 +7,9 @@ import { Trial } from './trial.js';
 import type { Launches, Work } from './work.js';
 
 export interface System {
-  /** That it takes from PATH. */
+  /** Executables that must be in PATH. */
   readonly programs: readonly string[];
-  /** Starts it in a scratch directory, gives it the work, and ends it. */
+  /** Starts the system in a scratch directory, runs the workload and stops the system. */
   launch(work: Work, directory: string): Promise<Launches>;
 }
 
@@ -30,7 +30,7 @@ const SYSTEMS: Readonly<Record<string, System>> = {
   kubernetes: peer(['etcd', 'kube-apiserver', 'kube-scheduler'], launchOnKubernetes),
 };
 
-/** `names`: as `mesoctl,nomad`. */
+/** Resolves a comma-separated list of names, such as `mesoctl,nomad`. */
 export function systemsOf(names: string): readonly (readonly [string, System])[] {
   return names.split(',').map((name) => {
     const system = SYSTEMS[name];
@@ -39,7 +39,7 @@ export function systemsOf(names: string): readonly (readonly [string, System])[]
   });
 }
 
-/** Throws if it is missing. */
+/** Returns the first line of `program --version`. Throws if the program is missing. */
 export function versionOf(program: string): string {
   const { error, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });
   if (error === undefined) return stdout.split('\n')[0] ?? '';

@@ -1,16 +1,16 @@
-/** One run of another system: its processes, what its emulated nodes have reported, and the clock. */
+/** One benchmark run of Nomad or Kubernetes: manages the processes, counts running tasks and measures the time. */
 import { join } from 'node:path';
 import { StartedProcess, until } from '../../../harness/process.mjs';
 import { usageOf } from '../../process-usage.js';
 import { type Launches, tasksOf, type Work } from './work.js';
 
-/** As many as C1M had submitters. */
+/** Request concurrency, equal to the number of submitters in C1M. */
 const AT_ONCE = 64;
-/** In which a server does not come up, or not one more task starts. */
+/** Timeout for a server to become ready, or for at least one more task to start. */
 const STALL_MS = 300_000;
 const POLL_MS = 50;
 
-/** Calls `act` for 0 to `count` - 1, some at a time. */
+/** Calls `act` for 0 to `count` - 1 with limited concurrency. */
 export async function forEachOf(count: number, act: (at: number) => Promise<unknown>): Promise<void> {
   let next = 0;
   const worker = async () => {
@@ -29,7 +29,9 @@ export class Trial {
     readonly directory: string,
   ) {}
 
-  /** It inherits nothing but PATH: these programs take addresses and credentials from many variables. */
+  /**
+   * Starts a server. It inherits only PATH, because these programs read addresses and credentials from the environment.
+   */
   start(command: string, args: readonly string[]): void {
     const { directory } = this;
     const env = { PATH: process.env.PATH, HOME: directory };
@@ -39,14 +41,14 @@ export class Trial {
     this.watch(started.exited.then(() => Promise.reject(new Error(`${command} has ended:\n${started.log()}`))));
   }
 
-  /** The run fails if that does. */
+  /** Fails the run if `activity` rejects. */
   watch(activity: Promise<unknown>): void {
     activity.catch((error: Error) => {
       this.#failure ??= error;
     });
   }
 
-  /** The system has acknowledged that so many more tasks run. */
+  /** Records that the system acknowledged `count` more running tasks. */
   onRunning(count: number): void {
     this.#running += count;
   }
@@ -60,7 +62,9 @@ export class Trial {
     await until(what, probe, { deadlineMs: STALL_MS, pollMs: POLL_MS, explain });
   }
 
-  /** `countRunning` asks the system itself, after the clock has been stopped. */
+  /**
+   * Times `submit` until all tasks are running, then verifies the total with `countRunning`, which queries the system.
+   */
   async measure(submit: () => Promise<void>, countRunning: () => Promise<number>): Promise<Launches> {
     const tasks = tasksOf(this.work);
     const before = this.#read();
@@ -80,7 +84,7 @@ export class Trial {
     };
   }
 
-  /** Emulated nodes end with their connections. */
+  /** Kills the servers. Emulated nodes stop when their connections close. */
   async stop(): Promise<void> {
     await Promise.all(this.#processes.map((one) => one.end('SIGKILL')));
   }

@@ -1,4 +1,4 @@
-/** The work that every scheduler is given, and what is measured of it. */
+/** Workload and result types of the launch benchmark. */
 export interface Work {
   readonly nodes: number;
   readonly jobs: number;
@@ -6,24 +6,26 @@ export interface Work {
 }
 
 export interface Launches {
-  /** From the first submission until the last task is known to run. */
+  /** Time from the first submission until the last task is reported running. */
   readonly seconds: number;
-  /** Of all processes of the system, in that time. */
+  /** CPU time of all the system's processes during the run. */
   readonly cpuSeconds: number;
-  /** Of whatever submits the work and plays the nodes, in that time. */
+  /** CPU time of the process that submits tasks and emulates nodes during the run. */
   readonly emulatorCpuSeconds: number;
-  /** Resident, the sum of the peaks of the system's processes. */
+  /** Sum of the peak resident memory of the system's processes. */
   readonly peakMb: number;
 }
 
-/** As in C1M. `cpu`: MHz to Nomad, thousandths of a core to the others. */
+/** Task size used in C1M. `cpu` is in MHz for Nomad and in millicores for the others. */
 export const TASK = { cpu: 20, memoryMb: 15 };
 
 export function tasksOf({ jobs, tasksPerJob }: Work): number {
   return jobs * tasksPerJob;
 }
 
-/** What a node has: a quarter more than its share, so that no scheduler has to search for the last free place. */
+/**
+ * Returns a node's capacity: 25% above its share of the tasks, so that no scheduler must search for the last free slot.
+ */
 export function roomOf(work: Work): { readonly tasks: number; readonly cpu: number; readonly memoryMb: number } {
   const tasks = Math.ceil((1.25 * tasksOf(work)) / work.nodes);
   return { tasks, cpu: tasks * TASK.cpu, memoryMb: tasks * TASK.memoryMb };
