@@ -1,4 +1,4 @@
-/** Layers whose connection breaks, and servers that send something else. */
+/** Layer downloads with dropped connections and misbehaving servers. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { ImageSource, LayerDescriptor } from '../../../src/runtime/provision/image-source.js';
 import { type Answer, collect, FakeRegistry } from './fake-registry.js';
@@ -16,7 +16,7 @@ beforeEach(async () => {
 });
 afterEach(() => registry.close());
 
-/** `answers` come one after the other, the last again and again. */
+/** Publishes a layer whose requests are handled by `answers` in order. The last handler repeats. */
 async function layerThat(answers: readonly Answer[], options = {}): Promise<void> {
   const image = registry.putImage('web', 'latest', ['x']);
   const blob = registry.putBlob('web', DATA);
@@ -37,7 +37,7 @@ async function layerThat(answers: readonly Answer[], options = {}): Promise<void
 const fetchLayer = () => collect(source.openLayer(layer, signal));
 const startOf = (range = '') => Number(/^bytes=(\d+)-$/.exec(range)?.[1] ?? 0);
 
-/** Of `count` bytes at most, with a sudden end. */
+/** Returns a handler that sends at most `count` bytes and then drops the connection. */
 const part =
   (count: number): Answer =>
   ({ headers }, response) => {
@@ -52,19 +52,19 @@ const refuse =
   (_request, response) =>
     response.writeHead(status).end();
 
-describe('a layer', () => {
-  test('goes on where its connection broke', async () => {
+describe('a layer download', () => {
+  test('resumes at the offset where the connection dropped', async () => {
     await layerThat([part(1000), refuse(503), part(500), part(3000)]);
     expect(await fetchLayer()).toEqual(DATA);
     expect(ranges).toEqual([undefined, 'bytes=1000-', 'bytes=1000-', 'bytes=1500-']);
   });
 
-  test('comes once, though a server always begins anew', async () => {
+  test('skips bytes already received if the server ignores Range', async () => {
     await layerThat([part(1000), whole]);
     expect(await fetchLayer()).toEqual(DATA);
   });
 
-  test('goes on when nothing comes any more', async () => {
+  test('resumes after a stall', async () => {
     await layerThat([(_request, response) => response.write(DATA.subarray(0, 7)), part(3000)], {
       stallTimeoutMs: 2000,
     });
@@ -72,31 +72,31 @@ describe('a layer', () => {
     expect(ranges).toEqual([undefined, 'bytes=7-']);
   });
 
-  test('of a wrong part is asked for again', async () => {
+  test('retries if the server sends the wrong range', async () => {
     const wrong: Answer = (_request, response) =>
       response.writeHead(206, { 'content-range': 'bytes 1005-2999/3000' }).end(DATA.subarray(1005));
     await layerThat([part(1000), wrong, part(3000)]);
     expect(await fetchLayer()).toEqual(DATA);
   });
 
-  test('with more bytes than it has is refused', async () => {
+  test('fails if it exceeds the declared size', async () => {
     await layerThat([(_request, response) => response.end(Buffer.concat([DATA, DATA]))]);
     await expect(fetchLayer()).rejects.toThrow(/^is damaged in .* has more than 3000 bytes$/);
   });
 
-  test('that is gone is refused', async () => {
+  test('fails on 404', async () => {
     await layerThat([refuse(404)]);
     await expect(fetchLayer()).rejects.toThrow(`has a part that is not there (404) in ${registry.name}`);
   });
 
-  test('that never ends is given up', async () => {
+  test('gives up after repeated 502 responses', async () => {
     await layerThat([part(1000), refuse(502)], { stallTimeoutMs: 2000 });
     await expect(fetchLayer()).rejects.toThrow(
       `cannot be had from ${registry.name}: it answered 502 after 1000 of 3000 bytes`,
     );
   });
 
-  test('that nobody wants any more ends at once', async () => {
+  test('stops without retrying when aborted', async () => {
     const given = new AbortController();
     await layerThat([(_request, response) => response.write(DATA.subarray(0, 7))]);
     const fetched = collect(source.openLayer(layer, given.signal));

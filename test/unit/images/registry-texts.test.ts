@@ -1,4 +1,4 @@
-/** What needs no registry: where it is asked, how it wants to be asked, and what is near. */
+/** Registry logic that needs no server: endpoints, credentials, challenges and tag suggestions. */
 import { describe, expect, test } from 'vitest';
 import { parseImageReference } from '../../../src/runtime/provision/reference.js';
 import { parseChallenges } from '../../../src/runtime/provision/registry/challenge.js';
@@ -6,7 +6,7 @@ import { findCredentials } from '../../../src/runtime/provision/registry/docker-
 import { registryEndpointsOf } from '../../../src/runtime/provision/registry/endpoints.js';
 import { findNearTags } from '../../../src/runtime/provision/registry/near-tags.js';
 
-describe('an image is looked for', () => {
+describe('registryEndpointsOf', () => {
   const choice = {
     defaultRegistry: 'https://registry-1.docker.io',
     mirrors: {
@@ -32,11 +32,11 @@ describe('an image is looked for', () => {
     ['127.0.0.1:5000/web', 'http://127.0.0.1:5000 web'],
     ['127.0.0.10:5000/web', 'https://127.0.0.10:5000 web'],
     ['notdocker.io/web', 'https://notdocker.io web'],
-  ])('%s at %s', (name, place) => {
+  ])('resolves %s to %s', (name, place) => {
     expect(textsOf(name)).toEqual([place]);
   });
 
-  test('at the mirrors of its registry first', () => {
+  test('lists mirrors before the registry', () => {
     expect(textsOf('alpine', choice)).toEqual([
       'https://mirror.lan library/alpine',
       'http://all.lan hub/library/alpine',
@@ -49,7 +49,7 @@ describe('an image is looked for', () => {
     expect(textsOf('as.url:443/web', choice)).toEqual(['http://mirror.lan web', 'https://as.url web']);
   });
 
-  test('at the registry of the agent, whose names are its own', () => {
+  test('adds no library/ prefix for a custom default registry, and rejects an invalid one', () => {
     expect(textsOf('alpine', { defaultRegistry: 'http://registry.lan:5000' })).toEqual([
       'http://registry.lan:5000 alpine',
     ]);
@@ -57,7 +57,7 @@ describe('an image is looked for', () => {
   });
 });
 
-test('a registry without TLS has another name than the one with it', () => {
+test('a plain HTTP registry has a different name from the HTTPS one on the same host', () => {
   const nameOf = (name: string) =>
     registryEndpointsOf(parseImageReference(name), { defaultRegistry: 'http://hub.lan' }).map((place) => place.name);
   expect(['web', 'a.lan/web', 'a.lan:443/web', 'a.lan:80/web', 'docker.io:80/web'].flatMap(nameOf)).toEqual([
@@ -69,7 +69,7 @@ test('a registry without TLS has another name than the one with it', () => {
   ]);
 });
 
-describe('credentials', () => {
+describe('findCredentials', () => {
   const pair = (text: string) => Buffer.from(text).toString('base64');
   const placeOf = (name: string, repository = 'web') => ({ name, repository });
   const config = JSON.stringify({
@@ -102,11 +102,11 @@ describe('credentials', () => {
     ['cloud.lan', { keeper: 'cloud' }],
     ['evil-docker.io', undefined],
     ['docker.io.evil.lan', undefined],
-  ])('for %s', (registry, credentials) => {
+  ])('returns only the entry that matches %s', (registry, credentials) => {
     expect(findCredentials([config], placeOf(registry))).toEqual(credentials);
   });
 
-  test('for a part of a registry, as podman keeps them, and for none', () => {
+  test('prefers the longest matching repository prefix, as podman does', () => {
     const auths = {
       'quay.lan': { auth: pair('all:1') },
       'quay.lan/shop': { auth: pair('shop:1') },
@@ -129,7 +129,7 @@ describe('credentials', () => {
     expect(findCredentials(['{"auths": null}'], placeOf('quay.lan'))).toBe(undefined);
   });
 
-  test('of the older kind, and the first text that has some', () => {
+  test('reads the legacy format, and uses the first configuration with credentials', () => {
     const old = JSON.stringify({ 'https://registry.lan/v2/': { auth: pair('old:1'), email: 'a@b' } });
     expect(findCredentials([old, config], placeOf('registry.lan'))).toEqual({ basic: 'old:1' });
     expect(findCredentials([old, config], placeOf('registry.lan:5000'))).toEqual({ basic: 'a:b' });
@@ -138,7 +138,7 @@ describe('credentials', () => {
   });
 
   test.each(['secret', '"secret"', '[]', 'null', '{"auths":["secret"]}'])(
-    'are not in %j, which is not repeated',
+    'rejects the configuration %j without quoting it',
     (text) => {
       expect(() => findCredentials([text], placeOf('registry.lan'))).toThrow(
         /^cannot be had: .* no Docker configuration$/,
@@ -147,7 +147,7 @@ describe('credentials', () => {
   );
 });
 
-test('a server says in many ways how it wants to be asked', () => {
+test('parseChallenges handles quoting, several schemes and malformed headers', () => {
   expect(parseChallenges('Bearer realm="https://a/t?x=1",service="s, \\"1\\"",scope="repository:a/b:pull"')).toEqual([
     { scheme: 'bearer', parameters: { realm: 'https://a/t?x=1', service: 's, "1"', scope: 'repository:a/b:pull' } },
   ]);
@@ -164,6 +164,6 @@ test.each([
   ['latest', ['1.10', '1.8.2', '1.8.1']],
   ['0.1', ['1.8.2', '1.8.1', '1.7']],
   ['1.8', ['1.8.2', '1.8.1', '1.7']],
-])('near %s are %j', (missing, near) => {
+])('the tags suggested for %s are %j', (missing, near) => {
   expect(findNearTags(missing, ['1.7', '1.10', '1.8.1', '1.8.2'])).toEqual(near);
 });

@@ -1,4 +1,4 @@
-/** The text that Prometheus reads, and the route that gives it. test/interop has Prometheus itself read it. */
+/** The Prometheus text format and the /metrics route. test/interop checks them with a real Prometheus. */
 import { tmpdir } from 'node:os';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Exposition } from '../../../src/daemon/metrics/exposition.js';
@@ -29,7 +29,7 @@ describe('an exposition', () => {
     );
   });
 
-  it('calls the families of counters otherwise in OpenMetrics, and has an end', () => {
+  it('drops _total from counter family names and ends with # EOF in OpenMetrics', () => {
     const text = written(true, write);
     expect(text).toContain('# TYPE x_ended counter\nx_ended_total{state="failed"} 2\n');
     expect(text.endsWith('x_open 0.5\n# EOF\n')).toBe(true);
@@ -40,7 +40,7 @@ describe('an exposition', () => {
     ['half a character', 'x\ud800', 'x\\\\ud800'],
     ['whole characters, whatever they are', '</script>\u0000 é \u{1f600}', '</script>\u0000 é \u{1f600}'],
     ['the beginning of long text', 'x'.repeat(1e6), `${'x'.repeat(200)}...`],
-  ])('takes %s in labels', (_what, text, expected) => {
+  ])('encodes %s in label values', (_what, text, expected) => {
     expect(written(false, (into) => into.add('x', 'X.', [[{ name: text }, 1]]))).toContain(`x{name="${expected}"} 1\n`);
   });
 
@@ -80,7 +80,7 @@ describe('GET /metrics', () => {
       'application/openmetrics-text;version=1.0.0,application/openmetrics-text;version=0.0.1;q=0.75,text/plain;version=0.0.4;q=0.5,*/*;q=0.1',
       'application/openmetrics-text; version=1.0.0; charset=utf-8',
     ],
-  ])('to who accepts %s is %s', async (accept, contentType) => {
+  ])('responds to Accept: %s with %s', async (accept, contentType) => {
     const answer = await fetch(`${server.url}/metrics`, accept === undefined ? {} : { headers: { accept } });
     expect([answer.status, answer.headers.get('content-type')]).toEqual([200, contentType]);
     const text = await answer.text();
@@ -90,7 +90,7 @@ describe('GET /metrics', () => {
     expect(text.endsWith('# EOF\n')).toBe(contentType.startsWith('application'));
   });
 
-  it('leaves out what it cannot find out', async () => {
+  it('omits work directory metrics if the directory is missing', async () => {
     site.config.workDir = '/nowhere';
     const text = await (await fetch(`${server.url}/metrics`)).text();
     site.config.workDir = tmpdir();
@@ -98,7 +98,7 @@ describe('GET /metrics', () => {
     expect(text).toContain('x_total 1\n');
   });
 
-  it('has nothing below it', async () => {
+  it('returns 404 for subpaths', async () => {
     expect((await fetch(`${server.url}/metrics/`)).status).toBe(200);
     expect((await fetch(`${server.url}/metrics/nothing`)).status).toBe(404);
   });

@@ -10,7 +10,7 @@ const written = async (metrics: Iterable<Metric>) =>
   JSON.parse(joinParts(await serializeMetricsSnapshot(metrics)).toString()) as Record<string, number>;
 
 describe('a snapshot of metrics', () => {
-  it('is an object of names and numbers, whatever the names', async () => {
+  it('is valid JSON even with special characters in names', async () => {
     const metrics = new Map([
       ['master/x', 0.5],
       ['allocator/mesos/roles/a"b\\c\u0001\ud800/shares/dominant', 1e-7],
@@ -36,7 +36,7 @@ describe('a snapshot of metrics', () => {
     expect(metrics.get('system/mem_free_bytes')).toBe(1_024_000);
   });
 
-  it('is written in slices, and lets others have their turn', async () => {
+  it('yields to the event loop while it is serialized', async () => {
     const metrics = Array.from({ length: 300_000 }, (_, i): Metric => [`x/${i}`, i]);
     let turns = 0;
     const timer = setInterval(() => {
@@ -48,7 +48,7 @@ describe('a snapshot of metrics', () => {
     expect(turns).toBeGreaterThan(1);
   });
 
-  it('can be put in order', () => {
+  it('can be sorted by name', () => {
     const metrics: readonly Metric[] = [
       ['b', 1],
       ['a/b', 2],

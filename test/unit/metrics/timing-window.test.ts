@@ -20,19 +20,19 @@ function timer() {
   };
 }
 
-describe('a timer', () => {
-  it('has no more than its count before the first value', () => {
+describe('TimingWindow', () => {
+  it('reports only a zero count before the first sample', () => {
     expect(timer().read()).toEqual({ 'x_ms/count': 0 });
   });
 
-  it('tells a single value as it is', () => {
+  it('reports a single sample exactly for every statistic', () => {
     const { read, window } = timer();
     window.record(4.2);
     const names = ['', '/min', '/max', '/p50', '/p90', '/p95', '/p99', '/p999', '/p9999'];
     expect(read()).toEqual({ 'x_ms/count': 1, ...Object.fromEntries(names.map((name) => [`x_ms${name}`, 4.2])) });
   });
 
-  it('knows quantiles of a million values to 1%', () => {
+  it('reports quantiles of a million samples to within 1%', () => {
     const { read, window } = timer();
     for (let i = 1; i <= 1_000_000; i++) window.record(i / 1000);
     const seen = read();
@@ -45,13 +45,13 @@ describe('a timer', () => {
       expect(Math.abs((seen[`x_ms/${name}`] ?? 0) / value - 1)).toBeLessThan(0.0101);
   });
 
-  it('takes durations of nothing', () => {
+  it('accepts a zero duration', () => {
     const { read, window } = timer();
     window.record(0);
     expect(read()).toMatchObject({ x_ms: 0, 'x_ms/p50': 0, 'x_ms/max': 0 });
   });
 
-  it('forgets what is older than its window when something newer comes', () => {
+  it('evicts expired samples when a new one is recorded', () => {
     const { read, wait, window } = timer();
     window.record(100);
     wait(HOUR_MS / 2);

@@ -27,7 +27,7 @@ afterEach(async () => {
   }
 });
 
-/** Answers with who asks; what clients sent at all is kept. */
+/** Starts a server that responds with the verified client identity and records the requested paths. */
 async function serve(
   secure?: SecurePort,
 ): Promise<{ readonly at: Endpoint; readonly server: Server; readonly paths: string[] }> {
@@ -58,14 +58,14 @@ async function ask(
   return `${response.statusCode} ${text}`;
 }
 
-/** As tools do, which look at what they are shown themselves. */
+/** Connects like a third-party TLS client, by default without verifying the certificate. */
 async function connectSecurely({ ip, port }: Endpoint, options: ConnectionOptions = {}): Promise<TLSSocket> {
   const socket = connectTls({ host: ip, port, rejectUnauthorized: false, ...options });
   await once(socket, 'secureConnect');
   return socket;
 }
 
-it('knows nodes by their certificates', async () => {
+it('identifies nodes by certificate, and treats foreign or expired ones as anonymous', async () => {
   const { at } = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
   const id = '00000000-0000-4000-8000-000000000001';
   expect(await ask(at, { keys: ringOf(authority, 'agent', { id }), role: 'master' })).toBe(`200 agent ${id}`);
@@ -76,7 +76,7 @@ it('knows nodes by their certificates', async () => {
   expect(await ask(at, { keys: expired, role: 'master' })).toBe('200 nobody');
 });
 
-it('tells a server that it is not the one it should be, and nothing else', async () => {
+it('sends no request to a server with the wrong CA, the wrong role or an expired certificate', async () => {
   const cases: readonly (readonly [SecurePort, RegExp])[] = [
     [{ keys: ringOf(stranger, 'master'), plain: 'refused' }, /another authority/],
     [{ keys: ringOf(authority, 'agent'), plain: 'refused' }, /it is no master, but agent/],
@@ -94,14 +94,14 @@ it('tells a server that it is not the one it should be, and nothing else', async
     }
 });
 
-it('believes an authority by its digest', async () => {
+it('trusts a CA by its pinned digest', async () => {
   const { at, paths } = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
   expect(await ask(at, { role: 'master', pin: pinOf(authority.certificate) })).toBe('200 nobody');
   await expect(ask(at, { role: 'master', pin: pinOf(stranger.certificate) })).rejects.toThrow(/than the token names/);
   expect(paths).toHaveLength(1);
 });
 
-it('keeps connections to servers that it believes', async () => {
+it('reuses pooled connections to a verified server', async () => {
   const { at, server } = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
   const id = '00000000-0000-4000-8000-000000000002';
   const agent = createConnectionPool(1, { keys: ringOf(authority, 'agent', { id }), role: 'master' });
@@ -114,26 +114,26 @@ it('keeps connections to servers that it believes', async () => {
   agent.destroy();
 });
 
-it('says to plain requests that it speaks HTTPS', async () => {
+it('responds to plain HTTP on a TLS-only port with an explanatory 400', async () => {
   const { at, paths } = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
   expect(await ask(at)).toBe('400 This port speaks HTTPS');
   expect(paths).toEqual([]);
 });
 
-it('takes plain requests beside encrypted ones where it is to', async () => {
+it('serves plain HTTP and TLS on one port if plaintext is allowed', async () => {
   const { at } = await serve({ keys: ringOf(authority, 'master'), plain: 'taken' });
   expect(await ask(at)).toBe('200 nobody');
   expect(await ask(at, { keys: ringOf(authority, 'agent'), role: 'master' })).toMatch(/^200 agent /);
 });
 
-it('speaks plainly to a server that knows no TLS yet, if it may', async () => {
+it('falls back to plain HTTP only if plainToo is set', async () => {
   const { at } = await serve();
   const trust: Trust = { keys: ringOf(authority, 'agent'), role: 'master' };
   await expect(ask(at, trust)).rejects.toThrow();
   expect(await ask(at, { ...trust, plainToo: true })).toBe('200 nobody');
 });
 
-it('leaves open streams alone when the certificate is renewed', async () => {
+it('serves a renewed certificate without closing existing connections', async () => {
   const keys = ringOf(authority, 'master');
   const { at, server } = await serve({ keys, plain: 'refused' });
   const before = await connectSecurely(at);
@@ -148,7 +148,7 @@ it('leaves open streams alone when the certificate is renewed', async () => {
   expect(server.listening).toBe(true);
 });
 
-it('shows tools the certificate that is meant for them, and nodes that of the cluster', async () => {
+it("presents the operator's certificate to tools and the cluster certificate to nodes", async () => {
   const shown = identityOf(stranger, 'master');
   const { at } = await serve({ keys: ringOf(authority, 'master'), shown, plain: 'refused' });
   expect(await ask(at, { authorities: [stranger.certificate] })).toBe('200 nobody');
@@ -156,7 +156,7 @@ it('shows tools the certificate that is meant for them, and nodes that of the cl
   expect(await ask(at, { keys: ringOf(authority, 'agent'), role: 'master' })).toMatch(/^200 agent /);
 });
 
-it('lets tools that go by names demand a node of a role, whatever they are shown otherwise', async () => {
+it('lets a standard TLS client verify the node role by server name', async () => {
   const shown = identityOf(stranger, 'master');
   const { at } = await serve({ keys: ringOf(authority, 'agent'), shown, plain: 'refused' });
   const strict = { ca: authority.certificate, rejectUnauthorized: true };
@@ -165,7 +165,7 @@ it('lets tools that go by names demand a node of a role, whatever they are shown
   await expect(connectSecurely(at, { ...strict, servername: 'master.mesoctl.internal' })).rejects.toThrow(/altnames/);
 });
 
-it('knows nobody by a resumed session', async () => {
+it('does not authenticate a client by session resumption', async () => {
   const { at } = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
   const { certificate: cert, key } = identityOf(authority, 'agent');
   for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
@@ -178,7 +178,7 @@ it('knows nobody by a resumed session', async () => {
   }
 });
 
-it('keeps nothing of clients that go away at any moment', async () => {
+it('leaks no connections when clients disconnect before, during or after the handshake', async () => {
   const { at, server } = await serve({ keys: ringOf(authority, 'master'), plain: 'refused' });
   const count = () => new Promise<number>((resolve) => server.getConnections((_error, open) => resolve(open)));
   for (let i = 0; i < 30; i++) {

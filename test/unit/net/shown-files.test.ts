@@ -1,4 +1,4 @@
-/** A certificate of the operator's own that is renewed while the port is open. */
+/** Renewal of an operator-provided certificate while the server is running. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ afterEach(() => {
   for (const end of ends.splice(0)) end();
 });
 
-it('counts without a restart, when both files are there', async () => {
+it('reloads a renewed certificate once its matching key is written', async () => {
   const authority = newAuthority();
   const [first, second] = [identityOf(authority, 'master'), identityOf(authority, 'master')];
   const files = { certificate: join(folder, 'cert.pem'), key: join(folder, 'key.pem') };

@@ -1,4 +1,4 @@
-/** Who finds a way to a cluster whose authority has changed: by what nodes, clients of ours and other programs are shown. */
+/** Cross-signed certificates after a CA rotation, as seen by nodes, mesoctl clients and other TLS clients. */
 import { X509Certificate } from 'node:crypto';
 import type { AddressInfo, Server } from 'node:net';
 import { connect } from 'node:tls';
@@ -22,7 +22,7 @@ import { identityOf, newAuthority, ringOf } from '../../harness/identities.js';
 const [first, second, third, stranger] = [newAuthority(), newAuthority(), newAuthority(), newAuthority()];
 const nowMs = Date.now();
 const vouchers = [crossSign(second, third.certificate, nowMs), crossSign(first, second.certificate, nowMs)];
-/** Of a cluster that has changed its authority twice. */
+/** The identity of a master whose cluster has rotated its CA twice. */
 const today: NodeIdentity = { ...identityOf(third, 'master'), vouchers };
 
 const servers: Server[] = [];
@@ -42,7 +42,7 @@ async function serve(keys: KeyRing): Promise<number> {
   return (server.address() as AddressInfo).port;
 }
 
-/** What the server says of the client, or why the client does not believe it. */
+/** Returns the client role that the server saw, or the client's verification error. */
 function ask(port: number, trust: Trust): Promise<string> {
   return new Promise((resolve) => {
     dialHttp({ host: '127.0.0.1', port }, { path: '/', trust })
@@ -58,7 +58,7 @@ const believing = (authority: CertificateAuthority): Trust => ({
 });
 const REFUSED = 'The certificate is of another authority than those of this cluster';
 
-/** How many certificates a server shows to whoever asks for that name. */
+/** Returns the length of the certificate chain that the server presents for `servername`. */
 function countShown(port: number, servername: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: '127.0.0.1', port, servername, rejectUnauthorized: false }, () => {
@@ -70,8 +70,8 @@ function countShown(port: number, servername: string): Promise<number> {
   });
 }
 
-describe('clients of ours', () => {
-  it('that know an older authority only are led to the newest, and learn that there is one', async () => {
+describe('mesoctl clients during CA rotation', () => {
+  it('connect with only an older CA, and detect that it is outdated', async () => {
     const port = await serve(new KeyRing(today));
     for (const authority of [first, second, third]) {
       const trust = believing(authority);
@@ -81,7 +81,7 @@ describe('clients of ours', () => {
     expect(await ask(port, believing(stranger))).toBe(REFUSED);
   });
 
-  it('know a server by either authority between the two steps of a rotation', async () => {
+  it('verify a server with either CA between the two rotation steps', async () => {
     const { key, publicKey } = createKey();
     const node = { role: 'master', id: '00000000-0000-4000-8000-00000000000c' } as const;
     const [certificate, ofNewest] = [first, second].map((authority) =>
@@ -93,14 +93,14 @@ describe('clients of ours', () => {
     expect(await ask(port, believing(second))).toBe(REFUSED);
     keys.replace({ ...keys.identity, ofNewest, vouchers: vouchers.slice(1) });
     for (const authority of [first, second]) expect(await ask(port, believing(authority))).toBe('nobody');
-    // Nodes that were away know the first one only.
+    // Nodes that were offline trust only the first CA.
     expect(await ask(port, { role: 'master', keys: ringOf(first, 'agent') })).toBe('agent');
   });
 });
 
-describe('nodes', () => {
-  it('of an authority that counts no more believe nobody, and are nobody', async () => {
-    // Whatever they are shown.
+describe('nodes after CA rotation', () => {
+  it('neither trust nor are trusted if their CA is retired', async () => {
+    // Nodes reject the server even if it presents the cross-signed chain.
     const certificate = today.certificate + vouchers.join('');
     const port = await serve(new KeyRing({ ...today, certificate }));
     expect(await ask(port, { role: 'master', keys: ringOf(second, 'agent') })).toBe(REFUSED);
@@ -108,15 +108,15 @@ describe('nodes', () => {
     expect(await ask(port, { role: 'master', keys: former })).toBe('nobody');
   });
 
-  it('are shown no voucher, clients that ask for a node all of them, and others one', async () => {
+  it('present no cross-signed certificate to nodes, all for a role name, and one otherwise', async () => {
     const port = await serve(new KeyRing(today));
     const names = ['mesoctl.internal', 'master.mesoctl.internal', 'm1.example.com'];
-    // The authority itself is the second one for nodes.
+    // For nodes, the second certificate is the CA itself.
     expect(await Promise.all(names.map((name) => countShown(port, name)))).toEqual([2, 3, 2]);
   });
 });
 
-it('a voucher that ends before the certificate beside it is not shown: clients would refuse both', () => {
+it('the chain omits a cross-signed certificate that expires before the leaf', () => {
   const old = createCertificateAuthority({ nowMs, days: 0.5 });
   const voucher = crossSign(old, third.certificate, nowMs);
   expect(new X509Certificate(voucher).validTo).toBe(new X509Certificate(old.certificate).validTo);

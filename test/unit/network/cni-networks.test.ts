@@ -27,7 +27,7 @@ function isAlive(pid: number): boolean {
   }
 }
 
-describe('networks of plugins', () => {
+describe('CNI networks', () => {
   let written: WrittenPlugins;
   let networks: CniNetworks;
   let warnings: string[];
@@ -61,7 +61,7 @@ describe('networks of plugins', () => {
     return { network, plan, attached: await network.attach(request(more), plan) };
   }
 
-  describe('a chain', () => {
+  describe('a plugin chain', () => {
     const MAPPING = { hostPort: 31000, containerPort: 80, protocol: 'tcp' as const };
     const info = { name: 'web', labels: { labels: [{ key: 'zone', value: 'a' }] } };
 
@@ -78,7 +78,7 @@ describe('networks of plugins', () => {
       });
     });
 
-    it('makes an interface in its order, each with what the one before it said', async () => {
+    it('runs ADD in order and passes each result to the next plugin', async () => {
       const { attached } = await attach({ portMappings: [MAPPING], info });
       expect(attached).toEqual({
         addresses: [{ version: 4, address: '10.1.2.3' }],
@@ -109,7 +109,7 @@ describe('networks of plugins', () => {
       });
     });
 
-    it('undoes it backwards with the same words, also when its file is gone and after a reboot', async () => {
+    it('runs DEL in reverse with the saved configuration, even without the file or the namespace', async () => {
       const { attached, plan } = await attach({ portMappings: [MAPPING], info });
       const added = written.calls();
       written.configure('web.conflist', 'nothing');
@@ -125,7 +125,7 @@ describe('networks of plugins', () => {
       expect(calls[0]?.environment).not.toHaveProperty('CNI_NETNS');
     });
 
-    it('undoes what it can when a plugin fails, and says which', async () => {
+    it('continues DEL after a plugin fails, and names that plugin', async () => {
       const { network, plan } = await attach();
       written.calls();
       written.write('second', 'echo stuck >&2; exit 1');
@@ -136,7 +136,7 @@ describe('networks of plugins', () => {
       ]);
     });
 
-    it('ends at the plugin that fails', async () => {
+    it('stops ADD at the first failing plugin', async () => {
       written.write('first', `${say({ code: 103, msg: 'no address left', details: 'in 10.1.2.0/24' })}; exit 1`);
       await expect(attach()).rejects.toMatchObject({
         code: 'LAUNCH_FAILED',
@@ -159,9 +159,9 @@ describe('networks of plugins', () => {
     expect(commands).toEqual(['ADD', 'DEL', 'ADD', 'DEL', 'ADD']);
   });
 
-  it('ends what an agent that was killed left running, and nothing else', async () => {
+  it('recovery kills only the orphaned plugin of the given container', async () => {
     const left = join(written.pluginDir, 'left');
-    // The plugin goes on, and so does what it started for others; only the plugin is to end.
+    // The plugin hangs and has started a daemon. Only the plugin may be killed.
     const script = `setsid sleep 1000 & echo "$$ $!" > ${left}; sleep 1000`;
     written.write('plugin', `[ $CNI_COMMAND = DEL ] || { ${script}; }`);
     written.configure('web.conf', { name: 'web', type: 'plugin' });
@@ -180,7 +180,7 @@ describe('networks of plugins', () => {
     expect(await attaching).toContain('it was ended by SIGKILL');
   });
 
-  it('ends a plugin that nobody waits for any more', async () => {
+  it('kills the plugin when the attach is aborted', async () => {
     const begun = join(written.pluginDir, 'begun');
     written.write('plugin', `[ $CNI_COMMAND = DEL ] || { echo $$ > ${begun}; sleep 1000; }`);
     written.configure('web.conf', { name: 'web', type: 'plugin' });
@@ -192,7 +192,7 @@ describe('networks of plugins', () => {
     expect(isAlive(Number(readFileSync(begun, 'utf8')))).toBe(false);
   });
 
-  it('looks whether all is still there', async () => {
+  it('runs CHECK unless it is disabled or unsupported', async () => {
     written.write(
       'plugin',
       `[ $CNI_COMMAND != CHECK ] || { ${say({ code: 100, msg: 'no route' })}; exit 1; }; ${say(ADDRESS)}`,
@@ -246,19 +246,19 @@ describe('networks of plugins', () => {
     ['is killed', 'kill -9 $$', /plugin plugin: it was ended by SIGKILL$/],
     ['fails with more than anybody reads', 'yes | head -c 100000; exit 1', /^.{900,1100}$/],
     ['never stops printing', 'yes', /printed more than allowed$/],
-  ])('says so when a plugin %s', async (_, script, message) => {
+  ])('fails the launch with a clear error when a plugin %s', async (_, script, message) => {
     written.write('plugin', script);
     written.configure('web.conf', { name: 'web', type: 'plugin' });
     await expect(attach()).rejects.toMatchObject({ code: 'LAUNCH_FAILED', message: expect.stringMatching(message) });
   });
 
-  describe('what a task asks for', () => {
+  describe('network settings requested by a task', () => {
     beforeEach(() => {
       written.write('plugin', say(ADDRESS));
       written.configure('web.conf', { name: 'web', type: 'plugin', capabilities: { ips: true } });
     });
 
-    it('is an address that it must get', async () => {
+    it('passes a requested IP address to the plugin, and fails if it is not assigned', async () => {
       const asking = (ip_address: string) => ({ info: { name: 'web', ip_addresses: [{ ip_address }] } });
       await attach(asking('10.1.2.3'));
       const { args, runtimeConfig } = written.calls()[0]?.input ?? {};
@@ -271,20 +271,20 @@ describe('networks of plugins', () => {
       );
     });
 
-    it('may be an address of IPv6, whichever', async () => {
+    it('fails if no address of the requested protocol is assigned', async () => {
       const ofVersion = (protocol: 'IPv4' | 'IPv6') => ({ info: { name: 'web', ip_addresses: [{ protocol }] } });
       await attach(ofVersion('IPv4'));
       await expect(attach(ofVersion('IPv6'))).rejects.toThrow('its plugins did not give an address of IPv6');
     });
 
-    it('is a port, which some plugin must map', async () => {
+    it('rejects port mappings if no plugin supports them', async () => {
       const portMappings = [{ hostPort: 31000, containerPort: 80, protocol: 'udp' as const }];
       await expect((await find()).plan(request({ portMappings }))).rejects.toThrow(/maps no ports: .* portMappings/);
       expect(written.calls()).toEqual([]);
     });
   });
 
-  describe('the directory', () => {
+  describe('the configuration directory', () => {
     it('is read again when it changes', async () => {
       written.write('plugin', say(ADDRESS));
       expect(await networks.names()).toEqual([]);
@@ -295,7 +295,7 @@ describe('networks of plugins', () => {
       expect(await networks.find('web')).toBeUndefined();
     });
 
-    it('says once what is wrong with a file, and why a network is missing', async () => {
+    it('reports each invalid file once, and explains why its network is unavailable', async () => {
       written.write('plugin', say(ADDRESS));
       written.configure('1', { name: 'good', type: 'plugin' });
       written.configure('2', { name: 'good', type: 'plugin' });
@@ -324,7 +324,7 @@ describe('networks of plugins', () => {
       expect(warnings).toHaveLength(8);
     });
 
-    it('may have files as editors of any system leave them', async () => {
+    it('tolerates byte-order marks, CRLF and editor backup files', async () => {
       written.write('plugin', say(ADDRESS));
       const text = JSON.stringify({ name: 'web', type: 'plugin' }, undefined, 2).replaceAll('\n', '\r\n');
       written.configure('web.conf', `\ufeff${text}`);
@@ -342,7 +342,7 @@ describe('networks of plugins', () => {
     });
   });
 
-  describe('the version', () => {
+  describe('CNI version negotiation', () => {
     async function versionOf(named: object, ...supported: (readonly string[] | 'silent')[]): Promise<unknown> {
       for (const [index, versions] of supported.entries()) written.write(`p${index}`, say(ADDRESS), versions);
       written.configure('web.conf', {
@@ -353,7 +353,7 @@ describe('networks of plugins', () => {
       return ((await (await find()).plan(request())) as { cniVersion: string }).cniVersion;
     }
 
-    it('is the newest that all speak and the operator allows', async () => {
+    it('picks the newest version that all plugins and the configuration support', async () => {
       const [old, recent] = [
         ['0.3.1', '0.4.0'],
         ['0.4.0', '1.0.0', '1.1.0', '7.0.0'],
@@ -364,12 +364,12 @@ describe('networks of plugins', () => {
       expect(await versionOf({ cniVersions: ['0.4.0', '1.1.0'] }, recent)).toBe('1.1.0');
     });
 
-    it('is the one that was named, or the first one, for plugins that cannot be asked', async () => {
+    it('uses the configured version, or 0.1.0, if a plugin does not support VERSION', async () => {
       expect(await versionOf({ cniVersion: '0.3.0' }, 'silent')).toBe('0.3.0');
       expect(await versionOf({}, 'silent')).toBe('0.1.0');
     });
 
-    it('is missing where plugins have none in common', async () => {
+    it('fails if there is no common version', async () => {
       await expect(versionOf({ cniVersion: '0.4.0' }, ['1.0.0'])).rejects.toThrow(/no version of CNI .*p0: 1.0.0/);
     });
   });

@@ -1,4 +1,4 @@
-/** The hosts files that containers of the same networks share, as programs read them while they change. */
+/** Hosts files that are shared by containers on the same networks and updated while programs read them. */
 import {
   existsSync,
   mkdtempSync,
@@ -28,7 +28,7 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-/** As the C library reads it. */
+/** Resolves `name` from a hosts file as libc does. */
 function lookUp(path: string, name: string): readonly string[] {
   return readFileSync(path, 'utf8')
     .split('\n')
@@ -37,7 +37,7 @@ function lookUp(path: string, name: string): readonly string[] {
 }
 
 describe('a hosts file', () => {
-  it('has names while their container is there, on lines that every C library takes', () => {
+  it('lists names until their container is removed, on lines short enough for any libc', () => {
     const file = new HostsFile(join(dir, 'hosts'), clock);
     const long = Array.from({ length: 5 }, (_, index) => `${index}${'a'.repeat(240)}`);
     file.add(id(1), '10.0.0.1', ['web', ...long]);
@@ -56,7 +56,7 @@ describe('a hosts file', () => {
     expect([...lookUp(file.path, 'web'), ...long.flatMap((name) => lookUp(file.path, name))]).toEqual(['10.0.0.2']);
   });
 
-  it('does not grow with those that come and go, nor takes the place of one that somebody may still read', () => {
+  it('reuses the space of removed entries, but only after a delay', () => {
     const file = new HostsFile(join(dir, 'hosts'), clock);
     const replace = (number: number) => {
       file.remove(id(number));
@@ -74,7 +74,7 @@ describe('a hosts file', () => {
     expect(lookUp(file.path, 'task-3')).toEqual(['10.0.0.3']);
   });
 
-  it('goes on where an earlier agent was killed, whatever that had written', () => {
+  it('recovers from a write that was interrupted at any byte', () => {
     const path = join(dir, 'hosts');
     const first = new HostsFile(path, clock);
     first.add(id(1), '10.0.0.1', ['one']);
@@ -82,7 +82,7 @@ describe('a hosts file', () => {
     first.add(id(2), '10.0.0.2', ['two']);
     const text = readFileSync(path, 'latin1');
     for (let bytes = wholeBytes; bytes < text.length; bytes++) {
-      // Its line becomes one with its first character, which comes last.
+      // A line stays commented out until its first character is written, which happens last.
       writeFileSync(
         path,
         `${text.slice(0, wholeBytes)}${`#${text.slice(wholeBytes + 1)}`.slice(0, bytes - wholeBytes)}`,
@@ -101,7 +101,7 @@ describe('a hosts file', () => {
     truncateSync(path, 0);
   });
 
-  it('never shows half a line to who reads meanwhile', async () => {
+  it('never exposes a partial line to a concurrent reader', async () => {
     const path = join(dir, 'hosts');
     const file = new HostsFile(path, clock);
     const reader = new Worker(READER, { eval: true, workerData: path });
@@ -110,7 +110,7 @@ describe('a hosts file', () => {
       reader.once('error', reject);
     });
     for (let round = 0; round < 4000; round++) {
-      // All lines that are written have one form; their places are used again and again.
+      // All lines follow one pattern that the reader can verify. Advancing the clock lets their slots be reused.
       nowMs += 1000;
       const number = round % 50;
       file.remove(id(number));
@@ -139,14 +139,14 @@ while (receiveMessageOnPort(parentPort) === undefined)
 parentPort.postMessage(wrong.slice(0, 5));
 `;
 
-describe('the hosts of networks', () => {
+describe('NetworkHosts', () => {
   const member = (number: number, addresses: Readonly<Record<string, string | undefined>>): NetworkMember => ({
     containerId: id(number),
     names: [`task-${number}`],
     addresses: new Map(Object.entries(addresses)),
   });
 
-  it('are those that a container can reach, before and after it', () => {
+  it('lists the containers that share a network, regardless of join order', () => {
     const hosts = new NetworkHosts(dir, [], clock);
     const red = hosts.join(member(1, { red: '10.1.0.1' }));
     const both = hosts.join(member(2, { red: '10.1.0.2', blue: '10.2.0.2' }));
@@ -162,7 +162,7 @@ describe('the hosts of networks', () => {
     expect(readdirSync(dir)).toEqual([]);
   });
 
-  it('are put right by the next agent, in the same file', () => {
+  it('reconciles existing files in place after an agent restart', () => {
     const members = [member(1, { red: '10.1.0.1' }), member(2, { red: '10.1.0.2' })];
     const first = new NetworkHosts(dir, [], clock);
     const path = members.map((each) => first.join(each))[0] ?? '';
@@ -177,7 +177,7 @@ describe('the hosts of networks', () => {
   });
 });
 
-it('names of hosts are those that programs can look up', () => {
+it('hostNames drops invalid and duplicate names', () => {
   const good = ['web', 'web.1', 'db.example.com', 'a_b-c', '1and1', `${'a'.repeat(60)}.b`];
   const bad = [
     '',

@@ -1,4 +1,4 @@
-/** Whom containers with a network of their own ask for names. */
+/** The resolv.conf of containers that have their own network namespace. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ function write(name: string, text: string): string {
   return join(dir, name);
 }
 
-it('all that its networks say, where one names a server', async () => {
+it('merges the DNS settings of all networks that have a name server', async () => {
   const first = { nameservers: ['10.0.0.1', '10.0.0.2'], domain: 'a.test', search: ['a.test'], options: ['ndots:2'] };
   const second = { nameservers: ['10.0.0.2', '10.0.1.1'], domain: 'b.test', search: ['b.test'], options: [] };
   const silent = { nameservers: [], domain: 'c.test', search: [], options: [] };
@@ -25,7 +25,7 @@ it('all that its networks say, where one names a server', async () => {
   );
 });
 
-it('else what the machine asks, but for servers that answer only there', async () => {
+it("uses the host's resolv.conf without its loopback name servers", async () => {
   const stub = write('stub', '# by systemd-resolved\nnameserver 127.0.0.53\noptions edns0\nsearch corp.test\n');
   const behind = write('behind', 'nameserver 192.0.2.53\nnameserver ::1\nsearch corp.test\n');
   const plain = write('plain', 'nameserver 127.0.0.1\nnameserver 192.0.2.1\n');

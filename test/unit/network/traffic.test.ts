@@ -1,4 +1,4 @@
-/** Counters of interfaces, as the kernel prints them. */
+/** Parsing of interface counters in /proc/net/dev. */
 import { expect, it } from 'vitest';
 import { trafficOf } from '../../../src/runtime/network/traffic.js';
 

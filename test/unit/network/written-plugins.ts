@@ -1,4 +1,4 @@
-/** Plugins of the Container Network Interface that tests write: they note what they were told, and say what the test wants. */
+/** Fake CNI plugins: shell scripts that record each invocation and print what the test specifies. */
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,10 @@ export class WrittenPlugins {
   readonly pluginDir = this.#make('plugins');
   readonly configDir = this.#make('networks');
 
-  /** `script` of a shell follows what notes the call; it says what versions it speaks unless `versions` is `silent`. */
+  /**
+   * Writes a plugin that records the call and then runs `script`. VERSION returns `versions`, or fails if that is
+   * `silent`.
+   */
   write(name: string, script: string, versions: readonly string[] | 'silent' = ['0.4.0', '1.0.0']): void {
     const answer = versions === 'silent' ? 'exit 1' : `echo '${JSON.stringify({ supportedVersions: versions })}'; exit`;
     const note = `{ printf '%s\\n' ${name}; env | tr '\\n' '\\t'; echo; cat; echo; } >> ${this.#log}`;
@@ -28,7 +31,7 @@ export class WrittenPlugins {
     writeFileSync(join(this.configDir, file), text);
   }
 
-  /** Since the last time. Without those that ask for versions. */
+  /** Returns and clears the recorded calls, excluding VERSION. */
   calls(): readonly NotedCall[] {
     const lines = existsSync(this.#log) ? readFileSync(this.#log, 'utf8').split('\n') : [];
     rmSync(this.#log, { force: true });

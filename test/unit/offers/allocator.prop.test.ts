@@ -79,7 +79,7 @@ interface Holding extends OfferDecision {
   allocated: boolean;
 }
 
-/** An allocator and, beside it, the plainest possible account of what it gave away. */
+/** An allocator, together with a simple model of what it has offered and allocated. */
 class World {
   readonly allocator: Allocator;
   holdings: Holding[] = [];
@@ -293,7 +293,7 @@ class World {
 
 const SORTERS: Partial<AllocatorOptions>[] = [{}, { roleSorter: 'random', frameworkSorter: 'random' }];
 
-/** Far beyond what a slow machine needs. */
+/** A timeout far above what a slow machine needs. */
 const DEADLINE_MS = 900_000;
 
 describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS }, (options) => {
@@ -310,7 +310,7 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
     );
   });
 
-  it('answers the same however finely a run is sliced', () => {
+  it('makes the same offers at every slice size', () => {
     fc.assert(
       fc.property(
         fc.array(command, { minLength: 10, maxLength: 80, size: 'max' }),
@@ -325,7 +325,7 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
     );
   });
 
-  it('leaves nothing that somebody could have had, and explain agrees', () => {
+  it('leaves nothing that explain reports as available after a run', () => {
     const unlimited = command.filter(({ kind }) => kind !== 'quota');
     fc.assert(
       fc.property(fc.array(unlimited, { minLength: 10, maxLength: 80, size: 'max' }), (commands) => {
@@ -345,7 +345,7 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
     );
   });
 
-  it('explains in slices what is true in the end, whatever happens between them', () => {
+  it('reports up-to-date explanations when the state changes between slices', () => {
     fc.assert(
       fc.property(
         fc.array(command, { minLength: 10, maxLength: 40, size: 'max' }),
@@ -398,7 +398,10 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
   });
 });
 
-/** Firm cpus charged to the subtree, and all its reservations. */
+/**
+ * Returns the CPUs that each top-level role's subtree consumes: unreserved non-revocable allocations plus all
+ * reservations.
+ */
 function consumed(world: World): Map<string, number> {
   const out = new Map<string, number>();
   const isUnder = (role: string, top: string) => role === top || role.startsWith(`${top}/`);

@@ -6,7 +6,7 @@ import { shrinkScalars } from '../../../src/offers/allocator/shrink.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import { agent, framework, lines, NO_USE, newAllocator, res } from './fixtures.js';
 
-describe('slices of a run', () => {
+describe('slices of an allocation run', () => {
   // Stage 1 gives web the guaranteed cpus, stage 2 what is reserved to its parent role: one offer.
   function withGuarantee() {
     const allocator = newAllocator();
@@ -27,7 +27,7 @@ describe('slices of a run', () => {
     expect(second.offers[0]?.resources.unallocated().equals(res('cpus:2;mem:64;cpus(eng):1'))).toBe(true);
   });
 
-  it('give back what was held for a framework that leaves in between', () => {
+  it('release pending resources if the framework is deactivated between slices', () => {
     const allocator = withGuarantee();
     allocator.allocate(undefined, 0, 1);
     expect(free(allocator)?.equals(res('cpus(eng):1'))).toBe(true);
@@ -38,7 +38,7 @@ describe('slices of a run', () => {
     expect(allocator.snapshot().roles.get('eng/web')).toBeUndefined();
   });
 
-  it('give back what was held on an agent that leaves in between', () => {
+  it('release pending resources if the agent is removed between slices', () => {
     const allocator = withGuarantee();
     allocator.allocate(undefined, 0, 1);
     allocator.removeAgent('a1');
@@ -46,7 +46,7 @@ describe('slices of a run', () => {
     expect(allocator.snapshot().roles.get('eng')?.dominantShare).toBe(0);
   });
 
-  describe('keep for a guarantee what it lacks', () => {
+  describe('preserve headroom for an unmet guarantee', () => {
     const IDS = ['a1', 'a2', 'a3', 'a4'];
     const cpus = (count: number, role: string) => res(`cpus:${count}`).allocatedTo(role);
 
@@ -67,13 +67,13 @@ describe('slices of a run', () => {
       return { allocator, others: IDS.filter((id) => id !== first), finish };
     }
 
-    it('when something turns out to run in between', () => {
+    it('when running tasks are added between slices', () => {
       const { allocator, others, finish } = afterFirstOffer(0);
       for (const id of others) allocator.addAllocated('ops', id, cpus(1, 'ops'));
       expect(finish()).toBe(4);
     });
 
-    it('when tasks that met it end in between', () => {
+    it('when tasks that satisfied it finish between slices', () => {
       const { allocator, others, finish } = afterFirstOffer(1);
       for (const agentId of others)
         allocator.recoverResources({ frameworkId: 'eng', agentId, resources: cpus(1, 'eng'), allocated: true });
@@ -81,7 +81,7 @@ describe('slices of a run', () => {
     });
   });
 
-  it('go on with the run begun, whatever the arguments; the next run sees the new ones', () => {
+  it('finish the current run before using a new set of agents', () => {
     const allocator = newAllocator();
     allocator.addFramework(framework('f'), NO_USE);
     for (const id of ['a1', 'a2', 'a3']) allocator.addAgent(agent(id, 'cpus:1;mem:64'));
@@ -93,7 +93,7 @@ describe('slices of a run', () => {
   });
 });
 
-describe('books', () => {
+describe("the allocator's accounts", () => {
   it('count what both the agent and the framework report only once', () => {
     const used = res('cpus:3;mem:64').allocatedTo('*');
     const allocator = newAllocator();
@@ -103,7 +103,7 @@ describe('books', () => {
     expect(allocator.snapshot().roles.get('*')?.dominantShare).toBe(0.75);
   });
 
-  it('add what turns out to run on an agent', () => {
+  it('include running tasks that are reported later', () => {
     const allocator = newAllocator();
     allocator.addAgent(agent('a1', 'cpus:4;mem:128'));
     allocator.addFramework(framework('f'), NO_USE);
@@ -111,7 +111,7 @@ describe('books', () => {
     expect(lines(allocator.allocate(undefined, 0).offers)).toEqual(['f <- a1 (*): cpus:1; mem:64']);
   });
 
-  it('keep the role * below its limit, and its guarantee for it', () => {
+  it('apply quota limits and guarantees to the role *', () => {
     const allocator = newAllocator();
     allocator.updateQuota('*', { guarantees: new Map([['cpus', 1]]), limits: new Map([['cpus', 2]]) });
     allocator.addFramework(framework('f'), NO_USE);
@@ -124,7 +124,7 @@ describe('books', () => {
     expect(lines(other.allocate(undefined, 0).offers)).toEqual(['g <- a1 (eng): cpus:3; mem:64']);
   });
 
-  it('ignore what comes back from an agent that is gone', () => {
+  it('ignore resources recovered from a removed agent', () => {
     const allocator = newAllocator();
     allocator.addFramework(framework('f'), NO_USE);
     allocator.addAgent(agent('a1', 'cpus:1;mem:64'));
@@ -148,7 +148,7 @@ describe('books', () => {
     expect(() => allocator.addFramework(framework('f'), NO_USE)).toThrow(/once/);
   });
 
-  it('say which agent an operator operation missed', () => {
+  it('reject an operator operation on an unknown agent with not-found', () => {
     const refused = newAllocator().updateAvailable('nobody', res('cpus:1'), res('cpus(eng):1'));
     expect(isRejection(refused) ? refused.code : undefined).toBe('not-found');
   });
@@ -162,7 +162,7 @@ describe('books', () => {
     expect(allocator.allocate(undefined, 0).offers.length).toBe(1);
   });
 
-  it('count a shared volume once, for each role and for those above, however many tasks use it', () => {
+  it('count a shared volume once per role and ancestor, however many tasks use it', () => {
     const volume = Resources.of([
       {
         name: 'disk',
@@ -199,7 +199,7 @@ describe('books', () => {
     expect(used()).toBe('eng 0,eng/db 0,eng/web 0');
   });
 
-  it('know what is left of the cluster beside tasks, reservations and what is lent', () => {
+  it('exclude tasks, reservations and revocable resources from unused capacity', () => {
     const lent = Resources.of([{ name: 'cpus', type: 'SCALAR', scalar: { value: 3 }, revocable: {} }]);
     const allocator = newAllocator();
     allocator.addFramework(framework('f', ['eng']), NO_USE);
@@ -218,7 +218,7 @@ describe('books', () => {
     expect(left()).toBe('cpus 8,mem 512');
   });
 
-  it('forget roles that nobody uses any more', () => {
+  it('remove roles that are no longer used', () => {
     const allocator = newAllocator();
     allocator.addFramework(framework('f', ['a/b/c']), NO_USE);
     allocator.addAgent(agent('a1', 'cpus:1;mem:64;cpus(x/y):1'));
@@ -229,7 +229,7 @@ describe('books', () => {
   });
 });
 
-describe('shrinking to a target', () => {
+describe('shrinkScalars', () => {
   const names = new ScalarNames(new Set());
   const target = (cpus: number, disk: number) => Float64Array.from([cpus, 0, disk, 0]);
   const disk = (size: number, root: string | undefined) => ({
@@ -239,12 +239,12 @@ describe('shrinking to a target', () => {
     disk: root === undefined ? undefined : { source: { type: 'MOUNT' as const, mount: { root } } },
   });
 
-  it('chops what can be chopped and drops names without a target', () => {
+  it('shrinks divisible resources and drops those without a target', () => {
     const shrunk = shrinkScalars(res('cpus:4;mem:64'), target(1500, 0), names, seededRandom(1));
     expect(shrunk.toString()).toBe('cpus:1.5');
   });
 
-  it('takes whole disks or leaves them, never more than the target in sum', () => {
+  it('never splits a MOUNT disk or exceeds the target', () => {
     const disks = Resources.of([disk(60, '/a'), disk(60, '/b'), disk(10, undefined)]);
     for (let seed = 0; seed < 20; seed++) {
       const shrunk = shrinkScalars(disks, target(0, 65_000), names, seededRandom(seed));
@@ -253,7 +253,7 @@ describe('shrinking to a target', () => {
     }
   });
 
-  it('returns the very object when all of it fits', () => {
+  it('returns the same object if everything fits', () => {
     const all = res('cpus:4');
     expect(shrinkScalars(all, target(4000, 0), names, seededRandom(1))).toBe(all);
   });

@@ -43,7 +43,7 @@ const allocation = fc.constantFrom<(mesos.Resource_AllocationInfo | undefined)[]
   { role: 'x' },
 );
 
-/** Scalars and whole disks: what subtraction undoes exactly. */
+/** Scalars. As with whole disks, subtraction exactly undoes their addition. */
 const scalarResource: fc.Arbitrary<mesos.Resource> = fc
   .record({
     name: fc.constantFrom('cpus', 'mem'),
@@ -91,7 +91,7 @@ export const anyResources = wireResources.map((wire) => Resources.of(wire));
 export const additiveResources = fc
   .array(fc.oneof(scalarResource, diskResource, volumeResource), { maxLength: 8 })
   .map((wire) => Resources.of(wire));
-/** More entries than pairwise comparison is used for. */
+/** Resources with enough entries to use an index instead of pairwise comparison. */
 export const manyResources = fc
   .array(fc.oneof(scalarResource, diskResource, volumeResource), { minLength: 30, maxLength: 60 })
   .map((wire) => Resources.of(wire));

@@ -27,7 +27,7 @@ const TOTAL = [
   volume,
 ];
 
-test('what was made at run time is told apart from what is configured, and laid over it again', () => {
+test('checkpointed resources can be extracted from the total and reapplied to the configured ones', () => {
   const total = Resources.of(TOTAL);
   expect(checkpointedOf(total).equals(Resources.of(CHECKPOINTED))).toBe(true);
   const applied = applyCheckpointed(Resources.of(CONFIGURED), Resources.of(CHECKPOINTED));
@@ -39,6 +39,6 @@ test.each([
   ['less of the disk', [disk(100), disk(50, { reservations: [STATIC] }), disk(29, { disk: PATH })]],
   ['less of the static reservation', [disk(100), disk(19, { reservations: [STATIC] }), disk(80, { disk: PATH })]],
   ['nothing', []],
-])('%s does not hold it', (_, configured) => {
+])('checkpointed resources conflict with a configuration that has %s', (_, configured) => {
   expect(applyCheckpointed(Resources.of(configured), Resources.of(CHECKPOINTED))).toMatchObject({ code: 'conflict' });
 });

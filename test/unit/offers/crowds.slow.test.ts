@@ -10,7 +10,7 @@ import { findViolation } from '../../reference/trial.js';
 const searches = Object.entries(CROWD_SEARCHES);
 const SOAK_MS = isLong ? soakDurationMs('20m') / searches.length : 0;
 
-describe('the allocator of a crowded cluster', () => {
+describe('the allocator with many roles or frameworks', () => {
   it.for(searches)('%s', { timeout: SOAK_MS + 15 * 60_000 }, async ([, search], { signal }) => {
     const endMs = performance.now() + SOAK_MS;
     let seed = isLong ? randomInt(2 ** 30) : commitSeed();

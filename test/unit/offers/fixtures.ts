@@ -1,4 +1,4 @@
-/** Short ways to say agents, frameworks and resources in the allocator's tests. */
+/** Builders for agents, frameworks and resources in allocator tests. */
 import { isRejection } from '../../../src/base/rejection.js';
 import type {
   Allocator,
@@ -78,7 +78,7 @@ export function framework(
 
 export const NO_USE: ReadonlyMap<string, Resources> = new Map();
 
-/** One line an offer, in the order given: `f1 <- a1 (role): cpus:1; mem:2`. */
+/** Formats one line per offer, in the given order: `f1 <- a1 (role): cpus:1; mem:2`. */
 export function lines(offers: readonly { frameworkId: string; agentId: string; role: string; resources: Resources }[]) {
   return offers.map(
     (offer) => `${offer.frameworkId} <- ${offer.agentId} (${offer.role}): ${offer.resources.unallocated()}`,

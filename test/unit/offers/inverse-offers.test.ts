@@ -1,4 +1,4 @@
-// Inverse offers of the allocator (docs/protocol.md#inverse-offers): who is asked, once, and when again.
+// Inverse offers (docs/protocol.md#inverse-offers): which frameworks receive them, and when they are repeated.
 import { describe, expect, it } from 'vitest';
 import type { Allocator } from '../../../src/offers/allocator/allocator.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -12,7 +12,7 @@ const status = (frameworkId: string) => ({
   timestamp: { nanoseconds: 5 },
 });
 
-/** `f` holds what was free of `a`; `idle` holds nothing. */
+/** Returns an allocator in which framework `f` is offered all of agent `a`, and framework `idle` has nothing. */
 function held(): Allocator {
   const allocator = newAllocator();
   allocator.addAgent(agent('a', 'cpus:4;mem:4096'));
@@ -36,14 +36,14 @@ describe('inverse offers', () => {
     expect(asked(allocator, 1000)).toEqual([]);
   });
 
-  it('concern the agents of the run only', () => {
+  it('are made only for the agents of the run', () => {
     const allocator = held();
     allocator.updateUnavailability('a', SOON);
     expect(asked(allocator, 0, new Set(['b']))).toEqual([]);
     expect(asked(allocator, 0, new Set(['a', 'b']))).toEqual(['f a']);
   });
 
-  it('count what the same run offers, and come with its last slice', () => {
+  it('cover offers of the same run, and are returned with its last slice', () => {
     const allocator = newAllocator();
     for (const id of ['a', 'b']) allocator.addAgent(agent(id, 'cpus:4;mem:4096'));
     allocator.addFramework(framework('f', ['r']), new Map());
@@ -58,7 +58,7 @@ describe('inverse offers', () => {
     expect([slices.slice(0, -1).every((count) => count === 0), slices.at(-1)]).toEqual([true, 2]);
   });
 
-  it('ask again when taken back, or when the filter of the answer ends', () => {
+  it("are repeated after a rescind or when the response's filter expires", () => {
     const allocator = held();
     allocator.updateUnavailability('a', SOON);
     asked(allocator, 0);
@@ -70,7 +70,7 @@ describe('inverse offers', () => {
     expect(allocator.inverseOfferStatuses()).toEqual(new Map([['a', [status('f')]]]));
   });
 
-  it('an answer that nobody asked for is none', () => {
+  it('ignore an unsolicited response', () => {
     const allocator = held();
     allocator.updateUnavailability('a', SOON);
     allocator.updateInverseOffer('f', 'a', { status: status('f'), untilMs: 5000 });
@@ -78,7 +78,7 @@ describe('inverse offers', () => {
     expect(asked(allocator, 0)).toEqual(['f a']);
   });
 
-  it('another time drops answers and filters, none drops all', () => {
+  it('drop responses and filters when the unavailability changes or is removed', () => {
     const allocator = held();
     allocator.updateUnavailability('a', SOON);
     asked(allocator, 0);
@@ -96,7 +96,7 @@ describe('inverse offers', () => {
     ['the framework has too much to read', (allocator) => allocator.setBackPressure('f', true)],
     ['the agent is not active', (allocator) => allocator.deactivateAgent('a')],
     ['allocation is paused', (allocator) => allocator.pause()],
-  ])('ask nobody while %s', (_why, change) => {
+  ])('are not made while %s', (_why, change) => {
     const allocator = held();
     allocator.updateUnavailability('a', SOON);
     change(allocator);
@@ -117,7 +117,7 @@ describe('inverse offers', () => {
         allocator.activateFramework('f');
       },
     ],
-  ])('%s ends the filter', (_what, change) => {
+  ])('have their filter cleared by %s', (_what, change) => {
     const allocator = held();
     allocator.updateUnavailability('a', SOON);
     asked(allocator, 0);
@@ -126,7 +126,7 @@ describe('inverse offers', () => {
     expect(asked(allocator, 0)).toEqual(['f a']);
   });
 
-  it('are forgotten with the agent, and with the framework', () => {
+  it('are removed with their framework or agent', () => {
     const allocator = held();
     allocator.updateUnavailability('a', SOON);
     asked(allocator, 0);

@@ -1,4 +1,4 @@
-/** Operations as tests write them. */
+/** Builders for offer operations. */
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
 export const reserve = (...resources: mesos.Resource[]): mesos.Offer_Operation => ({

@@ -20,7 +20,7 @@ function good<T>(result: T | Rejection): T {
   return result;
 }
 
-/** What may be reserved on top of what it is; at least one, none zero. */
+/** Generates a non-empty list of non-zero resources that can be reserved. */
 const free = wireResources
   .map((list) =>
     Resources.of(
@@ -64,7 +64,7 @@ function expectPreserved({ consumed, converted }: Conversion): void {
   expect(new Map([...converted.quantities()].sort())).toEqual(new Map([...consumed.quantities()].sort()));
 }
 
-/** The second operation takes back what the first did, on any resources that hold what it needs. */
+/** Asserts that `second` undoes `first` when applied to the consumed resources plus `rest`. */
 function expectUndone(first: mesos.Offer_Operation, second: mesos.Offer_Operation, rest: Resources): void {
   const there = good(conversionOf(first));
   const back = good(conversionOf(second));
@@ -76,7 +76,7 @@ function expectUndone(first: mesos.Offer_Operation, second: mesos.Offer_Operatio
   expect(good(applyConversion(between, back)).equals(before)).toBe(true);
 }
 
-describe('laws of the operations', () => {
+describe('properties of offer operations', () => {
   const others = wireResources.map((list) =>
     Resources.of(list.filter(({ disk, type }) => disk?.persistence === undefined && type === 'SCALAR')),
   );
@@ -136,7 +136,7 @@ describe('laws of the operations', () => {
     );
   });
 
-  it('an operation on an agent does not depend on whom its resources were allocated to', () => {
+  it("an operation on an agent's total ignores allocation roles", () => {
     fc.assert(
       fc.property(plainDisks, (volumes) => {
         const conversion = good(conversionOf({ type: 'CREATE', create: { volumes } }));
@@ -147,7 +147,7 @@ describe('laws of the operations', () => {
     );
   });
 
-  it('what is not there cannot be converted', () => {
+  it('an operation on missing resources is a conflict', () => {
     fc.assert(
       fc.property(free, (list) => {
         const resources = list.map((resource) => ({ ...resource, reservations: [ENG] }));

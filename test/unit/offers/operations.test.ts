@@ -31,7 +31,7 @@ function messageOf(result: unknown): string {
   return isRejection(result) ? result.message : 'accepted';
 }
 
-describe('operations that are refused', () => {
+describe('invalid offer operations', () => {
   const web: mesos.Resource_ReservationInfo = { type: 'DYNAMIC', role: 'eng/web' };
   it.each<[string, mesos.Offer_Operation, string]>([
     ['nothing to reserve', reserve(), '`reserve.resources` is empty'],
@@ -87,23 +87,23 @@ describe('operations that are refused', () => {
     ['shrink a mount', shrink(volume(10, 'v1', on(MOUNT)), 1), 'whole disk'],
     ['not a conversion', { type: 'LAUNCH' }, 'does not convert'],
     ['for providers', { type: 'CREATE_DISK' }, 'does not convert'],
-  ])('%s', (_, operation, message) => {
+  ])('rejects: %s', (_, operation, message) => {
     expect(messageOf(conversionOf(operation))).toContain(message);
   });
 
-  it('a second volume of the same id and role, with nothing changed', () => {
+  it('rejects a second volume with the same id and role, and changes nothing', () => {
     const total = Resources.of([volume(10), disk(20)]);
     expect(messageOf(applyOperation(total, create(volume(5))))).toContain("volume 'v1' of role 'eng' is in use");
     expect(total.equals(Resources.of([volume(10), disk(20)]))).toBe(true);
   });
 
-  it('part of a mount disk', () => {
+  it('rejects a volume on part of a MOUNT disk', () => {
     const total = Resources.of([disk(10, { disk: { source: MOUNT } })]);
     expect(messageOf(applyOperation(total, create(volume(5, 'v1', on(MOUNT)))))).toContain('does not contain');
     expect(messageOf(applyOperation(total, create(volume(10, 'v1', on(MOUNT)))))).toBe('accepted');
   });
 
-  it('part of a volume', () => {
+  it('rejects destroying part of a volume', () => {
     expect(messageOf(applyOperation(Resources.of([volume(10)]), destroy(volume(5))))).toContain('does not contain');
   });
 });

@@ -36,11 +36,11 @@ describe('DRF order', () => {
       )
       .map((parts) => parts.flat());
 
-  // Only among more than 128 does it depend on their number whether another total has all of them sorted anew.
+  // Above 128 clients, their number decides whether a change of the total triggers a full sort.
   it.each([
     { size: 31, charged: 0 },
     { size: 211, charged: 211 },
-  ])('of $size moved step by step is the order a full sort of recomputed shares gives', ({ charged, size }) => {
+  ])('matches a full sort after incremental updates of $size clients', ({ charged, size }) => {
     fc.assert(
       fc.property(history({ charged, size }), (commands) => {
         const names = new ScalarNames(new Set());
@@ -95,12 +95,12 @@ describe('DRF order', () => {
         }
         check();
       }),
-      // So long a history takes minutes to shrink.
+      // Shrinking such a long history would take minutes.
       { endOnFailure: charged > 0 },
     );
   });
 
-  it('stays as it was at the start of a pass while the pass charges', () => {
+  it('is not affected by charges until the next pass', () => {
     const names = new ScalarNames(new Set());
     const totals = new ClusterTotals();
     totals.change(new AmountsBuffer(names).take(res('cpus:100')), 1);
@@ -119,7 +119,7 @@ describe('DRF order', () => {
 });
 
 describe('weighted draw', () => {
-  it('draws every item once, again and again', () => {
+  it('draws every item exactly once per pass', () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 1, max: 9 }), { maxLength: 40 }), fc.nat(), (weights, seed) => {
         const draw = new WeightedDraw(seededRandom(seed));
@@ -145,7 +145,7 @@ describe('weighted draw', () => {
   });
 });
 
-/** Far beyond what a slow machine needs. */
+/** A timeout far above what a slow machine needs. */
 const DEADLINE_MS = 900_000;
 
 describe('refuse filters', { timeout: DEADLINE_MS }, () => {
@@ -201,7 +201,7 @@ describe('refuse filters', { timeout: DEADLINE_MS }, () => {
     );
   });
 
-  it('do so by the thousand, while their columns grow and the dead are dropped', () => {
+  it('match the model with thousands of entries, through growth and compaction', () => {
     const SIDE = 40;
     const amounts = [1, 2, 3, 4].map((cpus) => ({ cpus, resources: res(`cpus:${cpus}`) }));
     const random = seededRandom(Number(process.env.MESOCTL_SEED));
@@ -214,7 +214,7 @@ describe('refuse filters', { timeout: DEADLINE_MS }, () => {
         longest.set(one.client * SIDE + one.agent, one);
       const pairs = Array.from({ length: SIDE * SIDE }, (_, pair) => pair);
       const wanted = res('cpus:3');
-      // As of 0, so that a filter shows that should have been dropped.
+      // Query at time 0, to reveal filters that should have been dropped.
       const found = pairs.map((pair) => filters.findBlocking(Math.floor(pair / SIDE), pair % SIDE, wanted, 0));
       expect(
         found.map((filter) => filter && `${filter.untilMs} ${filter.decline?.offer}`),
@@ -224,7 +224,7 @@ describe('refuse filters', { timeout: DEADLINE_MS }, () => {
     for (let nowMs = 0, offer = 0; nowMs < 20; nowMs++) {
       for (let round = 0; round < 150; round++)
         for (const { cpus, resources } of amounts) {
-          // No two end at once.
+          // Expiry times are unique.
           const one = {
             client: below(SIDE),
             agent: below(SIDE),
@@ -235,7 +235,7 @@ describe('refuse filters', { timeout: DEADLINE_MS }, () => {
           filters.add(one.client, one.agent, resources, one.untilMs, { atMs: nowMs, offer });
           model.push(one);
         }
-      // Now and then most of them go at once.
+      // Every fifth step removes most filters.
       for (let gone = nowMs % 5 === 4 ? SIDE : 1; gone > 0; gone--) {
         const [client, agent] = [below(SIDE), below(SIDE)];
         filters.removeClient(client);
@@ -249,7 +249,7 @@ describe('refuse filters', { timeout: DEADLINE_MS }, () => {
     expect(filters.capacity).toBeGreaterThan(1024);
   });
 
-  it('name each expired pair and forget it', () => {
+  it('report and remove each expired filter', () => {
     const filters = new RefuseFilters();
     for (let i = 0; i < 1000; i++) filters.add(i % 10, i, res('cpus:1'), 1000 - i);
     const expired: number[] = [];
@@ -259,7 +259,7 @@ describe('refuse filters', { timeout: DEADLINE_MS }, () => {
     expect(filters.size).toBe(500);
   });
 
-  it('do not pile up when long filters are revived again and again', () => {
+  it('do not grow when long-lived filters are repeatedly added and cleared', () => {
     const filters = new RefuseFilters();
     for (let round = 0; round < 2000; round++) {
       filters.add(0, round % 7, res('cpus:1'), 1e12);

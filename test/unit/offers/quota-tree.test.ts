@@ -1,4 +1,4 @@
-// Which quotas of a tree of roles can hold together.
+// Consistency of quotas across a role hierarchy.
 import { describe, expect, it } from 'vitest';
 import { type QuotaAmounts, validateQuotaTree } from '../../../src/offers/allocator/quota-tree.js';
 
@@ -11,7 +11,7 @@ const quota = (guarantees: Amounts, limits: Amounts = {}): QuotaAmounts => ({
 const complaint = (quotas: Readonly<Record<string, QuotaAmounts>>) =>
   validateQuotaTree(new Map(Object.entries(quotas)))?.message;
 
-describe('a tree of quotas', () => {
+describe('validateQuotaTree', () => {
   it.each<[string, Readonly<Record<string, QuotaAmounts>>]>([
     ['nothing', {}],
     ['roles beside each other', { eng: quota({ cpus: 9 }, { cpus: 9 }), ops: quota({ cpus: 9 }), engine: quota({}) }],
@@ -27,7 +27,7 @@ describe('a tree of quotas', () => {
     ['a limit where the parent has none', { 'eng/a': quota({}, { cpus: 3 }), eng: quota({}, { mem: 1 }) }],
     ['no limit where the parent has one', { eng: quota({}, { cpus: 3 }), 'eng/a': quota({}, { mem: 5 }) }],
     ['three levels', { a: quota({ cpus: 2 }), 'a/b': quota({ cpus: 2 }), 'a/b/c': quota({ cpus: 1 }) }],
-  ])('may be %s', (_what, quotas) => {
+  ])('accepts %s', (_what, quotas) => {
     expect(complaint(quotas)).toBeUndefined();
   });
 
@@ -53,7 +53,7 @@ describe('a tree of quotas', () => {
       { a: quota({ cpus: 2 }), 'a/b/c': quota({ cpus: 1 }) },
       "role 'a/b' guarantees 0 cpus, less than the 1",
     ],
-  ])('may not be %s', (_what, quotas, message) => {
+  ])('rejects %s', (_what, quotas, message) => {
     expect(complaint(quotas)).toContain(message);
   });
 });

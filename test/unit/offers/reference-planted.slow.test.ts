@@ -1,6 +1,6 @@
 /**
- * That the tests of reference.prop.test.ts bite: mistakes are planted in the allocator, each in the part that decides the
- * matter, and each is found, by comparison with the reference or by a law alone. A test that finds none of them proves nothing.
+ * Mutation tests for reference.prop.test.ts. Each test injects a bug into the responsible part of the allocator, and
+ * checks that either the comparison with the reference or an invariant detects it.
  */
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { AllocationRun } from '../../../src/offers/allocator/allocation-run.js';
@@ -31,10 +31,10 @@ import { findViolation, SCRIPT_FOLLOWS, type Terms } from '../../reference/trial
 const SEQUENCES = 1_500;
 const SEED = 20_261_128;
 
-/** A mistake; returns what takes it out again. */
+/** Injects a bug and returns a function that removes it. */
 type Plant = () => () => void;
 
-/** Replaces a method by `wrong`, which is given the right one. */
+/** Returns a mutation that replaces a method with the result of `wrong(original)`. */
 function plant<T extends object, K extends keyof T>(
   owner: { readonly prototype: T },
   name: K,
@@ -48,7 +48,7 @@ function plant<T extends object, K extends keyof T>(
   };
 }
 
-/** After the client was described, `change` spoils it. */
+/** Returns a mutation that corrupts a client with `change` after each `describe` call. */
 function misdescribed(change: (client: AllocatorClient) => void): Plant {
   return plant(
     AllocatorClient,
@@ -63,7 +63,7 @@ function misdescribed(change: (client: AllocatorClient) => void): Plant {
 
 const nothing = () => () => {};
 
-/** [mistake, what must be complained of, events among which it shows, the mistake itself] */
+/** Rows of [description, expected violation, event family that exposes it, mutation]. */
 const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
   [
     'a limit is ignored at a grandparent',
@@ -214,7 +214,7 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
   ['a weight is ignored', /its largest offer is/, PLAIN, plant(ShareTable, 'setWeight', nothing)],
 ];
 
-/** Mistakes that break no law; only the reference knows better. */
+/** Bugs that violate no invariant and are detected only by the reference. */
 const AGAINST_THE_REFERENCE: readonly (readonly [string, Family, Plant])[] = [
   ['a filter never ends', EVERYTHING, plant(RefuseFilters, 'expire', () => () => true)],
   ['revive keeps the filters', EVERYTHING, plant(RefuseFilters, 'removeClient', nothing)],
@@ -273,8 +273,8 @@ function find(
   }
 }
 
-describe('planted mistakes', () => {
-  it.each(AGAINST_A_LAW)('%s: a law is broken', (_, complaint, family, mistake) => {
+describe('injected allocator bugs', () => {
+  it.each(AGAINST_A_LAW)('%s: an invariant is violated', (_, complaint, family, mistake) => {
     expect(find(family, mistake, { compares: 'nothing' })).toMatch(complaint);
   });
 
@@ -283,7 +283,7 @@ describe('planted mistakes', () => {
   });
 });
 
-/** [mistake, the mistake itself]; each framework may have two offers. */
+/** Rows of [description, mutation], run with a limit of two offers per framework. */
 const AGAINST_THE_BOUND: readonly (readonly [string, Plant])[] = [
   ['offers are not counted', plant(Ledger, 'countOffer', () => () => false)],
   [
@@ -299,14 +299,14 @@ const AGAINST_THE_BOUND: readonly (readonly [string, Plant])[] = [
   ],
 ];
 
-describe('mistakes about the bound on outstanding offers', () => {
+describe('injected bugs in the limit on outstanding offers', () => {
   it.each(AGAINST_THE_BOUND)('%s: the reference disagrees', (_, mistake) => {
     const told = find(EVERYTHING, mistake, { compares: 'offers', options: 'bound=2' });
     expect(told).toMatch(/the reference offers|has \d+ offers of 2/);
   });
 });
 
-/** [mistake, what is complained of, events among which it shows, the mistake itself] */
+/** Rows of [description, expected violation, event family that exposes it, mutation]. */
 const AGAINST_CHANGES: readonly (readonly [string, RegExp, Family, Plant])[] = [
   [
     'refined reservations go to everybody',
@@ -333,15 +333,15 @@ const AGAINST_CHANGES: readonly (readonly [string, RegExp, Family, Plant])[] = [
   ],
 ];
 
-describe('mistakes about what changes', () => {
-  it.each(AGAINST_CHANGES)('%s: it is found', (_, complaint, family, mistake) => {
+describe('injected bugs in the handling of state changes', () => {
+  it.each(AGAINST_CHANGES)('%s: the bug is detected', (_, complaint, family, mistake) => {
     const compares = family === INTERRUPTED ? 'roles' : 'offers';
     const told = find(family, mistake, { compares, isSliced: family !== INTERRUPTED });
     expect(told).toMatch(complaint);
   });
 });
 
-/** [mistake, the mistake itself] */
+/** Rows of [description, mutation]. */
 const AMONG_MANY: readonly (readonly [string, Plant])[] = [
   [
     'an order of more than 128 is not brought up to date',
@@ -367,7 +367,7 @@ const AMONG_MANY: readonly (readonly [string, Plant])[] = [
   ],
 ];
 
-describe('mistakes that only a crowd shows', () => {
+describe('injected bugs that appear only with many clients', () => {
   it.each(AMONG_MANY)('%s: the reference disagrees', (_, mistake) => {
     onTestFinished(mistake());
     const told = findViolation({ ...CROWD_SEARCHES['decides as the reference does'], seed: SEED });
@@ -375,8 +375,8 @@ describe('mistakes that only a crowd shows', () => {
   });
 });
 
-describe('a failure', () => {
-  it('is told as a golden script that fails with the mistake and passes without', () => {
+describe('a counterexample', () => {
+  it('is printed as a golden script that fails with the bug and passes without it', () => {
     const [, , family, mistake] = AGAINST_A_LAW[0] ?? [];
     if (family === undefined || mistake === undefined) throw new Error('there is a first mistake');
     const told = find(family, mistake, { compares: 'offers', shrinks: true }) ?? '';

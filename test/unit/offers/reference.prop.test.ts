@@ -1,9 +1,9 @@
 /**
- * The allocator against the slow reference (test/reference) and against the laws that hold for any allocator. A failure is
- * shrunk and printed as a golden script: paste it into test/golden/allocator as a regression test.
- * That these tests find what is wrong is shown in reference-planted.slow.test.ts.
+ * Checks the allocator against the slow reference (test/reference) and against invariants of any allocator. A failure
+ * is shrunk and printed as a golden script: paste it into test/golden/allocator as a regression test.
+ * reference-planted.slow.test.ts verifies that these tests detect bugs.
  *
- * The sequences are those of the commit's seed (test/harness/commit-seed.ts). To run all of them, with another seed:
+ * The sequences derive from the commit's seed (test/harness/commit-seed.ts). To run all of them with another seed:
  *   MESOCTL_SEED=$RANDOM npm run test:long -- reference.prop
  */
 import fc from 'fast-check';
@@ -23,12 +23,12 @@ import {
 } from '../../reference/events.js';
 import { findViolation, play, type Search } from '../../reference/trial.js';
 
-/** Far beyond what a slow machine needs. */
+/** A timeout far above what a slow machine needs. */
 const DEADLINE_MS = 900_000;
 
 const SEED = Number(process.env.MESOCTL_SEED);
 
-/** Thrown, not compared: the message is long, and meant to be read. */
+/** Throws the first violation. It does not use `expect`, so that the long message stays readable. */
 function expectLawful(search: Omit<Search, 'seed' | 'shrinks'>): void {
   const violation = findViolation({ ...search, seed: SEED, shrinks: true, hasBudget: true });
   if (violation !== undefined) throw new Error(violation);
@@ -71,7 +71,7 @@ describe('the allocator', () => {
     ['of everything', EVERYTHING],
     ['about quota', QUOTA],
   ] as const)(
-    'keeps every law with a bound on outstanding offers %s',
+    'preserves all invariants with an offer limit, in sequences %s',
     (_, family) => {
       expectLawful({
         sequences: sequences(family),
@@ -94,7 +94,7 @@ describe('the allocator', () => {
     ['when they do, with random sorters', INTERRUPTED, 300, 'sorter=random'],
     ['when they do, with a bound on outstanding offers', INTERRUPTED, 200, 'bound=2'],
   ] as const)(
-    'keeps every law %s',
+    'preserves all invariants %s',
     (_, family, runs, more) => {
       const isInterrupted = family === INTERRUPTED;
       expectLawful({
@@ -114,7 +114,7 @@ describe('the allocator', () => {
 
 const SAMPLES = 100;
 
-/** In which part of the sequences, at least, an event of the kind happens. */
+/** The minimum fraction of sequences that must contain each kind of event. */
 const FLOORS = [
   [
     'operations',
@@ -143,7 +143,7 @@ describe('the random sequences', () => {
     expect(offers.filter((offer) => offer === 'no offers').length / offers.length).toBeLessThan(0.5);
   });
 
-  it.each(FLOORS)('have enough of what changes: %s', (_, family, floors) => {
+  it.each(FLOORS)('contain each kind of event often enough: %s', (_, family, floors) => {
     const counts = new Map<string, number>();
     for (const moves of fc.sample(sequences(family), { numRuns: SAMPLES, seed: 2 })) {
       const steps = play(moves, { compares: 'nothing', judges: false, options: 'region=east' });
@@ -162,7 +162,7 @@ const COMMANDS = [
   ...['suppress', 'revive', 'weight', 'quota'],
 ];
 
-/** As an offer names them. */
+/** Substrings that identify each kind of offer in the script output. */
 const KINDS = [
   'cpus{REV}',
   'gpus',

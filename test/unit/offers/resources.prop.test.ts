@@ -12,8 +12,8 @@ import { Resources } from '../../../src/offers/resources/resources.js';
 import { toPostRefinement, toPreRefinement, validateResources } from '../../../src/offers/resources/validation.js';
 import { additiveResources, anyResources, manyResources, wireResources } from './arbitraries.js';
 
-describe('laws of the resource algebra', () => {
-  it('adds in any order and any grouping', () => {
+describe('the resource algebra', () => {
+  it('has commutative and associative addition', () => {
     fc.assert(
       fc.property(anyResources, anyResources, anyResources, (a, b, c) => {
         expect(a.add(b).equals(b.add(a))).toBe(true);
@@ -28,7 +28,7 @@ describe('laws of the resource algebra', () => {
     );
   });
 
-  it('sums the same object several times as if each was another', () => {
+  it('counts a repeated operand each time in a sum', () => {
     fc.assert(
       fc.property(anyResources, anyResources, fc.integer({ min: 1, max: 4 }), (a, b, times) => {
         const repeated = Array<Resources>(times).fill(a);
@@ -39,7 +39,7 @@ describe('laws of the resource algebra', () => {
     );
   });
 
-  it('changes no operand', () => {
+  it('does not mutate operands', () => {
     fc.assert(
       fc.property(anyResources, anyResources, (a, b) => {
         const before = [a.toWire(), b.toWire()];
@@ -52,7 +52,7 @@ describe('laws of the resource algebra', () => {
     );
   });
 
-  it('takes back what it added', () => {
+  it('undoes addition by subtraction', () => {
     fc.assert(
       fc.property(additiveResources, additiveResources, (a, b) => {
         expect(a.add(b).subtract(b).equals(a)).toBe(true);
@@ -72,7 +72,7 @@ describe('laws of the resource algebra', () => {
     );
   });
 
-  it('contains what a sum was made of, itself and nothing', () => {
+  it('has sums that contain their operands, and reflexive containment', () => {
     fc.assert(
       fc.property(anyResources, anyResources, (a, b) => {
         expect(a.add(b).contains(a)).toBe(true);
@@ -93,7 +93,7 @@ describe('laws of the resource algebra', () => {
     );
   });
 
-  it('gives every scalar of a sum exactly once', () => {
+  it('adds scalar quantities exactly', () => {
     fc.assert(
       fc.property(additiveResources, additiveResources, (a, b) => {
         const [left, right] = [a.nonShared(), b.nonShared()];
@@ -103,7 +103,7 @@ describe('laws of the resource algebra', () => {
     );
   });
 
-  it('tags for a role and back, and partitions by role', () => {
+  it('round-trips allocation to a role, and partitions by role', () => {
     fc.assert(
       fc.property(anyResources, (a) => {
         const plain = a.unallocated();
@@ -116,7 +116,7 @@ describe('laws of the resource algebra', () => {
     );
   });
 
-  it('survives the wire in every format that can say it', () => {
+  it('round-trips through the pre- and post-refinement wire formats', () => {
     fc.assert(
       fc.property(wireResources, (wire) => {
         expect(validateResources(wire)).toBeUndefined();
@@ -131,7 +131,7 @@ describe('laws of the resource algebra', () => {
     );
   });
 
-  it('reads the text it prints for what the text grammar can say', () => {
+  it('round-trips plain resources through text', () => {
     fc.assert(
       fc.property(anyResources, (a) => {
         const simple = a.filter(({ kind, allocationRole }) => {
@@ -146,7 +146,7 @@ describe('laws of the resource algebra', () => {
     );
   });
 
-  it('keeps an operand when the operation changed nothing', () => {
+  it('returns the same object if an operation changes nothing', () => {
     fc.assert(
       fc.property(anyResources, (a) => {
         expect(a.add(Resources.empty)).toBe(a);

@@ -37,17 +37,17 @@ describe('scalars', () => {
     expect(sum.scalar('cpus')).toBe(1);
   });
 
-  it('round to three decimals and vanish below', () => {
+  it('round to three decimals, and are empty if that gives zero', () => {
     expect(res('cpus:1.2345').scalar('cpus')).toBe(1.235);
     expect(res('cpus:0.0004').isEmpty).toBe(true);
     expect(res('cpus:0').isEmpty).toBe(true);
   });
 });
 
-describe('resources that go as a whole', () => {
+describe('indivisible resources', () => {
   const mount = (size: number) => scalar('disk', size, { disk: { source: { type: 'MOUNT', mount: { root: '/m' } } } });
 
-  it('stay apart when added and are not divided', () => {
+  it('MOUNT disks are neither merged nor split', () => {
     const two = Resources.of([mount(100), mount(100)]);
     expect(two.entries.length).toBe(2);
     expect(two.contains(Resources.of([mount(50)]))).toBe(false);
@@ -92,14 +92,14 @@ describe('what keeps resources apart', () => {
     ['revocable', { reservations: [{ type: 'DYNAMIC', role: 'eng' }], revocable: {} }],
     ['provider', { reservations: [{ type: 'DYNAMIC', role: 'eng' }], provider_id: { value: 'p' } }],
     ['allocation', { reservations: [{ type: 'DYNAMIC', role: 'eng' }], allocation_info: { role: 'eng' } }],
-  ])('%s', (_what, more) => {
+  ])('resources that differ only in %s are not merged', (_what, more) => {
     const plain = Resources.of([scalar('cpus', 1, { reservations: [{ type: 'DYNAMIC', role: 'eng' }] })]);
     const other = Resources.of([scalar('cpus', 1, more)]);
     expect(plain.contains(other)).toBe(false);
     expect(plain.add(other).entries.length).toBe(2);
   });
 
-  it('not the order of labels', () => {
+  it('the order of labels is ignored', () => {
     const labelled = (...keys: string[]) =>
       Resources.of([
         scalar('cpus', 1, {
@@ -111,7 +111,7 @@ describe('what keeps resources apart', () => {
   });
 });
 
-describe('text', () => {
+describe('the resource text format', () => {
   it('reads names, roles, scalars, ranges and sets', () => {
     const resources = res('cpus:4; mem(eng) : 1024 ;ports:[31000-31005, 31010 - 31012];tags:{b, a}');
     expect(resources.toString()).toBe(
@@ -119,12 +119,12 @@ describe('text', () => {
     );
   });
 
-  it('has comments and blanks of any kind', () => {
+  it('allows comments and any whitespace', () => {
     const text = '# node-17\ncpus:\u00A04 # of 8\n\n  #mem:1\nmem:\t8\u00A0GB\nports:[1\t-\u00A02]';
     expect(String(Resources.parse(text))).toBe('cpus:4; mem:8192; ports:[1-2]');
   });
 
-  it('gives the default role to what names none, and merges', () => {
+  it('applies the default role and merges duplicates', () => {
     const parsed = Resources.parse('cpus:1;cpus:2;mem(*):5', 'eng');
     expect(String(parsed)).toBe('cpus(reservations: [(STATIC,eng)]):3; mem:5');
   });
@@ -137,12 +137,12 @@ describe('text', () => {
     expect(String(parsed)).toBe('cpus(reservations: [(STATIC,eng)]):2; disk[PATH:/d]:9');
   });
 
-  it('keeps zero amounts in the list: naming switches detection off', () => {
+  it('keeps zero amounts in the list, because they disable detection', () => {
     const listed = parseResourceList('cpus:0;mem:5');
     expect(isRejection(listed) ? listed : listed.map(({ name }) => name)).toEqual(['cpus', 'mem']);
   });
 
-  it('prints everything that tells resources apart', () => {
+  it('prints every field that distinguishes resources', () => {
     const resources = Resources.of([
       volume('v', 10, { shared: {}, allocation_info: { role: 'eng' } }),
       scalar('cpus', 1.5, { revocable: {} }),
@@ -270,7 +270,7 @@ describe('validation', () => {
 });
 
 describe('roles', () => {
-  it.each(['*', 'eng', 'eng/web', 'a.b', 'a-b', 'eng/...'])('%s is a role', (role) => {
+  it.each(['*', 'eng', 'eng/web', 'a.b', 'a-b', 'eng/...'])('%s is a valid role', (role) => {
     expect(validateRole(role)).toBeUndefined();
   });
 
@@ -291,11 +291,11 @@ describe('roles', () => {
     'a b',
     'a\tb',
     'a\x7f',
-  ])('"%s" is none', (role) => {
+  ])('"%s" is an invalid role', (role) => {
     expect(validateRole(role)).toBeDefined();
   });
 
-  it('reservations reach down, never up or sideways', () => {
+  it('reservations are allocatable to subroles, but not to parents or siblings', () => {
     expect(isStrictSubroleOf('eng/web', 'eng')).toBe(true);
     expect(isStrictSubroleOf('engine', 'eng')).toBe(false);
     expect(isAllocatableToRole('eng', 'eng/web')).toBe(true);
@@ -308,7 +308,7 @@ describe('roles', () => {
 });
 
 describe('attributes', () => {
-  it('split on the first colon only, and keep what is no scalar as text', () => {
+  it('split on the first colon only, and fall back to text values', () => {
     const parsed = parseAttributes('rack:r1;url:http://x:80\nlevel:10;ports:[1-2,3-4];cold:-5');
     expect(isRejection(parsed)).toBe(false);
     if (isRejection(parsed)) return;
@@ -316,7 +316,7 @@ describe('attributes', () => {
     expect(parsed.map(({ type }) => type)).toEqual(['TEXT', 'TEXT', 'SCALAR', 'RANGES', 'TEXT']);
   });
 
-  it('have comments and blanks of any kind', () => {
+  it('allow comments and any whitespace', () => {
     const parsed = parseAttributes('# where it is\nrack:\tb2 # row 3\n#zone:eu\nlevel:\u00A03\nslot:#3');
     expect(isRejection(parsed) ? parsed : formatAttributes(parsed)).toBe('rack:b2;level:3;slot:#3');
   });

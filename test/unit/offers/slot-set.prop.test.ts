@@ -9,10 +9,10 @@ function membersOf(set: SlotSet): number[] {
 }
 
 describe('slot set', () => {
-  // The borders of a word and of a word of the upper level, and any number beyond.
+  // Slots at the word boundaries of both bitmap levels, and arbitrary ones.
   const slot = fc.oneof(fc.constantFrom(0, 31, 32, 1_023, 1_024, 32_767, 32_768), fc.nat(60_000));
 
-  it('holds what a set of numbers would, in ascending order', () => {
+  it('matches a Set of numbers and lists members in ascending order', () => {
     fc.assert(
       fc.property(fc.array(fc.tuple(slot, fc.boolean()), { maxLength: 200, size: 'max' }), (steps) => {
         const set = new SlotSet();
@@ -29,7 +29,7 @@ describe('slot set', () => {
     );
   });
 
-  it('is empty again when all have left', () => {
+  it('is empty after all members are removed', () => {
     const set = new SlotSet();
     for (const number of [5, 40_000]) set.set(number, true);
     for (const number of [5, 40_000]) set.set(number, false);

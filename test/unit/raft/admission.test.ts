@@ -1,4 +1,4 @@
-/** What a leader answers to operators and to directories that come, beyond what the golden scripts show. */
+/** How a leader handles membership requests and connecting peers, in cases that the golden scripts do not cover. */
 import { describe, expect, it } from 'vitest';
 import { createAdmission, DEFAULT_ADMISSION_TIMING } from '../../../src/raft/core/bootstrap/admission.js';
 import type { AdmissionEffect, AdmissionEvent, PeerAnnouncement } from '../../../src/raft/core/bootstrap/protocol.js';
@@ -60,8 +60,8 @@ const add = (name: string, address = `${name}:5060`): AdmissionEvent => ({
   peer: { name, address },
 });
 
-describe('add', () => {
-  it('waits for the master, lets it learn, then vote, and answers', () => {
+describe('adding a member', () => {
+  it('waits for the master, adds it as a learner, promotes it and then responds', () => {
     const leader = new Leader(clusterOf(['m1.1']));
     expect(leader.step(add('m2'))).toEqual([{ type: 'now', kind: 'expect', addresses: ['m2:5060'] }]);
     expect(changes(leader.step(introduce('m2.1')))).toEqual([{ kind: 'add-learner', member: member('m2.1') }]);
@@ -88,7 +88,7 @@ describe('add', () => {
     ).toEqual(['done']);
   });
 
-  it('says what is missing when nobody comes, and refuses what cannot be', () => {
+  it('explains a duplicate request, a timeout and an address mismatch', () => {
     const leader = new Leader(clusterOf(['m1.1', 'm2.1']));
     expect(answers(leader.step(add('m2')))).toEqual(['m2 is a member already, at m2:5060']);
     leader.step(add('m3'));
@@ -101,17 +101,17 @@ describe('add', () => {
     ]);
   });
 
-  it('answers everybody when leadership is lost', () => {
+  it('fails pending requests when leadership is lost', () => {
     const leader = new Leader(clusterOf(['m1.1']));
     leader.step(add('m2'));
     expect(answers(leader.step({ kind: 'deposed' }))[0]).toContain('another master leads now');
   });
 });
 
-describe('remove', () => {
+describe('removing a member', () => {
   const remove = (name: string): AdmissionEvent => ({ kind: 'remove', requestId: 2, name });
 
-  it('removes members, itself too, but not the last voter and nobody who is not there', () => {
+  it('can remove the leader, but not the last voter or an unknown name', () => {
     const alone = new Leader(clusterOf(['m1.1']));
     expect(answers(alone.step(remove('m9')))).toEqual(['there is no master m9; the members are m1']);
     expect(answers(alone.step(remove('m1')))).toEqual(['m1 is the only voter; add another master before it leaves']);
@@ -120,7 +120,7 @@ describe('remove', () => {
     expect(changes(leader.step(...touch, remove('m1')))).toEqual([{ kind: 'remove', id: 'm1.1' }]);
   });
 
-  it('does not leave a cluster without a majority', () => {
+  it('is refused if no reachable majority would remain', () => {
     const leader = new Leader(clusterOf(['m1.1', 'm2.1', 'm3.1']));
     leader.step(introduce('m2.1', IN_CLUSTER), leader.heard('m2.1'));
     expect(answers(leader.step(remove('m2')))[0]).toContain('there would be no majority: m3 cannot be reached');
@@ -128,8 +128,8 @@ describe('remove', () => {
   });
 });
 
-describe('those who come', () => {
-  it('tells strangers, removed members and members of other clusters why not', () => {
+describe('admission of connecting peers', () => {
+  it('rejects unexpected, removed, duplicate and foreign peers with a reason', () => {
     const leader = new Leader(clusterOf(['m1.1']));
     const arrivals = [introduce('m8.1'), introduce('m7.1', IN_CLUSTER), introduce('m1.2')];
     expect(refusals(leader.step(...arrivals))).toEqual([]);
@@ -141,7 +141,7 @@ describe('those who come', () => {
     expect(refusals(leader.step({ kind: 'tick' }))).toEqual(expect.arrayContaining(told));
   });
 
-  it('refuses nobody whom a successor may have admitted, for as long as it may be deposed and not know it', () => {
+  it('delays a rejection by an election timeout, in case a newer leader admitted the peer', () => {
     const leader = new Leader(clusterOf(['m1.1', 'm2.1', 'm3.1']));
     leader.step(introduce('m4.1'));
     leader.nowMs += DEFAULT_ADMISSION_TIMING.electionMaxMs - 1;
@@ -152,12 +152,12 @@ describe('those who come', () => {
     expect(refusals(leader.step({ kind: 'tick' }))).toEqual(['m4.1 removed']);
   });
 
-  it('tells nobody of a configuration before it is committed', () => {
+  it('does not act on an uncommitted configuration', () => {
     const both = clusterOf(['m1.1', 'm2.1']);
     const leader = new Leader(both);
     leader.step(introduce('m2.1', IN_CLUSTER), leader.heard('m2.1'));
     leader.nowMs += DEFAULT_ADMISSION_TIMING.electionMaxMs;
-    // The end of a predecessor's change: appended, and not committed.
+    // The last step of the previous leader's change is appended but not committed.
     const settled: AdmissionEvent = { kind: 'configured', configuration: clusterOf(['m1.1']), index: 7 };
     const progress = (commit: number): AdmissionEvent => ({ kind: 'followers', followers: new Map(), commit });
     const early = leader.step(settled, progress(6), { kind: 'remove', requestId: 9, name: 'm2' });
@@ -167,7 +167,7 @@ describe('those who come', () => {
     expect(answers(late)).toEqual(['there is no master m2; the members are m1']);
   });
 
-  it('refuses a living name only on proof, and replaces only the silent', () => {
+  it('rejects a duplicate name if the member responds, and replaces the member otherwise', () => {
     const leader = new Leader(clusterOf(['m1.1', 'm2.1']));
     leader.step(leader.heard('m2.1'));
     expect(leader.step(introduce('m2.2'))).toEqual([]);
@@ -182,7 +182,7 @@ describe('those who come', () => {
     ]);
   });
 
-  it('follows a member that moved', () => {
+  it('updates the address of a member that moved', () => {
     const leader = new Leader(clusterOf(['m1.1', 'm2.1']));
     const moved = { ...member('m2.1'), address: 'm2:6000' };
     expect(changes(leader.step(introduce('m2.1', { ...IN_CLUSTER, member: moved })))).toEqual([

@@ -21,23 +21,23 @@ function warningsAfter(members: Configuration['members']): readonly string[] {
   return effects.flatMap((effect) => (effect.kind === 'log' && effect.level === 'warn' ? [effect.message] : []));
 }
 
-test('--peers do not differ while one master takes the place of another of the same name', () => {
+test('does not warn about --peers while a master is replaced by one of the same name', () => {
   expect(warningsAfter([...PEERS, member('m3', 'its successor')])).toEqual([]);
 });
 
-test('--peers differ from the members once there is another one', () => {
+test('warns that --peers is ignored once the cluster has an additional member', () => {
   expect(warningsAfter([...PEERS, member('m4')])).toEqual([
     '--peers differ from the members of the cluster and are not used',
   ]);
 });
 
-test('a master that is started with the name of another one says whose work directory it has', () => {
+test("warns if a master is started with another member's name", () => {
   expect(warningsAfter([member('m1', 'another'), member('m2', 'm1'), member('m3')])).toEqual([
     'another master of this cluster has that name',
   ]);
 });
 
-test('whoever joins and reaches nobody says what --join takes', () => {
+test('a joining master warns once if it reaches no peer', () => {
   const bootstrap = createBootstrap({
     member: member('m4'),
     peers: undefined,

@@ -1,4 +1,4 @@
-/** The log with its runs of terms and its window of entries against a plain array. */
+/** Checks `EntryLog`, with its term runs and in-memory window, against a plain array. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { EMPTY_CONFIGURATION } from '../../../src/raft/core/configuration.js';
@@ -26,7 +26,7 @@ const command = fc.oneof(
   { weight: 3, arbitrary: fc.constant({ kind: 'persist' as const }) },
 );
 
-it('agrees with a plain array, and never calls durable what a later batch overwrites', () => {
+it('EntryLog matches a plain array, and reports only persisted entries as stable', () => {
   fc.assert(
     fc.property(fc.array(command, { maxLength: 60 }), (commands) => {
       const log = new EntryLog(
@@ -44,7 +44,7 @@ it('agrees with a plain array, and never calls durable what a later batch overwr
       let entries: Entry[] = [];
       let base = { index: 0, term: 0 };
       let term = 1;
-      // What a disk would hold: batches are written in order.
+      // Models the disk, to which batches are written in order.
       let disk: Entry[] = [];
       const batches: { readonly batch: number; readonly entries: readonly Entry[] }[] = [];
       let batch = 0;

@@ -1,6 +1,6 @@
 /**
- * A toy state machine for tests of the log: keys and values; `=master VALUE` is what everybody may know, `+KEY VALUE` is shared with all, has a table
- * of its own and so needs the format that has it.
+ * A key-value state machine for log tests. `=master VALUE` sets the leader notice. `+KEY VALUE` writes state that is
+ * shared with all members; it has its own table, and so needs the format that adds that table.
  */
 import { crc32 } from 'node:zlib';
 import type { Database } from 'better-sqlite3';
@@ -22,13 +22,13 @@ export const KV_MIGRATIONS: readonly Migration[] = [
   },
 ];
 
-/** One more format. */
+/** Adds one more database format. */
 export const NEXT_KV_MIGRATIONS: readonly Migration[] = [
   ...KV_MIGRATIONS,
   (database) => database.exec("ALTER TABLE keys ADD COLUMN note TEXT NOT NULL DEFAULT 'none'"),
 ];
 
-/** The same, but nobody needs it before something is shared. */
+/** Adds one more format on demand, when shared state is first written. */
 export const SHARING_KV_MIGRATIONS: readonly Migration[] = [
   ...KV_MIGRATIONS,
   Object.assign(

@@ -1,4 +1,4 @@
-/** The checker of histories finds what is wrong and nothing else. */
+/** The linearizability checker rejects invalid histories and accepts valid ones. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { findViolation, isLinearizable, type Operation } from '../../sim/linearizability.js';
@@ -10,7 +10,7 @@ function read(value: string | undefined, calledAt: number, returnedAt: number): 
   return { key: 'k', kind: 'read', value, calledAt, returnedAt };
 }
 
-describe('histories that can be explained', () => {
+describe('linearizable histories', () => {
   it.each([
     ['an empty register', [read(undefined, 0, 1)]],
     ['a read during a write, either way', [write('a', 0, 10), read(undefined, 1, 2), read('a', 3, 4)]],
@@ -20,12 +20,12 @@ describe('histories that can be explained', () => {
       'a write that takes effect long after its caller gave up',
       [write('a', 0, undefined), write('b', 5, 6), read('b', 7, 8), read('a', 9, 10)],
     ],
-  ] as const)('%s', (_name, history) => {
+  ] as const)('accepts %s', (_name, history) => {
     expect(isLinearizable(history)).toBe(true);
   });
 });
 
-describe('histories that cannot', () => {
+describe('non-linearizable histories', () => {
   it.each([
     ['a stale read', [write('a', 0, 1), write('b', 2, 3), read('a', 4, 5)]],
     ['a lost write', [write('a', 0, 1), read(undefined, 2, 3)]],
@@ -35,17 +35,17 @@ describe('histories that cannot', () => {
       [write('a', 0, 10), write('b', 0, 10), read('a', 11, 12), read('b', 13, 14), read('a', 15, 16)],
     ],
     ['a value from nowhere', [read('x', 0, 1)]],
-  ] as const)('%s', (_name, history) => {
+  ] as const)('rejects %s', (_name, history) => {
     expect(isLinearizable(history)).toBe(false);
   });
 
-  it('names the register', () => {
+  it('names the key of the violation', () => {
     const other = { ...write('z', 0, 1), key: 'other' };
     expect(findViolation([other, write('a', 0, 1), read(undefined, 2, 3)])?.key).toBe('k');
   });
 });
 
-it('takes every history of a real register, with calls that overlap', () => {
+it('accepts every history of an atomic register with overlapping calls', () => {
   const call = fc.record({
     kind: fc.constantFrom('write', 'read'),
     before: fc.nat(20),

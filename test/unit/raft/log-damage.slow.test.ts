@@ -1,4 +1,4 @@
-// Every bit that flips on the disk of a member, and every cut, is found when the log is opened or read, or changes nothing.
+// A bit flip or truncation in a member's files is either detected when the log is opened or read, or has no effect.
 import { copyFileSync, mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -11,7 +11,7 @@ const FRAME_BYTES = 4_096 + 24;
 const WAL_HEADER_BYTES = 32;
 
 let fixture: LogFixture;
-/** A member that crashed: a part of its log in the database, the rest in the write-ahead log. */
+/** The database file of a crashed member. Part of its log is in the database, and the rest in the write-ahead log. */
 let crashed: string;
 let whole: string;
 
@@ -36,13 +36,13 @@ beforeEach(() => {
   }
   crashed = fixture.crashCopy(store);
   whole = contentsOf(crashed) as string;
-  // What opening it does must not be undone by later copies.
+  // Opening the first copy modified it, so take a fresh one.
   crashed = fixture.crashCopy(store);
 });
 
 afterEach(() => fixture.dispose());
 
-/** Everything it says, before and after it went on and was opened again; undefined: it says that it is damaged. */
+/** Returns the store's contents before and after a write and a reopen, or undefined if it reports corruption. */
 function contentsOf(file: string): string | undefined {
   let store: LogStore | undefined;
   try {
@@ -69,7 +69,7 @@ function tell(store: LogStore): string {
   return JSON.stringify([identity, stored, notice, store.readLog(1, 99, 1e9), stateOf(store)]);
 }
 
-/** The crashed member with its database or its write-ahead log exchanged. */
+/** Copies the crashed member, replacing its database or write-ahead log with `bytes`. */
 function withBytes(suffix: '' | '-wal', bytes: Uint8Array): string {
   const file = fixture.newFile();
   mkdirSync(dirname(file));
@@ -85,7 +85,7 @@ function flipped(bytes: Uint8Array, at: number, bit: number): Uint8Array {
   return copy;
 }
 
-/** Positions all over the file; every run of the test takes the same ones. */
+/** Yields deterministic bit positions across the whole file. */
 function* positions(length: number, step: number): Generator<readonly [at: number, bit: number]> {
   for (let at = 0; at < length; at += at < 128 ? 1 : step) yield [at, (at * 5) % 8];
 }
@@ -94,7 +94,7 @@ test.each([
   ['the database', '' as const, 41],
   ['the write-ahead log', '-wal' as const, 61],
 ])(
-  'a flipped bit in %s',
+  'a flipped bit in %s is detected or harmless',
   (_what, suffix, step) => {
     const bytes = readFileSync(`${crashed}${suffix}`);
     let found = 0;
@@ -110,13 +110,13 @@ test.each([
   120_000,
 );
 
-test('a shorter database', () => {
+test('a truncated database is detected or harmless', () => {
   const bytes = readFileSync(crashed);
   for (let length = 1; length < bytes.length; length += 1_023)
     expect([undefined, whole]).toContain(contentsOf(withBytes('', bytes.subarray(0, length))));
 });
 
-test('a write that a crash tore in the write-ahead log is no damage: the transaction is not there', () => {
+test('a torn write at the end of the write-ahead log only loses its transaction', () => {
   const wal = readFileSync(`${crashed}-wal`);
   const last = lastFrameOf(wal);
   for (const cut of [last, last + 10, last + 24, last + 512, last + FRAME_BYTES - 1]) {
@@ -134,7 +134,7 @@ test('a write that a crash tore in the write-ahead log is no damage: the transac
   expect(fixture.open({ file }).lastIndex).toBe(17);
 });
 
-test('the same in the middle of the write-ahead log is damage', () => {
+test('a torn frame in the middle of the write-ahead log is reported as corruption', () => {
   const wal = readFileSync(`${crashed}-wal`);
   const torn = Buffer.from(wal);
   const last = lastFrameOf(wal);

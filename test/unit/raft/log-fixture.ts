@@ -1,4 +1,4 @@
-/** Stores over temp directories, entries and batches, for tests of the log. */
+/** Helpers for log tests: stores in temporary directories, entries and batches. */
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
@@ -62,7 +62,7 @@ export class LogFixture {
     return store;
   }
 
-  /** A member of a cluster of `a`. */
+  /** Opens a store that belongs to a cluster whose only member is `a`. */
   openMember(more: Partial<LogStoreOptions> = {}): LogStore {
     const store = this.open(more);
     store.saveBootstrapState({ kind: 'member', clusterId: CLUSTER }, configurationOf('a'));
@@ -70,13 +70,13 @@ export class LogFixture {
     return store;
   }
 
-  /** What a crash at this moment would leave on the disk: the files as they are, in a new directory. */
+  /** Simulates a crash by copying the store's files to a new directory. Returns the path of the copied database. */
   crashCopy(store: LogStore): string {
     this.#directories += 1;
     const directory = join(this.root, `copy-${this.#directories}`);
     mkdirSync(directory);
     const copy = join(directory, basename(store.file));
-    // Only the write-ahead log and files beside it change between these copies: nothing writes meanwhile.
+    // The copies are consistent, because nothing writes between them.
     for (const suffix of ['', '-wal'])
       if (existsSync(`${store.file}${suffix}`)) copyFileSync(`${store.file}${suffix}`, `${copy}${suffix}`);
     return copy;
@@ -87,7 +87,7 @@ export class LogFixture {
     return join(this.root, `new-${this.#directories}`, 'log.sqlite');
   }
 
-  /** As a master that stops. */
+  /** Closes the stores of `file` cleanly, as a stopping master does. */
   close(file: string): void {
     for (const store of this.#stores) if (store.file === file) store.close();
   }

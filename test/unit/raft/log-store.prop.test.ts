@@ -1,5 +1,5 @@
-// Random work against a model: batches with truncations, applying, compaction, restarts and crashes. What was committed is there
-// after each of them, nothing else is, and the state machine is that of the applied entries.
+// Checks random appends, truncations, applies, compactions, restarts and crashes against a model. Exactly the committed
+// data must survive, and the state machine must match the applied entries.
 import { rmSync } from 'node:fs';
 import { dirname } from 'node:path';
 import fc from 'fast-check';
@@ -39,7 +39,7 @@ interface Contents {
   readonly base: number;
 }
 
-/** Small bounds, so that compaction has something to do. */
+/** Small limits, so that compaction happens. */
 const LIMITS = { keepBytes: 1_000, recentBytes: 1_000 };
 
 class Run {
@@ -91,7 +91,7 @@ class Run {
     this.#now = { ...this.#now, entries: [...kept, ...added], hardState: next };
   }
 
-  /** Only what is durable is ever agreed on. */
+  /** Commits to disk before applying, because Raft only applies durable entries. */
   #apply(part: number): void {
     this.#store.commit();
     const last = this.#now.entries.at(-1)?.index ?? 0;
@@ -136,7 +136,7 @@ class Run {
   }
 }
 
-test('what was committed is there after crashes and restarts, and nothing else', () => {
+test('exactly the committed data survives crashes and restarts', () => {
   let [compacted, crashes] = [0, 0];
   fc.assert(
     fc.property(fc.array(step, { minLength: 20, maxLength: 80 }), (steps) => {
@@ -153,7 +153,7 @@ test('what was committed is there after crashes and restarts, and nothing else',
     }),
     { numRuns: 60, plugins: [withoutBudget] },
   );
-  // Otherwise it would have shown little.
+  // Make sure that the runs exercised compaction and crashes.
   expect(compacted).toBeGreaterThan(5);
   expect(crashes).toBeGreaterThan(30);
 }, 300_000);

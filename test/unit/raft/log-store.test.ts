@@ -1,4 +1,4 @@
-// A member's log on its disk: what is kept, replaced, applied, compacted, and what it says when it cannot.
+// A member's on-disk log: persistence, truncation, applying, compaction and errors.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -43,7 +43,7 @@ function change(sql: string): void {
   database.close();
 }
 
-test('a directory that has forgotten what others count on is not opened any more', () => {
+test('a directory that is marked as having lost data cannot be reopened', () => {
   seed();
   const store = fixture.open();
   const verdict = { code: 'WORK_DIR_CORRUPT', message: expect.stringContaining('it has forgotten') };
@@ -51,8 +51,8 @@ test('a directory that has forgotten what others count on is not opened any more
   expect(failureOf(() => fixture.open())).toMatchObject(verdict);
 });
 
-describe('what is kept', () => {
-  test('a new directory is empty, and its member id stays', () => {
+describe('log persistence', () => {
+  test('a new directory has an empty log and a generated member id', () => {
     const { identity, stored } = fixture.open().load();
     expect(identity).toEqual({ memberId: 'id-1', name: '', standing: { kind: 'empty' } });
     expect(stored).toMatchObject({
@@ -65,7 +65,7 @@ describe('what is kept', () => {
     fixture.dispose();
   });
 
-  test('standing, name, vote, entries of every kind and the applied index are there again', () => {
+  test('bootstrap state, name, vote, all entry kinds and the applied index survive a restart', () => {
     const store = fixture.open();
     store.saveName('m1');
     store.saveBootstrapState({ kind: 'promised', clusterId: CLUSTER, configuration: configurationOf('a') }, undefined);
@@ -102,7 +102,7 @@ describe('what is kept', () => {
     expect(stateOf(again)).toEqual({ k: 'v' });
   });
 
-  test('entries replace everything from the first of them on', () => {
+  test('conflicting entries truncate the log, but cannot replace applied entries', () => {
     seed();
     const store = fixture.open();
     store.persist(batch([data(4, 1, 'c 3'), data(5, 1, 'd 4'), data(6, 1, 'e 5')]));
@@ -120,7 +120,7 @@ describe('what is kept', () => {
     expect(() => store.persist(batch([data(5, 3, 'x')]))).toThrow('what is agreed on stays');
   });
 
-  test('a log is read by bytes, at least one entry, and nothing where there is none', () => {
+  test('readLog respects its byte limit, returns at least one entry, and none out of range', () => {
     seed();
     const store = fixture.open();
     expect(store.readLog(2, 3, 1).map(({ index }) => index)).toEqual([2]);
@@ -136,14 +136,14 @@ describe('what is kept', () => {
     expect(stored.lastIndex).toBe(3);
   });
 
-  test('results are told from where somebody waits for them', () => {
+  test('apply returns results only from the requested index on', () => {
     const store = fixture.openMember();
     store.persist(batch([data(1, 1, 'a 1'), data(2, 1, 'a 2'), data(3, 1, 'a 3')]));
     store.commit();
     expect(store.apply(3, 3).results.map(({ index }) => index)).toEqual([3]);
   });
 
-  test('what everybody may know comes with the term of its entry, now and after a restart', () => {
+  test('the leader notice carries the term of its entry, also after a restart', () => {
     const store = fixture.openMember();
     store.persist(
       batch([data(1, 1, '=master one'), data(2, 1, 'a 1'), { index: 3, term: 4, body: { kind: 'no-op' } }]),
@@ -155,7 +155,7 @@ describe('what is kept', () => {
     expect(fixture.open().load().notice).toEqual({ term: 1, data: Buffer.from('one') });
   });
 
-  test('what everybody may know is news in each term that says it, also without a change', () => {
+  test('an unchanged leader notice is reported again in each term that writes it', () => {
     const store = fixture.openMember();
     store.persist(
       batch([data(1, 2, '=master one'), { index: 2, term: 4, body: { kind: 'no-op' } }, data(3, 4, '=master one')]),
@@ -172,7 +172,7 @@ describe('what is kept', () => {
     expect(again.apply(5).notice).toEqual({ term: 6, data: Buffer.from('one') });
   });
 
-  test('applying goes in slices', () => {
+  test('entries are applied in time slices', () => {
     const store = fixture.openMember({ nowMs: () => (fixture.nowMs += 3) });
     store.persist(batch(Array.from({ length: 200 }, (_, i) => data(i + 1, 1, `k${i} v`))));
     store.commit();
@@ -183,7 +183,7 @@ describe('what is kept', () => {
     expect(Object.keys(stateOf(store))).toHaveLength(200);
   });
 
-  test('what was applied and not committed is applied again after a crash', () => {
+  test('entries are reapplied after a crash if their transaction was not committed', () => {
     const store = fixture.openMember();
     store.persist(batch([data(1, 1, 'a 1'), data(2, 1, 'b 2')]));
     store.commit();
@@ -194,7 +194,7 @@ describe('what is kept', () => {
     expect(stateOf(copy)).toEqual(stateOf(store));
   });
 
-  test('what was not committed is not there after a crash', () => {
+  test('a batch survives a crash only after commit', () => {
     const store = fixture.openMember();
     store.persist(batch([data(1, 1, 'a 1')]));
     expect(fixture.open({ file: fixture.crashCopy(store) }).load().stored.lastIndex).toBe(0);
@@ -211,7 +211,7 @@ describe('compaction', () => {
     applyAll(store, count);
   };
 
-  test('a bounded number of entries stays, and the log continues after a restart', () => {
+  test('retains a limited number of entries, and survives a restart', () => {
     const store = fixture.openMember({ limits: { keepEntries: 1_000 } });
     const configuration = configurationOf('a', 'b');
     store.persist(batch([{ index: 1, term: 1, body: { kind: 'configuration', configuration } }]));
@@ -225,7 +225,7 @@ describe('compaction', () => {
     expect(stored.recent[0]?.index).toBe(store.baseIndex + 1);
   });
 
-  test('bytes are bounded too', () => {
+  test('limits the retained bytes', () => {
     const store = fixture.openMember({ limits: { keepBytes: 100_000 } });
     for (let index = 1; index <= 100; index++) store.persist(batch([data(index, 1, `k ${'x'.repeat(10_000)}`)]));
     store.commit();
@@ -234,7 +234,7 @@ describe('compaction', () => {
     expect(100 - store.baseIndex).toBeGreaterThanOrEqual(5);
   });
 
-  test('what continues a snapshot that is being sent stays', async () => {
+  test('retains the entries after a snapshot during its transfer and shortly afterwards', async () => {
     const store = fixture.openMember({ limits: { keepEntries: 1_000, holdFactor: 8 } });
     fill(store, 1_000);
     const snapshot = await store.openSnapshot();
@@ -250,7 +250,7 @@ describe('compaction', () => {
   });
 });
 
-describe('opening', () => {
+describe('opening the log store', () => {
   test('a locked directory names the process that holds it', () => {
     fixture.open();
     const error = failureOf(() => fixture.open());
@@ -258,7 +258,7 @@ describe('opening', () => {
     expect(error.message).toContain(`pid ${process.pid}`);
   });
 
-  test('another process is kept out, and comes in when the first is gone', async () => {
+  test('a directory is locked by another process until that process exits', async () => {
     seed();
     const child = openElsewhere();
     await once(child.stdout, 'data');
@@ -268,7 +268,7 @@ describe('opening', () => {
     expect(fixture.open().load().stored.lastIndex).toBeGreaterThanOrEqual(3);
   });
 
-  test('a master that locks the database itself is respected', async () => {
+  test('an exclusive SQLite lock of another process is reported as WORK_DIR_LOCKED', async () => {
     seed();
     const url = JSON.stringify(pathToFileURL(createRequire(import.meta.url).resolve('better-sqlite3')).href);
     const script = `
@@ -287,7 +287,7 @@ describe('opening', () => {
     fixture.open();
   });
 
-  test('a newer format is refused and left alone', () => {
+  test('a newer format is rejected without modifying the file', () => {
     fixture.open({ migrations: NEXT_KV_MIGRATIONS }).close();
     const before = readFileSync(fixture.file);
     const error = failureOf(() => fixture.open());
@@ -296,7 +296,7 @@ describe('opening', () => {
     expect(readFileSync(fixture.file).equals(before)).toBe(true);
   });
 
-  test('an older format is migrated, with everything in it', () => {
+  test('an older format is migrated without losing entries', () => {
     seed();
     const store = fixture.open({ migrations: NEXT_KV_MIGRATIONS });
     expect(store.load().stored).toMatchObject({ lastIndex: 3, applied: 3 });
@@ -316,7 +316,7 @@ describe('opening', () => {
     ['another index', () => change("UPDATE raft_state SET key = 'x' WHERE key = 'applied'")],
     ['another schema', () => change('ALTER TABLE keys ADD COLUMN more TEXT')],
     ['damage in the tables of the state machine', () => change("UPDATE keys SET value = '9' WHERE key = 'a'")],
-  ])('%s is corrupt, with the file and a repair named', (_what, damage) => {
+  ])('%s is reported as corruption, with the file name and a remedy', (_what, damage) => {
     seed();
     damage();
     const error = failureOf(() => fixture.open());
@@ -325,12 +325,12 @@ describe('opening', () => {
     expect(error.suggestions.join(' ')).toMatch(/master remove NAME.*snapshot restore FILE/);
   });
 
-  test('a directory that cannot be made is not a crash', () => {
+  test('failing to create the directory gives a MesoError', () => {
     writeFileSync(join(fixture.root, 'file'), '');
     expect(failureOf(() => fixture.open({ file: join(fixture.root, 'file', 'log', 'x') })).message).toContain('file');
   });
 
-  test('after a failure nothing works, and the directory is free', () => {
+  test('a failed store rejects further operations and releases its lock', () => {
     const store = fixture.openMember();
     expect(() => store.persist(batch([data(5, 1, 'gap')]))).toThrow('the log has no gaps');
     expect(() => store.commit()).toThrow('the log has no gaps');
@@ -339,7 +339,7 @@ describe('opening', () => {
   });
 });
 
-/** Another process that writes entries without end, saying so after each commit. */
+/** Spawns a process that appends entries forever and prints each index after its commit. */
 function openElsewhere() {
   const url = (path: string) => JSON.stringify(pathToFileURL(join(import.meta.dirname, path)).href);
   const script = `
@@ -360,7 +360,7 @@ function openElsewhere() {
   });
 }
 
-test('a process killed between commits loses nothing it was told is durable', async () => {
+test('no committed entry is lost when the process is killed', async () => {
   seed();
   const child = openElsewhere();
   let output = '';

@@ -8,7 +8,7 @@ import type { LogReply, LogRequest } from '../../../src/raft/sqlite/protocol.js'
 import { until } from '../../harness/process.mjs';
 import { batch, CLUSTER, configurationOf, data, LogFixture } from './log-fixture.js';
 
-/** The other end of the port: keeps every reply. */
+/** The client side of the worker's port. Records every reply. */
 class Asker {
   readonly replies: LogReply[] = [];
   readonly #port: MessagePort;
@@ -71,13 +71,13 @@ function start(open: () => LogStore = () => fixture.openMember()): void {
 
 const persist = (...args: Parameters<typeof batch>): LogRequest => ({ kind: 'persist', batch: batch(...args) });
 
-test('what it found comes first', async () => {
+test('the log worker first reports the state that it loaded', async () => {
   start();
   expect((await asker.until('opened')).identity.standing).toEqual({ kind: 'member', clusterId: CLUSTER });
   expect(asker.kinds).toEqual(['opened']);
 });
 
-test('persists that wait together are one transaction, confirmed in order', async () => {
+test('queued batches share transactions and are acknowledged in order', async () => {
   let commits = 0;
   start(() => {
     const store = fixture.openMember();
@@ -96,7 +96,7 @@ test('persists that wait together are one transaction, confirmed in order', asyn
   expect(commits).toBeLessThan(5);
 });
 
-test('it applies, answers from a state that has all of it, and reads the log', async () => {
+test('the log worker applies entries, and then serves state and log reads', async () => {
   start();
   asker.post(
     persist([data(1, 1, '=master one'), data(2, 1, 'a 1')]),
@@ -117,12 +117,12 @@ test('it applies, answers from a state that has all of it, and reads the log', a
   ]);
 });
 
-test('what was applied is committed without anything else being written', async () => {
+test('applied entries are committed even if no other write follows', async () => {
   start();
   asker.post(persist([data(1, 1, 'a 1')]), { kind: 'apply', index: 1 });
   await asker.until('applied');
   await until('the applied index is committed', () => {
-    // A reader of its own sees only what was committed.
+    // A separate reader sees only committed data.
     const copy = fixture.open({ file: fixture.crashCopy({ file: fixture.file } as LogStore) });
     return copy.load().stored.applied === 1;
   });
@@ -154,7 +154,7 @@ test('a snapshot is opened, read in chunks and installed elsewhere', async () =>
   other.close();
 });
 
-test('a snapshot that cannot be saved is an answer, not an end', async () => {
+test('a failed snapshot save is reported without stopping the worker', async () => {
   start();
   const path = `${fixture.root}/nowhere/file`;
   asker.post({ kind: 'save-snapshot', requestId: 3, path });
@@ -164,7 +164,7 @@ test('a snapshot that cannot be saved is an answer, not an end', async () => {
   await asker.until('closed');
 });
 
-test('standing is confirmed when it is durable', async () => {
+test('the bootstrap state is acknowledged and persisted', async () => {
   start(() => fixture.open());
   asker.post({
     kind: 'keep-standing',
@@ -180,7 +180,7 @@ test('standing is confirmed when it is durable', async () => {
   });
 });
 
-test('a directory that cannot be opened fails everything', async () => {
+test('every request fails if the directory cannot be opened', async () => {
   start(() => {
     throw new MesoError('WORK_DIR_LOCKED', 'taken');
   });

@@ -1,4 +1,6 @@
-/** FAT and many network file systems have no hard links: a master lives there, and saves and restores snapshots. */
+/**
+ * FAT and many network file systems have no hard links. A master must still run there, and save and restore snapshots.
+ */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire, syncBuiltinESMExports } from 'node:module';
 import { dirname, join } from 'node:path';
@@ -7,11 +9,11 @@ import { restoreSnapshot } from '../../../src/raft/sqlite/restore-snapshot.js';
 import { KV_MIGRATIONS } from './kv-machine.js';
 import { applyAll, batch, data, LogFixture, stateOf } from './log-fixture.js';
 
-/** The module itself, of which imports are a picture. */
+/** The mutable CommonJS module, from which the ES module bindings are synchronized. */
 const fs = createRequire(import.meta.url)('node:fs') as { linkSync: unknown };
 const { linkSync } = fs;
 
-describe.each(['EPERM', 'EOPNOTSUPP', 'ENOSYS'])('on a file system that answers %s to link(2)', (code) => {
+describe.each(['EPERM', 'EOPNOTSUPP', 'ENOSYS'])('a file system on which link(2) fails with %s', (code) => {
   let fixture: LogFixture;
 
   beforeEach(() => {
@@ -28,7 +30,7 @@ describe.each(['EPERM', 'EOPNOTSUPP', 'ENOSYS'])('on a file system that answers 
     fixture.dispose();
   });
 
-  it('a log is made, a snapshot of it saved, and restored', async () => {
+  it('supports creating a log, and saving and restoring a snapshot', async () => {
     const store = fixture.openMember();
     store.persist(batch([data(1, 1, 'key value')]));
     store.commit();
@@ -43,7 +45,7 @@ describe.each(['EPERM', 'EOPNOTSUPP', 'ENOSYS'])('on a file system that answers 
     expect(readdirSync(dirname(file)).filter((name) => name.endsWith('.part'))).toEqual([]);
   });
 
-  it('a file that is there already stays as it is', async () => {
+  it('does not have an existing file overwritten by a snapshot', async () => {
     const store = fixture.openMember();
     store.persist(batch([data(1, 1, 'key value')]));
     store.commit();

@@ -1,4 +1,6 @@
-/** Majorities, fast against slow; changes of membership against what joint consensus promises. */
+/**
+ * Checks quorum computation against a naive model, and membership changes against the guarantees of joint consensus.
+ */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -39,7 +41,7 @@ describe('majorities', () => {
     );
   });
 
-  it('an election is won, lost or open exactly as its votes say', () => {
+  it('an election is won, lost or pending according to the majority of each side', () => {
     const ballot = fc.array(fc.constantFrom(true, false, undefined), { minLength: 7, maxLength: 7 });
     fc.assert(
       fc.property(someIds, fc.oneof(fc.constant([]), someIds), ballot, (voters, outgoing, votes) => {
@@ -61,7 +63,7 @@ const change: fc.Arbitrary<MembershipChange> = fc.oneof(
 );
 
 describe('changes of membership', () => {
-  it('two majorities that follow each other always share a member', () => {
+  it('quorums of consecutive configurations always overlap', () => {
     fc.assert(
       fc.property(
         someIds,
@@ -115,7 +117,7 @@ describe('changes of membership', () => {
   });
 });
 
-/** No majority of one can decide without a member of any majority of the other. */
+/** Asserts that every quorum of `before` intersects every quorum of `after`. */
 function expectOverlap(before: Configuration, after: Configuration): void {
   const all = before.members.length + after.members.length > 0 ? IDS : [];
   const decides = (configuration: Configuration, group: ReadonlySet<MemberId>) =>

@@ -1,4 +1,4 @@
-// Snapshots of the log worker: written while the log goes on, verified, installed whole or not at all, restored.
+// Log snapshots: writing concurrently with the log, verification, atomic installation and restore.
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import Sqlite from 'better-sqlite3';
@@ -47,7 +47,7 @@ function bytesOf(store: LogStore, { id, sizeBytes }: SnapshotInfo, chunkBytes = 
   return chunks;
 }
 
-/** As the core does it: the last chunk and the installation are one batch. */
+/** Receives a snapshot as the Raft core does, with the last chunk and the installation in one batch. */
 function receive(store: LogStore, snapshot: SnapshotInfo, chunks: readonly Uint8Array[]): void {
   let offset = 0;
   chunks.forEach((chunk, at) => {
@@ -66,11 +66,11 @@ function receive(store: LogStore, snapshot: SnapshotInfo, chunks: readonly Uint8
 
 const snapshotFile = () => join(fixture.root, 'saved.snapshot');
 
-describe('writing', () => {
-  test('it holds what was applied when it began, and nothing of the member itself', async () => {
+describe('writing a snapshot', () => {
+  test('captures the state applied at its start, without member-specific data', async () => {
     const store = seeded(2_000);
     const writing = store.saveSnapshot(snapshotFile());
-    // The log goes on meanwhile.
+    // The log advances while the snapshot is written.
     store.persist(
       batch([data(2_001, 3, 'key-3 changed'), data(2_002, 3, 'late 1')], {
         hardState: { term: 3, vote: 'secret-vote', commit: 0 },
@@ -99,7 +99,7 @@ describe('writing', () => {
     database.close();
   });
 
-  test('persists come in between its slices', async () => {
+  test('allows log writes between its slices', async () => {
     let reads = 0;
     fixture.dispose();
     fixture = new LogFixture();
@@ -122,7 +122,7 @@ describe('writing', () => {
     expect(between).toBeGreaterThan(3);
   });
 
-  test('one that holds up too much of the write-ahead log is given up', async () => {
+  test('is aborted if it pins too much of the write-ahead log', async () => {
     const store = fixture.openMember({ nowMs: () => (fixture.nowMs += 3), limits: { maxSnapshotWalBytes: 1 } });
     store.persist(batch(Array.from({ length: 100 }, (_, i) => data(i + 1, 1, `k${i} v`))));
     store.commit();
@@ -133,7 +133,7 @@ describe('writing', () => {
     store.commit();
   });
 
-  test("it takes no other file's place, and leaves nothing where it cannot be", async () => {
+  test('never overwrites a file, and leaves nothing behind on failure', async () => {
     const store = seeded();
     writeFileSync(snapshotFile(), 'mine');
     await expect(store.saveSnapshot(snapshotFile())).rejects.toMatchObject({ code: 'REFUSED' });
@@ -142,13 +142,13 @@ describe('writing', () => {
     expect(readdirSync(fixture.root).sort()).toEqual(['log', 'saved.snapshot']);
   });
 
-  test('a member of nothing has none', async () => {
+  test('is refused before the member has joined a cluster', async () => {
     const store = fixture.open();
     expect(await store.openSnapshot()).toBeUndefined();
     await expect(store.saveSnapshot(snapshotFile())).rejects.toMatchObject({ code: 'REFUSED' });
   });
 
-  test('one file serves all who ask, and goes with the last of them', async () => {
+  test('shares one file between readers, and deletes it after the last one closes', async () => {
     const store = seeded();
     const [first, second] = await Promise.all([opened(store), opened(store)]);
     expect(second).toEqual(first);
@@ -160,8 +160,8 @@ describe('writing', () => {
   });
 });
 
-describe('installing', () => {
-  test('log and tables are replaced, identity and name stay, and the log goes on behind it', async () => {
+describe('installing a snapshot', () => {
+  test('replaces log and state, keeps the identity, and allows further appends', async () => {
     const source = seeded(50);
     const snapshot = await opened(source);
     const target = fixture.openMember({ file: fixture.newFile() });
@@ -195,7 +195,7 @@ describe('installing', () => {
     ]);
   });
 
-  test('what everybody may know comes with the term that said it last, though nothing changed in it', async () => {
+  test('preserves the latest term of an unchanged leader notice', async () => {
     const source = seeded(50);
     source.persist(batch([data(51, 4, '=master one')]));
     source.commit();
@@ -206,7 +206,7 @@ describe('installing', () => {
     expect(target.notice).toEqual({ term: 4, data: Buffer.from('one') });
   });
 
-  test('a crash at any moment leaves the old or the new', async () => {
+  test('leaves the old or the new state after a crash at any chunk', async () => {
     const source = seeded(50);
     const snapshot = await opened(source);
     const chunks = bytesOf(source, snapshot, 3_000);
@@ -221,7 +221,7 @@ describe('installing', () => {
     for (const [at, chunk] of chunks.entries()) {
       const install = at === chunks.length - 1 ? snapshot : undefined;
       target.persist(batch([], { chunk: { snapshot, offset, data: chunk }, install, hardState: HARD_STATE }));
-      // Not committed by us: an installation does that itself.
+      // No explicit commit: the installation commits its own transaction.
       const copy = fixture.open({ file: crashWithFiles(target) });
       const { stored } = copy.load();
       const isNew = stored.applied === 50;
@@ -236,7 +236,7 @@ describe('installing', () => {
     expect([...seen].sort()).toEqual(['new', 'old']);
   });
 
-  test('a torn write-ahead log in the middle of an installation is the old state', async () => {
+  test('leaves the old state if the write-ahead log is torn midway', async () => {
     const source = seeded(200);
     const snapshot = await opened(source);
     const target = fixture.openMember({ file: fixture.newFile() });
@@ -261,7 +261,7 @@ describe('installing', () => {
     }
   });
 
-  test('a damaged one, or one of another cluster, ends the member, which then starts as it was', async () => {
+  test('fails for a corrupt or foreign snapshot, and leaves the store reopenable', async () => {
     const source = seeded(50);
     const snapshot = await opened(source);
     const [whole = new Uint8Array(0)] = bytesOf(source, snapshot);
@@ -275,7 +275,7 @@ describe('installing', () => {
     expect(fixture.open({ file: target.file }).load().stored.lastIndex).toBe(0);
   });
 
-  test('one of an older format is brought to the newest', async () => {
+  test('migrates an older format', async () => {
     const source = seeded(50);
     const snapshot = await opened(source);
     const target = fixture.openMember({ file: fixture.newFile(), migrations: NEXT_KV_MIGRATIONS });
@@ -283,7 +283,7 @@ describe('installing', () => {
     expect(stateOf(target)).toEqual(stateOf(source));
   });
 
-  test('one of a newer format is refused', async () => {
+  test('rejects a newer format', async () => {
     const source = fixture.openMember({ migrations: NEXT_KV_MIGRATIONS });
     source.persist(batch([data(1, 1, 'a 1')]));
     source.commit();
@@ -294,7 +294,7 @@ describe('installing', () => {
   });
 });
 
-describe('a format that nothing needs yet', () => {
+describe('an on-demand database format', () => {
   const sharing = { migrations: SHARING_KV_MIGRATIONS };
 
   function openNew(more = {}): LogStore {
@@ -308,7 +308,7 @@ describe('a format that nothing needs yet', () => {
     applyAll(store, store.lastIndex);
   }
 
-  test('is not taken: the version before opens the directory and takes its snapshots, and the other way round', async () => {
+  test('keeps directories and snapshots compatible with the previous version while unused', async () => {
     const store = openNew(sharing);
     write(store, 'a 1', 'b 2');
     const snapshot = await opened(store);
@@ -325,7 +325,7 @@ describe('a format that nothing needs yet', () => {
     }
   });
 
-  test('is taken with the first row of it, by whoever applies it or gets it in a snapshot', async () => {
+  test('is adopted when its first row is applied or received in a snapshot', async () => {
     const store = openNew(sharing);
     write(store, 'a 1', '+b 2');
     expect(Buffer.from(store.shared ?? []).toString()).toBe('{"+b":"2"}');
@@ -344,7 +344,7 @@ describe('a format that nothing needs yet', () => {
     }
   });
 
-  test('a crash before the commit leaves the format before it, and the entry is applied again', () => {
+  test('is rolled back by a crash before commit, and adopted when the entry is reapplied', () => {
     const store = openNew(sharing);
     store.persist(batch([data(1, 1, '+a 1')], { hardState: { term: 1, vote: 'a', commit: 1 } }));
     store.commit();
@@ -356,7 +356,7 @@ describe('a format that nothing needs yet', () => {
     expect(stateOf(fixture.open({ file: again.file, ...sharing }))).toEqual({ '+a': '1' });
   });
 
-  test('a saved one restores with the format that it has', async () => {
+  test('is recorded in saved snapshots, which restore in either format', async () => {
     const store = openNew(sharing);
     write(store, 'a 1');
     const before = join(fixture.root, 'before');
@@ -372,7 +372,7 @@ describe('a format that nothing needs yet', () => {
   });
 });
 
-/** As crashCopy, with what was received as well. */
+/** Like `crashCopy`, but also copies the partly received snapshot and adds a leftover snapshot file. */
 function crashWithFiles(store: LogStore): string {
   const copy = fixture.crashCopy(store);
   const received = join(dirname(store.file), 'received.snapshot');
@@ -381,8 +381,8 @@ function crashWithFiles(store: LogStore): string {
   return copy;
 }
 
-describe('a saved file', () => {
-  test('every flipped bit and every cut is found', async () => {
+describe('a saved snapshot file', () => {
+  test('is reported as corrupt after a bit flip or truncation', async () => {
     const store = seeded(20);
     await store.saveSnapshot(snapshotFile());
     const whole = readFileSync(snapshotFile());
@@ -401,7 +401,7 @@ describe('a saved file', () => {
     expect(failureOf(() => readSnapshotFile(join(fixture.root, 'none'))).message).toContain('none');
   });
 
-  test('restoring makes a new cluster of one, and says what it drops', async () => {
+  test('restores as a new single-member cluster and reports the dropped members', async () => {
     const store = seeded(50);
     await store.saveSnapshot(snapshotFile());
     const before = readFileSync(snapshotFile());
@@ -426,7 +426,7 @@ describe('a saved file', () => {
     expect(identity).toEqual(restored.identity);
     expect(replaced).toEqual(['a', 'b', 'c']);
     expect(stored).toMatchObject({
-      // Further than the lost cluster can have come since.
+      // Higher than any term that the lost cluster can have reached since.
       hardState: { term: 1_000_002, vote: undefined, commit: 50 },
       base: {
         index: 50,
@@ -441,7 +441,7 @@ describe('a saved file', () => {
     expect(failureOf(() => restoreSnapshot(options)).code).toBe('REFUSED');
   });
 
-  test('a damaged file restores nothing', async () => {
+  test('is not restored if it is corrupt', async () => {
     const store = seeded(5);
     await store.saveSnapshot(snapshotFile());
     const bytes = readFileSync(snapshotFile());

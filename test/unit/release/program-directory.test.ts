@@ -40,14 +40,14 @@ beforeEach(() => {
 afterEach(() => rmSync(home, { recursive: true }));
 
 describe('unpack', () => {
-  test('writes each file with its mode and the time of the build, and nothing the next time', () => {
+  test('writes files with their mode and build time, and skips a second unpack', () => {
     const directory = unpack(home, CONTENTS, readFiles);
     expect(CONTENTS.files.map(({ path }) => readFileSync(join(directory, path), 'utf8'))).toEqual(['run', '', 'text']);
     expect(statSync(join(directory, 'bin/run'))).toMatchObject({ mode: 0o100755, mtimeMs: 1_700_000_000_000 });
     expect(unpack(home, CONTENTS, () => expect.unreachable())).toBe(directory);
   });
 
-  test('makes directories that all may enter, whatever the umask', () => {
+  test('creates directories with mode 0755 regardless of the umask', () => {
     const umask = process.umask(0o077);
     try {
       const directory = unpack(join(home, 'a/b'), CONTENTS, readFiles);
@@ -57,7 +57,7 @@ describe('unpack', () => {
     }
   });
 
-  test('mends what a crash has left empty, and what a cleaner has taken', () => {
+  test('restores truncated and deleted files', () => {
     const directory = unpack(home, CONTENTS, readFiles);
     truncateSync(join(directory, 'dist/b'));
     rmSync(join(directory, 'bin'), { recursive: true });
@@ -66,7 +66,7 @@ describe('unpack', () => {
     expect(readdirSync(join(directory, 'dist')).sort()).toEqual(['a', 'b']);
   });
 
-  test('refuses a directory that others may write to, and a link', () => {
+  test('rejects a world-writable directory and a symlink', () => {
     const directory = unpack(home, CONTENTS, readFiles);
     chmodSync(directory, 0o777);
     expect(() => unpack(home, CONTENTS, readFiles)).toThrow(/others may change/);
@@ -76,7 +76,7 @@ describe('unpack', () => {
   });
 });
 
-test('programs go when nobody has run them for a week; what is no program stays', () => {
+test('removes builds that were unused for a week, and keeps other directories', () => {
   const [own, unused, used, foreign] = [
     'mesoctl-3-3333333333333333',
     'mesoctl-1-1111111111111111',
@@ -99,6 +99,6 @@ test.each([
   [{ MESOCTL_PROGRAM_DIR: '/opt/m' }, true, '/opt/m'],
   [{ XDG_CACHE_HOME: '/home/a/cache' }, true, '/var/lib/mesoctl/program'],
   [{ XDG_CACHE_HOME: '/home/a/cache', MESOCTL_PROGRAM_DIR: '' }, false, '/home/a/cache/mesoctl'],
-])('the home of %j, root %s, is %s', (env, isRoot, expected) => {
+])('the unpack directory for %j (root: %s) is %s', (env, isRoot, expected) => {
   expect(chooseUnpackRoot(env, isRoot)).toBe(expected);
 });

@@ -14,8 +14,8 @@ import {
 
 const subnet = (text: string) => parseSubnet(text) as Subnet;
 
-describe('ranges of addresses', () => {
-  it('are read and written', () => {
+describe('subnets', () => {
+  it('are parsed and formatted', () => {
     for (const text of ['10.1.2.0/24', '192.168.0.0/16', '255.255.255.255/32', '0.0.0.0/0'])
       expect(formatSubnet(subnet(text))).toBe(text);
     expect(formatSubnet(subnet('10.1.2.3'))).toBe('10.1.2.3/32');
@@ -32,7 +32,7 @@ describe('ranges of addresses', () => {
       expect(parseSubnet(text)).toBeUndefined();
   });
 
-  it('overlap in both directions', () => {
+  it('overlap regardless of argument order', () => {
     expect(overlap(subnet('10.0.0.0/8'), subnet('10.1.0.0/16'))).toBe(true);
     expect(overlap(subnet('10.1.0.0/16'), subnet('10.0.0.0/8'))).toBe(true);
     expect(overlap(subnet('10.1.0.0/16'), subnet('10.2.0.0/16'))).toBe(false);
@@ -44,7 +44,7 @@ describe('addresses of containers', () => {
   const taken = new Set<number>();
   const next = (last: string) => formatAddress(nextAddress(range, addressOf(last), taken) ?? 0);
 
-  it('go round, without that of the machine and that of all', () => {
+  it('wrap around, skipping the gateway, the broadcast address and those in use', () => {
     expect(next('0.0.0.0')).toBe('192.168.255.250');
     expect(next('192.168.255.250')).toBe('192.168.255.251');
     expect(next('192.168.255.254')).toBe('192.168.255.250');
@@ -55,8 +55,8 @@ describe('addresses of containers', () => {
   });
 });
 
-describe('the range of a bridge', () => {
-  it('is one that leads nowhere else, and no other bridge has', () => {
+describe('the bridge subnet', () => {
+  it('avoids existing routes and differs between bridges', () => {
     const none = chooseSubnet(0, []);
     expect(none && formatSubnet(none)).toBe('10.200.0.0/22');
     const taken = chooseSubnet(0, [subnet('10.200.0.7/32')]);
@@ -66,7 +66,7 @@ describe('the range of a bridge', () => {
     expect(chooseSubnet(0, ['10.0.0.0/8', '172.16.0.0/12', '192.168.0.0/16'].map(subnet))).toBeUndefined();
   });
 
-  it('has nobody with whom the machine speaks', () => {
+  it("selection reads the host's TCP peers from /proc/net/tcp", () => {
     const connections = `  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode
    0: 0100007F:1F90 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 1 1 0 100 0 0 10 0
    1: 020000C0:B3C6 0500C80A:13BA 01 00000000:00000000 02:000003E8 00000000     0        0 2 2 0 20 4 30 10 -1
@@ -74,7 +74,7 @@ describe('the range of a bridge', () => {
     expect(parseTcpPeers(connections).map(formatSubnet)).toEqual(['10.200.0.5/32']);
   });
 
-  it('can be said', () => {
+  it('can be configured, and is validated', () => {
     const options = {
       stateDir: '/nowhere',
       logger: { debug() {}, info() {}, warn() {}, error() {}, child: () => options.logger },

@@ -11,7 +11,7 @@ import type * as mesos from '../../../src/wire/gen/mesos.js';
 
 const OWN = capabilitiesNamed(['CHOWN', 'KILL', 'NET_RAW', 'NET_ADMIN', 'SYS_ADMIN']);
 
-/** `NET_RAW | KILL, NET_RAW`: what tasks have, and what they can have. */
+/** Returns the container's capabilities as `effective | bounding`, such as `NET_RAW | KILL, NET_RAW`. */
 async function chosen(linux: mesos.LinuxInfo, settings: Partial<CapabilitySettings> = {}, hasImage = false) {
   const spec = { containerInfo: { type: 'MESOS', linux_info: linux }, root: hasImage ? {} : undefined };
   const isolator = linuxCapabilities({ ownCapabilities: OWN, ...settings });
@@ -24,7 +24,7 @@ async function chosen(linux: mesos.LinuxInfo, settings: Partial<CapabilitySettin
 const set = (...capabilities: CapabilityName[]) => ({ capabilities });
 
 describe('capabilities of a container', () => {
-  it('are as ever without a word from anybody', async () => {
+  it('are unchanged if neither the task nor the agent sets them', async () => {
     expect(await chosen({})).toBeUndefined();
     expect(await chosen({}, {}, true)).toBeUndefined();
   });
@@ -51,7 +51,7 @@ describe('capabilities of a container', () => {
     expect(await chosen(linux as mesos.LinuxInfo, settings)).toBe(expected);
   });
 
-  it('with an image are never more than was asked for or is usual there', async () => {
+  it('are limited to the requested or default set if it has an image', async () => {
     const boundingCapabilities = ['SYS_ADMIN', 'KILL'] as const;
     expect(await chosen({}, { boundingCapabilities }, true)).toBe('- | KILL');
     expect(await chosen({ effective_capabilities: set('SYS_ADMIN') }, { boundingCapabilities }, true)).toBe(
@@ -70,7 +70,7 @@ describe('capabilities of a container', () => {
     await expect(chosen(linux as mesos.LinuxInfo, settings)).rejects.toThrow(message);
   });
 
-  it('are found by the names that people write', () => {
+  it('are looked up in any case, with or without the CAP_ prefix', () => {
     expect(['net_raw', 'CAP_NET_RAW', ' NET_RAW '].map(findCapability)).toEqual(['NET_RAW', 'NET_RAW', 'NET_RAW']);
     expect(['unknown', 'constructor', ''].map(findCapability)).toEqual([undefined, undefined, undefined]);
   });

@@ -38,7 +38,7 @@ describe('cpu controller', () => {
     [1.239, 123],
     [100, 10_000],
     [512, 10_000],
-  ])('weighs %d cores as %d', (cpus, weight) => {
+  ])('maps %d CPUs to a cpu.weight of %d', (cpus, weight) => {
     expect(cpuWeight(cpus)).toBe(weight);
   });
 
@@ -50,7 +50,7 @@ describe('cpu controller', () => {
     [{ requestCpus: 1, limitCpus: 0.5, enableCfs: true }, '50000 100000'],
     [{ requestCpus: 1, limitCpus: Number.POSITIVE_INFINITY, enableCfs: true }, 'max'],
     [{ requestCpus: 1, limitCpus: 0, enableCfs: false }, '1000 100000'],
-  ])('bounds %o by %s', (bounds, text) => {
+  ])('maps %o to a cpu.max of %s', (bounds, text) => {
     expect(cpuMax(bounds)).toBe(text);
   });
 
@@ -82,11 +82,11 @@ describe('memory controller', () => {
     [{ requestMb: 64, limitMb: 128 }, 64 * MB, 128 * MB],
     [{ requestMb: 64, limitMb: 8 }, 64 * MB, 32 * MB],
     [{ requestMb: 64, limitMb: Number.POSITIVE_INFINITY }, 64 * MB, Number.POSITIVE_INFINITY],
-  ])('bounds %o', (bounds, low, max) => {
+  ])('computes memory.low and memory.max for %o', (bounds, low, max) => {
     expect([memoryLowBytes(bounds.requestMb), memoryMaxBytes(bounds)]).toEqual([low, max]);
   });
 
-  it('makes a container die as a whole', () => {
+  it('sets memory.oom.group, so that an OOM kills the whole container', () => {
     expect(memoryWrites({ requestMb: 64, limitMb: Number.POSITIVE_INFINITY })).toEqual([
       { file: 'memory.low', value: String(64 * MB) },
       { file: 'memory.max', value: 'max' },
@@ -108,7 +108,7 @@ describe('memory controller', () => {
     ]);
   });
 
-  it('reads its files', () => {
+  it('parses limits, events and statistics', () => {
     expect(parseMemoryBytes('max\n')).toBe(Number.POSITIVE_INFINITY);
     expect(parseMemoryEvents('low 0\nhigh 0\nmax 12\noom 3\noom_kill 2\noom_group_kill 1\n')).toEqual({
       oom: 3,
@@ -153,7 +153,7 @@ describe('hierarchy', () => {
     expect(parseControllers('\n')).toEqual([]);
   });
 
-  it('does as if there were none when told so, and when the override is no cgroup mount', async () => {
+  it('finds none if cgroups are disabled or the override is not a cgroup mount', async () => {
     expect(await findCgroupHierarchy(null)).toBeUndefined();
     expect(await findCgroupHierarchy('/nowhere')).toBeUndefined();
   });
@@ -172,7 +172,7 @@ describe('a cgroup, in a temp directory', () => {
     return join(dir, path);
   };
 
-  it('reads, and tells a missing file from an unreadable one', async () => {
+  it('lists pids recursively, and distinguishes missing from unreadable files', async () => {
     file('cgroup.procs', '12\n0\n34\n');
     const cgroup = new Cgroup(dir);
     expect(await cgroup.pids()).toEqual([12, 34]);
@@ -183,7 +183,7 @@ describe('a cgroup, in a temp directory', () => {
     await expect(new Cgroup(dir).find('.')).rejects.toMatchObject({ message: expect.stringContaining(dir) });
   });
 
-  it('writes kernel files only where they are, and names the path when it cannot', async () => {
+  it('writes only existing files, and names the path on failure', async () => {
     const path = file('cpu.max', '');
     await new Cgroup(dir).write({ file: 'cpu.max', value: '5 10' });
     expect(readFileSync(path, 'utf8')).toBe('5 10');
@@ -192,7 +192,7 @@ describe('a cgroup, in a temp directory', () => {
     });
   });
 
-  it('kills by cgroup.kill, and takes a cgroup that is gone for dead', async () => {
+  it('kills through cgroup.kill, and treats a missing cgroup as empty', async () => {
     const path = file('cgroup.kill', '');
     await new Cgroup(dir).kill();
     expect(readFileSync(path, 'utf8')).toBe('1');
@@ -200,7 +200,7 @@ describe('a cgroup, in a temp directory', () => {
     expect(await new Cgroup(join(dir, 'gone')).empty(systemClock, 1000)).toBe(true);
   });
 
-  it('waits no longer than told for what cannot be killed', async () => {
+  it('times out waiting for processes that cannot be killed', async () => {
     file('cgroup.events', 'populated 1\nfrozen 0\n');
     file('cgroup.kill', '');
     expect(await new Cgroup(dir).isPopulated()).toBe(true);
@@ -209,7 +209,7 @@ describe('a cgroup, in a temp directory', () => {
     expect(await new Cgroup(dir).empty(systemClock, 30)).toBe(true);
   });
 
-  it('removes what is below it, deepest first', async () => {
+  it('removes nested cgroups, deepest first', async () => {
     mkdirSync(join(dir, 'a/b/c'), { recursive: true });
     mkdirSync(join(dir, 'a/d'), { recursive: true });
     await new Cgroup(join(dir, 'a')).remove();
@@ -255,7 +255,7 @@ describe('a cgroup, in a temp directory', () => {
     expect(await findWritableAncestor(join(dir, 'mesos/not/yet'))).toBe(join(dir, 'mesos'));
   });
 
-  it('finds the cgroup whose own processes keep controllers off, unless they are on already', async () => {
+  it('finds an ancestor whose processes prevent enabling controllers', async () => {
     const hierarchy = { mount: dir, controllers: ['cpu', 'memory', 'pids'] };
     const root = join(dir, 'slice', 'mesos');
     mkdirSync(root, { recursive: true });
@@ -277,8 +277,8 @@ describe('a cgroup, in a temp directory', () => {
   });
 });
 
-describe('names', () => {
-  it('takes only UUIDs for containers', () => {
+describe('cgroup names and the pids controller', () => {
+  it('accepts only UUIDs as container ids', () => {
     expect(isContainerId('0e3a4b5c-0000-4000-8000-00000000000f')).toBe(true);
     for (const text of ['', 'ssh.service', '..', '0e3a4b5c-0000-4000-8000-00000000000f/x'])
       expect(isContainerId(text)).toBe(false);
@@ -288,16 +288,16 @@ describe('names', () => {
     expect(() => checkCgroupsRoot(name)).toThrow(/no cgroups root/);
   });
 
-  it.each(['mesos', 'mesos/agent-1', 'user.slice/user-1000.slice/mesos'])('takes %j', (name) => {
+  it.each(['mesos', 'mesos/agent-1', 'user.slice/user-1000.slice/mesos'])('accepts %j as a cgroups root', (name) => {
     expect(() => checkCgroupsRoot(name)).not.toThrow();
   });
 
-  it('limits processes', () => {
+  it('writes the process limit to pids.max', () => {
     expect(pidsWrites(4096)).toEqual([{ file: 'pids.max', value: '4096' }]);
   });
 });
 
-describe('mounts of v1 above the own cgroup', () => {
+describe("cgroup v1 mounts above the agent's cgroup", () => {
   const mountinfo = [
     '37 36 0:33 / /sys/fs/cgroup/cpu,cpuacct rw - cgroup cgroup rw,cpu,cpuacct',
     '38 36 0:34 / /sys/fs/cgroup/memory rw - cgroup cgroup rw,memory',
@@ -306,7 +306,7 @@ describe('mounts of v1 above the own cgroup', () => {
     '41 36 0:37 / /sys/fs/cgroup/unified rw - cgroup2 cgroup2 rw',
   ].join('\n');
 
-  it('are those in which this process is not at the top', () => {
+  it('are those in which the agent is below the mount root', () => {
     const service = '/system.slice/agent.service';
     const own = `4:name=systemd:${service}\n3:pids:/docker/c1\n2:memory:${service}\n1:cpu,cpuacct:/\n0::${service}\n`;
     expect(v1MountsAboveOwn(mountinfo, own)).toEqual(['/sys/fs/cgroup/memory', '/sys/fs/cgroup/systemd']);
@@ -317,7 +317,7 @@ describe('mounts of v1 above the own cgroup', () => {
     ['/sys/fs/cgroup/memory/docker', ['systemd']],
     ['/sys/fs/cgroup/memory/', ['systemd']],
     ['/sys', []],
-  ])('are taken from a task, but for those that its volume of %s shows', async (host_path, taken) => {
+  ])('are unmounted for a task unless its volume of %s exposes them', async (host_path, taken) => {
     const pathOf = (name: string) => `/sys/fs/cgroup/${name}`;
     const volumes = [{ host_path, container_path: 'seen', mode: 'RO' }];
     const spec = { containerInfo: { type: 'MESOS', volumes } } as unknown as ContainerSpec;

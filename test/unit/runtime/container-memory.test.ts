@@ -8,14 +8,14 @@ const ONE = '00000000-0000-4000-8000-000000000001';
 const OTHER = '00000000-0000-4000-8000-000000000002';
 const parse = (kept: unknown) => (typeof kept === 'string' ? kept : undefined);
 
-describe('what was prepared for containers', () => {
+describe('ContainerStateStore', () => {
   let directory: string;
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), 'mesoctl-memory-'));
   });
   afterEach(() => rmSync(directory, { recursive: true, force: true }));
 
-  it('is found by the next agent until it is dropped', async () => {
+  it('keeps state across agent restarts until it is dropped', async () => {
     const before = new ContainerStateStore(directory);
     await before.part('network-cni', parse).keep(ONE, 'first');
     await before.part('network-cni', parse).keep(ONE, 'second');
@@ -33,7 +33,7 @@ describe('what was prepared for containers', () => {
     expect(new ContainerStateStore(directory).containers()).toEqual([OTHER]);
   });
 
-  it('names a container whose file cannot be read, and forgets files that were never finished', () => {
+  it('lists a container with a corrupt file, and deletes unfinished files', () => {
     writeFileSync(join(directory, `${ONE}.network-cni.json`), '{"cut o');
     writeFileSync(join(directory, `${OTHER}.network-cni.json.new`), '"never prepared"');
     writeFileSync(join(directory, 'notes.txt'), 'of somebody');

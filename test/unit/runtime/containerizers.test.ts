@@ -1,4 +1,4 @@
-/** Which of several containerizers gets a container, and who is asked about it afterwards. */
+/** Routing of launches and later operations to one of several containerizers. */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { ComposingContainerizer } from '../../../src/runtime/composing-containerizer.js';
 import type { ContainerSpec, KnownContainer } from '../../../src/runtime/containerizer.js';
@@ -28,7 +28,7 @@ function known(containerId: string, containerizer?: KnownContainer['containerize
   return { containerId, sandboxDir: '/sandbox', containerizer, ...supervisor };
 }
 
-describe('several containerizers', () => {
+describe('ComposingContainerizer', () => {
   let mesosOnes: FakeContainerizer;
   let docker: FakeDocker;
   const create = (...enabled: string[]) =>
@@ -40,7 +40,7 @@ describe('several containerizers', () => {
     docker = new FakeDocker();
   });
 
-  it('gives a container to the one that it asks for, and asks that one about it', async () => {
+  it('routes launches and signals to the containerizer for the container type', async () => {
     const all = create('mesos', 'docker');
     await all.launch(spec('a'), begin);
     await all.launch(spec('b', { containerInfo: IMAGE }), begin);
@@ -50,7 +50,7 @@ describe('several containerizers', () => {
     expect([mesosOnes.signals, docker.signals]).toEqual([[['a', 10]], [['b', 15]]]);
   });
 
-  it('lets a program join where the other one is', async () => {
+  it('routes an exec process to the containerizer of its target', async () => {
     const all = create('mesos', 'docker');
     await all.launch(spec('b', { containerInfo: IMAGE }), begin);
     await all.launch(spec('shell', { joins: 'b' }), begin);
@@ -64,7 +64,7 @@ describe('several containerizers', () => {
     await expect(create('docker').launch(spec('a'), begin)).rejects.toThrow('--containerizers=docker,mesos');
   });
 
-  it('finds containers again where they were made, whatever is enabled now', async () => {
+  it('recovers containers with their original containerizer, even if it is now disabled', async () => {
     const all = create('mesos', 'docker');
     await all.launch(spec('a'), begin);
     await all.launch(spec('b', { containerInfo: IMAGE }), begin);
@@ -77,7 +77,7 @@ describe('several containerizers', () => {
 });
 
 describe('a containerizer that is not enabled', () => {
-  it('is not asked for anything unless it has containers', async () => {
+  it('takes part in recovery only if it has containers', async () => {
     const docker = new FakeDocker();
     let asked = 0;
     docker.recover = (checkpoints) => {
@@ -93,7 +93,7 @@ describe('a containerizer that is not enabled', () => {
 });
 
 describe('names of containerizers', () => {
-  it('tells by its type and its run-time who makes a container', () => {
+  it('selects the containerizer by container type and runtime parameter', () => {
     expect([undefined, { type: 'MESOS' } as const, IMAGE, SYSTEM].map(containerizerFor)).toEqual([
       'mesos',
       'mesos',
@@ -102,7 +102,7 @@ describe('names of containerizers', () => {
     ]);
   });
 
-  it('refuses what --containerizers cannot name', () => {
+  it('rejects an unknown or empty --containerizers value', () => {
     expect(checkContainerizers(['mesos', 'docker', 'lxc'])).toBeUndefined();
     expect(checkContainerizers(['rkt'])?.message).toBe('"rkt" is no containerizer; known are mesos, docker, lxc');
     expect(checkContainerizers([])?.message).toContain('at least one');

@@ -1,4 +1,4 @@
-/** Rules about devices, and the program that the kernel asks: run here as the kernel would. */
+/** Device rules and the eBPF filter compiled from them, run in a small interpreter. */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -22,7 +22,10 @@ interface Question {
   readonly access: number;
 }
 
-/** Those instructions of eBPF that our programs have. */
+/**
+ * Runs the filter and returns whether it allows the access. Supports only the eBPF instructions that the compiler
+ * emits.
+ */
 function ask(program: Buffer, { access, major, minor, type }: Question): boolean {
   const context = [(access << 16) | (type === 'block' ? 1 : 2), major, minor];
   const registers = new Array<number>(11).fill(Number.NaN);
@@ -54,14 +57,14 @@ const rule = fc.record({
   minor: fc.option(number, { nil: undefined }),
 });
 
-describe('a program for devices', () => {
+describe('the eBPF device filter', () => {
   const allows = (one: DeviceRule, { access: asked, major, minor, type: kind }: Question) =>
     one.type === kind &&
     (one.major ?? major) === major &&
     (one.minor ?? minor) === minor &&
     (asked & ~one.access) === 0;
 
-  it('allows what one of its rules allows', () => {
+  it('allows an access exactly if a rule allows it', () => {
     fc.assert(
       fc.property(
         fc.array(rule, { maxLength: 6 }),
@@ -75,7 +78,7 @@ describe('a program for devices', () => {
     );
   });
 
-  it('lets containers use the usual devices, and make any', () => {
+  it('allows the standard devices by default, and mknod of others', () => {
     const program = compileDeviceRules(DEFAULT_DEVICE_RULES);
     const asked = { type: 'char', access: MAY_READ | MAY_WRITE } as const;
     expect(ask(program, { ...asked, major: 1, minor: 3 })).toBe(true);
@@ -85,7 +88,7 @@ describe('a program for devices', () => {
     expect(ask(program, { type: 'block', major: 8, minor: 0, access: MAY_MKNOD })).toBe(true);
   });
 
-  it('allows at once what two rules allow apart', () => {
+  it('merges the permissions of two rules for the same device', () => {
     const device = { type: 'char', major: 10, minor: 229 } as const;
     expect(
       mergeDeviceRules([
@@ -97,7 +100,7 @@ describe('a program for devices', () => {
 });
 
 describe('--allowed-devices', () => {
-  it('is written as in Mesos', () => {
+  it('accepts the Mesos format', () => {
     const text = '{"allowed_devices": [{"device": {"path": "/dev/zero"}, "access": {"read": true, "mknod": true}}]}';
     const allowed = devices.parse(text);
     if (isRejection(allowed)) throw new Error(allowed.message);
@@ -107,7 +110,7 @@ describe('--allowed-devices', () => {
     expect(MAY_ALL).toBe(7);
   });
 
-  it('names devices by their paths, which have to be there', () => {
+  it('requires the path of an existing device', () => {
     const numbered =
       '{"allowed_devices": [{"device": {"number": {"major_number": 1, "minor_number": 5}}, "access": {}}]}';
     expect(devices.parse(numbered)).toMatchObject({ message: 'each device needs an absolute path' });
@@ -125,7 +128,7 @@ describe('--allowed-devices', () => {
       '{"allowed_devices": [{"device": {"path": "/dev/zero"}, "access": {"reed": true}}]}',
       '/dev/zero needs an access of "read", "write" or "mknod"',
     ],
-  ])('does not take a misspelt word for a choice: %s', (text, message) => {
+  ])('rejects a misspelled key: %s', (text, message) => {
     expect(devices.parse(text)).toMatchObject({ message });
   });
 });

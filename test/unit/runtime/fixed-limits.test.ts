@@ -26,7 +26,7 @@ function complaint(act: () => unknown): string {
   return 'none';
 }
 
-describe('limits of every container', () => {
+describe('fixed container limits', () => {
   it('are read from flags', () => {
     const { config, warnings } = load({
       isolation: 'posix/cpu,cgroups/cpuset,cgroups/blkio,cgroups/hugetlb',
@@ -58,14 +58,14 @@ describe('limits of every container', () => {
     expect(complaint(() => load({ [name]: value }))).toMatch(message);
   });
 
-  it('do nothing without their isolator, which is said', () => {
+  it('are ignored with a warning if their isolator is disabled', () => {
     expect(load({ 'cpuset-cpus': '0' }).warnings).toEqual([
       '--cpuset-cpus does nothing: --isolation does not name cgroups/cpuset',
     ]);
     expect(readFixedLimits(['cgroups/cpu'], { cpusetCpus: '0', hugetlbLimits: new Map([[2 * MB, 0]]) })).toEqual({});
   });
 
-  it('are refused where the machine lacks what they are about', () => {
+  it('are rejected if the host lacks the CPUs, page size or disk', () => {
     const isolation = parseIsolation(['cgroups/cpuset', 'cgroups/io', 'cgroups/hugetlb']);
     if (isRejection(isolation)) throw new Error(isolation.message);
     expect(readFixedLimits(isolation, { cpusetCpus: '0' })).toEqual({
@@ -80,7 +80,7 @@ describe('limits of every container', () => {
     expect(complaint(() => readFixedLimits(isolation, { ioLimits, limitedDir: '/proc' }))).toMatch(/is on no disk/);
   });
 
-  it('hold for a container with all that is in it', () => {
+  it('apply to the outer container of a nested one', () => {
     const writes = [{ file: 'io.max', value: '8:0 rbps=1' }];
     const size = { requests: { cpus: 1, memMb: 1, diskMb: 0 }, limits: {} };
     const spec = { containerId: 'c', argv: [], environment: {}, sandboxDir: '/s', ...size };
@@ -90,21 +90,21 @@ describe('limits of every container', () => {
     });
   });
 
-  it('of cpus are what the agent offers', () => {
+  it('limit the offered CPUs to --cpuset-cpus', () => {
     const online = { readText: (path: string) => (path.endsWith('online') ? '0-7' : undefined) };
     expect(findTaskLimits({ ...online, cpusetCpus: '2-7' }).cpus).toEqual({ value: 6, source: '--cpuset-cpus=2-7' });
   });
 });
 
-describe('files of the kernel', () => {
-  it('get limits of disks', () => {
+describe('io and hugetlb cgroup files', () => {
+  it('formats io.max', () => {
     expect(ioWrites('8:0', { readBytes: 5, writeOperations: 7 })).toEqual([
       { file: 'io.max', value: '8:0 rbps=5 wiops=7' },
     ]);
     expect(ioWrites('8:0', {})).toEqual([]);
   });
 
-  it('tell what was read and written', () => {
+  it('parses io.stat', () => {
     const text = '8:16 rbytes=10 wbytes=20 rios=1 wios=2 dbytes=0 dios=0\n7:0 \n';
     const { throttling = [] } = ioStatistics(text).blkio_statistics ?? {};
     expect(throttling).toHaveLength(1);
@@ -115,7 +115,7 @@ describe('files of the kernel', () => {
     expect(ioStatistics('')).toEqual({});
   });
 
-  it('are named by the size of pages', () => {
+  it('names hugetlb files by page size', () => {
     expect([64 * 1024, 2 * MB, 32 * MB, 1024 * MB, 16 * 1024 * MB].map(pageSizeName)).toEqual([
       '64KB',
       '2MB',
@@ -129,7 +129,7 @@ describe('files of the kernel', () => {
     ]);
   });
 
-  it('have devices by two numbers', () => {
+  it('splits a device number into major and minor', () => {
     expect(splitDeviceNumber(statSync('/dev/null').rdev)).toEqual({ major: 1, minor: 3 });
     expect(splitDeviceNumber(0x1230_3204)).toEqual({ major: 0x32, minor: 0x1_2304 });
   });

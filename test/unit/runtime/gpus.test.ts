@@ -1,4 +1,4 @@
-/** GPUs of NVIDIA: what is found in a directory that looks like a machine, and who gets which. */
+/** Discovery of NVIDIA GPUs in a fake host directory tree, and their allocation to containers. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,8 +19,8 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(dir, { recursive: true }));
 
-describe('GPUs of a machine', () => {
-  it('are found with their devices, in the order of the bus', () => {
+describe('GPU discovery', () => {
+  it('finds GPUs and their devices in PCI bus order', () => {
     makeNvidiaTree(dir, 2, false);
     const { control, gpus } = requireNvidia(undefined, dir);
     expect(gpus.map(({ device, uuid }) => [uuid, device.path])).toEqual([
@@ -30,13 +30,13 @@ describe('GPUs of a machine', () => {
     expect(control.map(({ path }) => path)).toEqual([join(dir, 'dev/nvidiactl'), join(dir, 'dev/nvidia-uvm')]);
   });
 
-  it('are those that the operator names', () => {
+  it('selects the configured GPU indexes', () => {
     makeNvidiaTree(dir, 3, false);
     expect(requireNvidia([2, 0], dir).gpus.map(({ uuid }) => uuid)).toEqual([uuidOf(2), uuidOf(0)]);
     expect(() => requireNvidia([3], dir)).toThrow(/names 3: the last one here is 2/);
   });
 
-  it('are not there, or lack something', () => {
+  it('reports a missing GPU, driver or device node', () => {
     expect(findNvidia(dir)).toMatchObject({ missing: 'this machine has no GPU of NVIDIA', hasGpus: false });
     const card = join(dir, 'sys/bus/pci/devices/0000:01:00.0');
     mkdirSync(card, { recursive: true });
@@ -49,22 +49,22 @@ describe('GPUs of a machine', () => {
     expect(() => requireNvidia(undefined, dir)).toThrow(/there is no \/dev\/nvidia-uvm/);
   });
 
-  it('are not taken for each other before the driver has read who they are', () => {
+  it('rejects a GPU whose UUID the driver has not read', () => {
     makeNvidiaTree(dir, 2, false);
     const unread = 'GPU UUID: \t GPU-????????-????-????-????-????????????\nDevice Minor: \t 1\n';
     writeFileSync(join(dir, 'proc/driver/nvidia/gpus/0000:02:00.0/information'), unread);
     expect(() => requireNvidia(undefined, dir)).toThrow(/does not know which GPU \/dev\/nvidia1 is/);
-    // That one may be broken.
+    // A broken GPU does not matter if it is not selected.
     expect(requireNvidia([0], dir).gpus.map(({ uuid }) => uuid)).toEqual([uuidOf(0)]);
   });
 
-  it('are offered', async () => {
+  it("adds detected GPUs to the agent's resources", async () => {
     const resources = await detectResources({ defaultRole: '*', capacity: { gpus: 2 } });
     expect(resources).toMatchObject({ entries: expect.anything() });
     if ('scalar' in resources) expect(resources.scalar('gpus')).toBe(2);
   });
 
-  it('bring the files of their driver, and where to look for them', () => {
+  it('provides mounts and search paths for the driver files', () => {
     makeNvidiaTree(dir, 1, false);
     expect(driverMounts(dir).map(({ source, target }) => [source, target])).toEqual([
       ['nvidia', '/usr/local/nvidia'],
@@ -81,14 +81,14 @@ describe('GPUs of a machine', () => {
   });
 });
 
-describe('shares of GPUs', () => {
+describe('GpuAllocator', () => {
   const gpus: readonly Gpu[] = [0, 1].map((index) => ({
     uuid: uuidOf(index),
     device: { path: `/dev/nvidia${index}`, rule: { type: 'char', major: 195, minor: index, access: 7 } },
   }));
   const open = () => new GpuAllocator(gpus, new ContainerStateStore(join(dir, 'memory')).part('gpus', parseUuids));
 
-  it('are never given twice, and the next agent knows them', async () => {
+  it('never allocates a GPU twice, even across agent restarts', async () => {
     const shares = open();
     const [first, second] = await Promise.all([shares.take(FIRST, 1), shares.take(SECOND, 1)]);
     expect([first, second].flat().map(({ uuid }) => uuid)).toEqual([uuidOf(0), uuidOf(1)]);

@@ -46,7 +46,7 @@ const SETTINGS: IsolatorSettings = {
 };
 
 describe('--isolation', () => {
-  it('replaces the aliases of Mesos, in the order of preparation', () => {
+  it('expands Mesos aliases and sorts isolators in preparation order', () => {
     expect(parseIsolation(['process'])).toEqual(['posix/cpu', 'posix/mem']);
     expect(parseIsolation(['cgroups'])).toEqual(['cgroups/cpu', 'cgroups/mem']);
     expect(parseIsolation(['posix/disk'])).toEqual(['disk/du']);
@@ -75,7 +75,7 @@ describe('--isolation', () => {
   });
 });
 
-describe('what a machine offers', () => {
+describe('host isolation support', () => {
   const all = parseProbe(
     'user 0\nmnt 0\npid 0\nipc 0\nuts 0\ncgroup 0\ncapabilities 0\nseccomp 0\nlisteners 0\nprojects 0\ndevices 0\ntracking 0\nnonsense\n',
   );
@@ -96,20 +96,20 @@ describe('what a machine offers', () => {
   const ordinaryUser: IsolationProbeResults = { ...pureV2, isRoot: false, trackingErrno: undefined };
   const names = (facts: IsolationProbeResults) => strongestIsolation(facts).isolation;
 
-  it('has a finding for each isolator and for tracking', () => {
+  it('reports a result for each isolator and for process tracking', () => {
     expect(evaluateIsolators(pureV2).map(({ isolator }) => isolator)).toEqual([...ISOLATORS, 'tracking']);
     expect(evaluateIsolators(pureV2).every(({ ok }) => ok)).toBe(true);
     for (const { ok, missing, remedy } of evaluateIsolators({ ...noCgroup, namespaces: new Map([['pid', 1]]) }))
       expect(ok || (missing !== undefined && remedy !== undefined)).toBe(true);
   });
 
-  it('takes the default where everything is there', () => {
+  it('uses the default isolation on a fully capable host', () => {
     expect([...names(pureV2)].sort()).toEqual([...DEFAULT_ISOLATION].sort());
     expect(strongestIsolation(pureV2).reduced).toEqual([]);
     expect(() => requireIsolation(DEFAULT_ISOLATION, pureV2)).not.toThrow();
   });
 
-  it('has no user namespaces for an agent that is root in one itself', () => {
+  it('rejects namespaces/user if the agent is root inside a user namespace', () => {
     const inside = { ...pureV2, isInUserNamespace: true };
     expect(() => requireIsolation(['namespaces/user'], inside)).toThrow(
       /has no ids for those of containers. Remedy: run/,
@@ -118,7 +118,7 @@ describe('what a machine offers', () => {
     expect(() => requireIsolation(['namespaces/user'], { ...inside, isRoot: false })).not.toThrow();
   });
 
-  it('has quotas for directories where the disk of the agent has them, for root', () => {
+  it('allows disk/xfs only with project quota support', () => {
     const plain = { ...pureV2, namespaces: new Map([...all, ['projects', 38] as const]) };
     expect(() => requireIsolation(['disk/xfs'], pureV2)).not.toThrow();
     expect(() => requireIsolation(['disk/xfs'], plain)).toThrow(/ENOSYS.*Remedy: a work directory on xfs, or on ext4/);
@@ -166,26 +166,26 @@ describe('what a machine offers', () => {
     expect(() => requireIsolation(names(ordinaryUser), ordinaryUser)).not.toThrow();
   });
 
-  it('does not count on controllers that a crowded cgroup keeps off', () => {
+  it('avoids controllers that are blocked by processes in an ancestor cgroup', () => {
     const crowded = { ...pureV2, crowdedCgroup: '/sys/fs/cgroup' };
     expect(names(crowded)).toEqual(expect.arrayContaining(['posix/cpu', 'posix/mem', 'namespaces/pid']));
     expect(strongestIsolation(crowded).reduced[0]?.why).toContain('/sys/fs/cgroup, which holds processes itself');
   });
 
   describe('--isolation auto', () => {
-    it('is the strongest there is for a new agent', () => {
+    it('picks the strongest available isolation for a new agent', () => {
       expect(chooseIsolation(pureV2, [])).toEqual(strongestIsolation(pureV2));
       expect(chooseIsolation(hybrid, []).isolation).toContain('posix/mem');
       expect(chooseIsolation(ordinaryUser, []).isolation).toContain('namespaces/user');
     });
 
-    it('is never less than before', () => {
+    it('never weakens the previous isolation', () => {
       expect(chooseIsolation(hybrid, names(hybrid)).isolation).toEqual(names(hybrid));
       expect(chooseIsolation(pureV2, names(hybrid)).isolation).toEqual(names(pureV2));
       expect(() => chooseIsolation(hybrid, DEFAULT_ISOLATION)).toThrow(/cgroups\/mem \(no memory limit\): the memory/);
     });
 
-    it('is refused with a flag that works as it is printed', () => {
+    it('suggests a working --isolation flag when it fails', () => {
       for (const facts of [hybrid, noCgroup]) {
         let remedy = '';
         try {
@@ -200,7 +200,7 @@ describe('what a machine offers', () => {
     });
   });
 
-  it('offers nothing where nothing can track', () => {
+  it('offers no isolation if processes cannot be tracked', () => {
     const bare: IsolationProbeResults = {
       ...noCgroup,
       isRoot: false,
@@ -214,7 +214,7 @@ describe('what a machine offers', () => {
     expect(() => requireIsolation(DEFAULT_ISOLATION, bare)).toThrow(/EPERM: operation not permitted/);
   });
 
-  it('suggests no flag that would take a wall away which the machine has', () => {
+  it('keeps all supported isolators in the suggested flag', () => {
     let suggested = '';
     try {
       requireIsolation(['cgroups/mem', 'namespaces/mnt', 'namespaces/pid', 'linux/nnp', 'disk/du'], hybrid);
@@ -265,7 +265,7 @@ describe('isolators', () => {
     for (const name of names) writeFileSync(join(dir, name), '');
   };
 
-  it.each(ISOLATORS)('%s goes through its whole life, and cleans up containers that it never saw', async (name) => {
+  it.each(ISOLATORS)('%s completes its lifecycle and tolerates cleanup of an unknown container', async (name) => {
     const isolator = make(name);
     files(['cpu.weight', 'cpu.max', 'memory.low', 'memory.max', 'memory.oom.group', 'pids.max', 'cgroup.procs']);
     expect(isolator.name).toBe(name);
@@ -281,7 +281,7 @@ describe('isolators', () => {
     await isolator.cleanup('never-seen');
   });
 
-  it('writes request and limit of the cpu, and updates them', async () => {
+  it('cgroups/cpu writes and updates the CPU request and limit', async () => {
     expect(await make('cgroups/cpu').prepare({ ...SPEC, limits: { cpus: 2 } })).toEqual({
       cgroupWrites: [
         { file: 'cpu.weight', value: '50' },
@@ -294,7 +294,7 @@ describe('isolators', () => {
     expect(await make('cgroups/cpu').usage(container)).toMatchObject({ cpus_limit: 0.5 });
   });
 
-  it('makes a limitation of an OOM kill, with the numbers', async () => {
+  it('cgroups/mem reports an OOM kill as a limitation with usage figures', async () => {
     const watch = make('cgroups/mem').watch(container);
     const MB = 1 << 20;
     end({
@@ -315,7 +315,7 @@ describe('isolators', () => {
     });
   });
 
-  it("tells the machine's want of memory from the container's", () => {
+  it('a host OOM is distinguished from a container exceeding its limit', () => {
     const record = {
       oom: 0,
       oomKill: 1,
@@ -335,7 +335,7 @@ describe('isolators', () => {
     expect(memoryLimitation(late)?.message).toBe('Memory limit exceeded: limit 64.0 MB, peak 64.0 MB');
   });
 
-  it('mounts a private /proc, hides directories, shows the own cgroup', async () => {
+  it("namespace isolators mount /proc, mask directories and expose the container's cgroup", async () => {
     expect(await make('namespaces/pid').prepare(SPEC)).toMatchObject({
       cloneFlags: CLONE_NEWPID,
       mounts: [{ type: 'proc', target: '/proc' }],
@@ -374,7 +374,7 @@ describe('isolators', () => {
       ['cpu.weight 50', 'cpu.max max'],
       ['memory.low 67108864', 'memory.max 67108864'],
     ],
-  ])('give a container within another %s', async (_, spec, cpu, memory) => {
+  ])('give a nested container %s', async (_, spec, cpu, memory) => {
     const text = (writes: readonly CgroupWrite[] = []) => writes.map(({ file, value }) => `${file} ${value}`);
     const cpuPart = await make('cgroups/cpu').prepare(spec);
     const memoryPart = await make('cgroups/mem').prepare(spec);
@@ -384,14 +384,14 @@ describe('isolators', () => {
     expect(text(memoryPart.outerCgroupWrites)).toEqual(['memory.low 209715200', 'memory.max 314572800']);
   });
 
-  it('show a container the cgroup whose limits it has', async () => {
+  it("expose the cgroup that holds a nested container's limits", async () => {
     const cgroups = { own: '/outer/own', outer: '/outer' };
     const sourceFor = async (spec: ContainerSpec) =>
       (await make('namespaces/cgroup').prepare(spec, cgroups)).mounts?.[0]?.source;
     expect([await sourceFor(shared), await sourceFor(limited)]).toEqual(['/outer', '/outer/own']);
   });
 
-  it('accounts for living processes where there is no cgroup', async () => {
+  it('posix isolators report usage without a cgroup', async () => {
     const bare = { ...container, cgroup: undefined };
     expect((await make('posix/cpu').usage(bare)).cpus_user_time_secs).toBeGreaterThanOrEqual(0);
     expect(Number((await make('posix/mem').usage(bare)).mem_rss_bytes)).toBeGreaterThanOrEqual(0);
@@ -409,7 +409,7 @@ describe('a launch plan', () => {
   };
   const nobody = { uid: 65534, gid: 65534, groups: [1] };
 
-  it('joins what isolators contribute', () => {
+  it('merges the contributions of isolators', () => {
     const plan = buildPlan(
       SPEC,
       [
@@ -422,7 +422,7 @@ describe('a launch plan', () => {
     expect([plan.mounts.length, plan.cgroupWrites.length]).toEqual([1, 1]);
   });
 
-  it('puts variables, devices, files and a root together, and protections after all that they protect', () => {
+  it('merges variables, devices, files and the root, with protective mounts last', () => {
     const mount = (target: string) => ({ source: 'x', target, type: 'tmpfs', flags: 0, data: '' });
     const spec = { ...SPEC, environment: { PATH: '/bin', NET: 'of the task' }, root: { layers: ['/layer'] } };
     const plan = buildPlan(
@@ -446,7 +446,7 @@ describe('a launch plan', () => {
     expect(plan.root).toMatchObject({ layers: ['/layer'], files: [['/etc/hosts', 'own']] });
   });
 
-  it('has the cgroup around the container made where that has no process, else only looked at', () => {
+  it('sets up the outer cgroup if it has a size, and otherwise only refers to it', () => {
     const writes = [{ file: 'cpu.weight', value: '5' }];
     const contributions = [{ cgroupWrites: writes, outerCgroupWrites: writes }];
     const planOf = (within: ContainerSpec['within']) =>
@@ -459,12 +459,12 @@ describe('a launch plan', () => {
     expect(planOf({ containerId: 'o' })).toMatchObject({ cgroupWrites: [], outerCgroup: { path: '/o' } });
   });
 
-  it('puts the limits that a task asks for after those that every task has', () => {
+  it("puts the task's rlimits after the defaults", () => {
     const asked = { resource: 7, soft: 64n, hard: 64n };
     expect(buildPlan(SPEC, [{ rlimits: [asked] }], settings).rlimits).toEqual([...settings.rlimits, asked]);
   });
 
-  it('gives the files of a container to whoever its user is outside', () => {
+  it("sets the file owner to the host id of the container's user", () => {
     const userMap = { uidMap: '0 70000 65536', gidMap: '0 80000 65536', denySetgroups: false };
     const withMap = { ...settings, userMap };
     const owner = { uid: 70_000, gid: 80_000 };
@@ -496,7 +496,7 @@ describe('a launch plan', () => {
     [{ type: 'MESOS' as const, mesos: { image: { type: 'DOCKER' as const } } }, 'container.mesos.image'],
     [{ type: 'MESOS' as const, mesos: {}, hostname: 'x' }, undefined],
     [undefined, undefined],
-  ])('names what it would have to ignore: %j', (containerInfo, field) => {
+  ])('names the unsupported field, if any, of %j', (containerInfo, field) => {
     expect(findUnsupported({ ...SPEC, containerInfo }, ['namespaces/uts'])).toBe(field);
   });
 
@@ -505,13 +505,13 @@ describe('a launch plan', () => {
     [{ memMb: 64 }, ['cgroups/cpu', 'posix/mem'], /^limits\.mem .*cgroups\/mem/],
     [{ cpus: 1, memMb: 64 }, ['cgroups/cpu', 'cgroups/mem'], undefined],
     [{ cpus: Number.POSITIVE_INFINITY, memMb: Number.POSITIVE_INFINITY }, ['posix/cpu'], undefined],
-  ] as const)('takes a limit only where something holds the task to it: %j', (limits, isolation, field) => {
+  ] as const)('accepts a limit only if an isolator enforces it: %j', (limits, isolation, field) => {
     const found = findUnsupported({ ...SPEC, limits }, isolation);
     if (field === undefined) expect(found).toBeUndefined();
     else expect(found).toMatch(field);
   });
 
-  it('takes limits within another container only where they can hold', () => {
+  it('accepts limits of a nested container only if they can be enforced', () => {
     const containerInfo = { type: 'MESOS' as const, linux_info: { share_cgroups: false } };
     const size = { requests: SPEC.requests, limits: { memMb: 64 } };
     const within = { containerId: 'o', size };

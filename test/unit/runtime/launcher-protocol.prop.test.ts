@@ -29,8 +29,8 @@ function decode(chunks: readonly Buffer[]): readonly LauncherEvent[] | undefined
   return all;
 }
 
-describe('events of the launcher', () => {
-  it('are the same however the stream is cut', () => {
+describe('the launcher event decoder', () => {
+  it('decodes the same events for any chunking', () => {
     fc.assert(
       fc.property(events, fc.array(fc.integer({ min: 1, max: 50 })), (frames, cuts) => {
         const stream = Buffer.concat(frames);
@@ -47,7 +47,7 @@ describe('events of the launcher', () => {
     );
   });
 
-  it('never make garbage into a crash', () => {
+  it('never throws on random bytes', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
         decode([Buffer.from(bytes)]);
@@ -55,7 +55,7 @@ describe('events of the launcher', () => {
     );
   });
 
-  it('are refused when out of step', () => {
+  it('rejects frames with an invalid length or type', () => {
     expect(decode([Buffer.from([0xff, 0xff, 0, 0, 0x83])])).toBeUndefined();
     expect(decode([encodeFrame(0x99, 1)])).toBeUndefined();
     expect(decode([encodeFrame(0x82, 1, Buffer.alloc(3))])).toBeUndefined();
@@ -101,7 +101,7 @@ describe('a launch plan', () => {
     );
   });
 
-  it('refuses what no program can be given', () => {
+  it('rejects NUL bytes, invalid variable names and oversized arguments', () => {
     expect(() => encodeLaunchPlan({ ...plan, environment: { A: 'x\0y' } })).toThrow(/NUL/);
     for (const name of ['', '=', 'A=B'])
       expect(() => encodeLaunchPlan({ ...plan, environment: { [name]: 'x' } })).toThrow(

@@ -16,12 +16,12 @@ it.each([
     cpus: 16,
     mem: 1000 * MB,
   },
-])('tells $limits as $cpus cpus and $mem bytes', ({ limits, isCpuRequestHard, cpus, mem }) => {
+])('reports $limits as $cpus CPUs and $mem bytes', ({ limits, isCpuRequestHard, cpus, mem }) => {
   const told = limitStatistics({ requests, limits }, { isCpuRequestHard, machine });
   expect(told).toEqual({ ...soft, cpus_limit: cpus, mem_limit_bytes: mem });
 });
 
-it('tells the limits of the container around one that has none of its own', () => {
+it('reports the outer limits for a nested container that has none of its own', () => {
   const own = { ...soft, cpus_limit: 0.5, mem_limit_bytes: 64 * MB };
   const around = { cpus_soft_limit: 2, mem_soft_limit_bytes: 128 * MB, mem_limit_bytes: 256 * MB };
   expect(innerLimitStatistics(own, {}, around)).toEqual({ ...soft, cpus_limit: undefined, mem_limit_bytes: 256 * MB });

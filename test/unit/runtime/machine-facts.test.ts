@@ -22,7 +22,7 @@ import { Users } from '../../../src/runtime/users/users.js';
 const SOURCES = join(import.meta.dirname, '../../../src');
 
 describe('processes', () => {
-  it('reads a stat line whose program name holds anything', () => {
+  it('parses a stat line with spaces and parentheses in the program name', () => {
     const fields = ['S', '42', ...Array.from({ length: 30 }, (_, i) => String(i + 100))];
     expect(parseProcessStat(`7 (a) b (c) ${fields.join(' ')}\n`)).toEqual({
       state: 'S',
@@ -36,7 +36,7 @@ describe('processes', () => {
     expect(parseProcessStat('')).toBeUndefined();
   });
 
-  it('knows a process by its start, and a zombie for dead', async () => {
+  it('identifies a process by pid and start time', async () => {
     const self = await findProcess(process.pid);
     expect(await isSameProcess(process.pid, self?.startTicks ?? 0)).toBe(true);
     expect(await isSameProcess(process.pid, (self?.startTicks ?? 0) + 1)).toBe(false);
@@ -44,7 +44,7 @@ describe('processes', () => {
     expect(await isNamespaceInit(process.pid)).toBe(false);
   });
 
-  it('finds descendants, those that a thread started as well', async () => {
+  it('finds descendants, including those started by a thread', async () => {
     const thread = "require('child_process').spawn('sleep', ['100'], { stdio: 'inherit' }); console.log('started')";
     const script = `new (require('worker_threads').Worker)(${JSON.stringify(thread)}, { eval: true })`;
     const child = spawn(process.execPath, ['-e', script], { stdio: ['ignore', 'pipe', 'ignore'] });
@@ -58,7 +58,7 @@ describe('processes', () => {
     expect(await findDescendants(child.pid ?? 0)).toEqual(new Map());
   });
 
-  it('finds what was started while it looked for somebody else', async () => {
+  it('finds processes that started during an earlier scan', async () => {
     let isLooking = true;
     const earlier = findDescendants(process.pid).then(() => {
       isLooking = false;
@@ -72,7 +72,7 @@ describe('processes', () => {
     expect(found).toEqual(asked.map(() => true));
   });
 
-  it('follows parents from any order, and not in circles', () => {
+  it('builds the process tree from any order, and tolerates cycles', () => {
     const childOf = (parentPid: number): ProcessStat => ({
       parentPid,
       state: 'S',
@@ -130,7 +130,7 @@ describe('commands', () => {
     });
   });
 
-  it('says so when this process can open nothing more, and lives on', () => {
+  it('reports EMFILE as an error without crashing', () => {
     const script = `
       import { openSync } from 'node:fs';
       import { systemClock } from ${JSON.stringify(join(SOURCES, 'base/system/clock.ts'))};
@@ -149,7 +149,7 @@ describe('commands', () => {
     expect(told).toMatch(/^OVERLOADED cannot run id: .*EMFILE.*\nLAUNCH_FAILED cannot look up users: EMFILE/);
   }, 60_000);
 
-  it('says why there is no result', async () => {
+  it('reports a missing program, a timeout and excessive output', async () => {
     await expect(runCommand('/no/such/program', [], { timeoutMs: 5000 })).rejects.toMatchObject({ code: 'NOT_FOUND' });
     await expect(runCommand('sleep', ['100'], { timeoutMs: 50 })).rejects.toMatchObject({ code: 'TIMEOUT' });
     await expect(runCommand('cat', ['/dev/zero'], { timeoutMs: 5000, maxOutputBytes: 1000 })).rejects.toMatchObject({
@@ -157,9 +157,9 @@ describe('commands', () => {
     });
   });
 
-  it('waits for nothing that a command leaves behind', async () => {
+  it('does not wait for background processes, and kills them on timeout', async () => {
     const ofOthers = 'sleep 100 & echo $!';
-    // What it leaves lives on; what a late one started does not.
+    // A background process survives a normal exit, but not a timeout.
     const { exitStatus, stdout } = await runCommand('sh', ['-c', ofOthers], { timeoutMs: 30_000 });
     expect(exitStatus).toBe(0);
     process.kill(Number(stdout), 'SIGKILL');

@@ -5,7 +5,7 @@ import { NatTable } from '../../../src/runtime/network/bridge/nat-table.js';
 
 const logger = { debug() {}, info() {}, warn() {}, error() {}, child: () => logger };
 
-/** What nft makes of texts: each all or nothing, and what is not there cannot be deleted. */
+/** Simulates nft: each script is atomic, and deleting a missing element fails. */
 class FakeKernel {
   #elements: ReadonlyMap<string, string> | undefined;
   failures = 0;
@@ -54,7 +54,7 @@ const step = fc.oneof(
   fc.record({ do: fc.constantFrom('flush' as const, 'fail' as const, 'wait' as const, 'rebuild' as const) }),
 );
 
-it('leads each port to whoever published it last, whatever others do to the table', async () => {
+it('NatTable maps each port to its latest publisher despite external flushes and failures', async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(step, { maxLength: 30 }), async (steps) => {
       const kernel = new FakeKernel();
@@ -78,7 +78,7 @@ it('leads each port to whoever published it last, whatever others do to the tabl
       }
       await Promise.all(works);
       kernel.failures = 0;
-      // Whatever was removed or failed before is found by the next change.
+      // The next change repairs any earlier flush or failure.
       const last = { hostPort: 9, containerPort: 9, protocol: 'tcp', address: '10.0.0.9' } as const;
       await table.publish([last]);
       const elements = [...expected.values(), last].flatMap(elementsOf).map(([map, element]) => `${map} ${element}`);

@@ -12,7 +12,7 @@ const mapping = (host_port: number, container_port = 80): mesos.NetworkInfo => (
 });
 
 describe('a container', () => {
-  test('may have networks by name, and the one of its machine', () => {
+  test('may use named networks and the host network', () => {
     expect(findUnsupportedTaskField(taskInfo('t', { container: container({ name: 'web' }, {}) }))).toBeUndefined();
     expect(findUnsupportedExecField({ value: 'true' }, container({}))).toBeUndefined();
   });
@@ -21,7 +21,7 @@ describe('a container', () => {
     expect(findUnsupportedExecField({ value: 'true' }, container({ name: 'web' }))).toBe('container.network_infos');
   });
 
-  test('is reached by ports of its machine that it was given', () => {
+  test('may map only host ports that are among its resources', () => {
     const ports: mesos.Resource[] = [
       { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31000, end: 31001 }] } },
       { name: 'other', type: 'RANGES', ranges: { range: [{ begin: 1, end: 9 }] } },

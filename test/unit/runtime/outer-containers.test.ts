@@ -9,7 +9,7 @@ import { type ContainerResources, isolator } from '../../../src/runtime/isolator
 import { Container } from '../../../src/runtime/linux/container.js';
 import { OuterContainers } from '../../../src/runtime/linux/outer-containers.js';
 
-/** Takes long to be written. */
+/** A memory size whose update the fake isolator delays. */
 const SLOW_MB = 500;
 
 let dir: string;
@@ -52,7 +52,7 @@ function containerOf(containerId: string, memMb: number): Container {
   return new Container({ containerId, pid: 1, checkpoint }, undefined, undefined, within, false, true);
 }
 
-/** Up to where its program waits. */
+/** Runs a launch up to the point at which its program waits to start. */
 async function launch(containerId: string, memMb: number): Promise<Container> {
   const container = containerOf(containerId, memMb);
   outers.enter(container);
@@ -60,7 +60,7 @@ async function launch(containerId: string, memMb: number): Promise<Container> {
   return container;
 }
 
-it('leaves an outer container to the supervisors as long as all launches name the same size', async () => {
+it('does not update an outer container while all launches specify the same size', async () => {
   const first = await launch('a', 64);
   await launch('b', 64);
   expect([written, outers.find('outer')?.inside]).toEqual([[], ['a', 'b']]);
@@ -69,14 +69,14 @@ it('leaves an outer container to the supervisors as long as all launches name th
   expect(outers.find('outer')).toBeUndefined();
 });
 
-it('fits it for every launch once the size has changed, since nobody knows who made it', async () => {
+it('updates the outer container on every launch once launches disagree on its size', async () => {
   outers.enter(inner('a', 64));
   await launch('b', 96);
   await launch('c', 96);
   expect(written).toEqual([96, 96]);
 });
 
-it('does not shrink it for a launch that took longer than later ones, whoever makes it', async () => {
+it('does not shrink the outer container for a delayed launch with a smaller size', async () => {
   const [late, early] = [inner('late', 64), inner('early', 96)];
   outers.enter(early);
   outers.enter(late);
@@ -84,7 +84,7 @@ it('does not shrink it for a launch that took longer than later ones, whoever ma
   expect([written, outers.find('outer')?.resources]).toEqual([[96], sizeOf(96)]);
 });
 
-it('has the last size in the end, however long each takes', async () => {
+it('applies the latest size last when resizes overlap', async () => {
   await launch('a', 64);
   const outer = outers.find('outer');
   if (outer === undefined) throw new Error('no outer container');
@@ -92,13 +92,13 @@ it('has the last size in the end, however long each takes', async () => {
   expect(written.at(-1)).toBe(32);
 });
 
-it('fits one that an earlier agent may not have come to resize', async () => {
+it('reapplies the size of an outer container after an agent restart', async () => {
   await outers.takeOver(containerOf('a', 64));
   await launch('b', 64);
   expect(written).toEqual([64, 64]);
 });
 
-it('resizes it only while it is there', async () => {
+it('skips a resize if the outer cgroup is gone', async () => {
   await launch('a', 64);
   const outer = outers.find('outer');
   if (outer === undefined) throw new Error('no outer container');

@@ -11,11 +11,11 @@ function vector(...words: readonly bigint[]): Buffer {
   return buffer;
 }
 
-it('is what the system says', () => {
+it('the page size matches getconf PAGESIZE', () => {
   expect(pageBytes()).toBe(Number(execFileSync('getconf', ['PAGESIZE'], { encoding: 'utf8' })));
 });
 
-it('is found in the vector of a machine with large pages, by its key alone', () => {
+it('findPageSize reads AT_PAGESZ from the auxiliary vector, matching only keys', () => {
   expect(findPageSize(vector(33n, 6n, 6n, 65_536n, 0n, 0n))).toBe(65_536);
   expect(findPageSize(vector(33n, 6n, 0n, 0n))).toBeUndefined();
   expect(findPageSize(Buffer.alloc(5))).toBeUndefined();

@@ -1,4 +1,4 @@
-/** A small cluster in which a cause is planted by hand: the real allocator, and what a master would know besides. */
+/** Builds small clusters for explain tests: the real allocator plus fake master state. */
 import type { Allocator, AllocatorOptions, OfferDecision } from '../../../../src/offers/allocator/allocator.js';
 import {
   type AbsentAgent,
@@ -22,7 +22,7 @@ export class Plant {
   readonly absent: AbsentAgent[] = [];
   readonly states = new Map<string, { readonly state: string; readonly sinceUnixMs: number }>();
   readonly unlimited = new Set<string>();
-  /** As --offer-timeout and --rescind-held-offers-after would say; nothing is taken back here. */
+  /** The values of --offer-timeout and --rescind-held-offers-after. They are only reported; no offer is rescinded. */
   readonly takenBackAfterMs: { timeout?: number; held?: number } = {};
   readonly #offers: (OfferDecision & { readonly number: number; readonly madeAtUnixMs: number })[] = [];
   #offersMade = 0;
@@ -47,14 +47,14 @@ export class Plant {
     return this;
   }
 
-  /** Offers what there is, to be held until it is declined or launched on. */
+  /** Runs an allocation. Its offers stay outstanding until `decline` or `launch`. */
   allocate(): this {
     for (const offer of this.allocator.allocate(undefined, this.nowMs).offers)
       this.#offers.push({ ...offer, number: this.#offersMade++, madeAtUnixMs: START_UNIX_MS + this.nowMs });
     return this;
   }
 
-  /** `refuseMs` undefined: without a filter. */
+  /** Declines an offer, without a filter if `refuseMs` is undefined. */
   decline(frameworkId: string, agentId: string, refuseMs?: number): this {
     const offer = this.#take(frameworkId, agentId);
     const decline = { atMs: this.nowMs, offer: offer.number };
@@ -63,7 +63,7 @@ export class Plant {
     return this;
   }
 
-  /** A task takes `text` of the offer; the rest goes back without a filter. */
+  /** Launches a task with the resources in `text`, and recovers the rest of the offer without a filter. */
   launch(frameworkId: string, agentId: string, text: string): this {
     const offer = this.#take(frameworkId, agentId);
     const used = res(text).allocatedTo(offer.role);
@@ -92,7 +92,7 @@ export class Plant {
     return this.allocator.explain({ wanted: Resources.empty, ...question }, this.#now(), this.#facts());
   }
 
-  /** As `ask`, in the smallest pieces; `between` two of them something may happen, and it says whether it did. */
+  /** Like `ask`, but in minimal slices. `between` runs after each slice and returns whether it changed any state. */
   askInSlices(question: Partial<ExplainQuery>, between: () => boolean): ExplainResult {
     const work = this.allocator.explainInSlices({ wanted: Resources.empty, ...question }, this.#now(), this.#facts());
     for (let next = work.next(undefined); ; next = work.next(between() ? this.#now() : undefined))
@@ -136,7 +136,7 @@ function sumOf(unixMs: number, afterMs: number | undefined): number | undefined 
   return afterMs === undefined ? undefined : unixMs + afterMs;
 }
 
-/** `rack=b2`, `rack!=b2`, `rack~b.*`, `rack?`: one group for each text. */
+/** Builds one constraint group from each text, such as `rack=b2`, `rack!=b2`, `rack~b.*` or `rack?`. */
 export function constraints(...texts: readonly string[]): scheduler.OfferConstraints_RoleConstraints {
   return { groups: texts.map((text) => ({ attribute_constraints: text.split('&').map(constraintOf) })) };
 }

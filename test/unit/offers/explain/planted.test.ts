@@ -1,6 +1,6 @@
 /**
- * Situations with a planted cause, on the real allocator. In each the answer has to name the first true cause with the right numbers;
- * where several are planted, the one that hides the others, and what is behind it.
+ * Explain scenarios with a known cause, run on the real allocator. Each result must name the primary cause with the
+ * right numbers. If there are several causes, it must name the one that masks the others, and list those.
  */
 import { describe, expect, it } from 'vitest';
 import type { ExplainCode, ExplainQuery, ExplainReason, ExplainResult } from '../../../../src/offers/explain/types.js';
@@ -12,14 +12,14 @@ interface Planted {
   readonly plant: () => Plant;
   readonly ask: Partial<ExplainQuery>;
   readonly cause: ExplainCode;
-  /** Of the first reason. */
+  /** Expected fields of the first reason. */
   readonly numbers?: object;
   readonly behind?: readonly ExplainCode[];
   /** Codes of all reasons, in order. */
   readonly all?: readonly ExplainCode[];
-  /** What the sentence must say. */
+  /** Pattern that the summary must match. */
   readonly says?: RegExp;
-  /** What to do first, and the commands for it, must say. */
+  /** Pattern that the suggested first step and its commands must match. */
   readonly first?: RegExp;
 }
 
@@ -40,7 +40,7 @@ const lacks = (name: string, wanted: number, has: number) => [{ name, wanted, ha
 const where = (...texts: readonly string[]) => ({ constraints: { role_constraints: { '*': constraints(...texts) } } });
 
 const SITUATIONS: Readonly<Record<string, Planted>> = {
-  // Nobody and nothing.
+  // No agents, or no framework that can receive offers.
   'a cluster without agents': {
     plant: () => new Plant().framework('f'),
     ask: { frameworkId: 'f' },
@@ -305,7 +305,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     behind: ['CONSTRAINT'],
   },
 
-  // An agent and a framework that do not go together.
+  // Incompatible agents and frameworks.
   'GPUs for a framework that cannot use them': {
     plant: () => new Plant().agent('a', 'cpus:4;mem:4096;gpus:2').framework('f'),
     ask: { frameworkId: 'f' },
@@ -398,7 +398,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     numbers: { constraint: 'zone is there (it has none)' },
   },
 
-  // What agents have.
+  // Agent resources.
   'a task larger than every agent': {
     plant: () => new Plant().agent('a', 'cpus:2;mem:4096').agent('b', 'cpus:3;mem:4096'),
     ask: { wanted: res('cpus:4;mem:1024') },
@@ -622,7 +622,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     says: /offer O0 for 15s, taken back in 45s if somebody waits for it/,
   },
 
-  // Bounds of offers.
+  // Limits on the number and size of offers.
   'a framework that holds as many offers as it may': {
     plant: () =>
       new Plant({ maxOffersPerFramework: 2 })
@@ -812,7 +812,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     numbers: { role: 'ops' },
   },
 
-  // The offer that would be made.
+  // Minimum offer sizes and decline filters.
   'what is left is less than the smallest offer': {
     plant: () =>
       new Plant({ minAllocatable: [res('cpus:1')] })
@@ -968,9 +968,9 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
 };
 
-describe('planted causes', () => {
+describe('offer explanations', () => {
   it.each(Object.entries(SITUATIONS))(
-    '%s',
+    'name the primary cause: %s',
     (_, { plant, ask, cause, numbers = {}, behind, all, says, first: step }) => {
       const answer = plant().ask(ask);
       const [first] = answer.reasons as [ExplainReason];
@@ -984,14 +984,14 @@ describe('planted causes', () => {
     },
   );
 
-  it.each(Object.entries(SITUATIONS))('in slices, whether or not others act between them: %s', (_, { plant, ask }) => {
+  it.each(Object.entries(SITUATIONS))('are identical when computed in slices: %s', (_, { plant, ask }) => {
     const planted = plant();
     const whole = planted.ask(ask);
     expect(planted.askInSlices(ask, () => false)).toEqual(whole);
     expect(planted.askInSlices(ask, () => true)).toEqual(whole);
   });
 
-  it('are told as they are in the end when they change meanwhile', () => {
+  it('reflect changes made between slices', () => {
     const planted = new Plant().framework('f');
     for (const id of ['a', 'b', 'c', 'd', 'e']) planted.agent(id, 'cpus:4;mem:4096');
     let pieces = 0;
@@ -1018,7 +1018,7 @@ describe('planted causes', () => {
   it.each([
     { left: 'b1', joined: 'b2', offered: [] },
     { left: 'b2', joined: 'b1', offered: ['new'] },
-  ])('leave nothing of an agent in $left that went meanwhile to the one in $joined that follows it', (racks) => {
+  ])('do not apply the constraint result of a removed agent in $left to a new one in $joined', (racks) => {
     const planted = new Plant().framework('f', ['*'], where('rack=b1')).agent('old', 'cpus:4', rack(racks.left));
     planted.askInSlices({ frameworkId: 'f' }, () => {
       planted.allocator.removeAgent('old');
@@ -1028,14 +1028,14 @@ describe('planted causes', () => {
     expect(planted.allocator.allocate(undefined, 0).offers.map(({ agentId }) => agentId)).toEqual(racks.offered);
   });
 
-  it('are told of a minimum with more alternatives than a call takes arguments', () => {
+  it('handle a minimum with 200,000 alternatives', () => {
     const quantities = Array.from({ length: 200_000 }, () => ({ quantities: { cpus: { value: 8 } } }));
     const offerFilters = { '*': { min_allocatable_resources: { quantities } } };
     const planted = new Plant().framework('f', ['*'], { offerFilters }).agent('a', 'cpus:4');
     expect(planted.ask({ frameworkId: 'f' }).reasons[0]?.code).toBe('TOO_SMALL');
   });
 
-  it('are sixty at least, and each code is the first cause of two', () => {
+  it('are tested by at least 60 scenarios, and at least two per code', () => {
     const causes = Object.values(SITUATIONS).map(({ cause }) => cause);
     expect(causes.length).toBeGreaterThanOrEqual(60);
     const counted = new Map<ExplainCode, number>();
@@ -1074,7 +1074,7 @@ const ALL_CODES: readonly ExplainCode[] = [
   'AVAILABLE',
 ];
 
-/** What holds of every answer. */
+/** Asserts the invariants of every explain result. */
 function expectWhole(answer: ExplainResult): void {
   expect(answer.reasons.length).toBeGreaterThan(0);
   expect(answer.firstStep).toMatch(/^[A-Z].*\.$/);

@@ -3,8 +3,8 @@ import { PendingProposals } from '../../../../src/raft/node/proposals.js';
 
 const result = (text: string) => new TextEncoder().encode(text);
 
-describe('Proposals', () => {
-  test('the answer of the state machine goes to whoever proposed the entry', () => {
+describe('PendingProposals', () => {
+  test("returns the state machine's result to the proposing request", () => {
     const proposals = new PendingProposals();
     proposals.proposed(7, 3, 10);
     proposals.proposed(8, 3, 11);
@@ -14,7 +14,7 @@ describe('Proposals', () => {
     expect(proposals.size).toBe(1);
   });
 
-  test("another leader's entry at the same index is no answer", () => {
+  test("reports a proposal as replaced if another term's entry has its index", () => {
     const proposals = new PendingProposals();
     proposals.proposed(7, 3, 10);
     expect(proposals.applied(10, [{ index: 10, term: 4, result: result('b') }])).toEqual([
@@ -23,7 +23,7 @@ describe('Proposals', () => {
     expect(proposals.size).toBe(0);
   });
 
-  test('what was dropped is told once and answered never', () => {
+  test('reports a dropped proposal once and never resolves it', () => {
     const proposals = new PendingProposals();
     proposals.proposed(7, 3, 10);
     proposals.proposed(8, 3, 11);
@@ -33,12 +33,12 @@ describe('Proposals', () => {
     expect(proposals.size).toBe(1);
   });
 
-  test('entries of others are nobody here', () => {
+  test('ignores entries that were not proposed locally', () => {
     const proposals = new PendingProposals();
     expect(proposals.applied(5, [{ index: 5, term: 1, result: result('d') }])).toEqual([]);
   });
 
-  test('a read waits until its index is applied', () => {
+  test('delays a read until its index is applied', () => {
     const proposals = new PendingProposals();
     expect(proposals.addRead(1, 0)).toBe(true);
     expect(proposals.addRead(2, 4)).toBe(false);

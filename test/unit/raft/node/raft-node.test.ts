@@ -17,11 +17,11 @@ const CONFIGURATION: Configuration = {
   learners: [],
 };
 
-/** Member a with two others that agree to everything, and a state machine that takes nothing in. */
+/** Member `a`, with two fake peers that accept everything and a fake log worker that never applies entries. */
 class Played {
   readonly answers: HostReply[] = [];
   readonly node: RaftNode;
-  /** Agreed on, as the log worker was told. */
+  /** The commit index last sent to the log worker. */
   committed = 0;
   /** Why its directory must not be opened again. */
   condemned: string | undefined;
@@ -39,7 +39,7 @@ class Played {
         quietMs: 0,
         features: 1,
         credential: undefined,
-        // Nothing but its own start makes it campaign, and nobody's silence ends its leadership.
+        // With this timing the node campaigns only when triggered, and never steps down because of silent peers.
         timing: {
           heartbeatMs: 20,
           electionMinMs: 60_000,
@@ -149,14 +149,14 @@ test('an empty directory cannot join itself', async () => {
   expect(one.answers.at(-1)).toMatchObject({ error: { code: 'BAD_INPUT' } });
 });
 
-test('a member that lacks what it has acknowledged gives its directory up', async () => {
+test('a member that lacks entries it acknowledged marks its directory as having lost data', async () => {
   const one = await begun();
   one.hear({ kind: 'heartbeat', from: 'b', to: 'a', term: 3, commit: 7, round: 1 });
   await until('it notices', () => one.condemned !== undefined);
   expect(one.condemned).toBe('it acknowledged entries up to 7, and has them up to 0');
 });
 
-test('a member that has what all others lost ends, and says so', async () => {
+test('a member stops with WORK_DIR_CORRUPT if a leader contradicts a committed entry', async () => {
   const one = await begun();
   const envelope = { kind: 'append', from: 'b', to: 'a', prevIndex: 0, prevTerm: 0 } as const;
   const entry = (term: number) => ({ index: 1, term, body: { kind: 'no-op' } }) as const;
@@ -168,7 +168,7 @@ test('a member that has what all others lost ends, and says so', async () => {
 });
 
 describe('a member that lost its leadership', () => {
-  test('says at once that an outcome is unknown when a snapshot brings what it proposed', async () => {
+  test('fails a proposal with OUTCOME_UNKNOWN when a snapshot covers its index', async () => {
     const one = await begun();
     one.hear({ kind: 'timeout-now', from: 'b', to: 'a', term: 0 });
     await until('it leads', () => one.isLeader());
@@ -186,12 +186,12 @@ describe('a member that lost its leadership', () => {
     one.hear({ ...envelope, kind: 'snapshot-chunk', snapshot, offset: 0, data: new Uint8Array(1) });
     await until('both requests are answered', () => one.outcomeOf(1) !== undefined && one.outcomeOf(2) !== undefined);
     expect(one.outcomeOf(1)).toBe('OUTCOME_UNKNOWN');
-    // What the read waited for is in the snapshot as well.
+    // The snapshot also covers the index that the read waited for.
     expect(one.outcomeOf(2)).toBe('done');
   });
 });
 
-test('what members share is told before the answers that go with it, also after a snapshot', async () => {
+test('forwards shared state to the host after applying entries or installing a snapshot', async () => {
   const one = await begun();
   const shared = (text: string) => ({ shared: Buffer.from(text) });
   one.node.onLog({ kind: 'applied', index: 1, results: [], notice: undefined, ...shared('one') });

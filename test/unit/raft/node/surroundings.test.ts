@@ -28,28 +28,28 @@ function introduction(id: string, address: string): PeerAnnouncement {
   return { member, standing: 'member', clusterId: 'other', peersDigest: undefined, features: 1 };
 }
 
-describe('addresses at which others look for a member', () => {
-  test('are in doubt when it does not listen there', () => {
+describe('the advertised address check', () => {
+  test('probes only addresses on which the member does not listen', () => {
     expect(addressesToProbe(place())).toEqual([]);
     expect(addressesToProbe(place({ known: '10.0.0.9:5060' }))).toEqual(['10.0.0.9:5060']);
     expect(addressesToProbe(place({ listening: '10.0.0.4:5060' }))).toEqual(['10.0.0.1:5060']);
   });
 
-  test('may lead to it all the same', async () => {
+  test('passes if the address leads back to the member', async () => {
     const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ listening: '0.0.0.0:5060' }));
     surroundings.onTrouble({ address: SELF.address, code: 'self', detail: '' });
     expect(await looking).toBeUndefined();
   });
 
-  test('are told of when nobody answers there', async () => {
+  test('returns an unreachable address', async () => {
     const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ listening: '10.0.0.4:5060' }));
     surroundings.onTrouble({ address: SELF.address, code: 'unreachable', detail: '' });
     expect(await looking).toBe(SELF.address);
   });
 
-  test('are not those of another master', async () => {
+  test('fails if another master responds at the address', async () => {
     const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ listening: '10.0.0.4:5060' }));
     surroundings.onIntroduction(introduction('b', SELF.address));
@@ -59,14 +59,14 @@ describe('addresses at which others look for a member', () => {
     });
   });
 
-  test('are not those of another cluster', async () => {
+  test('fails if another cluster responds at the address', async () => {
     const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ listening: '10.0.0.4:5060' }));
     surroundings.onTrouble({ address: SELF.address, code: 'wrong-cluster', detail: '' });
     await expect(looking).rejects.toMatchObject({ message: expect.stringContaining('another cluster') });
   });
 
-  test('may have been given to another master when it has moved', async () => {
+  test('passes if another master has taken over a former address', async () => {
     const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ known: '10.0.0.9:5060' }));
     surroundings.onIntroduction(introduction('b', '10.0.0.9:5060'));
@@ -74,10 +74,10 @@ describe('addresses at which others look for a member', () => {
   });
 });
 
-describe('a directory that was made from a snapshot', () => {
+describe('a directory restored from a snapshot', () => {
   const replaced = ['b', 'c', 'd'];
 
-  test('does not begin while most of the old cluster lives', async () => {
+  test('refuses to start while a majority of the old cluster is running', async () => {
     const surroundings = new MemberIdentityCheck();
     const looking = surroundings.look(place({ replaced, quietMs: 60_000 }));
     for (const id of ['b', 'x', 'b', 'c']) surroundings.onForeigner(introduction(id, `${id}:5060`));
@@ -87,13 +87,13 @@ describe('a directory that was made from a snapshot', () => {
     });
   });
 
-  test('begins when the old cluster has no majority', async () => {
+  test('starts if the old cluster has no majority', async () => {
     const surroundings = new MemberIdentityCheck();
     surroundings.onForeigner(introduction('b', 'b:5060'));
     expect(await surroundings.look(place({ replaced, quietMs: 1 }))).toBeUndefined();
   });
 
-  test('looks around no more when it has led', async () => {
+  test('skips the check once it has appended an entry', async () => {
     const surroundings = new MemberIdentityCheck();
     for (const id of replaced) surroundings.onForeigner(introduction(id, `${id}:5060`));
     const { stored } = place();

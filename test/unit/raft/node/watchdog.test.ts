@@ -3,7 +3,7 @@ import { EXIT_AFTER_MS, PING_INTERVAL_MS, RESIGN_AFTER_MS, Watchdog } from '../.
 
 const START_MS = 1_000;
 
-/** Kinds of actions of the ticks from `fromMs` to `toMs`, pings left out. */
+/** Ticks from `fromMs` to `toMs` and returns the kinds of the resulting actions, without pings. */
 function run(dog: Watchdog, fromMs: number, toMs: number, isOnlyVoter = false): readonly string[] {
   const kinds: string[] = [];
   for (let at = fromMs; at <= toMs; at += PING_INTERVAL_MS)
@@ -18,21 +18,21 @@ describe('Watchdog', () => {
     expect(dog.tick(START_MS + 1000, false)).toEqual([{ kind: 'ping', ping: 2 }]);
   });
 
-  test('resigns once after the silence allowed, and ends the process later', () => {
+  test('resigns once when pings go unanswered, and later terminates the process', () => {
     const dog = new Watchdog(START_MS);
     expect(run(dog, 500, RESIGN_AFTER_MS - 500)).toEqual([]);
     expect(run(dog, RESIGN_AFTER_MS, EXIT_AFTER_MS - 500)).toEqual(['resign']);
     expect(run(dog, EXIT_AFTER_MS, EXIT_AFTER_MS)).toEqual(['end']);
   });
 
-  test('the only voter stays in office until there is another, and its process ends all the same', () => {
+  test('does not resign as the only voter, but still terminates the process', () => {
     const dog = new Watchdog(START_MS);
     expect(run(dog, 500, 2 * RESIGN_AFTER_MS, true)).toEqual([]);
     expect(run(dog, 2 * RESIGN_AFTER_MS + 500, EXIT_AFTER_MS - 500)).toEqual(['resign']);
     expect(run(new Watchdog(START_MS), 500, EXIT_AFTER_MS, true)).toEqual(['end']);
   });
 
-  test('an answer restores the member, however late it is', () => {
+  test('recovers on a late pong', () => {
     const dog = new Watchdog(START_MS);
     run(dog, 500, RESIGN_AFTER_MS);
     expect(dog.onPong(START_MS + RESIGN_AFTER_MS + 100)).toEqual([{ kind: 'recovered' }]);
@@ -41,7 +41,7 @@ describe('Watchdog', () => {
     expect(run(dog, 2 * RESIGN_AFTER_MS + 500, 2 * RESIGN_AFTER_MS + 500)).toEqual(['resign']);
   });
 
-  test('a machine that slept is not a thread that hangs', () => {
+  test('does not mistake a system suspend for a hung thread', () => {
     const dog = new Watchdog(START_MS);
     run(dog, 500, 1_000);
     const awakeMs = START_MS + 3_600_000;

@@ -1,4 +1,4 @@
-/** Everything that members can say to each other, made by fast-check. */
+/** fast-check generators for all messages between members. */
 import fc from 'fast-check';
 import type { BootstrapMessage, PeerAnnouncement } from '../../../../src/raft/core/bootstrap/protocol.js';
 import type { Configuration } from '../../../../src/raft/core/configuration.js';

@@ -25,7 +25,7 @@ afterEach(async () => {
   await closeAll();
 });
 
-test('after close nothing is told, nothing is open, and the port is free', async () => {
+test('close clears timers, stops notifications and frees the port', async () => {
   const limits = { helloTimeoutMs: 61_234, connectTimeoutMs: 61_234, idleTimeoutMs: 600_000 };
   const armed = watchTimers(61_234);
   const [a, b] = await startPair({ limits });

@@ -1,4 +1,4 @@
-// What members say survives the wire, whichever of the two decoders reads it, and nothing that a peer sends is worse than refused.
+// Peer messages round-trip through both decoders, and malformed input is at worst rejected.
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isRejection } from '../../../../src/base/rejection.js';
@@ -22,8 +22,8 @@ function payload(record: Buffer): Buffer {
   return records[0] as Buffer;
 }
 
-describe('round trips', () => {
-  test('messages', () => {
+describe('peer codec round trips', () => {
+  test('Raft messages round-trip', () => {
     fc.assert(
       fc.property(messages, (message) => {
         const frame = decodePeerRecord(payload(encodeMessage(message)), ENDS);
@@ -33,7 +33,7 @@ describe('round trips', () => {
     );
   });
 
-  test('an append written by hand is what the tables read, and the other way round', () => {
+  test('the hand-written append codec agrees with the generic protobuf codec', () => {
     fc.assert(
       fc.property(
         messages.filter(({ kind }) => kind === 'append'),
@@ -51,14 +51,14 @@ describe('round trips', () => {
     );
   });
 
-  test('appends of data only are read by hand', () => {
+  test('the hand-written decoder handles appends with only data entries', () => {
     const data = new Uint8Array([1, 2, 3]);
     const entries = [1, 2].map((index) => ({ index, term: 300, body: { kind: 'data', data } as const }));
     const message = { kind: 'append', ...ENDS, term: 2 ** 40, prevIndex: 0, prevTerm: 0, commit: 0, entries } as const;
     expect(decodeAppend(payload(encodeMessage(message)))?.entries).toEqual(entries);
   });
 
-  test('bootstrap messages, introductions and Hellos', () => {
+  test('bootstrap messages, announcements and Hellos round-trip', () => {
     fc.assert(
       fc.property(bootstrapMessages, introductions, fc.uint8Array(), (message, introduction, credential) => {
         expect(decodePeerRecord(payload(encodeBootstrap(message)), ENDS)).toEqual({ kind: 'bootstrap', message });
@@ -78,7 +78,7 @@ describe('round trips', () => {
 });
 
 describe('hostile bytes', () => {
-  test('random bytes are refused or understood, never thrown about', () => {
+  test('decoding random bytes never throws', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.boolean(), (bytes, isOpen) => {
         decodePeerRecord(Buffer.from(bytes), isOpen ? ENDS : undefined);
@@ -87,7 +87,7 @@ describe('hostile bytes', () => {
     );
   });
 
-  test('mutated messages are refused, or still obey the rules of messages', () => {
+  test('mutated messages are rejected or still valid', () => {
     const places = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
     fc.assert(
       fc.property(messages, places, fc.nat(40), (message, changes, cut) => {
@@ -153,7 +153,7 @@ describe('hostile bytes', () => {
     expect(isRejection(frame) ? frame.message : frame).toContain(text);
   });
 
-  test('messages are refused where none are to come', () => {
+  test('Raft messages are rejected before the handshake', () => {
     const frame = decodePeerRecord(
       payload(encodePeerRecord({ heartbeat: { term: 1, commit: 0, round: 0 } })),
       undefined,
@@ -161,7 +161,7 @@ describe('hostile bytes', () => {
     expect(isRejection(frame) && frame.message).toContain('after both Hellos');
   });
 
-  test('an append that claims a length it does not have allocates nothing and is refused', () => {
+  test('an append with an excessive length prefix is rejected', () => {
     const claim = Buffer.from([0x82, 0x01, 0xff, 0xff, 0xff, 0x7f, 0x08, 0x01]);
     expect(isRejection(decodePeerRecord(claim, ENDS))).toBe(true);
   });

@@ -28,7 +28,7 @@ afterEach(async () => {
   await closeAll();
 });
 
-test('a sign of life of the peer ends a long wait', async () => {
+test('retryNow cuts a long backoff short', async () => {
   const { address } = await listenRaw(() => undefined);
   const { dialer, seen } = dialerTo(address);
   for (let i = 0; i < 40; i++) dialer.again('bad');
@@ -37,7 +37,7 @@ test('a sign of life of the peer ends a long wait', async () => {
   expect(seen).toEqual(['connected']);
 });
 
-test('it does not end the wait after a refusal, nor of a member that dialled itself', async () => {
+test('retryNow does nothing after a rejection or a self-connection', async () => {
   const { address } = await listenRaw(() => undefined);
   const refused = dialerTo(address);
   refused.dialer.again('hopeless');
@@ -50,7 +50,7 @@ test('it does not end the wait after a refusal, nor of a member that dialled its
   expect([...refused.seen, ...self.seen]).toEqual([]);
 });
 
-test('a good connection makes the next attempt come at once again', async () => {
+test('a healthy connection resets the backoff', async () => {
   const { address } = await listenRaw(() => undefined);
   const { dialer, seen } = dialerTo(address);
   for (let i = 0; i < 40; i++) dialer.again('bad');
@@ -58,7 +58,7 @@ test('a good connection makes the next attempt come at once again', async () => 
   await until('the attempt', () => seen.length > 0);
 });
 
-test('failures are told, and tried again', async () => {
+test('connection failures are reported and retried', async () => {
   const { address, server } = await listenRaw(() => undefined);
   await new Promise((resolve) => server.close(resolve));
   const { dialer, seen } = dialerTo(address);
@@ -67,14 +67,14 @@ test('failures are told, and tried again', async () => {
   expect(seen[0]).toContain('ECONNREFUSED');
 });
 
-test('names that do not exist are told as that', async () => {
+test('an unresolvable host name is reported as a DNS error', async () => {
   const { dialer, seen } = dialerTo('no-such-host.invalid:1');
   dialer.start();
   await until('the failure', () => seen.length > 0);
   expect(seen[0]).toMatch(/ENOTFOUND|EAI_AGAIN/);
 });
 
-test('a dialer that was stopped says nothing', async () => {
+test('a stopped dialer invokes no callbacks', async () => {
   const { address } = await listenRaw(() => undefined);
   const stopped = dialerTo(address);
   stopped.dialer.start();

@@ -1,4 +1,4 @@
-/** Members with real sockets on loopback, and raw peers that break the rules. */
+/** Members with real sockets on loopback, and raw peers that can violate the protocol. */
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { isRejection } from '../../../../src/base/rejection.js';
@@ -90,7 +90,7 @@ export class TestMember {
     this.transport.send({ kind: 'heartbeat', from: this.introduction.member.id, to, term: 1, commit: 0, round });
   }
 
-  /** An append with one entry. */
+  /** Sends an append with one entry of the given size. */
   append(to: string, bytes: number): void {
     const entries = [{ index: 1, term: 1, body: { kind: 'data', data: new Uint8Array(bytes) } as const }];
     const from = this.introduction.member.id;
@@ -122,12 +122,12 @@ export async function startPair(a: MemberOptions = {}, b: MemberOptions = {}): P
   return [one, other];
 }
 
-/** One end of a connection that speaks bytes. */
+/** One end of a raw connection. It sends arbitrary records and collects those it receives. */
 export class RawPeer {
   readonly records: PeerRecord[] = [];
   readonly socket: Socket;
   isClosed = false;
-  /** Chunks as they came. */
+  /** Number of socket chunks received. */
   chunks = 0;
 
   constructor(socket: Socket) {
@@ -198,7 +198,7 @@ export async function listenRaw(onPeer: (peer: RawPeer) => void): Promise<{ addr
   return { address: `127.0.0.1:${address.port}`, server };
 }
 
-/** For `afterEach`. */
+/** Closes everything that these helpers opened. Call it in `afterEach`. */
 export async function closeAll(): Promise<void> {
   await Promise.all(opened.splice(0).map((one) => one.close()));
 }

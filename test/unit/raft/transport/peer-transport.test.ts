@@ -1,4 +1,4 @@
-// Peer transports against each other and against peers that break the rules, over real sockets.
+// Tests peer transports over real sockets, against each other and against peers that violate the protocol.
 import { Socket } from 'node:net';
 import { afterEach, describe, expect, test } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
@@ -26,7 +26,7 @@ describe('delivery', () => {
     expect(b.messages[0]).toMatchObject({ from: 'a', to: 'b' });
   });
 
-  test('what one turn sends to one peer is one write', async () => {
+  test('messages to one peer in one tick are coalesced into one write', async () => {
     const [a, b] = await startPair();
     const writes: number[] = [];
     const write = Socket.prototype.write;
@@ -45,7 +45,7 @@ describe('delivery', () => {
     expect(writes[0]).toBeGreaterThan(10_000);
   });
 
-  test('large messages travel whole', async () => {
+  test('large messages arrive complete', async () => {
     const [a, b] = await startPair();
     for (const bytes of [3_000_000, 1, 5_000_000]) a.append('b', bytes);
     await until('all', () => b.messages.length === 3);
@@ -56,14 +56,14 @@ describe('delivery', () => {
     expect(lengths).toEqual([3_000_000, 1, 5_000_000]);
   });
 
-  test('bootstrap messages come with who sent them', async () => {
+  test("bootstrap messages arrive with the sender's announcement", async () => {
     const [a, b] = await startPair();
     a.transport.sendBootstrap('b', { kind: 'admit', clusterId: 'c' });
     await until('it', () => b.bootstrap.length === 1);
     expect(b.bootstrap).toEqual([{ from: a.introduction, message: { kind: 'admit', clusterId: 'c' } }]);
   });
 
-  test('messages to nobody go nowhere', async () => {
+  test('messages to an unknown peer are dropped', async () => {
     const a = await startMember();
     a.heartbeat('nobody', 1);
     a.transport.sendBootstrap('nobody', { kind: 'admit', clusterId: 'c' });
@@ -71,8 +71,8 @@ describe('delivery', () => {
   });
 });
 
-describe('introductions', () => {
-  test('each end hears of the other once per connection, and of each change in front of what is sent after', async () => {
+describe('peer announcements', () => {
+  test('arrive once per connection, and changes arrive before later messages', async () => {
     const [a, b] = await startPair();
     await until('both directions', () => a.introductions.length === 2 && b.introductions.length === 2);
     expect(a.introductions).toEqual([b.introduction, b.introduction]);
@@ -85,7 +85,7 @@ describe('introductions', () => {
     expect(a.troubles).toEqual([]);
   });
 
-  test('a change between Hello and its answer is told as well', async () => {
+  test('include a change made during the handshake', async () => {
     const a = await startMember();
     const peers: RawPeer[] = [];
     const { address } = await listenRaw((peer) => peers.push(peer));
@@ -97,7 +97,7 @@ describe('introductions', () => {
     expect(peers[0]?.find('introduction')?.features).toBe(9);
   });
 
-  test('a peer that changes its id is cut', async () => {
+  test('cause a disconnect if the peer changes its id', async () => {
     const a = await startMember();
     const peer = await dialRaw(a.port);
     peer.say(rawHello('b'), {});
@@ -111,10 +111,10 @@ describe('introductions', () => {
   });
 });
 
-describe('who may not stay', () => {
+describe('the peer handshake', () => {
   const inCluster = (clusterId: string) => ({ introduction: { standing: 'member', clusterId } }) as const;
 
-  test('members of another cluster: both ends say so', async () => {
+  test('rejects a member of another cluster, and both sides report it', async () => {
     const a = await startMember({ id: 'a', ...inCluster('c1') });
     const b = await startMember({ id: 'b', ...inCluster('c2') });
     a.transport.setAddresses([b.address]);
@@ -125,7 +125,7 @@ describe('who may not stay', () => {
     expect([...a.introductions, ...b.introductions]).toEqual([]);
   });
 
-  test('a promise to another cluster is no reason, membership that comes later is', async () => {
+  test('tolerates a promise to another cluster, but disconnects once the peer joins it', async () => {
     const [a, b] = await startPair(inCluster('c1'), { introduction: { standing: 'promised', clusterId: 'c2' } });
     b.introduce({ standing: 'member' });
     await until('they part', () => a.disconnected.length > 0 && b.disconnected.length > 0);
@@ -140,7 +140,7 @@ describe('who may not stay', () => {
     ['none', 'secret', undefined],
     ['one where none is asked', undefined, 'secret'],
     ['an empty one where none is asked', undefined, ''],
-  ])('peers with %s', async (_what, own, other) => {
+  ])('rejects a credential mismatch: %s', async (_what, own, other) => {
     const options = (text: string | undefined) => (text === undefined ? {} : { credential: Buffer.from(text) });
     const a = await startMember({ id: 'a', ...options(own) });
     const b = await startMember({ id: 'b', ...options(other) });
@@ -151,13 +151,13 @@ describe('who may not stay', () => {
     expect(a.introductions).toEqual([]);
   });
 
-  test('the right credential opens', async () => {
+  test('accepts the correct credential', async () => {
     const credential = Buffer.from('secret');
     const [a] = await startPair({ credential }, { credential });
     expect(a.troubles).toEqual([]);
   });
 
-  test('peers of another version, whatever else their Hello says', async () => {
+  test('rejects an incompatible version before checking the rest of the Hello', async () => {
     const a = await startMember();
     const peer = await dialRaw(a.port);
     peer.say({ hello: { min_version: 2, max_version: 7 } });
@@ -167,7 +167,7 @@ describe('who may not stay', () => {
     expect(a.codes()).toEqual(['version']);
   });
 
-  test('a member that is told why it is refused passes it on', async () => {
+  test('reports the reason that a rejecting peer gave', async () => {
     const a = await startMember();
     const { address } = await listenRaw((peer) => peer.say({ refused: { code: 1, message: 'too\nold' } }));
     a.transport.setAddresses([address]);
@@ -175,7 +175,7 @@ describe('who may not stay', () => {
     expect(a.troubles[0]).toEqual({ address, code: 'version', detail: 'refused: too old' });
   });
 
-  test('a member that dials itself', async () => {
+  test('detects a connection to itself', async () => {
     const a = await startMember();
     a.transport.setAddresses([a.address]);
     await until('trouble', () => a.troubles.length > 0);
@@ -183,7 +183,7 @@ describe('who may not stay', () => {
     expect(a.introductions).toEqual([]);
   });
 
-  test('another process with the own id', async () => {
+  test('detects another process with the same member id', async () => {
     const a = await startMember({ id: 'a' });
     const copy = await startMember({ id: 'a' });
     copy.transport.setAddresses([a.address]);
@@ -192,8 +192,8 @@ describe('who may not stay', () => {
   });
 });
 
-describe('connections that end', () => {
-  test('the last one of either direction tells, once', async () => {
+describe('peer connection lifecycle', () => {
+  test('reports a disconnect once, when the last connection in either direction closes', async () => {
     const [a, b] = await startPair();
     b.transport.setAddresses([]);
     await until('the one direction closed', () => !b.transport.connected().has('a'));
@@ -205,7 +205,7 @@ describe('connections that end', () => {
     expect([a.disconnected, b.disconnected]).toEqual([['b'], ['a']]);
   });
 
-  test('what is queued still goes out to an address that is let go of', async () => {
+  test('flushes queued messages to an address that is removed', async () => {
     const [a, b] = await startPair();
     for (let round = 1; round <= 50; round++) a.heartbeat('b', round);
     a.append('b', 3_000_000);
@@ -214,7 +214,7 @@ describe('connections that end', () => {
     await until('all', () => b.messages.length === 51);
   });
 
-  test('a member that ends is dialled until it is back, as another process', async () => {
+  test('redials a stopped member until it has restarted', async () => {
     const [a, b] = await startPair();
     const { port } = b;
     await b.transport.close();
@@ -229,7 +229,7 @@ describe('connections that end', () => {
     expect(b.disconnected).toEqual([]);
   });
 
-  test('a process that comes back replaces its earlier connections silently, and the earlier one is refused', async () => {
+  test('silently replaces the connections of a restarted peer, and rejects its old process', async () => {
     const a = await startMember();
     const instance = (fill: number) => ({ instance: new Uint8Array(16).fill(fill) });
     const first = await dialRaw(a.port);
@@ -247,7 +247,7 @@ describe('connections that end', () => {
     expect(a.codes()).toEqual(['protocol']);
     second.socket.destroy();
     await until('the loss', () => a.disconnected.length === 1);
-    // The other one is gone: the first has its place again, with as many connections as it needs.
+    // The second process is gone, so the first is accepted again, with several connections.
     const back = [await dialRaw(a.port), await dialRaw(a.port)];
     for (const peer of back) {
       peer.say(rawHello('b', instance(1)));
@@ -255,7 +255,7 @@ describe('connections that end', () => {
     }
   });
 
-  test('whoever dials a process with its own id is told so', async () => {
+  test('reports "twin" when dialling a process with the same member id', async () => {
     const [a, copy] = [await startMember(), await startMember()];
     copy.transport.setAddresses([a.address]);
     await until('it knows', () => copy.codes().includes('twin'));
@@ -263,7 +263,7 @@ describe('connections that end', () => {
     expect(a.codes()).toEqual(['protocol']);
   });
 
-  test('members of other clusters say who they are before they are refused', async () => {
+  test('reports the announcement of a rejected member of another cluster', async () => {
     const standing = 'member';
     const a = await startMember({ introduction: { standing, clusterId: 'one' } });
     const b = await startMember({ id: 'b', introduction: { standing, clusterId: 'two' } });
@@ -300,7 +300,7 @@ describe('slow and silent peers', () => {
     return { address, peers };
   }
 
-  test('a peer that does not read loses messages, holds a bounded amount, and holds up nobody', async () => {
+  test('a stalled peer has a bounded queue, loses messages and does not block other peers', async () => {
     const [a, b] = await startPair({ limits: LIMITS });
     const { address } = await stuckPeer();
     a.transport.setAddresses([b.address, address]);
@@ -320,7 +320,7 @@ describe('slow and silent peers', () => {
     expect(a.disconnected).toEqual([]);
   });
 
-  test('a message that is larger than any may be is dropped and counted', async () => {
+  test('an oversized message is dropped and counted', async () => {
     const [a, b] = await startPair({ limits: LIMITS });
     a.append('b', 150_001);
     a.heartbeat('b', 1);
@@ -328,7 +328,7 @@ describe('slow and silent peers', () => {
     expect(a.transport.status()).toMatchObject([{ id: 'b', droppedMessages: 1 }]);
   });
 
-  test('a peer that does not read and has to hear of a change is cut', async () => {
+  test('a stalled peer is disconnected if an announcement cannot be queued', async () => {
     const a = await startMember({ limits: LIMITS });
     const { address } = await stuckPeer();
     a.transport.setAddresses([address]);
@@ -343,7 +343,7 @@ describe('slow and silent peers', () => {
     expect(a.disconnected).toEqual(['stuck']);
   });
 
-  test('connections that carry nothing else are kept alive, in both directions', async () => {
+  test('idle connections are kept alive in both directions', async () => {
     const limits = { idleTimeoutMs: 120 };
     const [a, b] = await startPair({ limits }, { limits });
     const peer = await dialRaw(a.port);
@@ -359,7 +359,7 @@ describe('slow and silent peers', () => {
     expect([...a.troubles, ...b.troubles]).toEqual([]);
   });
 
-  test('a peer that falls silent is given up, whoever dialled', async () => {
+  test('a silent peer is disconnected on both inbound and outbound connections', async () => {
     const a = await startMember({ limits: { idleTimeoutMs: 120 } });
     const accepted: RawPeer[] = [];
     const { address } = await listenRaw((peer) => {
@@ -374,7 +374,7 @@ describe('slow and silent peers', () => {
     expect(a.troubles.every(({ code, detail }) => code === 'unreachable' && detail.includes('received'))).toBe(true);
   });
 
-  test('a peer that says something and takes nothing is given up as well', async () => {
+  test('a peer that writes but does not read is disconnected', async () => {
     const a = await startMember({ limits: { idleTimeoutMs: 120, maxQueuedBytes: 64_000_000 } });
     const peers: RawPeer[] = [];
     const { address } = await listenRaw((peer) => {
@@ -394,7 +394,7 @@ describe('slow and silent peers', () => {
     expect(a.troubles[0]?.detail).toContain('taken');
   });
 
-  test('whoever accepts a connection and says nothing is given up', async () => {
+  test('an outbound connection times out if the peer sends no Hello', async () => {
     const a = await startMember({ limits: { helloTimeoutMs: 60 } });
     const { address } = await listenRaw(() => undefined);
     a.transport.setAddresses([address]);
@@ -403,15 +403,15 @@ describe('slow and silent peers', () => {
   });
 });
 
-describe('strangers', () => {
-  test('have little time to say who they are', async () => {
+describe('unidentified connections', () => {
+  test('are closed after the Hello timeout', async () => {
     const a = await startMember({ limits: { helloTimeoutMs: 60 } });
     const peer = await dialRaw(a.port);
     await until('the end', () => peer.isClosed);
     expect(a.codes()).toEqual(['protocol']);
   });
 
-  test('are few: the oldest one makes room', async () => {
+  test('are limited by evicting the oldest', async () => {
     const a = await startMember({ limits: { maxStrangers: 2, helloTimeoutMs: 60_000 } });
     const peers = [await dialRaw(a.port), await dialRaw(a.port), await dialRaw(a.port)];
     await until('the first is cut', () => peers[0]?.isClosed === true);
@@ -420,7 +420,7 @@ describe('strangers', () => {
     expect(peers[1]?.isClosed).toBe(false);
   });
 
-  test('do not get in when everything is taken', async () => {
+  test('are closed if known peers use all connection slots', async () => {
     const a = await startMember({ limits: { maxAccepted: 1, helloTimeoutMs: 60_000 } });
     const known = await dialRaw(a.port);
     known.say(rawHello('b'));
@@ -434,7 +434,7 @@ describe('strangers', () => {
     ['an HTTP request', 'GET / HTTP/1.1\r\n\r\n', 'decimal number'],
     ['a Hello of more than may be', `${17 * 1024}\n`, 'exceeds the limit'],
     ['a length that never ends', '9'.repeat(100), 'digits'],
-  ])('that send %s are told what is wrong', async (_what, text, message) => {
+  ])('are rejected with a reason for sending %s', async (_what, text, message) => {
     const a = await startMember();
     const peer = await dialRaw(a.port);
     peer.socket.write(text);
@@ -457,7 +457,7 @@ describe('strangers', () => {
       ],
       'control characters',
     ],
-  ])('are cut for %s', async (_what, records, message) => {
+  ])('are closed for %s', async (_what, records, message) => {
     const a = await startMember();
     const peer = await dialRaw(a.port);
     peer.say(...records);
@@ -468,12 +468,12 @@ describe('strangers', () => {
   });
 });
 
-describe('known peers that break the rules', () => {
+describe('protocol violations by known peers', () => {
   test.each<[string, PeerRecord | Buffer, string]>([
     ['a message that makes no sense', { heartbeat: { term: 0, commit: 0, round: 1 } }, 'term 0'],
     ['an oversized frame', Buffer.from(`${17 * 1024 * 1024}\n`), 'exceeds the limit'],
     ['bytes that are no record', Buffer.from('4\nabcd'), 'protobuf'],
-  ])('%s', async (_what, sent, message) => {
+  ])('disconnects a peer that sends %s', async (_what, sent, message) => {
     const a = await startMember();
     const peer = await dialRaw(a.port);
     peer.say(rawHello('b'));
@@ -486,7 +486,7 @@ describe('known peers that break the rules', () => {
     expect(a.codes()).toEqual(['protocol']);
   });
 
-  test('messages from the end that was dialled', async () => {
+  test('rejects Raft messages from the accepting side of a connection', async () => {
     const a = await startMember();
     const { address } = await listenRaw((peer) => {
       peer.say(rawHello('b'), { heartbeat: { term: 1, commit: 0, round: 1 } });
@@ -497,7 +497,7 @@ describe('known peers that break the rules', () => {
     expect(a.messages).toEqual([]);
   });
 
-  test('others are not touched by it', async () => {
+  test('does not affect other peers', async () => {
     const [a, b] = await startPair();
     const peer = await dialRaw(a.port);
     peer.say(rawHello('c'), { heartbeat: { term: 0, commit: 0, round: 1 } });
@@ -517,13 +517,18 @@ describe('addresses', () => {
     expect(error).toMatchObject({ code: 'PORT_IN_USE', suggestions: [expect.stringContaining('--raft-port')] });
   });
 
-  test.each(['nonsense', '127.0.0.1', '127.0.0.1:0', '127.0.0.1:70000', ':80'])('%s is no address', async (address) => {
-    const a = await startMember();
-    a.transport.setAddresses([address]);
-    expect(a.troubles).toMatchObject([{ address, code: 'unreachable', detail: expect.stringContaining('HOST:PORT') }]);
-  });
+  test.each(['nonsense', '127.0.0.1', '127.0.0.1:0', '127.0.0.1:70000', ':80'])(
+    '%s is reported as an invalid address',
+    async (address) => {
+      const a = await startMember();
+      a.transport.setAddresses([address]);
+      expect(a.troubles).toMatchObject([
+        { address, code: 'unreachable', detail: expect.stringContaining('HOST:PORT') },
+      ]);
+    },
+  );
 
-  test('the same trouble is told once within half a minute', async () => {
+  test('a repeated connection error is reported only once', async () => {
     const a = await startMember();
     let attempts = 0;
     const { address } = await listenRaw((peer) => {

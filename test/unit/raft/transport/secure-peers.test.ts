@@ -1,4 +1,4 @@
-// Masters of a secured cluster: their connections are encrypted, and only masters are taken.
+// In a secured cluster, peer connections use TLS and accept only masters.
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { connect } from 'node:tls';
@@ -11,7 +11,7 @@ const secure = (plainToo = false, of = authority) => ({ keys: ringOf(of, 'master
 
 afterEach(closeAll);
 
-it('carries messages of any size', async () => {
+it('delivers small and large messages over TLS', async () => {
   const [a, b] = await startPair({ secure: secure() }, { secure: secure() });
   a.heartbeat('b', 1);
   a.append('b', 5_000_000);
@@ -20,7 +20,7 @@ it('carries messages of any size', async () => {
   expect(a.troubles).toEqual([]);
 });
 
-it('is closed to agents before anybody has said who he is', async () => {
+it("rejects agents and anonymous clients without revealing the member's name", async () => {
   const { port, troubles } = await startMember({ secure: secure() });
   const { certificate: cert, key } = identityOf(authority, 'agent');
   for (const shown of [{ cert, key }, {}]) {
@@ -36,7 +36,7 @@ it('is closed to agents before anybody has said who he is', async () => {
   expect(troubles[0]?.code).toBe('credential');
 });
 
-it('is closed to those who speak plainly', async () => {
+it('rejects plaintext connections', async () => {
   const member = await startMember({ secure: secure() });
   const peer = await dialRaw(member.port);
   peer.socket.write('5\nhello');
@@ -44,7 +44,7 @@ it('is closed to those who speak plainly', async () => {
   expect(peer.records).toEqual([]);
 });
 
-it('believes no master of another authority', async () => {
+it('rejects a master with a certificate from another CA', async () => {
   const a = await startMember({ id: 'a', secure: secure() });
   const b = await startMember({ id: 'b', secure: secure(false, newAuthority()) });
   a.transport.setAddresses([b.address]);
@@ -53,14 +53,14 @@ it('believes no master of another authority', async () => {
   expect(b.introductions).toEqual([]);
 });
 
-it('reaches masters that know no TLS yet while the cluster is being secured', async () => {
+it('connects to masters without TLS while the cluster is being secured', async () => {
   const [a, b] = await startPair({ secure: secure(true) }, {});
   a.heartbeat('b', 1);
   b.heartbeat('a', 2);
   await until('both', () => a.messages.length === 1 && b.messages.length === 1);
 });
 
-it('goes on when keys are renewed, and connects with the new ones', async () => {
+it('keeps connections open across a key renewal, and can open new ones', async () => {
   const ring = secure();
   const [a, b] = await startPair({ secure: ring }, { secure: secure() });
   ring.keys.replace(identityOf(authority, 'master'));
@@ -72,7 +72,7 @@ it('goes on when keys are renewed, and connects with the new ones', async () => 
   await until('the third', () => a.transport.connected().has('c'));
 });
 
-it('ends the connection of a master that is revoked, and takes none again', async () => {
+it('disconnects a revoked master and rejects its reconnection', async () => {
   const id = randomUUID();
   const [mine, theirs] = [secure(), { keys: ringOf(authority, 'master', { id }), plainToo: false }];
   const [a, b] = await startPair({ secure: mine }, { secure: theirs });
