@@ -129,7 +129,7 @@ describe.skipIf(!isCheckoutReadable)('the cluster of an ordinary user', () => {
     await until('the port is closed', () => !host.run('ss', ['-ltn']).includes(`:${port} `));
   });
 
-  it('says what to install or to leave out --publish, and points to no log', async () => {
+  it('suggests installing slirp4netns or omitting --publish when neither network helper exists', async () => {
     uninstall('pasta');
     uninstall('slirp4netns');
     expect((await publish('unpublished')).stderr).toMatch(/apt-get install slirp4netns.+leave out --publish/s);

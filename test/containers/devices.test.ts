@@ -1,4 +1,4 @@
-/** Which devices tasks can use, as flags of the agent say it. */
+/** Device access of tasks, as configured by agent flags. */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,7 +32,7 @@ describe.skipIf(!canRun)('devices of tasks (needs cgroup device filters)', () =>
     rmSync(dir, { recursive: true });
   });
 
-  it('are those that the operator allows, and the usual ones', async () => {
+  it('are limited to the defaults and those in --allowed-devices', async () => {
     const framework = await Framework.subscribe(cluster);
     const tries = [allowed, other, '/dev/null'].map((path) => `(: <>${path}) 2>&1 | grep -q permitted; echo $?`);
     const task = await framework.start({ value: `${tries.join('; ')}; sleep 1000` });

@@ -1,4 +1,4 @@
-/** Images from Debian's `docker-registry`, the program that most registries of one's own run. */
+/** Image pulls from Debian's `docker-registry`, which most self-hosted registries run. */
 import { execFileSync } from 'node:child_process';
 import { createSign, randomBytes, randomUUID } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ import { collect, descriptorOf, digestOf, FakeRegistry, OCI } from '../unit/imag
 
 const { signal } = new AbortController();
 const AUTHORIZATION = `Basic ${Buffer.from('me:secret').toString('base64')}`;
-/** `me` with `secret`, as `htpasswd -B` writes it. */
+/** The user `me` with the password `secret`, in the format of `htpasswd -B`. */
 const PASSWORDS = 'me:$2b$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW\n';
 
 let scratch: string;
@@ -55,7 +55,9 @@ async function putImage(to: DockerRegistry, repository: string, tag: string, pla
   await to.putManifest(repository, tag, manifest);
 }
 
-/** Fails if a layer is not what the configuration says. */
+/**
+ * Pulls all layers and returns their number. Fails if a layer does not match its diff id in the image configuration.
+ */
 async function pull(source: ImageSource): Promise<number> {
   const { layers } = await source.resolve(signal);
   const plain = await Promise.all(
@@ -65,8 +67,8 @@ async function pull(source: ImageSource): Promise<number> {
   return layers.length;
 }
 
-describe('a registry of docker-registry', () => {
-  test('gives an image, and says what it has instead', async () => {
+describe('pulling from docker-registry', () => {
+  test('pulls an image, and lists the existing tags when a tag is missing', async () => {
     registry = await DockerRegistry.start(join(scratch, 'registry'));
     await putImage(registry, 'shop/web', '1.8');
     expect(await pull(open('shop/web:1.8'))).toBe(2);
@@ -76,7 +78,7 @@ describe('a registry of docker-registry', () => {
     await expect(open('shop/wep').resolve(signal)).rejects.toThrow(/^not found \(404\) in [\d.:]+$/);
   });
 
-  test('gives a layer though every connection breaks, and none that was changed on its disk', async () => {
+  test('resumes a layer over connections that keep breaking, and detects a corrupt blob', async () => {
     const dir = join(scratch, 'registry');
     registry = await DockerRegistry.start(dir);
     const plain = randomBytes(900_000);
@@ -97,7 +99,7 @@ describe('a registry of docker-registry', () => {
     );
   });
 
-  test('wants a name and a password', async () => {
+  test('authenticates with a user name and password', async () => {
     const path = join(scratch, 'passwords');
     writeFileSync(path, PASSWORDS);
     const auth = { htpasswd: { realm: 'shop', path } };
@@ -107,7 +109,7 @@ describe('a registry of docker-registry', () => {
     await expect(open('shop/web:1').resolve(signal)).rejects.toThrow(`refused by ${registry.name} (401)`);
   });
 
-  test('wants tokens of another server, which end in the middle of a pull', async () => {
+  test('renews a bearer token that expires during a pull', async () => {
     const tokens = await TokenServer.start(join(scratch, 'tokens'));
     try {
       const authorization = `Bearer ${tokens.make('shop/web', ['pull', 'push'], 300)}`;
@@ -127,7 +129,7 @@ describe('a registry of docker-registry', () => {
   });
 });
 
-/** Passes on what a server says, and breaks each connection after so many bytes. */
+/** A TCP proxy that breaks each connection after a given number of response bytes. */
 class BadLine {
   broken = 0;
   readonly #server = createServer();
@@ -168,9 +170,9 @@ class BadLine {
   }
 }
 
-/** Gives tokens to everybody, as that of Docker Hub does for public images. */
+/** Issues tokens to any client, as Docker Hub does for public images. */
 class TokenServer {
-  /** docker-registry takes them for a minute longer than they say. */
+  /** docker-registry accepts tokens for a minute after their expiry. */
   static readonly #LEEWAY_SECONDS = 60;
   readonly #server: FakeRegistry;
   readonly #dir: string;

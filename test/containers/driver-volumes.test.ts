@@ -1,4 +1,4 @@
-/** Tasks of a real agent with volumes of a driver, through kill -9 of the agent at every point of their life. */
+/** Tasks with volume driver volumes on a real agent, which is killed with SIGKILL at each stage of their lifecycle. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +8,7 @@ import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { VolumePlugin } from '../harness/volume-plugin.js';
 
-describe('tasks with volumes of a driver', () => {
+describe('tasks with driver volumes', () => {
   let cluster: Cluster;
   let framework: Framework;
   let plugin: VolumePlugin;
@@ -35,7 +35,7 @@ describe('tasks with volumes of a driver', () => {
 
   const mountsOf = (name: string) => plugin.volumes.get(name)?.mounts.size;
 
-  it('keep them while the agent is away, and the next one gives them back', async () => {
+  it('keep their mounts while the agent is down, and the restarted agent unmounts them', async () => {
     const command = 'while [ ! -e stop ]; do sleep 0.05; done; echo done > data/file';
     const staying = await start('staying', command);
     const ending = await start('ending', command);
@@ -53,7 +53,7 @@ describe('tasks with volumes of a driver', () => {
     expect(readFileSync(join(dir, 'data/staying/file'), 'utf8')).toBe('done\n');
   });
 
-  it('owe nothing to a driver that was mounting when the agent died', async () => {
+  it('leak no mount when the agent is killed during the Mount call', async () => {
     plugin.misbehave = ({ name, question }) => {
       if (name === 'Mount') plugin.volumes.get(String(question.Name))?.mounts.add(String(question.ID));
       return name === 'Mount';
@@ -67,7 +67,7 @@ describe('tasks with volumes of a driver', () => {
     expect(mountsOf('slow')).toBe(0);
   });
 
-  it('end when they are killed while their driver is silent, and fail with what it says', async () => {
+  it("can be killed while the driver hangs, and fail with the driver's error", async () => {
     plugin.misbehave = ({ name }) => name === 'Mount';
     const task = await start('silent', 'true');
     await until('the question', () => plugin.changes.at(-1) === 'Mount silent');

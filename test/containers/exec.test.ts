@@ -1,4 +1,4 @@
-/** `mesoctl task exec` as people use it: a shell in a real terminal, and a filter in a pipe, inside a task that runs. */
+/** `mesoctl task exec` in a running task, both as a shell on a real terminal and as a filter in a pipe. */
 import { execFileSync, spawn } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { readlinkSync } from 'node:fs';
@@ -10,7 +10,7 @@ import { isLong } from '../harness/long.js';
 import { mesoctlPath, until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 
-/** For `sleep`: others run tests on this machine, too. */
+/** Returns a unique `sleep` argument that identifies the process among those of other tests on this machine. */
 const uniqueSeconds = () => `300.${Math.floor(Math.random() * 1e9)}`;
 
 describe('task exec', () => {
@@ -38,14 +38,14 @@ describe('task exec', () => {
   const inTerminal = (...words: readonly string[]) =>
     new PtyProgram({ command: process.execPath, args: [mesoctlPath, ...args(...words)] });
 
-  it('runs a command in the surroundings of the task and ends as it does', async () => {
+  it("runs a command in the task's sandbox, environment and pid namespace, and returns its status", async () => {
     const script = 'pwd; echo $COLOUR $MESOS_TASK_ID; readlink /proc/self/ns/pid; echo oops >&2; exit 42';
     const { status, stderr, stdout } = await run(['web.1', '--', 'sh', '-c', script]);
     expect(stdout).toBe(`${task.sandbox}\nred web.1\n${readlinkSync(`/proc/${processesOf(task).init}/ns/pid`)}\n`);
     expect([status, stderr]).toEqual([42, 'oops\n']);
   });
 
-  it('passes on what is piped in to its end, and no byte of it is harmed', async () => {
+  it('forwards piped stdin unchanged up to EOF', async () => {
     expect(await run(['-i', 'web.1', '--', 'sort'], 'b\na\n')).toMatchObject({ status: 0, stdout: 'a\nb\n' });
     expect(await run(['web.1', '--', 'cat'])).toMatchObject({ status: 0, stdout: '' });
     const bytes = Buffer.from(Array.from({ length: 1 << 20 }, (_, at) => (at * 31 + (at >> 8)) & 0xff));
@@ -64,7 +64,7 @@ describe('task exec', () => {
     expect(received.digest('hex')).toBe(sent.digest('hex'));
   });
 
-  it('says what cannot be run, or where', async () => {
+  it('reports an unusable command and an unknown or terminal task with distinct exit statuses', async () => {
     expect(await run(['web.1', '--', 'no-such-program'])).toMatchObject({
       status: 127,
       stderr: expect.stringContaining('no-such-program'),
@@ -79,14 +79,14 @@ describe('task exec', () => {
     });
   });
 
-  it('a reader that has enough ends it', async () => {
+  it('kills the command when stdout is closed', async () => {
     const mark = `${Math.floor(Math.random() * 1e9)}`;
     const line = `"${process.execPath}" "${mesoctlPath}" ${args('web.1', '--', 'yes', mark).join(' ')} | head -1`;
     expect(execFileSync('sh', ['-c', line], { encoding: 'utf8' })).toBe(`${mark}\n`);
     await until('it is gone', () => findMarked(`yes\0${mark}`).length === 0);
   });
 
-  it('Ctrl-C in a pipe goes to the command', async () => {
+  it('forwards SIGINT to the command without a terminal', async () => {
     const script = 'trap "echo bye; exit 3" INT; echo ready; while :; do sleep 0.01; done';
     const cli = new CliRun(args('web.1', '--', 'sh', '-c', script));
     await cli.shows('stdout', 'ready');
@@ -94,7 +94,7 @@ describe('task exec', () => {
     expect(await cli.done).toMatchObject({ status: 3, stdout: 'ready\nbye\n' });
   });
 
-  it('is a shell in a terminal: its size, Ctrl-C, exit status, and the terminal given back', async () => {
+  it('runs an interactive shell with resizing, Ctrl-C and its exit status', async () => {
     const shell = inTerminal('-it', 'web.1', '--', 'sh');
     await shell.waitForText('# ');
     shell.type('tty; stty size; echo $TERM $LC_CTYPE\r');
@@ -117,14 +117,14 @@ describe('task exec', () => {
     expect((await shell.exited).code).toBe(9);
   });
 
-  it('Ctrl-C ends what only shows something in a terminal', async () => {
+  it('exits with 130 on Ctrl-C with -t but without -i', async () => {
     const watch = inTerminal('-t', 'web.1', '--', 'sh', '-c', 'echo ready; exec sleep 1000');
     await watch.waitForText('ready');
     watch.type('\u0003');
     expect((await watch.exited).code).toBe(130);
   });
 
-  it('leaves with Ctrl-p Ctrl-q, and the terminal is as it was', async () => {
+  it('detaches on Ctrl-p Ctrl-q and restores the terminal settings', async () => {
     const line = `stty -g; "${process.execPath}" "${mesoctlPath}" ${args('-it', 'web.1', '--', 'sh').join(' ')}; echo "left $?"; stty -g; echo "the shell"; read -r last`;
     const shell = new PtyProgram({ command: 'sh', args: ['-c', line], columns: 200 });
     await shell.waitForText('# ');
@@ -136,7 +136,7 @@ describe('task exec', () => {
     expect(settings[0]?.trim()).toBe(settings[1]?.trim());
   });
 
-  it('e of top opens one, and its end, or that of the task, leads back to the screen', async () => {
+  it('opens a shell from top with "e", and returns to top when the shell or the task exits', async () => {
     const over = await framework.start('echo ready; exec sleep 1000', { id: 'over.2' });
     await over.reaches('TASK_RUNNING');
     const screens = ['top', '--master', cluster.master.address, '--screen', 'tasks'];
@@ -146,7 +146,7 @@ describe('task exec', () => {
       await top.waitFor(`${id} is selected`, (screen) => new RegExp(`^.>${id} `, 'm').test(screen));
       top.type('e');
       await top.waitForText(`mesoctl: a shell in ${id}`);
-      // The prompt of the last shell may still be seen.
+      // The prompt of the previous shell may still be visible.
       top.type('echo "at $MESOS_TASK_ID"\r');
       await until('it answers', () => top.raw.includes(`at ${id}`));
       expect(top.emulator.isAlternate).toBe(false);
@@ -175,7 +175,7 @@ describe('task exec', () => {
     expect((await top.exited).code).toBe(0);
   });
 
-  it('ten at once, and all end with their task', async () => {
+  it('runs ten concurrent sessions, which are all killed with their task', async () => {
     const mark = uniqueSeconds();
     const other = await framework.start('echo ready; exec sleep 1000', { id: 'other.1' });
     await other.reaches('TASK_RUNNING');

@@ -1,6 +1,6 @@
 /**
- * An executor of its own (many-tasks-executor.mjs) and a scheduler on the SDK: one program runs many tasks in one container, outlives its
- * agent, and gives everything back when it ends. See docs/protocol.md#executor-calls.
+ * A custom executor (many-tasks-executor.mjs) with a scheduler on the SDK. The executor runs many tasks in one
+ * container, survives an agent restart, and releases its resources when it exits. See docs/protocol.md#executor-calls.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
@@ -20,7 +20,7 @@ const OWN = { cpus: 0.1, mem: 64 };
 const ASKED = { cpus: 0.2, mem: 32 };
 
 class Scheduler extends SdkScheduler {
-  /** On one offer; returns its agent. */
+  /** Launches all commands with one offer, and returns the id of its agent. */
   async launch(executor: string, commands: Readonly<Record<string, string>>, more: Partial<mesos.ExecutorInfo> = {}) {
     const offer = await this.takeOffer();
     const take = (wanted: Record<string, number>) => present(takeScalars(offer.resources ?? [], wanted));
@@ -28,7 +28,7 @@ class Scheduler extends SdkScheduler {
       executor_id: { value: executor },
       type: 'CUSTOM',
       name: executor,
-      // Brought into the sandbox, as frameworks do it.
+      // The program is fetched into the sandbox, as with real frameworks.
       command: { value: `exec ${process.execPath} ${basename(PROGRAM)}`, uris: [{ value: PROGRAM }] },
       resources: take(OWN),
       ...more,
@@ -48,10 +48,10 @@ class Scheduler extends SdkScheduler {
   }
 }
 
-/** A cluster, and how the test asks it. */
+/** A cluster with the queries that the tests need. */
 interface Site {
   readonly cluster: Cluster;
-  /** Of the framework. */
+  /** The framework's credentials. */
   readonly access?: Access | undefined;
   getContainers(agentId: string): Promise<Json>;
   getState(): Promise<Json>;
@@ -68,7 +68,7 @@ async function openSite(): Promise<Site> {
   };
 }
 
-/** The program of the executor is the same there, and knows nothing of it. */
+/** Starts a secured cluster. The executor program runs there unchanged and is unaware of the security. */
 async function securedSite(): Promise<Site> {
   const secured = await SecuredCluster.start({ resources: AGENT_RESOURCES });
   const { daemons: cluster } = secured;
@@ -108,7 +108,7 @@ describe.each([
     await site?.stop();
   });
 
-  /** What its container may use, as the agent tells it. */
+  /** Returns the resources of the executor's container, as reported by the agent. */
   async function sizeOf(executor: string): Promise<unknown> {
     const agentId = present(scheduler.statuses('first')[0]?.agent_id).value;
     const body = await site.getContainers(agentId);
@@ -118,7 +118,7 @@ describe.each([
     return { cpus: Math.round(cpus * 10) / 10, mem: bytes / 1024 ** 2 };
   }
 
-  /** What the master counts as used on its one agent. */
+  /** Returns the CPUs that the master reports as used on its only agent. */
   async function used(): Promise<number> {
     return (await site.getState()).slaves[0].used_resources.cpus;
   }
@@ -143,7 +143,7 @@ describe.each([
     await until('its answer', () => scheduler.events.some(isAnswer));
   });
 
-  it('outlives its agent, with tasks that run and tasks that end meanwhile', async () => {
+  it('survives an agent restart, and reports tasks that exited during the downtime', async () => {
     const agent = agentOf(cluster);
     await scheduler.launch('many', { ending: 'while [ ! -e stop ]; do sleep 0.05; done' });
     const { container_status } = await scheduler.reaches('ending', 'TASK_RUNNING');
@@ -158,7 +158,7 @@ describe.each([
     expect(scheduler.statuses('first').map(({ state }) => state)).toEqual(['TASK_RUNNING']);
   });
 
-  it('ends its tasks when it is shut down, and gives everything back', async () => {
+  it('kills its tasks on SHUTDOWN and releases all resources', async () => {
     const agentId = present(scheduler.statuses('first')[0]?.agent_id);
     await scheduler.client.shutdownExecutor({ value: 'many' }, agentId);
     await scheduler.reaches('first', 'TASK_KILLED');
@@ -166,7 +166,7 @@ describe.each([
     await until('nothing is used', async () => (await used()) === 0);
   });
 
-  it('that ends by itself ends its tasks', async () => {
+  it('fails its tasks when it exits unexpectedly', async () => {
     await scheduler.launch('short', { orphan: 'true' }, { command: { value: 'exit 3' } });
     expect(await scheduler.reaches('orphan', 'TASK_FAILED')).toMatchObject({
       reason: 'REASON_EXECUTOR_TERMINATED',
@@ -187,7 +187,7 @@ describe.each([
       'container.docker needs an agent with --containerizers=mesos,docker',
       { type: 'DOCKER', docker: { image: 'alpine' } },
     ],
-  ])('that is refused (%s) gives everything back, too', async (word, why, container) => {
+  ])('releases all resources when its launch is rejected (%s)', async (word, why, container) => {
     await scheduler.launch(word, { [`of-${word}`]: 'true' }, { container });
     expect((await scheduler.reaches(`of-${word}`, 'TASK_FAILED')).message).toContain(why);
     expect(await scheduler.failure(word)).toMatchObject({ status: -1 });
@@ -195,14 +195,14 @@ describe.each([
   });
 });
 
-describe('the program of an executor', () => {
+describe('a custom executor', () => {
   let cluster: Cluster;
   beforeAll(async () => {
     cluster = await startAgentCluster();
   });
   afterAll(() => cluster?.stop());
 
-  it('has its persistent volume', async () => {
+  it('can write to its persistent volume', async () => {
     const kept = volume('of-executor', 64);
     const user = await VolumeFramework.subscribe(cluster);
     const offer = await user.takeOffer([], { cpus: 1, mem: 256 });

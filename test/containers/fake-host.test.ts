@@ -15,7 +15,7 @@ describe('a fake host', () => {
   };
   afterEach(() => Promise.all(hosts.splice(0).map((host) => host.close())));
 
-  it('has a network and mounts of its own, which the machine does not see', async () => {
+  it('has its own network namespace and mounts, and reports failed commands', async () => {
     const host = await open();
     expect(host.shell('readlink /proc/self/ns/net')).not.toBe(`${readlinkSync('/proc/self/ns/net')}\n`);
     expect(host.shell('mount -t tmpfs fake-host-test /mnt && grep -c fake-host-test /proc/mounts')).toBe('1\n');
@@ -23,7 +23,7 @@ describe('a fake host', () => {
     expect(() => host.run('sh', ['-c', 'echo why >&2; exit 3'])).toThrow(/exit status 3\nwhy/);
   });
 
-  it('reaches another one by a cable', async () => {
+  it('reaches another fake host over a virtual link', async () => {
     const [host, other] = [await open(), await open()];
     host.connect(other, 'cable', '192.0.2.1/24', '192.0.2.2/24');
     const server = other.start(process.execPath, ['-e', SERVER], { stdio: ['ignore', 'pipe', 'inherit'] });

@@ -1,6 +1,6 @@
 /**
- * Files that tasks ask for, with a real agent and a server of the test: they are there before the command runs, a kill or a restart of the
- * agent meanwhile is survived, and what cannot be had fails the task with the reason.
+ * Fetching task URIs with a real agent and a test server. Files arrive before the command runs, a fetch handles a task
+ * kill or an agent restart, and a failed fetch fails the task with the cause.
  */
 import { readdirSync, readFileSync, readlinkSync, statSync, writeFileSync } from 'node:fs';
 import { createServer, type Server, type ServerResponse } from 'node:http';
@@ -24,7 +24,7 @@ function opens(pid: number, directory: string): boolean {
   }
 }
 
-describe('files of tasks', () => {
+describe('task URIs', () => {
   let cluster: Cluster;
   let framework: Framework;
   let server: Server;
@@ -53,10 +53,10 @@ describe('files of tasks', () => {
     server?.close();
   });
 
-  /** Processes that fetch into sandboxes of this agent; tests beside this one have theirs. */
+  /** Returns the fetch workers of this agent only, because concurrent tests have their own. */
   const workers = () => findMarked('fetch-worker').filter((pid) => opens(pid, agentOf(cluster).workDir));
 
-  it('are there when the command runs, and belong to its user', async () => {
+  it('are fetched before the command runs, and belong to its user', async () => {
     const uris = [{ value: `${url}/app.tgz`, cache: true }];
     for (const greeting of ['first', 'cached']) {
       const command = { value: `app/run ${greeting}`, user: 'nobody', uris };
@@ -75,12 +75,12 @@ describe('files of tasks', () => {
     expect(metrics['containerizer/fetcher/cache_size_used_bytes']).toBeGreaterThan(0);
   });
 
-  it('are there for the executor of a framework, too', async () => {
+  it('are fetched for a custom executor', async () => {
     const resources = scalars({ cpus: 0.1, mem: 32 });
     const command = { value: 'app/run executor', uris: [{ value: `${url}/app.tgz` }] };
     const info = { command: undefined, executor: { executor_id: { value: 'fetched' }, command, resources }, resources };
     const task = await framework.start('', { id: 'of-executor', cpus: 0.2, mem: 64, info });
-    // The program ends without a word about the task.
+    // The executor exits without sending a status update for the task.
     expect((await task.ended()).state).not.toBe('TASK_FINISHED');
     const { workDir } = agentOf(cluster);
     const stdout = readdirSync(workDir, { recursive: true })
@@ -95,7 +95,7 @@ describe('files of tasks', () => {
       /^Failed to launch container: Failed to fetch http:\S+\/none: the server answered 404 Not Found, after \d/,
     ],
     ['out.tar', /out.tar: "..\/..\/..\/..\/escaped" leads out of the sandbox, after \d/],
-  ])('fail the task with the reason: %s', async (name, message) => {
+  ])('fail the task with the cause when the fetch fails: %s', async (name, message) => {
     const { end, task } = await framework.run({ value: 'true', uris: [{ value: `${url}/${name}` }] });
     expect(end).toMatchObject({ state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED' });
     expect(end.message).toMatch(message);
@@ -106,11 +106,11 @@ describe('files of tasks', () => {
     expect(task.statuses().filter((status) => !isProgress(status))).toMatchObject([{ state: 'TASK_FAILED' }]);
   });
 
-  it('are shown while they come, hold nobody up, and are given up with the task', async () => {
+  it('show their progress, block no other task, and are cancelled when the task is killed', async () => {
     const task = await framework.start({ value: 'true', uris: [{ value: `${url}/held` }] });
     await until('the file is on its way', () => held.length === 1);
     expect((await framework.run('true')).end.state).toBe('TASK_FINISHED');
-    // Not with the agent: it has the limits of a container.
+    // The worker is not in the agent's cgroup: it runs under container limits.
     expect(readFileSync(`/proc/${workers()[0]}/cgroup`, 'utf8')).toMatch(
       /^0::\/.+\/[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/m,
     );
@@ -140,8 +140,8 @@ describe('files of tasks', () => {
     expect(readFileSync(join(dirname(task.sandbox), 'latest/stdout'), 'utf8').trim()).toBe('2097152');
   });
 
-  it('are asked for on the command line', async () => {
-    // It holds all offers.
+  it('can be requested with task launch --uri', async () => {
+    // This framework holds all offers.
     await framework.tearDown();
     const local = join(cluster.scratchDir, 'tool');
     writeFileSync(local, '#!/bin/sh\necho from a file\n');

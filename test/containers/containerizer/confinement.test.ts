@@ -1,4 +1,7 @@
-/** A process of the agent's that works for a task, within the limits of a container. The limits themselves are the guest's (test/vm). */
+/**
+ * Confines a helper process of the agent, which works for a task, to the limits of a container. test/vm checks that the
+ * limits are enforced.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -29,7 +32,7 @@ describe('a confined process', () => {
     return confinement;
   };
 
-  it('has a cgroup beside the containers, and ends with all that it started', async () => {
+  it('gets its own cgroup, and is killed together with its descendants', async () => {
     const confinement = await begin();
     expect(agent.cgroups()).toHaveLength(1);
     for (const pid of findProcesses(`sleep\0${mark}`))
@@ -39,7 +42,7 @@ describe('a confined process', () => {
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('is ended by the next agent if its own is gone', async () => {
+  it('is killed during agent recovery', async () => {
     const confinement = await begin();
     await agent.containerizer.recover([]);
     expect(findProcesses(mark)).toEqual([]);

@@ -1,4 +1,7 @@
-/** The contract of every containerizer (src/runtime/containerizer.ts), held by each way of tracking on this machine. */
+/**
+ * The containerizer contract (src/runtime/containerizer.ts), run with each process tracking method that this machine
+ * supports.
+ */
 import {
   chmodSync,
   existsSync,
@@ -24,10 +27,13 @@ const VARIANTS = [
   { name: 'user namespace as root', isolation: [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup', 'namespaces/user'] },
 ];
 
-/** Stopped, dead and unreaped, or waiting in vfork for a child that is stopped. */
+/** Process states of a stopped task: stopped, zombie, or waiting in vfork for a stopped child. */
 const HELD = 'TZD';
 const WAIT_FOR_GO = 'while [ ! -e go ]; do sleep 0.01; done';
-/** First thing in a fork bomb: no bomb unless the limit holds (dash has no such option and would go on without). */
+/**
+ * Safety prefix for fork bombs: exits unless the process limit is in effect. dash lacks this option and would continue
+ * without a limit.
+ */
 const BOUNDED = 'ulimit -u 60 && [ "$(ulimit -u)" = 60 ] && [ "$(id -u)" != 0 ] || exit 99';
 
 function findChild(pid: number): number | undefined {
@@ -41,11 +47,11 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
   });
   afterEach(() => agent.dispose());
 
-  it('names the isolators in force', () => {
+  it('reports the active isolators', () => {
     expect([...agent.containerizer.isolation].sort()).toEqual([...isolation].sort());
   });
 
-  it('runs a program with exactly its environment, in its sandbox, and reports its end once', async () => {
+  it('runs a program in its sandbox with exactly its environment, and reports its exit once', async () => {
     const { termination, stdout, stderr, process } = await agent.run('env; pwd; echo problem >&2; exit 3', {
       environment: { PATH: '/usr/bin:/bin', GREETING: 'a b\nc' },
     });
@@ -75,7 +81,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect((await agent.run(script)).termination.waitStatus).toBe(waitStatus);
   });
 
-  it('runs a file under another name when the program is given apart', async () => {
+  it('passes a custom argv[0] when the program is given separately', async () => {
     const started = await agent.launch(['another name', '-c', 'echo "$0"; tr "\\0" "|" </proc/$$/cmdline'], {
       program: 'sh',
     });
@@ -88,7 +94,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(stdout).toBe(`SigBlk:\t${'0'.repeat(16)}\nSigIgn:\t${'0'.repeat(16)}\n0\n1\n2\n3\n`);
   });
 
-  it('is never pid 1, and its parent reaps orphans', async () => {
+  it('does not run the task as pid 1, and reaps its orphans', async () => {
     const { stdout } = await agent.run(
       'echo $$; (sh -c "sleep 0.01 & exit" &) ; sleep 0.2; ps -e -o stat= | grep -c Z',
     );
@@ -96,7 +102,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     if (isolation.includes('namespaces/pid')) expect(stdout.trim().split('\n').at(-1)).toBe('0');
   });
 
-  it('runs as the user of the task, with its groups, in a sandbox that belongs to it', async () => {
+  it("runs as the task's user and group, in a sandbox owned by that user", async () => {
     const { stdout, process, termination } = await agent.run(
       'id -u; id -g; echo ok > file; echo again > /dev/stdout; stat -c %u .',
       {
@@ -122,7 +128,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     { argv: ['true'], containerId: '../escape', message: /no container id/ },
     { argv: ['true'], sandboxDir: '/etc/passwd/sandbox', message: /make the sandbox/ },
     { argv: ['true'], containerInfo: { type: 'DOCKER' as const }, message: /container\.docker/ },
-  ])('refuses what cannot run and leaves nothing: $message', async ({ argv, message, ...more }) => {
+  ])('rejects an invalid launch and cleans up: $message', async ({ argv, message, ...more }) => {
     await expect(agent.launch(argv, more)).rejects.toMatchObject({
       code: 'LAUNCH_FAILED',
       message: expect.stringMatching(message),
@@ -134,12 +140,12 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect((await agent.run('exit 4')).termination.waitStatus).toBe(4 << 8);
   });
 
-  it('runs scripts without a first line, and says what is wrong with programs that cannot run', async () => {
+  it('runs scripts without a shebang, and explains a wrong architecture or a missing interpreter', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'mesoctl-programs-'));
     onTestFinished(() => rmSync(dir, { recursive: true }));
     chmodSync(dir, 0o755);
     const foreign = Buffer.from(readFileSync(process.execPath).subarray(0, 4096));
-    // No machine has that number.
+    // An ELF machine type that no architecture uses.
     foreign.writeUInt16LE(0xfffe, 18);
     const texts = { plain: 'echo "$@" > "$PWD/said"\n', dos: '#!/bin/sh\r\ntrue\r\n', foreign };
     for (const [name, text] of Object.entries(texts)) writeFileSync(join(dir, name), text, { mode: 0o755 });
@@ -155,7 +161,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(await refusal('dos')).toMatch(/^cannot execute "dos": its interpreter or loader is not there/);
   });
 
-  it('lets nothing of the task run before it is checkpointed', async () => {
+  it('does not start the task before it is checkpointed', async () => {
     const spec = agent.spec(['sh', '-c', 'echo ran > mark']);
     let checkpoint: ContainerCheckpoint | undefined;
     await agent.containerizer.launch(spec, async (given) => {
@@ -212,7 +218,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     ['a shell with more to do', 'sh $APP; echo x'],
     ['a pipe', 'sh $APP | cat'],
     ['a session of its own', 'setsid sh $APP & wait'],
-  ])('lets a program clean up after SIGTERM although the task has died of it: %s', async (_, script) => {
+  ])('lets a child clean up after SIGTERM has killed the main process: %s', async (_, script) => {
     const app = join(agent.dir, 'app.sh');
     writeFileSync(app, `trap 'mkdir cleaning; ${WAIT_FOR_GO}; mkdir cleaned; exit' TERM; mkdir ready; ${WAIT_FOR_GO}`);
     const launched = await agent.shell(script, { environment: { PATH: '/usr/bin:/bin', APP: app } });
@@ -227,12 +233,12 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     await made('cleaned');
   });
 
-  it('destroys a program that cleans up for too long, and still tells how the task ended', async () => {
+  it("reports the main process's status when a lingering child is destroyed", async () => {
     const launched = await agent.shell(`sh -c 'trap "" TERM; mkdir ready; ${WAIT_FOR_GO}'; echo x`);
     await until('it runs', () => existsSync(join(launched.checkpoint.sandboxDir, 'ready')));
     const [shell = 0] = findChildren(launched.pid);
     await agent.containerizer.signal(launched.containerId, 15);
-    // Init has told of it once it sleeps again; killed in between it would not have.
+    // Init has reported the exit once it sleeps again. If it were killed earlier, the status would be lost.
     const isTold = () => /\) S/.test(readFileSync(`/proc/${launched.pid}/stat`, 'utf8'));
     await until('init tells that the shell has died', () => !existsSync(`/proc/${shell}`) && isTold());
     const destroyedAtMs = Date.now();
@@ -242,7 +248,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(finishedAtMs).toBeGreaterThanOrEqual(destroyedAtMs);
   });
 
-  it('counts and signals what a thread of the task has started', async () => {
+  it('counts and signals processes that a thread of the task has started', async () => {
     const seconds = `1000.${process.pid}${agent.cgroupsRoot.replaceAll(/\D/g, '')}`;
     const thread = `require('child_process').spawn('sleep', ['${seconds}'])`;
     const script = `new (require('worker_threads').Worker)(${JSON.stringify(thread)}, { eval: true })`;
@@ -251,7 +257,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
       const found = findProcesses(`sleep\0${seconds}`);
       return found.length > 0 && found;
     });
-    // Init counts where a cgroup does the counting.
+    // With a cgroup, the process count includes init.
     const others = cgroupMount === null ? 1 : 2;
     expect((await agent.containerizer.usage(launched.containerId))?.processes).toBe(1 + others);
     await agent.containerizer.signal(launched.containerId, 19);
@@ -259,7 +265,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     await agent.containerizer.signal(launched.containerId, 18);
   });
 
-  it('signals the others where it may not signal one, and says so', async () => {
+  it('signals the remaining processes after EPERM for one, and reports the error', async () => {
     const launched = await agent.shell('sleep 1000 & sleep 1000 & echo ready; wait');
     await agent.printed(launched, 'ready');
     const send = process.kill.bind(process);
@@ -291,7 +297,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect((await agent.ended(launched.containerId)).waitStatus).toBe(9);
   });
 
-  it('destroys double forks, new sessions and what ignores signals', async () => {
+  it('destroys double forks, new sessions and processes that ignore signals', async () => {
     const mark = `mark-${Math.random()}`;
     const launched = await agent.shell(
       `trap "" TERM INT HUP; for i in 1 2 3; do setsid sh -c "(sh -c 'trap \\"\\" TERM; while :; do sleep 0.05; done # ${mark}' &)" & done; echo ready; sleep 100`,
@@ -304,7 +310,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('ends what the task left behind before it reports the end', async () => {
+  it('kills leftover processes before it reports the termination', async () => {
     const mark = `mark-${Math.random()}`;
     const { termination } = await agent.run(
       `setsid sh -c 'while :; do sleep 0.05; done # ${mark}' & sleep 0.1; exit 5`,
@@ -342,11 +348,11 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(await agent.containerizer.status(unknown)).toBeUndefined();
   });
 
-  it('tells usage and status while the container runs, and nothing after', async () => {
+  it('reports usage and status while the container runs, and no usage afterwards', async () => {
     const launched = await agent.shell('i=0; while [ $i -lt 20000 ]; do i=$((i+1)); done; echo busy; sleep 100');
     await agent.printed(launched, 'busy');
     const read = () => agent.containerizer.usage(launched.containerId);
-    // The busy loop is over; on a machine that counts by ticks its time may show a moment later.
+    // The busy loop has finished, but with tick-based accounting its CPU time may appear slightly later.
     await until('its processor time', async () => {
       const { cpus_user_time_secs: user = 0, cpus_system_time_secs: system = 0 } = (await read()) ?? {};
       return user + system > 0;
@@ -365,7 +371,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(await agent.containerizer.usage(launched.containerId)).toBeUndefined();
   });
 
-  it('tells the same limits after a restart of the agent', async () => {
+  it('reports the same limits after an agent restart', async () => {
     const resources = { requests: { cpus: 0.2, memMb: 48, diskMb: 0 }, limits: {} };
     const launched = await agent.shell('sleep 100', resources);
     await agent.containerizer.close();
@@ -375,7 +381,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(await agent.containerizer.usage(launched.containerId)).toMatchObject(allowed);
   });
 
-  it('reports signal 9 when the supervisor itself is killed, and lets nothing live', async () => {
+  it('reports signal 9 and kills all processes when the supervisor is killed', async () => {
     const mark = `mark-${Math.random()}`;
     const launched = await agent.shell(
       `setsid sh -c 'while :; do sleep 0.05; done # ${mark}' & while :; do sleep 0.05; done`,
@@ -387,7 +393,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('survives the death of its launcher, and so do the containers', async () => {
+  it('restarts a killed launcher, and keeps containers running', async () => {
     const launched = await agent.shell('while [ ! -e stop ]; do sleep 0.02; done; exit 8');
     const launcherPid = agent.containerizer.launcherPid ?? 0;
     process.kill(launcherPid, 'SIGKILL');
@@ -399,7 +405,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(agent.reported.filter((id) => id === launched.containerId)).toHaveLength(1);
   });
 
-  it('asks the next launcher when one dies before a program could begin', async () => {
+  it('retries with a new launcher when the launcher dies before the program starts', async () => {
     for (let i = 0; i < 5; i++) {
       process.kill(agent.containerizer.launcherPid ?? 0, 'SIGKILL');
       const { termination, stdout } = await agent.run('echo once; exit 3');
@@ -409,7 +415,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('proves that nothing ran when its launcher dies before "go", and leaves nothing', async () => {
+  it('reports that the program never ran when the launcher dies before "go", and cleans up', async () => {
     const spec = agent.spec(['sh', '-c', 'echo ran > mark; sleep 100']);
     await agent.containerizer.launch(spec, () => {
       process.kill(agent.containerizer.launcherPid ?? 0, 'SIGKILL');
@@ -424,7 +430,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect((await agent.run('exit 1')).termination.waitStatus).toBe(1 << 8);
   });
 
-  it('fails a launch that must begin when its launcher dies before "go", and leaves nothing', async () => {
+  it('fails a mustBegin launch when the launcher dies before "go", and cleans up', async () => {
     const spec = { ...agent.spec(['sleep', '100']), mustBegin: true };
     const launch = agent.containerizer.launch(spec, () => {
       process.kill(agent.containerizer.launcherPid ?? 0, 'SIGKILL');
@@ -435,10 +441,10 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(readdirSync(join(agent.dir, 'runtime/containers'))).toEqual([]);
   });
 
-  it('lets a program go on whose launcher dies before it can tell that it began', async () => {
+  it('keeps a program running when the launcher dies before it reports the start', async () => {
     const spec = agent.spec(['sh', '-c', 'while [ ! -e stop ]; do sleep 0.02; done; exit 8']);
     const launch = agent.containerizer.launch(spec, async ({ initPid = 0 }) => {
-      // It gets "go" and cannot take it until the launcher is dead.
+      // Stop the process, so that it cannot read "go" until the launcher is dead.
       const waiting = await until('the process of the program', () => findChild(initPid));
       process.kill(waiting, 'SIGSTOP');
       setTimeout(() => {
@@ -451,7 +457,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect((await agent.ended(spec.containerId)).waitStatus).toBe(8 << 8);
   });
 
-  it('leaks no descriptor, process or record over many containers', async () => {
+  it('leaks no file descriptors, cgroups or launcher memory over many containers', async () => {
     await agent.run('true');
     const launcherPid = agent.containerizer.launcherPid ?? 0;
     const before = [openDescriptors('self'), openDescriptors(launcherPid)];
@@ -463,7 +469,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     expect(readFileSync(`/proc/${launcherPid}/status`, 'utf8')).toMatch(/VmRSS:\s+\d{1,4} kB/);
   });
 
-  it('has a supervisor of about one megabyte', async () => {
+  it("keeps the supervisor's RSS below 1,200 kB", async () => {
     const launched = await agent.shell('echo ready; sleep 100', {
       environment: { PATH: '/usr/bin:/bin', BIG: 'x'.repeat(100_000) },
     });

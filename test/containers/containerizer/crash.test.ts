@@ -1,6 +1,6 @@
 /**
- * What must survive kill -9 of the agent: containers, their true exit status, the knowledge which of them are ours.
- * The agent is a real process; nothing here is simulated.
+ * Containers, their exit statuses and their ownership must survive kill -9 of the agent. The agent is a real process;
+ * nothing is simulated.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -68,7 +68,7 @@ describe.each([
     return readFileSync(`/proc/${task}/cmdline`, 'utf8');
   }
 
-  it('finds running containers again, and the true end of those that ended meanwhile', async () => {
+  it('recovers running containers, and the exit statuses of those that exited during the downtime', async () => {
     const first = start();
     const waitFor = (exit: string, file: string) => `while [ ! -e ${dir}/${file} ]; do sleep 0.02; done; ${exit}`;
     const checkpoints = await launched(
@@ -105,7 +105,7 @@ describe.each([
     expect(second.events.filter(({ event }) => event === 'terminated')).toHaveLength(1);
   });
 
-  it('keeps the record of an end until it had time to be checkpointed', async () => {
+  it('recovers an exit status that was reported but not yet checkpointed', async () => {
     const first = start();
     const checkpoints = await launched(first, 'sleep 0.1; exit 13');
     await first.wait('terminated');
@@ -135,7 +135,7 @@ describe.each([
     expect(recovered[0]).not.toHaveProperty('termination.waitStatus');
   });
 
-  it('destroys what no checkpoint knows', async () => {
+  it('destroys containers that have no checkpoint', async () => {
     const first = start();
     const mark = `mark-${randomUUID()}`;
     const [known, unknown] = await launched(first, `: known ${mark}; sleep 100; :`, `: unknown ${mark}; sleep 100; :`);
@@ -164,7 +164,7 @@ describe.each([
     ]);
   });
 
-  it('takes no process of another boot for its own', async () => {
+  it('treats a checkpoint from another boot as terminated, even if its pid is alive', async () => {
     const first = start();
     const [checkpoint] = await launched(first, 'sleep 100; :');
     await first.kill();
@@ -182,7 +182,7 @@ describe.each([
     expect(recovered[0]).not.toHaveProperty('termination.waitStatus');
   });
 
-  it('keeps a second agent out of the same directories', async () => {
+  it('locks its runtime directory against a second agent', async () => {
     const first = start();
     await first.wait('ready');
     const agent = Agent.open({ runtimeDir: join(dir, 'runtime'), cgroupsRoot, cgroupMount });

@@ -1,4 +1,4 @@
-/** Which devices of the machine a container can use: held by the kernel, for its cgroup. */
+/** Access of containers to host devices, which the kernel enforces per cgroup. */
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -16,7 +16,7 @@ const lack = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.mi
 // The prerequisites of the tier cannot express that the kernel must support device filters for cgroups.
 const canRun = lack === undefined;
 
-/** That of FUSE: whoever may use it hears of a driver at worst. */
+/** The FUSE device. If access is allowed, opening it fails at worst with a missing-driver error. */
 const NUMBERS = ['c', '10', '229'];
 const REFUSED = 'Operation not permitted';
 
@@ -35,14 +35,14 @@ describe.skipIf(!canRun)('GPUs of containers (needs cgroup device filters)', () 
     rmSync(dir, { recursive: true });
   });
 
-  /** Those that the kernel lets it use, and what it is told. */
+  /** A script that prints the GPUs that the kernel lets it open, then NVIDIA_VISIBLE_DEVICES. */
   const show = `for i in 0 1; do (: <>${'$'}TREE/dev/nvidia$i) 2>&1 | grep -q '${REFUSED}' || echo $i; done; echo $NVIDIA_VISIBLE_DEVICES`;
   const run = async (gpus: number, more: Partial<ContainerSpec> = {}) => {
     const environment = { PATH: '/usr/bin:/bin', TREE: dir };
     return (await agent.run(show, { environment, ...asking(gpus), ...more })).stdout.trim();
   };
 
-  it('are those that it asked for, also after its agent was another one, until it ends', async () => {
+  it('stay allocated to one container across an agent restart, until it terminates', async () => {
     expect(await run(0)).toBe('');
     expect(await run(2)).toBe(`0\n1\n${uuidOf(0)},${uuidOf(1)}`);
     const first = await agent.shell('sleep 1000', asking(1));
@@ -57,7 +57,7 @@ describe.skipIf(!canRun)('GPUs of containers (needs cgroup device filters)', () 
     expect(await run(1)).toBe(`0\n${uuidOf(0)}`);
   });
 
-  it('are apart in a group, and shared with what lives in a container that runs', async () => {
+  it('are separate for the tasks of a group, and shared with nested containers', async () => {
     const { requests } = asking(2);
     const group = { containerId: randomUUID(), size: { requests, limits: {} } };
     const host = await agent.shell('sleep 1000', { ...asking(1), within: group });
@@ -67,7 +67,7 @@ describe.skipIf(!canRun)('GPUs of containers (needs cgroup device filters)', () 
     expect(await run(0, { within: { containerId: host.containerId }, sandboxDir })).toBe(`0\n${uuidOf(0)}`);
   });
 
-  it('stay with a task whose agent was killed, and come back from one that never began', async () => {
+  it('stay with a running task after an agent kill, and are released from one that never started', async () => {
     const settings = {
       dir: join(dir, 'agent'),
       cgroupsRoot: `${agent.cgroupsRoot}-killed`,
@@ -100,7 +100,7 @@ describe.skipIf(!canRun)('GPUs of containers (needs cgroup device filters)', () 
     await next.stop();
   });
 
-  it('are in an image with the files of the driver', async () => {
+  it('appear in an image together with the driver files', async () => {
     const spec = { ...asking(1), root: rootOf(dir, makeLayers(dir)), environment: { PATH: '/bin' } };
     const { stdout } = await agent.run('ls /dev; cat /usr/local/nvidia/lib64/libcuda.so.1; nvidia-smi', spec);
     expect(stdout.split('\n').filter((line) => /nvidia|driver|GPU/.test(line))).toEqual([
@@ -129,21 +129,21 @@ describe.skipIf(!canRun)('devices of containers (needs cgroup device filters)', 
 
   const open = (path: string) => `(: <>${path}) 2>&1; (: <>/dev/null) 2>&1`;
 
-  it('are the usual ones, also for root', async () => {
+  it('are limited to the defaults with cgroups/devices, even for root', async () => {
     agent = await Agent.open({ isolation: [...ACCOUNTING, ...NAMESPACES] });
     expect((await agent.run(open(fuse))).stdout).not.toContain(REFUSED);
     await agent.dispose();
     agent = await Agent.open({ isolation: [...ACCOUNTING, ...NAMESPACES, 'cgroups/devices'] });
     const { process, stdout } = await agent.run(`mknod own ${NUMBERS.join(' ')}; ${open('own')}; ${open(fuse)}`);
     expect(stdout.match(new RegExp(REFUSED, 'g'))).toHaveLength(2);
-    // A shell beside it is held by the same wall.
+    // The same filter applies to an exec process.
     const host = await agent.shell('sleep 1000');
     const guest = await agent.run(open(fuse), { joins: host.containerId });
     expect(guest.stdout).toContain(REFUSED);
     expect(agent.cgroups()).not.toContain(process.containerId);
   });
 
-  it('stay as they are while no agent runs', async () => {
+  it('stay restricted while no agent runs', async () => {
     const isolation = [...ACCOUNTING, ...NAMESPACES, 'cgroups/devices'];
     agent = await Agent.open({ isolation });
     const host = await agent.shell(`until [ -e closed ]; do sleep 0.02; done; ${open(fuse)}; echo tried; sleep 1000`);
@@ -155,7 +155,7 @@ describe.skipIf(!canRun)('devices of containers (needs cgroup device filters)', 
     await agent.containerizer.recover([host.checkpoint]);
   });
 
-  it('are those as well that the operator allows, and an image shows them', async () => {
+  it('include those that the operator allows, which also appear in an image', async () => {
     const allowedDevices = [{ device: { path: fuse }, access: { read: true, write: true } }];
     agent = await Agent.open({
       isolation: [...ACCOUNTING, ...NAMESPACES, 'cgroups/devices', 'linux/devices'],

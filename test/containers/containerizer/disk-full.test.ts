@@ -1,4 +1,4 @@
-/** A disk that is full when a task ends must delay the news of its end, never falsify it. */
+/** A full disk may delay the report of a task's exit, but must never change the exit status. */
 import { execFileSync } from 'node:child_process';
 import {
   appendFileSync,
@@ -37,7 +37,7 @@ describe('a full disk', () => {
     expect([termination.waitStatus, statfsSync(dir).bavail]).toEqual([5 << 8, 0]);
   });
 
-  it('keeps an exit status until there is room for it, if no space was reserved', async () => {
+  it('delays an exit status until space is freed, if no space was reserved for it', async () => {
     mkdirSync(join(agent.dir, 'go'));
     const launched = await agent.shell(`while [ -e ${agent.dir}/go ]; do sleep 0.02; done; exit 5`);
     rmSync(join(launched.checkpoint.runtimeDir, 'status.tmp'));
@@ -54,7 +54,7 @@ describe('a full disk', () => {
     expect((await agent.ended(launched.containerId)).waitStatus).toBe(5 << 8);
   });
 
-  it('costs a task its output and nothing else, and output goes on when there is room again', async () => {
+  it("drops a task's output without killing it, and logging resumes when space is freed", async () => {
     const sandboxDir = join(dir, 'sandbox');
     const go = join(agent.dir, 'go');
     const flooded = join(agent.dir, 'flooded');

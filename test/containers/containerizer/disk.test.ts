@@ -1,4 +1,4 @@
-/** What containers take of the disk: measured as it is, told, and held to what they asked for. */
+/** Disk usage of containers: measurement, reporting and quota enforcement. */
 import {
   linkSync,
   mkdirSync,
@@ -23,7 +23,7 @@ describe('the size of a directory', () => {
   let dir: string;
   let sandbox: string;
   let other: string;
-  /** Without what the file system takes for directories. */
+  /** Returns the size in whole MB. Rounding down hides the space that directories take. */
   const megabytes = async (...paths: string[]) => Math.floor((await meter.sizeOf(paths)) / MB);
 
   beforeAll(() => {
@@ -39,7 +39,7 @@ describe('the size of a directory', () => {
     rmSync(dir, { recursive: true });
   });
 
-  it('is what is written in there, once, and not what links lead to', async () => {
+  it('counts allocated blocks, counts hard links once, and does not follow symlinks', async () => {
     expect(await megabytes(sandbox)).toBe(3);
     linkSync(join(sandbox, 'a/b/file'), join(sandbox, 'same'));
     symlinkSync(other, join(sandbox, 'link'));
@@ -50,7 +50,7 @@ describe('the size of a directory', () => {
     expect(await megabytes(join(dir, 'missing'))).toBe(0);
   });
 
-  it('is not told of directories that are nested to hide it', async () => {
+  it('fails with ELOOP for excessively nested directories', async () => {
     const deep = join(dir, 'deep');
     mkdirSync(join(deep, 'd/'.repeat(1000)), { recursive: true });
     await expect(meter.sizeOf([deep])).rejects.toMatchObject({ code: 'ELOOP' });
@@ -78,7 +78,7 @@ describe('disk/du', () => {
   const usedBy = (containerId: string) =>
     until('a size', async () => (await agent.containerizer.usage(containerId))?.disk_used_bytes);
 
-  it('ends who takes more than it asked for, and nobody else, also after a restart of the agent', async () => {
+  it('kills only the container that exceeds its quota, also after an agent restart', async () => {
     const options = await open();
     const fill = 'dd if=/dev/zero of=x bs=1M count=3 2>/dev/null; echo full; exec sleep 1000';
     const [free, fitting] = await Promise.all([agent.shell(fill), agent.shell(fill, sizeOf(4))]);
@@ -105,7 +105,7 @@ describe('disk/du', () => {
     expect([...agent.ends.keys()]).toEqual([waiting.containerId]);
   });
 
-  it('counts what is changed of an image, and the tasks of a group together', async () => {
+  it("counts an image's writable layer, and sums the tasks of a group", async () => {
     await open();
     const size = sizeOf(4);
     const outer = join(agent.dir, 'sandboxes/outer');
@@ -121,7 +121,7 @@ describe('disk/du', () => {
     mkdirSync(changes, { recursive: true });
     const tasks = await Promise.all(ids.map((id) => agent.shell('exec sleep 1000', inGroup(id))));
     writeFileSync(join(changes, 'file'), Buffer.alloc(3 * MB, 'x'));
-    // What ended tasks of the group have left is nobody's.
+    // Files of the group's terminated tasks are not counted.
     const ended = join(outer, 'containers/dddddddd-0000-4000-8000-000000000000');
     mkdirSync(ended);
     writeFileSync(join(ended, 'file'), Buffer.alloc(9 * MB, 'x'));
@@ -131,7 +131,7 @@ describe('disk/du', () => {
     for (const id of ids) expect((await agent.ended(id)).limitation?.message).toMatch(/exceeds quota \(4\.0 MB\)/);
   });
 
-  it('only tells where it is not to hold anybody, and leaves no process', async () => {
+  it('only reports usage when enforcement is off, and stops its helper process on close', async () => {
     const options = await open(false);
     const task = await agent.shell('dd if=/dev/zero of=x bs=1M count=3 2>/dev/null; exec sleep 1000', sizeOf(1));
     await until('it is counted', async () => (await usedBy(task.containerId)) >= 3 * MB);

@@ -1,4 +1,7 @@
-/** Containers with volumes of a driver: what they see, and that the driver gets back what it gave, whoever died. */
+/**
+ * Containers with volume driver volumes: what they see, and that every mounted volume is unmounted, whichever process
+ * dies.
+ */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -9,7 +12,7 @@ import { VolumePlugin } from '../../harness/volume-plugin.js';
 import { ACCOUNTING, Agent, NAMESPACES, until } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
-describe('volumes of drivers', () => {
+describe('driver volumes', () => {
   let agent: Agent;
   let scratch: string;
   let plugin: VolumePlugin;
@@ -40,7 +43,7 @@ describe('volumes of drivers', () => {
   it.each([
     ['a mount namespace', [...NAMESPACES]],
     ['none', []],
-  ])('are read and written by tasks with %s, and given back after the last one', async (_, isolation) => {
+  ])('are shared by tasks and unmounted after the last one (isolation: %s)', async (_, isolation) => {
     await agent.containerizer.close();
     await agent.reopen(options(isolation));
     const first = await agent.shell('echo one > data/file; exec sleep 100', asking({}));
@@ -59,7 +62,7 @@ describe('volumes of drivers', () => {
     expect(stderr).toContain('Read-only file system');
   });
 
-  it('belong to the user of the first task, as long as they are empty', async () => {
+  it("are chowned to the task's user only while they are empty", async () => {
     chmodSync(scratch, 0o755);
     chmodSync(agent.dir, 0o755);
     const touch = async (user: string) => (await agent.run('touch data/$(id -u)', { ...asking({}), user })).stderr;
@@ -68,7 +71,7 @@ describe('volumes of drivers', () => {
     expect(statSync(join(scratch, 'data/data')).uid).not.toBe(0);
   });
 
-  it('are seen where the task likes in an image', async () => {
+  it('can be mounted at an absolute path in an image', async () => {
     const images = mkdtempSync('/var/tmp/mesoctl-image-');
     try {
       const root = rootOf(images, makeLayers(images));
@@ -85,7 +88,7 @@ describe('volumes of drivers', () => {
     }
   });
 
-  it('outlive the agent with their container, and are given back by the next one', async () => {
+  it('stay mounted across an agent restart, and are unmounted by the new agent', async () => {
     const running = await agent.shell('exec sleep 100', asking({}));
     await agent.containerizer.close();
     const kept = await agent.reopen(options()).then(() => agent.containerizer.recover([running.checkpoint]));
@@ -96,7 +99,7 @@ describe('volumes of drivers', () => {
     expect(plugin.changes).toEqual(['Create data', 'Mount data', 'Unmount data']);
   });
 
-  it('do not show what the agent hides, wherever the driver says they are', async () => {
+  it("do not expose the agent's hidden directories, whatever mount point the driver returns", async () => {
     const hidden = join(agent.dir, 'runtime');
     writeFileSync(join(hidden, 'secret'), 'of the agent');
     for (const Mountpoint of [hidden, agent.dir]) {
@@ -112,7 +115,7 @@ describe('volumes of drivers', () => {
     }
   });
 
-  it('are let go by tasks that began while they were mounted', async () => {
+  it('are not kept mounted by unrelated tasks that started in the meantime', async () => {
     const disks = join(scratch, 'data');
     mkdirSync(disks);
     execFileSync('mount', ['-t', 'tmpfs', 'none', disks]);
@@ -137,7 +140,7 @@ describe('volumes of drivers', () => {
     }
   });
 
-  it('keep nobody from ending a task whose driver is silent', async () => {
+  it('do not block destroying a task while the driver does not respond', async () => {
     let finish = () => {};
     plugin.misbehave = ({ name, question }, response) => {
       if (name !== 'Mount') return false;
@@ -156,7 +159,7 @@ describe('volumes of drivers', () => {
     await until('the unmount', () => plugin.changes.at(-1) === 'Unmount data' && mountsOf('data') === 0);
   });
 
-  it('fail the launch with what their driver says, and leave nothing', async () => {
+  it("fail the launch with the driver's error, and leave no state files", async () => {
     plugin.misbehave = ({ name }, response) => {
       if (name === 'Mount') response.end(JSON.stringify({ Err: 'attached elsewhere' }));
       return name === 'Mount';

@@ -34,7 +34,7 @@ export async function until<T>(
   throw new Error(`not within ${DEADLINE_MS} ms: ${what}`);
 }
 
-/** Pids of living processes whose command line holds `mark`. */
+/** Returns the pids of live processes whose command line contains `mark`. */
 export function findProcesses(mark: string): readonly number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
@@ -72,7 +72,7 @@ export class Agent {
   readonly logged: LogLine[] = [];
   readonly dir = mkdtempSync(join(tmpdir(), 'mesoctl-containerizer-'));
   readonly cgroupsRoot = `mesoctl-test-${randomUUID().slice(0, 8)}`;
-  /** Every end reported, in order: to see that none comes twice. */
+  /** The container id of every reported termination, in order, so that tests can detect duplicates. */
   readonly reported: string[] = [];
   containerizer: LinuxContainerizer;
   readonly #launched = new Set<string>();
@@ -84,7 +84,7 @@ export class Agent {
 
   static async open(options: Partial<LinuxContainerizerOptions> = {}): Promise<Agent> {
     const agent = new Agent(undefined);
-    // As a work directory: users of tasks get to their sandboxes.
+    // As in a real work directory, task users must be able to reach their sandboxes.
     chmodSync(agent.dir, 0o755);
     try {
       await agent.reopen(options);
@@ -153,7 +153,7 @@ export class Agent {
     return until(`the end of ${containerId}`, () => this.ends.get(containerId));
   }
 
-  /** Runs a shell script to its end. */
+  /** Runs a shell script in a container and waits for it to terminate. */
   async run(
     script: string,
     more: Partial<ContainerSpec> = {},
@@ -189,7 +189,7 @@ export class Agent {
     return readdirSync(dir).filter((name) => statSync(join(dir, name)).isDirectory() && name !== 'supervisors');
   }
 
-  /** Kills what is left and removes every trace, also of a test that failed; call in afterEach. */
+  /** Kills the remaining containers and removes all state, also after a failed test. Call it in `afterEach`. */
   async dispose(): Promise<void> {
     try {
       for (const containerId of this.#launched) await this.containerizer.destroy(containerId);

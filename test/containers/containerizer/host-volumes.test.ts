@@ -1,4 +1,4 @@
-/** Volumes that are files and directories of the machine, in containers with and without an image: what they show, and what never. */
+/** Host path volumes in containers with and without an image: what they expose, and what they must never expose. */
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -37,9 +37,9 @@ function volume(host_path: string, container_path: string, mode: mesos.Volume_Mo
   return { host_path, container_path, mode };
 }
 
-describe('volumes of the machine', () => {
+describe('host path volumes', () => {
   let agent: Agent;
-  /** Not on the temporary directory, which may be one that takes no overlay. */
+  /** Not in the default temporary directory, whose file system may not support overlayfs. */
   let dir: string;
 
   beforeEach(() => {
@@ -68,7 +68,10 @@ describe('volumes of the machine', () => {
       await open({ isolation });
       if (hasImage) layers = makeLayers(mkdtempSync(join(dir, 'image-')));
     });
-    /** A volume gives no rights, and root in a user namespace is nobody. */
+    /**
+     * Chowns `path` to the container's root. A volume grants no permissions, and root in a user namespace is
+     * unprivileged on the host.
+     */
     const give = (path: string) => {
       if (isolation.includes('namespaces/user')) chownSync(path, DEFAULT_FIRST_ID, DEFAULT_FIRST_ID);
     };
@@ -76,7 +79,7 @@ describe('volumes of the machine', () => {
       hasImage ? { root: rootOf(dir, layers), environment: { PATH: '/bin' } } : {};
     const runHere = (script: string, ...volumes: readonly mesos.Volume[]) => run(script, volumes, surroundings());
 
-    it('are directories and files, to read and to write', async () => {
+    it('mount directories and files for reading and writing', async () => {
       writeFileSync(join(dir, 'settings'), 'one\n');
       for (const name of ['data', 'settings']) give(join(dir, name));
       const source = { type: 'HOST_PATH' as const, host_path: { path: join(dir, 'settings') } };
@@ -90,7 +93,7 @@ describe('volumes of the machine', () => {
       expect(readFileSync(join(dir, 'settings'), 'utf8')).toBe('two\n');
     });
 
-    it('that are read-only are so with all that is mounted below them', async () => {
+    it('apply read-only mode to submounts as well', async () => {
       execFileSync('mount', ['-t', 'tmpfs', 'none', join(dir, 'data/sub')]);
       try {
         writeFileSync(join(dir, 'data/sub/deep'), 'there\n');
@@ -107,10 +110,10 @@ describe('volumes of the machine', () => {
       }
     });
 
-    it('show what the machine mounts there later, until it unmounts it', async () => {
+    it('propagate later mounts and unmounts from the host', async () => {
       const shared = join(dir, 'data');
       const late = join(shared, 'late');
-      // As systemd makes all mounts of a machine.
+      // systemd makes all host mounts shared.
       execFileSync('mount', ['-t', 'tmpfs', 'none', shared]);
       execFileSync('mount', ['--make-shared', shared]);
       try {
@@ -130,7 +133,7 @@ describe('volumes of the machine', () => {
       }
     });
 
-    it('never show what the agent hides, from whatever directory above it', async () => {
+    it("never expose the agent's hidden directories, even through a parent directory", async () => {
       const hidden = join(agent.dir, 'runtime');
       expect(readdirSync(hidden)).not.toEqual([]);
       const { stderr, stdout } = await runHere(
@@ -146,14 +149,14 @@ describe('volumes of the machine', () => {
         );
     });
 
-    it('are where links led when the task was launched, and nowhere else', async () => {
+    it('resolve symlinks at launch, and reject those that lead to a hidden directory', async () => {
       symlinkSync('data', join(dir, 'link'));
       expect((await runHere('cat x/old', volume(join(dir, 'link'), 'x'))).stdout).toBe('kept\n');
       symlinkSync(join(agent.dir, 'runtime'), join(dir, 'to-hidden'));
       await expect(runHere('true', volume(join(dir, 'to-hidden'), 'x'))).rejects.toThrow('is hidden from tasks');
     });
 
-    it('are refused where there is nothing, and where the path is none', async () => {
+    it('are rejected if the path is missing or contains ".."', async () => {
       const missing = join(dir, 'missing');
       await expect(runHere('true', volume(missing, 'x'))).rejects.toThrow(`'${missing}' of this machine is not there`);
       await expect(runHere('true', volume('/var/../etc', 'x'))).rejects.toThrow("no absolute path without '..'");
@@ -161,7 +164,7 @@ describe('volumes of the machine', () => {
     });
   });
 
-  it('are made if they are missing where the operator allows it, for root', async () => {
+  it('are created with owner root, only below the directories that the operator allows', async () => {
     const allowed = join(dir, 'made');
     await open({ isolation: ALL, volumeCreationDirs: [allowed] });
     expect((await run('touch x/new', [volume(join(allowed, 'a/b'), 'x')])).stderr).toBe('');
@@ -172,7 +175,7 @@ describe('volumes of the machine', () => {
     expect(readdirSync(join(dir, 'data'))).toEqual(['old', 'sub']);
   });
 
-  it('give programs in an image no devices and no way to become root', async () => {
+  it('allow no devices and no setuid programs in an image', async () => {
     await open({ isolation: ALL });
     const root = rootOf(dir, makeLayers(mkdtempSync(join(dir, 'image-'))));
     const tools = join(dir, 'tools');
@@ -186,7 +189,7 @@ describe('volumes of the machine', () => {
     await expect(run('true', [volume(join(tools, 'zero'), '/x')], more)).rejects.toThrow('is a device');
   });
 
-  it('may be sockets, and places in the root file system of an image', async () => {
+  it('can be sockets, and can be mounted at absolute paths in an image', async () => {
     await open({ isolation: ALL });
     const server = createServer().listen(join(dir, 'socket'));
     try {
@@ -202,13 +205,13 @@ describe('volumes of the machine', () => {
     }
   });
 
-  it('are links where there is no mount namespace', async () => {
+  it('are symlinks when there is no mount namespace', async () => {
     await open({ isolation: [...ACCOUNTING] });
     const { sandboxDir, stdout } = await run('cat x/old', [volume(join(dir, 'data'), 'x')]);
     expect([stdout, lstatSync(join(sandboxDir, 'x')).isSymbolicLink()]).toEqual(['kept\n', true]);
   });
 
-  it('lead nobody to what is hidden who may write on the way to them', async () => {
+  it('do not expose hidden directories when the path is swapped for a symlink during the launch', async () => {
     await open({ isolation: ALL });
     const way = join(dir, 'way');
     mkdirSync(way);

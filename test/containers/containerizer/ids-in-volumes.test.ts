@@ -1,4 +1,7 @@
-/** Persistent volumes with namespaces/user: their files have on the disk the ids that they have in the container, so every agent can use what another left. */
+/**
+ * Persistent volumes with namespaces/user. Files have the same owner ids on disk as in the container, so any agent can
+ * use a volume that another agent wrote.
+ */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,7 +14,7 @@ import { makeLayers, rootOf } from './image-layers.js';
 
 const PLAIN = [...ACCOUNTING, ...NAMESPACES];
 const USERS = [...PLAIN, 'namespaces/user'];
-/** Of some directory service. */
+/** A large uid, as a directory service would assign. */
 const ALICE = 1_234_567;
 
 describe('persistent volumes with namespaces/user', () => {
@@ -38,7 +41,7 @@ describe('persistent volumes with namespaces/user', () => {
     return agent;
   }
 
-  /** As tasks that were root left it. */
+  /** Fills the volume with files of several owners, as root tasks would. */
   function fill(): void {
     for (const [name, id] of [
       ['root', 0],
@@ -74,7 +77,7 @@ describe('persistent volumes with namespaces/user', () => {
   it.each([
     ['without an image', () => ({})],
     ['with an image', inImage],
-  ])('are all root’s in a container %s, and what it leaves has the same ids outside', async (_, more) => {
+  ])('give root full access in a container %s, and keep the same ids on the host', async (_, more) => {
     fill();
     const { stderr, stdout } = await (await open(USERS)).run(USE, { ...seen(), ...more() });
     expect([stdout, stderr]).toEqual([SEEN, '']);
@@ -100,7 +103,7 @@ describe('persistent volumes with namespaces/user', () => {
     expect([(await other).stdout, (await one).stdout]).toEqual(['0\n', '0\nb\n']);
   });
 
-  it('belong to a task that is not root as ever, who sees what is root’s', async () => {
+  it('enforce normal file permissions for a non-root task', async () => {
     fill();
     chownSync(volume, 65_534, 65_534);
     const script = 'touch data/own; stat -c %u data/own data/root; cat data/root/file';
@@ -112,7 +115,7 @@ describe('persistent volumes with namespaces/user', () => {
     ]);
   });
 
-  it('have directories made for containers with the ids of these', async () => {
+  it("get subdirectories for SANDBOX_PATH volumes with the container's ids", async () => {
     const containerInfo = {
       type: 'MESOS' as const,
       volumes: [
@@ -141,7 +144,7 @@ describe('persistent volumes with namespaces/user', () => {
   it.each([
     ['on a disk that cannot shift owners', USERS, /ramfs|cannot shift owners/],
     ['that are links', [...ACCOUNTING, 'namespaces/user'], /links/],
-  ])('%s are used with the ids of the machine, and the log says so', async (_, isolation, reason) => {
+  ])('%s fall back to host ids, which the agent logs', async (_, isolation, reason) => {
     execFileSync('mount', ['-t', 'ramfs', 'none', volume]);
     try {
       fill();
@@ -159,12 +162,12 @@ describe('persistent volumes with namespaces/user', () => {
     }
   });
 
-  it('cost no container its wall by a fault that passes', async () => {
+  it('report a transient probe error instead of falling back to weaker isolation', async () => {
     const lack = probeIdMappedMounts([volume, join(dir, 'gone')], getSupervisorPath());
     await expect(lack).rejects.toThrow(`cannot find out how to mount the persistent volumes: ${dir}/gone: ENOENT`);
   });
 
-  it('are reached by their paths only by root, unless tasks find them by links', async () => {
+  it('are reachable by host path only for root, unless tasks use them through symlinks', async () => {
     const mode = () => statSync(join(dir, 'volumes/roles')).mode & 0o777;
     const agent = await open([...ACCOUNTING]);
     const linked = await agent.shell('until test -e data/end; do sleep 0.01; done', seen());

@@ -1,4 +1,4 @@
-/** Layers of an image for tests of containers that run in them. */
+/** Image layers for tests that run containers in an image. */
 import { copyFileSync, mkdirSync, mkdtempSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ContainerRoot } from '../../../src/runtime/containerizer.js';
@@ -23,7 +23,7 @@ const PROGRAMS = [
   'mount',
 ];
 
-/** Busybox, and what a second layer has changed beside it. */
+/** Creates a base layer with BusyBox, and a top layer that overrides /etc/release. */
 export function makeLayers(dir: string): readonly [base: string, top: string] {
   const base = join(dir, 'base');
   const top = join(dir, 'top');
@@ -37,7 +37,7 @@ export function makeLayers(dir: string): readonly [base: string, top: string] {
   return [base, top];
 }
 
-/** With a place for changes that nobody had. */
+/** Returns a container root with a new, empty directory for the writable layer. */
 export function rootOf(dir: string, layers: readonly string[]): ContainerRoot {
   return { layers, changesDir: mkdtempSync(join(dir, 'changes-')) };
 }

@@ -1,4 +1,4 @@
-/** Volumes that are images, in containers that are in one themselves and in others. */
+/** Image volumes, in containers with and without a root image. */
 import { chmodSync, copyFileSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -14,7 +14,7 @@ describe.each([
   { name: 'with an image of its own', hasImage: true, more: [] },
   { name: 'without an image, in a user namespace', hasImage: false, more: ['namespaces/user'] },
   { name: 'with an image of its own, in a user namespace', hasImage: true, more: ['namespaces/user'] },
-])('images as volumes of a container $name', ({ hasImage, more }) => {
+])('image volumes of a container $name', ({ hasImage, more }) => {
   let agent: Agent;
   let dir: string;
   let layers: readonly string[];
@@ -42,7 +42,7 @@ describe.each([
     return { stderr, stdout };
   };
 
-  it('show what their layers have, to be read or for the container to change', async () => {
+  it('show the merged layers, read-only or with a private writable layer', async () => {
     for (const layer of layers) chmodSync(join(layer, 'old'), 0o777);
     const script = 'cat v0/etc/release v1/etc/release; touch v0/old/a; echo new > v1/old/b; cat v1/old/b; ls v0/old';
     const image = imageOf(layers);
@@ -54,7 +54,7 @@ describe.each([
     expect(existsSync(join(layers[1] ?? '', 'old/b'))).toBe(false);
   });
 
-  it('may have one layer, or be a copy, and make root of nobody', async () => {
+  it('can be a single layer or a copy, and ignore setuid bits', async () => {
     const [base = ''] = layers;
     copyFileSync('/bin/busybox', join(base, 'bin/id'));
     chmodSync(join(base, 'bin/id'), 0o4755);

@@ -1,4 +1,7 @@
-/** What a task must not have of its agent: limits that Node gave itself, priorities, the score for the OOM killer. */
+/**
+ * What a task must not inherit from its agent: limits that Node raised for itself, scheduling priorities and the OOM
+ * score.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -7,7 +10,7 @@ import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
 import { AGENT_PROGRAM } from './agent-program.js';
 import { ACCOUNTING, Agent, NAMESPACES, until } from './fixture.js';
 
-describe('a task of an agent with limits of its own', () => {
+describe('a task of an agent with custom limits and priorities', () => {
   /** Only its directory and its specs are used: the agent under test is a process that a shell prepared. */
   let fixture: Agent;
   let agent: ChildProcess | undefined;
@@ -23,7 +26,9 @@ describe('a task of an agent with limits of its own', () => {
     await fixture.dispose();
   });
 
-  /** Runs `script` as a task of an agent that `prepare` was said for; what it printed. */
+  /**
+   * Starts an agent after the shell commands in `prepare`, runs `script` as its task, and returns the task's stdout.
+   */
   async function runUnder(
     prepare: string,
     isolation: readonly string[],
@@ -49,18 +54,15 @@ describe('a task of an agent with limits of its own', () => {
     ['namespaces', [...NAMESPACES]],
     ['a user namespace', [...NAMESPACES, 'namespaces/user']],
     ['none', []],
-  ])(
-    'has the limit of open files from before Node, and is scheduled and killed as others are, with %s',
-    async (_, isolation) => {
-      const prepare =
-        'ulimit -Sn 700; ulimit -Hn 3000; export MESOCTL_OPEN_FILES=700; echo 300 > /proc/self/oom_score_adj; renice 5 $$ > /dev/null; chrt --batch --pid 0 $$; ionice -c 3 -p $$';
-      const script =
-        'ulimit -Sn; ulimit -Hn; cat /proc/self/oom_score_adj; nice; chrt --pid $$ | sed -n 1s/.*:.//p; ionice -p $$';
-      expect(await runUnder(prepare, isolation, script)).toBe('700\n3000\n0\n0\nSCHED_OTHER\nnone: prio 0\n');
-    },
-  );
+  ])('gets the original open file limit, default priorities and OOM score 0 (isolation: %s)', async (_, isolation) => {
+    const prepare =
+      'ulimit -Sn 700; ulimit -Hn 3000; export MESOCTL_OPEN_FILES=700; echo 300 > /proc/self/oom_score_adj; renice 5 $$ > /dev/null; chrt --batch --pid 0 $$; ionice -c 3 -p $$';
+    const script =
+      'ulimit -Sn; ulimit -Hn; cat /proc/self/oom_score_adj; nice; chrt --pid $$ | sed -n 1s/.*:.//p; ionice -p $$';
+    expect(await runUnder(prepare, isolation, script)).toBe('700\n3000\n0\n0\nSCHED_OTHER\nnone: prio 0\n');
+  });
 
-  it('is the first to be killed where its memory is only lent to it', async () => {
+  it('gets the highest OOM score when its memory is revocable', async () => {
     const requests = { cpus: 0.1, memMb: 32, diskMb: 0, lent: ['mem' as const] };
     const script = 'cat /proc/self/oom_score_adj /proc/$PPID/oom_score_adj';
     expect(await runUnder('true', [...NAMESPACES], script, { requests })).toBe('1000\n1000\n');

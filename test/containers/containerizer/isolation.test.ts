@@ -1,4 +1,4 @@
-/** What a task sees and can reach, on this machine: namespaces, /proc, mounts, cgroups, limits of its own. */
+/** What a task can see and access on this machine: namespaces, /proc, mounts, cgroups and rlimits. */
 import { existsSync, mkdtempSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +15,7 @@ describe('isolation', () => {
     agent = await Agent.open({ isolation: [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'], ...options });
   }
 
-  it('gives each container namespaces of its own, and shares the rest', async () => {
+  it('gives each container its own namespaces, except for network and user', async () => {
     await open();
     const names = ['pid', 'mnt', 'ipc', 'uts', 'cgroup', 'net', 'user'];
     const [first, second] = [await agent.shell('sleep 100'), await agent.shell('sleep 100')];
@@ -37,7 +37,7 @@ describe('isolation', () => {
     ).toEqual(['mesoctl-init', 'sh', 'ps']);
   });
 
-  it('leaves no mount on the host, and takes none from it', async () => {
+  it("does not change the host's mounts", async () => {
     await open();
     // Test files that run at the same time mount and unmount file systems in their own folders.
     const isOfOtherTest = (line: string) => line.includes('mesoctl') && !line.includes(agent.dir);
@@ -74,7 +74,7 @@ describe('isolation', () => {
     expect(termination.waitStatus).not.toBe(0);
   });
 
-  it('has its own host name, or the one asked for', async () => {
+  it("uses the host's name or the requested one, and cannot change the host's name", async () => {
     await open();
     expect((await agent.run('hostname')).stdout).toBe(`${hostname()}\n`);
     expect((await agent.run('hostname', { hostname: 'other' })).stdout).toBe('other\n');
@@ -93,14 +93,14 @@ describe('isolation', () => {
     });
   });
 
-  it('has a /dev/shm of its own', async () => {
+  it('gives a container a private /dev/shm', async () => {
     await open();
     const name = `mesoctl-${process.pid}`;
     expect((await agent.run(`touch /dev/shm/${name}; ls /dev/shm`)).stdout).toBe(`${name}\n`);
     expect(existsSync(`/dev/shm/${name}`)).toBe(false);
   });
 
-  it('sees its own cgroup as the root of the tree, read-only', async () => {
+  it('shows a container its own cgroup as a read-only root', async () => {
     await open();
     const mount = /^\S+ \S+ \S+ \S+ (\S+) .* - cgroup2 /m.exec(readFileSync('/proc/self/mountinfo', 'utf8'))?.[1] ?? '';
     const { stdout } = await agent.run(
@@ -111,7 +111,7 @@ describe('isolation', () => {
     expect(stdout.match(/Read-only file system/g)).toHaveLength(2);
   });
 
-  it('has no mount of cgroup v1 whose top is outside of its namespace, which would make a JVM throw', async () => {
+  it('hides cgroup v1 mounts rooted outside the cgroup namespace, which would crash a JVM', async () => {
     await open();
     const { stdout } = await agent.run('cat /proc/self/mountinfo');
     const mounts = parseMountinfo(stdout);
@@ -119,7 +119,7 @@ describe('isolation', () => {
     expect(mounts.filter(({ root, version }) => version === 1 && root !== '/')).toEqual([]);
   });
 
-  it('is in its cgroup from the first instruction, and the supervisor is not', async () => {
+  it("puts the task in its container's cgroup, and the supervisor in a separate one", async () => {
     await open();
     const launched = await agent.shell('sleep 100');
     const pathOf = (pid: number) => /^0::(.*)$/m.exec(readFileSync(`/proc/${pid}/cgroup`, 'utf8'))?.[1];
@@ -142,7 +142,7 @@ describe('isolation', () => {
     });
   });
 
-  it('refuses resource limits where their isolator is off', async () => {
+  it('rejects rlimits without the posix/rlimits isolator', async () => {
     await open();
     const containerInfo = { type: 'MESOS' as const, rlimit_info: { rlimits: [] } };
     await expect(agent.run('true', { containerInfo })).rejects.toMatchObject({
@@ -156,18 +156,18 @@ describe('isolation', () => {
       'id -u; cat /proc/self/uid_map; hostname inside && hostname; mknod d c 1 3 2>&1',
     );
     expect(stdout).toMatch(/^0\n\s+0\s+1879048192\s+65536\n/);
-    // The machine's is not its own to change, though nobody else sees this one.
+    // The task may not change the hostname either, although no other process sees this UTS namespace.
     expect(stdout.match(/Operation not permitted/g)).toHaveLength(1);
     const nobody = await agent.run('id -u; id -G', { user: 'nobody' });
     expect(nobody.stdout).toBe('65534\n65534\n');
   });
 
-  it('never switches users when told so', async () => {
+  it('does not switch users when switchUser is off', async () => {
     await open({ switchUser: false });
     expect((await agent.run('id -u', { user: 'nobody' })).stdout).toBe('0\n');
   });
 
-  it('says which isolators this machine cannot have, and what to pass instead', async () => {
+  it('names the isolators that this machine lacks, and suggests an --isolation value', async () => {
     await open();
     const controllers =
       agent.cgroupDir === undefined ? '' : readFileSync(join(agent.cgroupDir, 'cgroup.controllers'), 'utf8');
@@ -196,7 +196,7 @@ describe('isolation', () => {
     });
   });
 
-  it('refuses a cgroups root outside of its place, and containers that nothing can track', async () => {
+  it('rejects an invalid cgroups root, and isolation that cannot track processes', async () => {
     await open();
     for (const cgroupsRoot of ['', '/', '../x', 'a/../b'])
       await expect(Agent.open({ cgroupsRoot })).rejects.toMatchObject({ code: 'BAD_INPUT' });

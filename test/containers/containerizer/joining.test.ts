@@ -1,4 +1,4 @@
-/** A container that joins another one: a second program beside its task, as a shell or a check needs it. */
+/** A container that joins another one, to run an exec process or a check next to the task. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,7 +25,7 @@ describe.each(VARIANTS)('a container with $name', ({ cgroupMount, isolation }) =
   });
   afterEach(() => agent.dispose());
 
-  it('is joined in every namespace, in its working directory, and goes on after that', async () => {
+  it('shares its namespaces and working directory with an exec process, and outlives it', async () => {
     const joined = await agent.run(`${NAMESPACE_IDS}; echo ready; pwd >&2; exit 3`, { joins: task.containerId });
     expect(joined.termination.waitStatus).toBe(3 << 8);
     expect(joined.stdout).toBe(agent.log(task, 'stdout'));
@@ -34,7 +34,7 @@ describe.each(VARIANTS)('a container with $name', ({ cgroupMount, isolation }) =
     expect(agent.cgroups()).toEqual(cgroupMount === null ? [] : [task.containerId]);
   });
 
-  it('takes what joined it along when it ends', async () => {
+  it('kills its exec processes when it exits', async () => {
     const mark = `300.${Math.floor(Math.random() * 1e9)}`;
     const joined = await agent.shell(`sleep ${mark} & setsid sleep ${mark} & wait`, { joins: task.containerId });
     await until('both run', () => findProcesses(`sleep\0${mark}`).length === 2);
@@ -44,7 +44,7 @@ describe.each(VARIANTS)('a container with $name', ({ cgroupMount, isolation }) =
     expect(findProcesses(mark)).toEqual([]);
   });
 
-  it('keeps nothing of what joined it and was destroyed, or ended and left processes', async () => {
+  it('keeps no descendants of an exec process that was destroyed or has exited', async () => {
     const mark = `300.${Math.floor(Math.random() * 1e9)}`;
     const destroyed = await agent.shell(`setsid sleep ${mark} & sleep ${mark}`, { joins: task.containerId });
     await until('both run', () => findProcesses(`sleep\0${mark}`).length === 2);
@@ -56,7 +56,7 @@ describe.each(VARIANTS)('a container with $name', ({ cgroupMount, isolation }) =
     expect(agent.ends.has(task.containerId)).toBe(false);
   });
 
-  it('lets what joined it clean up after SIGTERM', async () => {
+  it('lets an exec process clean up after SIGTERM', async () => {
     const joined = await agent.shell('trap "echo bye; exit 4" TERM; echo ready; while :; do sleep 0.01; done', {
       joins: task.containerId,
     });
@@ -66,7 +66,7 @@ describe.each(VARIANTS)('a container with $name', ({ cgroupMount, isolation }) =
     expect(agent.log(joined, 'stdout')).toContain('bye');
   });
 
-  it('goes on without what joined it when the next agent takes it over', async () => {
+  it('survives an agent restart, which kills its exec processes', async () => {
     const mark = `300.${Math.floor(Math.random() * 1e9)}`;
     await agent.containerizer.launch(agent.spec(['sleep', mark], { joins: task.containerId }), () => Promise.resolve());
     await until('it runs', () => findProcesses(`sleep\0${mark}`).length === 1);

@@ -1,4 +1,4 @@
-/** The launcher process against input that no agent sends: it ends or refuses, it never starts anything, it never hangs. */
+/** The launcher process with malformed input. It must exit or reject the input, and never start a container or hang. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -75,7 +75,7 @@ describe('launcher process', () => {
     return until('a failure', () => launcher.events.find((event) => event.type === 'failed')?.failure);
   }
 
-  it('says that it is ready, and leaves with its agent', async () => {
+  it('reports that it is ready, and exits when the agent closes the socket', async () => {
     launcher = new RawLauncher();
     expect(await until('ready', () => launcher.events[0])).toEqual({ type: 'ready', version: PROTOCOL_VERSION });
     await launcher.end();
@@ -110,7 +110,7 @@ describe('launcher process', () => {
     await until('gone', () => launcher.events.find((event) => event.type === 'gone'));
   });
 
-  it('tells what a launch failed at', async () => {
+  it('reports the stage and errno of a failed launch', async () => {
     launcher = new RawLauncher();
     expect(await failureOf(encodeLaunchPlan(plan))).toEqual({ stage: 4, errno: 2, detail: plan.sandboxDir });
   });
@@ -120,14 +120,14 @@ describe('launcher process', () => {
     ['a frame that is too short', Buffer.of(1, 0, 0, 0, 1, 0, 0, 0, 0)],
     ['an unknown request', encodeFrame(42, 1)],
     ['a malformed watch', encodeFrame(REQUEST.watch, 1, Buffer.alloc(3))],
-  ])('ends on %s', async (_, bytes) => {
+  ])('exits with 2 on %s', async (_, bytes) => {
     launcher = new RawLauncher();
     launcher.write(bytes);
     await launcher.ended();
     expect(launcher.child.exitCode).toBe(2);
   });
 
-  it('ignores go and cancel for what it does not have, and tells at once that an unknown supervisor is gone', async () => {
+  it('ignores go and cancel for unknown launches, and reports an unknown supervisor as gone', async () => {
     launcher = new RawLauncher();
     launcher.write(encodeFrame(REQUEST.go, 5));
     launcher.write(encodeFrame(REQUEST.cancel, 6));
@@ -142,7 +142,7 @@ describe('launcher process', () => {
     expect(gone).toEqual([8, 9]);
   });
 
-  it('reads frames however they are cut', async () => {
+  it('decodes frames that are written byte by byte', async () => {
     launcher = new RawLauncher();
     const frames = Buffer.concat([1, 2, 3].map((token) => encodeFrame(REQUEST.launch, token, encodeLaunchPlan(plan))));
     for (const byte of frames) launcher.write(Buffer.of(byte));
@@ -164,7 +164,7 @@ describe('launcher process', () => {
     expect(launcher.child.exitCode).toBeNull();
   });
 
-  it('refuses a directory that it cannot have', async () => {
+  it('exits with an error for a directory that it cannot lock', async () => {
     launcher = new RawLauncher(['--lock', join(dir, 'missing')]);
     expect(await until('refused', () => launcher.events.find((event) => event.type === 'failed'))).toMatchObject({
       token: 0,

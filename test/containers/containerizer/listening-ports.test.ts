@@ -1,4 +1,4 @@
-/** Containers that listen on ports of the machine: those that were not given them are found, and ended if that is wanted. */
+/** Detects containers that listen on host ports that were not allocated to them, and optionally kills them. */
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -28,7 +28,7 @@ describe('network/ports', () => {
     until('its port', () => /^port (\d+)\.$/m.exec(agent.log(task, 'stdout'))?.[1]);
   const toldPorts = () => agent.logged.map(({ fields }) => (fields as { ports?: string }).ports);
 
-  it('ends who listens on a port that it was not given, and nobody else', async () => {
+  it('kills only the container that listens on an unallocated port', async () => {
     await open(true);
     const [allowed, other] = [await listen([1, 65_535]), await listen([1, 2])];
     const port = Number(await portOf(other));
@@ -42,10 +42,10 @@ describe('network/ports', () => {
     expect(agent.ends.size).toBe(1);
   });
 
-  it('only tells of it where nobody is to be ended, once', async () => {
+  it('logs each violation once and kills nothing when enforcement is off', async () => {
     await open(false);
     const ports: string[] = [];
-    // It has looked at the first again when it tells of the second.
+    // By the time the isolator logs the second container, it has checked the first one again.
     for (const _ of ['first', 'second']) {
       const port = await portOf(await listen());
       ports.push(`[${port}-${port}]`);
@@ -56,11 +56,11 @@ describe('network/ports', () => {
   });
 });
 
-describe('the container of a cgroup', () => {
+describe('CgroupOwners', () => {
   const dir = mkdtempSync(join(tmpdir(), 'mesoctl-owners-'));
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-  it('is the one whose directory it is, or lies in, also if that is made later', async () => {
+  it('maps a cgroup and its descendants to their container, including those created later', async () => {
     const inode = (path: string) => String(statSync(join(dir, path), { bigint: true }).ino);
     const owners = new CgroupOwners();
     const containers = ['a', 'b'].map((containerId) => ({ containerId, cgroup: new Cgroup(join(dir, containerId)) }));

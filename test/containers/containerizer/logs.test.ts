@@ -1,4 +1,7 @@
-/** stdout and stderr of tasks: complete, bounded, followable, and safe from what the task does to its sandbox. */
+/**
+ * A task's stdout and stderr logs must be complete, limited in size, followable, and safe from changes that the task
+ * makes to its sandbox.
+ */
 import {
   closeSync,
   existsSync,
@@ -18,14 +21,14 @@ import { createCursors } from '../../../src/runtime/sandbox/output-cursor.js';
 import { accepted } from '../../unit/sandbox/scratch.js';
 import { Agent, until } from './fixture.js';
 
-describe('output of tasks', () => {
+describe('task output logging', () => {
   let agent: Agent;
   beforeEach(async () => {
     agent = await Agent.open({ maxLogSizeBytes: 1000, maxLogFiles: 2 });
   });
   afterEach(() => agent.dispose());
 
-  it('rotates at whole lines, keeps so many old files and no more', async () => {
+  it('rotates at line boundaries and keeps only maxLogFiles old files', async () => {
     const { process } = await agent.run('i=1000; while [ $i -lt 1400 ]; do echo "line $i"; i=$((i+1)); done');
     const dir = process.checkpoint.sandboxDir;
     expect(readdirSync(dir).sort()).toEqual([
@@ -54,7 +57,8 @@ describe('output of tasks', () => {
   it('loses nothing to a follower that reads across rotations', async () => {
     await agent.dispose();
     agent = await Agent.open({ maxLogSizeBytes: 4000, maxLogFiles: 5 });
-    // It waits for its reader after each half of a file: of two rotations at once this one would miss the first.
+    // The task waits for the reader after each half of a file, because this reader would miss a file if two rotations
+    // happened between reads.
     const wait = '[ $((i % 100)) = 0 ] && until [ -e read-$i ]; do sleep 0.01; done';
     const launched = await agent.shell(
       `i=0; while [ $i -lt 600 ]; do echo "line $i of the task"; i=$((i+1)); ${wait}; done`,
@@ -68,7 +72,7 @@ describe('output of tasks', () => {
     expect(existsSync(join(dir, 'stdout.2'))).toBe(true);
   });
 
-  it('keeps every byte of a burst before the end, and of lines longer than a file', async () => {
+  it('keeps every byte of a burst just before the exit, and of very long lines', async () => {
     await agent.dispose();
     agent = await Agent.open({ maxLogSizeBytes: 10_000_000, maxLogFiles: 2 });
     const { stdout, stderr } = await agent.run(
@@ -97,7 +101,7 @@ describe('output of tasks', () => {
     expect(accepted(await files.readOutput('/s/stdout', { offset: 0 })).offset).toBeGreaterThanOrEqual(497_000);
   });
 
-  it('bounds lines longer than a file', async () => {
+  it('splits lines that exceed the file size limit', async () => {
     const { process } = await agent.run('head -c 5500 /dev/zero | tr "\\0" z; echo end');
     const [last, ...old] = ['stdout', 'stdout.1', 'stdout.2'].map((name) =>
       readFileSync(join(process.checkpoint.sandboxDir, name), 'utf8'),
@@ -106,7 +110,7 @@ describe('output of tasks', () => {
     for (const text of old) expect(text).toMatch(/^z{1,1000}$/);
   });
 
-  it('writes no file outside the sandbox, whatever the task puts in the place of its logs', async () => {
+  it('writes nothing outside the sandbox when the task replaces its logs with symlinks or FIFOs', async () => {
     const victim = join(agent.dir, 'victim');
     writeFileSync(victim, 'precious');
     const many = 'i=0; while [ $i -lt 500 ]; do echo "line $i"; i=$((i+1)); done';
@@ -128,7 +132,7 @@ describe('output of tasks', () => {
     expect(stdout.endsWith('last\n')).toBe(true);
   });
 
-  it('keeps nothing old when told so', async () => {
+  it('keeps no rotated files when maxLogFiles is 0', async () => {
     await agent.dispose();
     agent = await Agent.open({ maxLogSizeBytes: 1000, maxLogFiles: 0 });
     const { process } = await agent.run('i=0; while [ $i -lt 500 ]; do echo "line $i"; i=$((i+1)); done');
@@ -158,7 +162,7 @@ async function readByOffset(sandboxDir: string, offset: number): Promise<{ sizeB
   return { sizeBytes, text: data.toString() };
 }
 
-/** As a follower does: reads an open file to its end, then the file that took its name. */
+/** Follows a log across rotations: reads the open file to its end, then the file that replaced it. */
 async function follow(path: string, isOver: (read: string) => boolean): Promise<string> {
   let text = '';
   let fd = await until('the log', () => openIfThere(path));
@@ -185,7 +189,7 @@ async function follow(path: string, isOver: (read: string) => boolean): Promise<
   return text;
 }
 
-/** In the middle of a rotation no file has the name. */
+/** Returns undefined if the file is missing, as it briefly is during a rotation. */
 function openIfThere(path: string): number | undefined {
   try {
     return openSync(path, 'r');

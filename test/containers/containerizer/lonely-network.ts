@@ -1,4 +1,4 @@
-/** A network named `lonely` that attaches nothing: each of its containers has one in which it is alone. */
+/** A network named `lonely` that attaches no interface, so each container is alone in its network namespace. */
 import type { Network, Networks } from '../../../src/runtime/network/network.js';
 
 const lonely: Network = {

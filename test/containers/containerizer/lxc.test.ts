@@ -1,4 +1,7 @@
-/** Containers of LXC by Debian's lxc, around a root file system that the test makes: one program or a system with its own init. */
+/**
+ * LXC containers, run by Debian's lxc on a root file system that the test builds: either a single command or a system
+ * with its own init.
+ */
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -13,7 +16,7 @@ const ISOLATION = [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'];
 const NAMESPACE_IDS = 'for one in mnt pid ipc uts net cgroup; do readlink /proc/self/ns/$one; done';
 const SIGTERM = 15;
 
-describe('a container of LXC', () => {
+describe('an LXC container', () => {
   let agent: Agent;
   let dir: string;
   let layers: readonly string[];
@@ -45,13 +48,13 @@ describe('a container of LXC', () => {
     return system;
   }
 
-  it('runs a command in its image, with its variables, and tells how it ended', async () => {
+  it('runs a command in its image with its environment, and reports the exit status', async () => {
     const environment = { PATH: '/bin', QUOTED: ` a "b" # 'c' ` };
     const result = await run('pwd; echo "$QUOTED"; echo wrong >&2; exit 7', { environment });
     expect(result).toEqual({ status: 7 << 8, stdout: `/mnt/mesos/sandbox\n a "b" # 'c' \n`, stderr: 'wrong\n' });
   });
 
-  it('is held by the walls of the agent, and so is whoever joins it', async () => {
+  it("applies the agent's capability limits and no_new_privs, also to exec processes", async () => {
     await agent.dispose();
     const walls = ['cgroups/devices', 'linux/capabilities', 'linux/nnp', 'linux/seccomp'];
     agent = await Agent.open({
@@ -67,7 +70,7 @@ describe('a container of LXC', () => {
     expect([stdout, agent.log(host, 'stdout')]).toEqual([held, held]);
   });
 
-  it('has no capability where the agent leaves it none', async () => {
+  it("has no capabilities when the agent's bounding set leaves none", async () => {
     await agent.dispose();
     const isolation = [...ISOLATION, 'linux/capabilities'];
     agent = await Agent.open({ isolation, networks, boundingCapabilities: ['SYS_ADMIN'] });
@@ -75,13 +78,13 @@ describe('a container of LXC', () => {
     expect(stdout).toBe('CapBnd:\t0000000000000000\n');
   });
 
-  it('says which program its image lacks', async () => {
+  it('exits with 127 and names a program that is missing from the image', async () => {
     const { containerId, checkpoint } = await agent.launch(['/bin/nothing'], lxc());
     expect((await agent.ended(containerId)).waitStatus).toBe(127 << 8);
     expect(readFileSync(join(checkpoint.sandboxDir, 'stderr'), 'utf8')).toContain('/bin/nothing: not found');
   });
 
-  it('boots a system, which is joined, found again by the next agent, and shut down by its own init', async () => {
+  it('boots a system that supports exec, survives an agent restart and shuts down through its init', async () => {
     const system = await startSystem();
     const look = () => agent.run(`${NAMESPACE_IDS}; cat /proc/1/comm; pwd`, { joins: system.containerId });
     const { stdout } = await look();
@@ -96,7 +99,7 @@ describe('a container of LXC', () => {
     expect(agent.log(system, 'stdout')).toContain(HALTED);
   });
 
-  it('gives a command that is to end the time that it takes', async () => {
+  it('gives a command time to clean up after SIGTERM', async () => {
     const script = 'trap "sleep 1.5; echo saved; exit 3" TERM; echo ready; while :; do sleep 0.05; done';
     const task = await agent.shell(script, lxc());
     await agent.printed(task, 'ready');
@@ -105,7 +108,7 @@ describe('a container of LXC', () => {
     expect(agent.log(task, 'stdout')).toBe('ready\nsaved\n');
   });
 
-  it('leaves nothing when it is killed', async () => {
+  it('leaves no processes or cgroups when it is destroyed', async () => {
     const system = await startSystem();
     const joined = await agent.launch(['/bin/sleep', '1001'], { joins: system.containerId });
     expect(findProcesses(system.containerId).length).toBeGreaterThan(0);
@@ -116,7 +119,7 @@ describe('a container of LXC', () => {
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('cannot mount, make devices, or change the machine or its own limits', async () => {
+  it('cannot mount, create devices, or change host settings or its own limits', async () => {
     const tries = [
       'mount -t tmpfs none /tmp',
       'mknod /tmp/disk b 254 0',
@@ -132,7 +135,7 @@ describe('a container of LXC', () => {
     expect((await run(`${script}; ls /machine/etc/hostname`, {}, { volumes })).stdout).toBe('/machine/etc/hostname\n');
   });
 
-  it('has its volumes where it asks for them', async () => {
+  it('mounts volumes at the requested paths', async () => {
     const shown = join(dir, 'shown');
     mkdirSync(shown, { recursive: true });
     writeFileSync(join(shown, 'file'), 'from the machine\n');
@@ -153,7 +156,7 @@ describe('a container of LXC', () => {
     await expect(agent.launch(['/sbin/init'], lxc({ user: 'nobody' }))).rejects.toThrow('a system is started by root');
   });
 
-  it('makes nothing outside of its root, whatever the links of its image say', async () => {
+  it('creates nothing outside its root when the image has symlinks that point there', async () => {
     const outside = join(dir, 'outside');
     const names = ['dev', 'proc', 'sys', 'run', 'mnt'];
     for (const name of names) mkdirSync(join(outside, name), { recursive: true });

@@ -1,4 +1,4 @@
-/** Several agents on one machine, without a flag that tells them apart but the work directory. */
+/** Several agents on one machine whose flags differ only in the work directory. */
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdtempSync, rmdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -10,7 +10,7 @@ import { Agent, isAlive, until } from './fixture.js';
 
 const mount = (await findCgroupHierarchy())?.mount;
 
-describe.skipIf(mount === undefined)('agents side by side (needs a cgroup v2 hierarchy)', () => {
+describe.skipIf(mount === undefined)('agents on one machine (needs a cgroup v2 hierarchy)', () => {
   let cgroupsRoot: string;
   let records: string;
   let agents: Agent[];
@@ -42,14 +42,14 @@ describe.skipIf(mount === undefined)('agents side by side (needs a cgroup v2 hie
     expect(dirname(other)).toBe(one);
   });
 
-  it('share no directory that is for one alone, such as a store of images', async () => {
+  it('cannot share an exclusive directory such as the image store', async () => {
     const ownDirs = [join(records, 'images')];
     await open({ ownDirs });
     const second = open({ ownDirs });
     await expect(second).rejects.toMatchObject({ code: 'WORK_DIR_LOCKED', details: { directory: ownDirs[0] } });
   });
 
-  it('leave the tasks alone of one that is down, and it finds them again', async () => {
+  it('do not kill the tasks of a stopped agent, which later recovers them', async () => {
     const first = await open();
     const size = { requests: { cpus: 1, memMb: 64, diskMb: 0 }, limits: {} };
     const within = { containerId: randomUUID(), size };
@@ -64,7 +64,7 @@ describe.skipIf(mount === undefined)('agents side by side (needs a cgroup v2 hie
     expect(await first.containerizer.recover(known)).toMatchObject([{ state: 'running' }, { state: 'running' }]);
   });
 
-  it('end what ran for a work directory that was deleted', async () => {
+  it('kill containers whose work directory was deleted', async () => {
     const first = await Agent.open({ cgroupsRoot, runtimeDir: records });
     const { pid } = await first.shell('sleep 60');
     await first.containerizer.close();

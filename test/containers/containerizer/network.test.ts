@@ -1,4 +1,4 @@
-/** Containers in a network namespace of their own: the namespace as a file, and what a program in it sees. */
+/** Network namespaces of containers: the namespace files, and what a program inside sees. */
 import { randomUUID } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -30,7 +30,7 @@ describe('network namespaces', () => {
     expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(dir);
   });
 
-  it('stand without a process, for the next agent as well, until they are removed', async () => {
+  it('persist without a process and across an agent restart, until they are removed', async () => {
     const [first, second] = [randomUUID(), randomUUID()];
     const files = await Promise.all([first, second].map((id) => namespaces.make(id)));
     expect(new Set(files.map((file) => statSync(file).ino)).size).toBe(2);
@@ -44,7 +44,7 @@ describe('network namespaces', () => {
     expect(namespaces.find(first)).toBeUndefined();
   });
 
-  it('are refused twice, and removed as often as anybody likes', async () => {
+  it('cannot be created twice, and can be removed repeatedly', async () => {
     const id = randomUUID();
     await namespaces.make(id);
     await expect(namespaces.make(id)).rejects.toMatchObject({ code: 'LAUNCH_FAILED', message: /EBUSY/ });
@@ -53,20 +53,20 @@ describe('network namespaces', () => {
     await expect(namespaces.make('../x')).rejects.toThrow(/no container id/);
   });
 
-  it('are made and removed although somebody kills who does it', async () => {
+  it('can be created and removed after the helper process is killed', async () => {
     const [first, second] = [randomUUID(), randomUUID()];
     await namespaces.make(first);
     for (const change of [() => namespaces.make(second), () => namespaces.remove(first)]) {
       const [helper = 0] = findProcesses(namespaces.directory);
       process.kill(helper, 'SIGKILL');
       await until('it has ended', () => !isAlive(helper));
-      // Who asks before we have heard of that is told that it failed.
+      // A request fails if it is sent before the helper's exit is noticed, so retry once.
       await change().catch(change);
     }
     expect(namespaces.list()).toEqual([second]);
   });
 
-  it("are gone after a reboot, and the files that are left in nobody's way", async () => {
+  it('are gone after a reboot, and their stale files do not block new ones', async () => {
     const id = randomUUID();
     mkdirSync(namespaces.directory);
     writeFileSync(join(namespaces.directory, id), '');
@@ -75,25 +75,22 @@ describe('network namespaces', () => {
     expect(namespaces.list()).toEqual([id]);
   });
 
-  it.each(CONTAINERS)(
-    'are what %s sees of the network, and nothing else of the machine changes for it',
-    async (_, more) => {
-      const network = await namespaces.make(randomUUID());
-      const script = `stat -Lc %i /proc/self/ns/net; ls /sys/class/net; grep -c : /proc/net/dev; ls /sys/fs/cgroup | head -1`;
-      const { stderr, stdout } = await runBare(dir, script, { network, ...more });
-      const cgroups = await runBare(dir, 'ls /sys/fs/cgroup | head -1', {});
-      expect([stdout, stderr]).toEqual([`${statSync(network).ino}\nlo\n1\n${cgroups.stdout}`, '']);
-    },
-  );
+  it.each(CONTAINERS)('isolate the network of %s, and keep /sys/fs/cgroup visible', async (_, more) => {
+    const network = await namespaces.make(randomUUID());
+    const script = `stat -Lc %i /proc/self/ns/net; ls /sys/class/net; grep -c : /proc/net/dev; ls /sys/fs/cgroup | head -1`;
+    const { stderr, stdout } = await runBare(dir, script, { network, ...more });
+    const cgroups = await runBare(dir, 'ls /sys/fs/cgroup | head -1', {});
+    expect([stdout, stderr]).toEqual([`${statSync(network).ino}\nlo\n1\n${cgroups.stdout}`, '']);
+  });
 
-  it.each(CONTAINERS)('of others are not kept alive by %s that began meanwhile', async (_, more) => {
+  it.each(CONTAINERS)('are not kept alive by %s that starts while they exist', async (_, more) => {
     await namespaces.make(randomUUID());
     const { stdout } = await runBare(dir, 'cat /proc/self/mountinfo', { unmounts: namespaces.mounts, ...more });
     expect(stdout).toContain(' /proc ');
     expect(stdout).not.toContain(namespaces.directory);
   });
 
-  it('do not keep a container from what the machine unmounts', async () => {
+  it('do not stop host unmounts from propagating to a container', async () => {
     const host = await FakeHost.open();
     try {
       host.shell(`mount --make-rshared / && mount -t tmpfs disk-of-others /mnt`);
@@ -118,7 +115,7 @@ describe('network namespaces', () => {
     expect(stdout).toContain('127.0.0.1/8');
   });
 
-  it('let anybody listen at any port, and the machine stays as it is', async () => {
+  it("let unprivileged users bind low ports, without changing the host's sysctl", async () => {
     const setting = () => readFileSync('/proc/sys/net/ipv4/ip_unprivileged_port_start', 'utf8');
     const before = setting();
     const network = await namespaces.make(randomUUID());
@@ -131,7 +128,7 @@ describe('network namespaces', () => {
     expect(setting()).toBe(before);
   });
 
-  it('fail a launch that names none', async () => {
+  it('fail a launch whose namespace file is missing', async () => {
     const path = join(dir, 'missing');
     await expect(runBare(dir, 'true', { network: path })).rejects.toThrow(/"stage":23,"errno":2/);
     expect(existsSync(path)).toBe(false);

@@ -1,6 +1,6 @@
 /**
- * An agent that gives containers networks, for tests: a real process in a fake host, which can be killed. What it makes for containers lies in
- * `dir`, so a test sees what is left of them.
+ * A test agent with container networks. It is a real process in a fake host and can be killed. All container state is
+ * under `dir`, so a test can check for leftovers.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -11,18 +11,18 @@ import { FakeHost } from '../../harness/fake-host.js';
 import { AgentProcess } from './agent-driver.js';
 import { ACCOUNTING, NAMESPACES, until } from './fixture.js';
 
-/** Asks for these networks. */
+/** Returns a `ContainerInfo` that requests the named networks. */
 export function on(...names: readonly string[]): mesos.ContainerInfo {
   return { type: 'MESOS', network_infos: names.map((name) => ({ name })) };
 }
 
 export class NetworkedAgent {
-  /** Not below the temporary directory, which may be one that takes no overlay. */
+  /** Not in the default temporary directory, whose file system may not support overlayfs. */
   readonly dir = mkdtempSync('/var/tmp/mesoctl-networks-');
   readonly #cgroupsRoot = `mesoctl-test-${randomUUID().slice(0, 8)}`;
   host: FakeHost;
   process: AgentProcess;
-  /** What the next agent is told of. */
+  /** The containers that the agent recovers at its next start. */
   known: KnownContainer[] = [];
 
   private constructor(
@@ -33,7 +33,7 @@ export class NetworkedAgent {
     this.process = undefined as unknown as AgentProcess;
   }
 
-  /** `settings`: which networks it has, see agent-process.ts. */
+  /** `settings` selects the agent's networks; see agent-process.ts. */
   static async open(settings: object): Promise<NetworkedAgent> {
     const agent = new NetworkedAgent(await FakeHost.open(), settings);
     await agent.start();
@@ -50,7 +50,10 @@ export class NetworkedAgent {
     await this.process.wait('recovered');
   }
 
-  /** Ends all containers by an agent that knows of none. `left` then looks at what they have left. */
+  /**
+   * Destroys all containers by restarting the agent without checkpoints, then returns the result of `left`, which
+   * collects the leftovers.
+   */
   async close<T>(left: () => T): Promise<T> {
     try {
       await this.process.stop();
@@ -64,7 +67,7 @@ export class NetworkedAgent {
     }
   }
 
-  /** Like a reboot: what lives in memory is gone. */
+  /** Simulates a reboot: all processes and kernel state are lost, and files remain. */
   async reboot(): Promise<void> {
     await this.process.kill();
     for (const { initPid } of this.known) if (initPid !== undefined) process.kill(initPid, 'SIGKILL');
@@ -74,7 +77,7 @@ export class NetworkedAgent {
     await this.start();
   }
 
-  /** Names in a directory of the agent. */
+  /** Lists a directory relative to `dir`. A missing directory is treated as empty. */
   list(path: string): readonly string[] {
     return existsSync(join(this.dir, path)) ? readdirSync(join(this.dir, path)) : [];
   }
@@ -106,7 +109,7 @@ export class NetworkedAgent {
     return wanted;
   }
 
-  /** Why it does not run. */
+  /** Attempts a launch that must fail, and returns the error message. */
   async refusal(more: Partial<ContainerSpec>): Promise<string> {
     const count = this.process.events.filter(({ event }) => event === 'failed').length;
     this.process.send({ do: 'launch', spec: this.spec('true', more) });
@@ -128,7 +131,7 @@ export class NetworkedAgent {
     return readFileSync(join(sandboxDir, 'stdout'), 'utf8');
   }
 
-  /** What it has printed at its end. */
+  /** Runs a script until it exits, and returns its stdout. */
   async run(script: string, more: Partial<ContainerSpec> = {}): Promise<string> {
     const one = await this.launch(script, more);
     await this.ended(one);

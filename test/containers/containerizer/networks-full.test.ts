@@ -1,6 +1,6 @@
 /**
- * Many tasks on a network of Debian's plugins (bridge, host-local, portmap), and on the one that needs none: they reach each other, and nothing is
- * left of them.
+ * Many tasks on a CNI network with Debian's plugins (bridge, host-local, portmap), and on the built-in bridge. They
+ * must reach each other and leak nothing.
  */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -55,7 +55,7 @@ describe.each(VARIANTS)('many tasks on a network $kind', ({ count, name, setting
       return agent.launch(script(number), { containerInfo, names: [`task-${number}`] });
     };
     const tasks: ContainerSpec[] = [];
-    // Some at once: all would wait for each other's plugins longer than one container should.
+    // Launch in batches. If all started together, each would wait too long for the plugin runs of the others.
     while (tasks.length < count)
       tasks.push(...(await Promise.all(Array.from({ length: AT_ONCE }, (_, index) => launch(tasks.length + index)))));
     const addresses: string[] = [];
@@ -66,7 +66,7 @@ describe.each(VARIANTS)('many tasks on a network $kind', ({ count, name, setting
     const published = agent.host.shell(`until ${ask('127.0.0.1', FIRST_PORT + 7)}; do sleep 0.1; done`);
     expect(published).toBe(`${addresses[7]} \n`);
     await agent.process.kill();
-    // Some end while nobody looks; the others are for the next agent, which is told of half of them.
+    // Some containers exit while the agent is down. The next agent has checkpoints for only half of all containers.
     for (const { initPid } of agent.known.slice(0, ENDED)) process.kill(initPid ?? 0, 'SIGKILL');
     agent.known = agent.known.slice(0, count / 2);
     await agent.start();
@@ -74,12 +74,15 @@ describe.each(VARIANTS)('many tasks on a network $kind', ({ count, name, setting
   });
 });
 
-/** A command that fails without an answer: busybox may hang up before it gave one. */
+/**
+ * Returns a command that reads from the port and fails on an empty response, because BusyBox may hang up before it
+ * responds.
+ */
 function ask(host: string, port: number): string {
   return `busybox nc ${host} ${port} </dev/null | grep .`;
 }
 
-/** Those that name a container or a port of one. */
+/** Returns the nftables rules that mention a container or one of its ports. */
 function rulesOf(host: FakeHost): readonly string[] {
   const tables = host.run('nft', ['list', 'ruleset']).split('\n');
   return tables.filter((line) => /CNI-DN|10\.88\.0\.\d+[^/\d]|\b310\d\d\b/.test(line));

@@ -1,6 +1,6 @@
 /**
- * Containers with networks of their own, and what is left of those: nothing, whoever dies when. The networks are made by the test
- * (test-network.ts).
+ * Containers with their own networks must leak nothing, whichever process dies at whichever step. The networks are
+ * fakes from test-network.ts.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,7 @@ import { STEPS } from './test-network.js';
 
 const SIZE = { requests: { cpus: 1, memMb: 96, diskMb: 0 }, limits: {} };
 
-describe('containers with networks of their own', () => {
+describe('containers with their own networks', () => {
   let agent: NetworkedAgent;
   beforeEach(async () => {
     agent = await NetworkedAgent.open({ hasNetworks: true });
@@ -37,7 +37,7 @@ describe('containers with networks of their own', () => {
   const waitFor = (name: string) => `until getent hosts ${name} >&2; do sleep 0.05; done; ${addressesOf(name)}`;
   const SERVE = 'while :; do echo hello | busybox nc -l -p 80; done';
 
-  it('find each other by host name, name and id, also those that come later', async () => {
+  it('resolve each other by hostname, name and id, including containers that start later', async () => {
     const first = await agent.launch(`${waitFor('late')}; echo $LIBPROCESS_IP $MESOS_CONTAINER_IP; sleep 100`, {
       containerInfo: { ...on('red'), hostname: 'first' },
       names: ['web', 'web.1'],
@@ -63,7 +63,7 @@ describe('containers with networks of their own', () => {
     ).toMatch(/^10\.77\.0\.\d+ .*\n10\.77\.0\.\d+ .*\n10\.77\.0\.\d+\n10\.78\.0\.\d+\n$/);
   });
 
-  it('keep no network of others alive, nor does who has that of the machine', async () => {
+  it('do not have their network namespace kept alive by other containers', async () => {
     const first = await agent.launch('sleep 100', { containerInfo: on('red') });
     await agent.launch('sleep 100');
     await agent.launch('sleep 100', { containerInfo: on('red') });
@@ -83,7 +83,7 @@ describe('containers with networks of their own', () => {
     expect(readFileSync(join(inImage.sandboxDir, 'stderr'), 'utf8')).toContain('Read-only file system');
   });
 
-  it('share that of the container around them, unless they ask for one', async () => {
+  it('share the network of their parent container unless they request their own', async () => {
     const within = { containerId: randomUUID(), size: SIZE, networkInfos: [{ name: 'red' }] };
     const [one, two] = await Promise.all([
       agent.launch(SERVE, { within, names: ['one'] }),
@@ -105,7 +105,7 @@ describe('containers with networks of their own', () => {
     await until('the last one takes the network along', () => !existsSync(join(agent.dir, 'networks', address)));
   });
 
-  it('are told what they cannot have, and leave nothing', async () => {
+  it('are rejected with a clear error for invalid network requests, and leak nothing', async () => {
     expect(await agent.refusal({ containerInfo: on('green') })).toBe(
       'this agent has no network "green": it has red, blue, broken',
     );
@@ -117,7 +117,7 @@ describe('containers with networks of their own', () => {
     expect(leftovers()).toEqual(NOTHING);
   });
 
-  it('are known to the next agent, with their names and addresses', async () => {
+  it('keep their names and addresses across an agent restart', async () => {
     const first = await agent.launch(`${waitFor('late')}; sleep 100`, { containerInfo: on('red'), names: ['web'] });
     await agent.launch('sleep 100', { containerInfo: on('red'), names: ['over'] });
     const address = await agent.addressOf(first);
@@ -148,7 +148,7 @@ describe('containers with networks of their own', () => {
     expect(await agent.run(script, { containerInfo: on('red') })).toBe(`${address}\n`);
   });
 
-  it('are given back after a reboot', async () => {
+  it('have their addresses released after a reboot', async () => {
     await agent.launch('sleep 100', { containerInfo: on('red', 'blue') });
     expect(agent.list('networks')).toHaveLength(2);
     await agent.reboot();

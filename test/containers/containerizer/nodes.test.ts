@@ -1,4 +1,4 @@
-/** What the supervisor does to files for whoever unpacks layers: `mesoctl-supervisor --nodes`. */
+/** `mesoctl-supervisor --nodes`, which creates device nodes and sets extended attributes for the layer unpacker. */
 import { spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ function ask(...fields: readonly string[]): { readonly answers: string; readonly
   return { answers: stdout, status };
 }
 
-it('makes devices, with the whole mode', () => {
+it('--nodes creates device nodes with the exact mode', () => {
   expect(ask('mknod', `${dir}/whiteout`, '20000', '0', '0', 'mknod', `${dir}/null`, '20666', '1', '3')).toEqual({
     answers: '0\n0\n',
     status: 0,
@@ -25,7 +25,7 @@ it('makes devices, with the whole mode', () => {
   expect(statSync(`${dir}/whiteout`).rdev).toBe(0);
 });
 
-it('sets attributes, and says for each request why it could not', () => {
+it('--nodes sets extended attributes, and returns an errno for each request', () => {
   mkdirSync(`${dir}/a`);
   symlinkSync('a', `${dir}/link`);
   const { answers, status } = ask(
@@ -40,7 +40,7 @@ it('sets attributes, and says for each request why it could not', () => {
   expect(status).toBe(0);
 });
 
-it('ends at what it does not understand', () => {
+it('--nodes exits with 2 on an unknown or incomplete request', () => {
   writeFileSync(`${dir}/file`, '');
   expect(ask('remove', `${dir}/file`)).toEqual({ answers: '', status: 2 });
   expect(ask('xattr', `${dir}/file`)).toEqual({ answers: '', status: 2 });

@@ -1,4 +1,4 @@
-/** Containers with networks of their own, seen by who has to do with them: checks, shells, other containers. */
+/** Containers with their own network namespace, as seen by checks, exec processes and other containers. */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { readlinkSync } from 'node:fs';
@@ -26,7 +26,7 @@ describe.each([
   ];
   const lonelyInfo: mesos.ContainerInfo = { type: 'MESOS', network_infos: [{ name: 'lonely' }] };
 
-  it('is reached in there, also after a restart of the agent', async () => {
+  it('can be dialled inside its network namespace, also after an agent restart', async () => {
     const [red, blue, plain] = await Promise.all([
       agent.launch(serverOf('red', 80), { containerInfo: lonelyInfo }),
       agent.launch(serverOf('blue', 80), { containerInfo: lonelyInfo }),
@@ -53,13 +53,13 @@ describe.each([
     expect(error).toMatchObject({ code: 'NOT_FOUND' });
   });
 
-  it('takes whoever joins it into that', async () => {
+  it('shares its network namespace with exec processes', async () => {
     const task = await agent.launch(['sleep', '60'], { containerInfo: lonelyInfo });
     const joined = await agent.run('readlink /proc/self/ns/net; ls /sys/class/net', { joins: task.containerId });
     expect(joined.stdout).toBe(`${readlinkSync(`/proc/${task.pid}/ns/net`)}\nlo\n`);
   });
 
-  it('loses it with its end, whoever began meanwhile', async () => {
+  it('does not leak its namespace mount into containers that start later', async () => {
     await agent.launch(['sleep', '60'], { containerInfo: lonelyInfo });
     const { stdout } = await agent.run(
       `grep -c . /proc/self/mountinfo; grep ${agent.dir}.*/networks/ /proc/self/mountinfo`,

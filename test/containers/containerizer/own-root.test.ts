@@ -1,4 +1,4 @@
-/** A container with a root file system of its own: what it finds there, and that nothing of the machine is to be seen. */
+/** A container with its own root file system: what it contains, and that nothing of the host is visible. */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import {
@@ -27,12 +27,12 @@ const VARIANTS = [
 ];
 const NOBODY = 'nobody';
 
-describe.each(VARIANTS)('a container with a root of its own and $name', ({ isolation }) => {
+describe.each(VARIANTS)('a container with its own root file system and $name', ({ isolation }) => {
   let agent: Agent;
   let dir: string;
   let layers: readonly string[];
   beforeAll(() => {
-    // Not on the temporary directory, which may be one that takes no overlay.
+    // Avoid the default temporary directory, whose file system may not support overlayfs.
     dir = mkdtempSync('/var/tmp/mesoctl-image-');
     layers = makeLayers(dir);
     setAttribute(join(layers[1] ?? '', 'old'), 'trusted.overlay.opaque', 'y');
@@ -49,7 +49,7 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     return { status: (termination.waitStatus ?? 0) >> 8, stdout, stderr };
   }
 
-  /** A layer above the others. */
+  /** Returns a root with an additional top layer, which `make` fills. */
   function layerOf(make: (layer: string) => void): ContainerRoot {
     const layer = mkdtempSync(join(dir, 'layer-'));
     chmodSync(layer, 0o755);
@@ -57,12 +57,12 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     return rootOf(dir, [...layers, layer]);
   }
 
-  it('has what its layers have, the upper before the lower', async () => {
+  it('sees its merged layers, with upper layers taking precedence', async () => {
     const root = 'bin dev etc mnt old proc sys tmp'.replaceAll(' ', '\n');
     expect(await run('cat /etc/release; ls /; ls /old')).toEqual({ status: 0, stdout: `two\n${root}\n`, stderr: '' });
   });
 
-  it('changes nothing but its own', async () => {
+  it('writes only to its own writable layer', async () => {
     const root = rootOf(dir, layers);
     expect((await run('rm -r /bin/ls /old; echo three > /etc/release; cat /etc/release', { root })).stdout).toBe(
       'three\n',
@@ -71,27 +71,27 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     expect((await run('ls -d /old; cat /etc/release')).stdout).toBe('/old\ntwo\n');
   });
 
-  it('can be made again in the same place after a launch that was undone', async () => {
+  it('can reuse the root directory of a launch that was rolled back', async () => {
     const spec = { root: rootOf(dir, layers), environment: { PATH: '/bin' } };
     const starting = () => Promise.reject(new Error('the disk is full'));
     await expect(agent.launch(['sh', '-c', 'rm /etc/release'], spec, starting)).rejects.toThrow('the disk is full');
     expect((await run('cat /etc/release', spec)).stdout).toBe('two\n');
   });
 
-  it('starts in its sandbox, whose files are those of the machine', async () => {
+  it('starts in its sandbox, which is shared with the host', async () => {
     const spec = { root: rootOf(dir, layers), environment: { PATH: '/bin' } };
     const { process, stdout } = await agent.run('readlink /proc/self/cwd; echo b > b', spec);
     expect(stdout).toBe('/mnt/mesos/sandbox\n');
     expect(readFileSync(join(process.checkpoint.sandboxDir, 'b'), 'utf8')).toBe('b\n');
   });
 
-  it('starts where it is told to, which is made if the image has it not', async () => {
+  it('starts in the requested working directory, which is created if the image lacks it', async () => {
     const root = layerOf((layer) => symlinkSync('/old', join(layer, 'app')));
     expect((await run('readlink /proc/self/cwd', { root, workingDir: '/app' })).stdout).toBe('/old\n');
     expect((await run('readlink /proc/self/cwd', { workingDir: 'a/b/../c/' })).stdout).toBe('/a/c\n');
   });
 
-  it('sees no mount, no device and no file of the machine', async () => {
+  it('sees no mounts, devices or files of the host', async () => {
     const { stdout } = await run('cat /proc/self/mountinfo; echo; ls /dev; echo; ls / /..');
     const [mounts = '', devices = '', files = ''] = stdout.split('\n\n');
     const places = mounts.split('\n').map((line) => line.split(' ')[4] ?? '');
@@ -104,14 +104,14 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(dir);
   });
 
-  it('finds its limits at the usual place, and cannot change the machine', async () => {
+  it('sees its cgroup at /sys/fs/cgroup, and cannot write to it or to /proc/sys', async () => {
     const { stdout } = await run(
       'ls /sys/fs/cgroup/cgroup.events; for f in /proc/sys/kernel/domainname /sys/fs/cgroup/cgroup.freeze; do echo 0 > $f; done 2>&1; cat /proc/timer_list',
     );
     expect(stdout).toMatch(/^\/sys\/fs\/cgroup\/cgroup.events\n(.*Read-only file system\n){2}$/);
   });
 
-  it('knows names as the machine does, and its own', async () => {
+  it("gets the host's resolv.conf and hosts file, plus its own hostname", async () => {
     const root = layerOf((layer) => {
       mkdirSync(join(layer, 'etc'));
       symlinkSync('/proc/1/root/etc/shadow', join(layer, 'etc/hosts'));
@@ -125,7 +125,7 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     expect(stdout).toBe(`web-1\nweb-1\n${resolver}${hosts}127.0.1.1\tweb-1\n`);
   });
 
-  it('cannot be led out of its root by the links of an image', async () => {
+  it("resolves the image's symlinks inside its root", async () => {
     const outside = join(dir, 'outside');
     mkdirSync(outside, { recursive: true });
     const root = layerOf((layer) => {
@@ -144,7 +144,7 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     expect(readdirSync(outside)).toEqual([]);
   });
 
-  it('fails, with the place, where an image has a file in place of a directory', async () => {
+  it('fails with the path when a mount point is blocked by a file or a layer is missing', async () => {
     const root = layerOf((layer) => writeFileSync(join(layer, 'mnt'), ''));
     await expect(run('true', { root })).rejects.toThrow(
       'cannot make the root file system (/mnt/mesos/sandbox): ENOTDIR: not a directory',
@@ -154,12 +154,12 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('says which program its image has not', async () => {
+  it('names a program that is missing from the image', async () => {
     const spec = { root: rootOf(dir, layers), environment: { PATH: '/bin' } };
     await expect(agent.launch(['python3'], spec)).rejects.toThrow('cannot execute "python3": ENOENT');
   });
 
-  it('can have as many layers as any image', async () => {
+  it('supports 127 layers', async () => {
     const many = Array.from({ length: 125 }, (_, index) => {
       const layer = join(dir, `many-${index}`);
       mkdirSync(layer, { recursive: true });
@@ -173,16 +173,16 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     expect(stdout).toBe('/0\n/124\n/61\n/62\n/63\n/64\n124\ntwo\n');
   });
 
-  it('can have one directory that is its own', async () => {
+  it('can use a single writable directory as its root', async () => {
     const own = join(dir, `own-${randomUUID()}`);
     cpSync(layers[0] ?? '', own, { recursive: true, verbatimSymlinks: true });
     expect((await run('cat /etc/release; echo four > /etc/release', { root: { layers: [own] } })).stdout).toBe('one\n');
     expect(readFileSync(join(own, 'etc/release'), 'utf8')).toBe('four\n');
   });
 
-  it('gives no user more rights than the machine does', async () => {
+  it('gains no privileges from setuid programs or device nodes in the image', async () => {
     const root = layerOf((layer) => {
-      // A program that does what only root may.
+      // A setuid program that attempts a privileged operation.
       copyFileSync(getSupervisorPath(), join(layer, 'nodes'));
       chmodSync(join(layer, 'nodes'), 0o4755);
       execFileSync('mknod', ['-m', '666', join(layer, 'zero'), 'c', '1', '5']);
@@ -195,7 +195,7 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     });
   });
 
-  it('lets no program of root out, nor one that joins it', async () => {
+  it('limits the capabilities of root, also in exec processes', async () => {
     const attempts =
       'grep -E "Cap(Eff|Bnd|Inh)" /proc/self/status; mknod /dev/disk b 8 0; mount -t tmpfs none /tmp; ls /proc/1/root';
     const task = await agent.shell(`(${attempts}) 2>&1; echo ready; sleep 1000`, {
@@ -217,14 +217,14 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     expect(joined.stdout).toBe(`${expected}\n`);
   });
 
-  it('has terminals of its own', async () => {
+  it('has a private /dev/pts', async () => {
     const streams = { terminal: { rows: 24, columns: 80 }, lasting: true };
     expect((await run('tty; stty size; ls /dev/pts', { streams })).stdout).toBe(
       '/dev/pts/0\r\n24 80\r\n0     ptmx\r\n',
     );
   });
 
-  it('is joined by programs that see what it sees, also after a restart of the agent', async () => {
+  it('shares its root with exec processes, also after an agent restart', async () => {
     const spec = { root: rootOf(dir, layers), environment: { PATH: '/bin' }, user: NOBODY };
     const task = await agent.shell('echo ready; sleep 1000', spec);
     await agent.printed(task, 'ready');
@@ -239,7 +239,7 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     await agent.ended(task.containerId);
   });
 
-  it("can take in containers with roots of their own, or with the machine's", async () => {
+  it("runs nested containers with their own root or with the host's", async () => {
     const outer = await agent.shell('mkdir inner; echo ready; sleep 1000', {
       root: rootOf(dir, layers),
       environment: { PATH: '/bin' },
@@ -256,7 +256,7 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     await agent.ended(outer.containerId);
   });
 
-  it('sees volumes at any place of its root', async () => {
+  it('mounts volumes at any path except its root', async () => {
     const volumes = ['/data', '/etc/a/b', '/mnt/mesos/sandbox/c', 'd'].map((container_path, index) => {
       return { container_path, host_path: 'store', mode: index === 1 ? ('RO' as const) : ('RW' as const) };
     });
@@ -269,7 +269,7 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     await expect(run('true', { containerInfo: whole })).rejects.toThrow("'/.' names the whole root file system");
   });
 
-  it('has nothing made in its volumes, whatever links an image has', async () => {
+  it('gets no setup files in its volumes, whatever symlinks the image has', async () => {
     const root = layerOf((layer) => {
       mkdirSync(join(layer, 'data'));
       symlinkSync('/data', join(layer, 'etc'));
@@ -282,7 +282,7 @@ describe.each(VARIANTS)('a container with a root of its own and $name', ({ isola
     expect((await run('ls /etc/ store', { root, containerInfo })).stdout).toBe('/etc/:\n\nstore:\n');
   });
 
-  it('sees its volumes in its sandbox, each group its common directory', async () => {
+  it('shares a PARENT sandbox volume with the other tasks of its group', async () => {
     const outer = randomUUID();
     const size = { requests: { cpus: 0.2, memMb: 64, diskMb: 0 }, limits: {} };
     const source = { type: 'SANDBOX_PATH' as const, sandbox_path: { type: 'PARENT' as const, path: 'common' } };

@@ -1,4 +1,4 @@
-/** Ports of a container that has a network of its own, as its agent reaches them. */
+/** Connections from the agent to ports of a container that has its own network namespace. */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -25,8 +25,8 @@ const SERVER = `
   net.createServer({ allowHalfOpen: true }, (socket) => socket.pipe(socket)).listen(${ECHO}, '127.0.0.1', up);
   net.createServer((socket) => socket.end('go away')).listen(${HASTY}, '127.0.0.1', up);`;
 
-describe('ports in a network of its own', () => {
-  // Longer than the address of a socket can be.
+describe("ports in a container's network namespace", () => {
+  // The path exceeds the maximum length of a Unix socket address.
   const dir = mkdtempSync(join(tmpdir(), `mesoctl-ports-${'long-'.repeat(12)}`));
   const namespaces = new NetworkNamespaces(join(dir, 'networks'));
   let container: BareContainer;
@@ -50,14 +50,14 @@ describe('ports in a network of its own', () => {
   const target = { containerId: id, host: '127.0.0.1', port: HTTP } as const;
   const page = { ...target, scheme: 'http', path: '/' } as const;
 
-  it('are what checks look at', async () => {
+  it('are reachable by TCP and HTTP probes', async () => {
     const answered = { kind: 'answered', statusCode: 200 };
     expect(await probeTcp(network, target, 5_000)).toEqual({ kind: 'connected', succeeded: true });
     expect(await probeHttp(network, page, 5_000)).toEqual(answered);
     expect(await probeHttp(network, { ...page, host: '::1', port: HTTP_SIX }, 5_000)).toEqual(answered);
   });
 
-  it('are told to be closed as those of the machine are', async () => {
+  it('report ECONNREFUSED when closed, like host ports', async () => {
     const closed = { ...target, port: CLOSED };
     const why = `connect ECONNREFUSED 127.0.0.1:${CLOSED}`;
     expect(await probeTcp(network, closed, 5_000)).toEqual({ kind: 'connected', succeeded: false, why });
@@ -68,7 +68,7 @@ describe('ports in a network of its own', () => {
     expect(error).toMatchObject({ code: 'ECONNREFUSED', address: '127.0.0.1', port: CLOSED });
   });
 
-  it('take and give any amount, however slowly it is read', async () => {
+  it('transfer a large payload intact to a slow reader', async () => {
     const sent = Buffer.alloc(3_000_000, 'all of this comes back ');
     const echo = dial(ECHO);
     echo.write(sent);
@@ -83,14 +83,14 @@ describe('ports in a network of its own', () => {
     expect(Buffer.concat(received).equals(sent)).toBe(true);
   });
 
-  it('pass on the end of either side', async () => {
+  it('forward EOF in both directions', async () => {
     const echo = dial(ECHO);
     echo.end('the end');
     expect(await text(echo)).toBe('the end');
     expect((await buffer(dial(HASTY))).toString()).toBe('go away');
   });
 
-  it('serve many at once, although some say nothing', async () => {
+  it('serve 100 concurrent probes despite idle connections, and leak no descriptors', async () => {
     const before = openDescriptors('self');
     const idle = Array.from({ length: 7 }, () => dial(ECHO));
     await Promise.all(idle.map((one) => once(one, 'connect')));
@@ -100,7 +100,7 @@ describe('ports in a network of its own', () => {
     await until('every connection is closed', () => openDescriptors('self') <= before);
   });
 
-  it('are tried again as soon as somebody who waited for too long has gone', async () => {
+  it('time out at the connection limit, and recover when connections close', async () => {
     const idle = Array.from({ length: 8 }, () => dial(ECHO));
     await Promise.all(idle.map((one) => once(one, 'connect')));
     expect(await probeTcp(network, target, 50)).toEqual({ kind: 'failed', message: 'Connecting timed out after 50ms' });
@@ -108,7 +108,7 @@ describe('ports in a network of its own', () => {
     expect(await probeTcp(network, target, 5_000)).toEqual({ kind: 'connected', succeeded: true });
   });
 
-  it('are gone with the container', async () => {
+  it('close when the container exits', async () => {
     const open = dial(ECHO);
     await once(open, 'connect');
     const over = once(open, 'close');

@@ -1,4 +1,4 @@
-/** What programs of a container may do, whoever they run as: capabilities, no_new_privs, system calls. */
+/** Privileges of container processes, for any user: capabilities, no_new_privs and system call filters. */
 import {
   chmodSync,
   copyFileSync,
@@ -21,7 +21,7 @@ const SHOW = "sed -nE 's/^(Cap(Inh|Prm|Bnd|Amb)|NoNewPrivs|Seccomp):\\s+0*(.+)$/
 const NET_RAW = 1n << 13n;
 const KILL = 1n << 5n;
 
-describe('what programs of a container may do', () => {
+describe('container privileges', () => {
   let agent: Agent;
   afterEach(() => agent.dispose());
 
@@ -38,7 +38,7 @@ describe('what programs of a container may do', () => {
   }
 
   describe('linux/capabilities', () => {
-    it('changes nothing for whom nobody asked', async () => {
+    it('changes nothing when no capabilities are requested', async () => {
       await open([]);
       const before = await agent.run(SHOW);
       await agent.dispose();
@@ -46,7 +46,7 @@ describe('what programs of a container may do', () => {
       expect((await agent.run(SHOW)).stdout).toBe(before.stdout);
     });
 
-    it('gives a user what the task asks for, and no program more than its bound', async () => {
+    it('grants the requested capabilities and enforces the bounding set', async () => {
       await open(['linux/capabilities']);
       const names = { capabilities: ['NET_RAW' as const] };
       const bound = { capabilities: ['NET_RAW' as const, 'KILL' as const] };
@@ -62,7 +62,7 @@ describe('what programs of a container may do', () => {
       expect(root.stdout).toContain('Operation not permitted');
     });
 
-    it('holds tasks to what the operator allows, and gives the others the usual', async () => {
+    it("applies the operator's defaults, and rejects requests beyond the operator's bounding set", async () => {
       const settings = { effectiveCapabilities: ['KILL'], boundingCapabilities: ['KILL', 'NET_RAW'] } as const;
       await open(['linux/capabilities'], settings);
       const { stdout } = await agent.run(SHOW, { user: 'nobody' });
@@ -75,7 +75,7 @@ describe('what programs of a container may do', () => {
       });
     });
 
-    it('holds whoever joins the container, too', async () => {
+    it("applies the container's capability limits to exec processes", async () => {
       await open(['linux/capabilities', 'linux/nnp']);
       const host = await agent.shell('sleep 100', asking({ effective_capabilities: { capabilities: ['KILL'] } }));
       const { stdout } = await agent.run(SHOW, { joins: host.containerId });
@@ -83,10 +83,10 @@ describe('what programs of a container may do', () => {
     });
   });
 
-  describe('linux_info of namespaces', () => {
+  describe('namespace options in linux_info', () => {
     const IMAGE = ['/usr', '/bin', '/lib', '/lib64'].filter(existsSync);
 
-    /** A root of its own, which shows the programs of the machine. */
+    /** Returns a spec with its own root file system, into which the host's programs are mounted. */
     function inImage(linux_info: mesos.LinuxInfo) {
       const layer = join(agent.dir, 'layer');
       for (const path of IMAGE) mkdirSync(join(layer, path), { recursive: true });
@@ -94,7 +94,7 @@ describe('what programs of a container may do', () => {
       return { containerInfo: { type: 'MESOS' as const, linux_info, volumes }, root: { layers: [layer] } };
     }
 
-    it('shows the processes of the machine to whom asks for them, and ends what it leaves', async () => {
+    it('share_pid_namespace shows host processes, and leftover processes are still killed', async () => {
       await open([]);
       const wanted = { share_pid_namespace: true };
       for (const more of [asking(wanted), inImage(wanted)]) {
@@ -109,7 +109,7 @@ describe('what programs of a container may do', () => {
       expect((await agent.run(`test -e /proc/${process.pid}/stat || echo hidden`)).stdout).toBe('hidden\n');
     });
 
-    it('lets others join who sees the processes of the machine, and find it after a restart', async () => {
+    it('share_pid_namespace supports exec, and recovery after an agent restart', async () => {
       await open([]);
       const host = await agent.shell('sleep 100 & sleep 100', asking({ share_pid_namespace: true }));
       expect((await agent.run(`test -e /proc/${process.pid} && pwd`, { joins: host.containerId })).stdout).toBe(
@@ -124,7 +124,7 @@ describe('what programs of a container may do', () => {
       expect(isAlive(host.pid)).toBe(false);
     });
 
-    it('shares the memory of the machine, or has some of the size that is asked for', async () => {
+    it("ipc_mode and shm_size select the host's /dev/shm or a private one of that size", async () => {
       await open([], { defaultShmSizeBytes: 3 << 20 });
       const size = 'stat -fc "%b %S" /dev/shm';
       const mebibytes = ({ stdout }: { stdout: string }) => {
@@ -144,14 +144,14 @@ describe('what programs of a container may do', () => {
       await expect(agent.run('true', endless)).rejects.toThrow(/above 0/);
     });
 
-    it('shares nothing where the operator forbids it', async () => {
+    it('sharing the IPC or pid namespace is rejected when the operator forbids it', async () => {
       await open([], { disallowsAgentIpc: true, disallowsAgentPids: true });
       await expect(agent.run('true', asking({ ipc_mode: 'SHARE_PARENT' }))).rejects.toThrow(/forbids .*ipc_mode/);
       await expect(agent.run('true', asking({ share_pid_namespace: true }))).rejects.toThrow(/forbids .*share_pid/);
     });
   });
 
-  it('refuses to be asked for what its isolators do not do', async () => {
+  it('rejects bounding_capabilities without the linux/capabilities isolator', async () => {
     await open([]);
     await expect(agent.run('true', asking({ bounding_capabilities: {} }))).rejects.toMatchObject({
       message: expect.stringContaining('bounding_capabilities (needs --isolation with linux/capabilities)'),
@@ -173,7 +173,7 @@ describe('what programs of a container may do', () => {
     const TRY = 'mkdir d 2>&1; ln -s x l 2>&1; id -u; grep -E "^(Seccomp|NoNewPrivs|CapPrm):" /proc/self/status';
     const settings = () => ({ seccompConfigDir: profiles, seccompProfileName: 'no-mkdir.json' });
 
-    it('refuses system calls to all users, and takes nothing else from them', async () => {
+    it('blocks system calls for all users, without dropping other privileges', async () => {
       await open(['linux/seccomp'], settings());
       for (const user of ['nobody', 'root']) {
         const { stdout } = await agent.run(TRY, { user });
@@ -184,7 +184,7 @@ describe('what programs of a container may do', () => {
       }
     });
 
-    it('follows the task, where it asks for another profile or for none', async () => {
+    it("honours a task's own profile or unconfined, and rejects invalid choices", async () => {
       await open(['linux/seccomp', 'linux/nnp'], settings());
       const other = await agent.run(TRY, asking({ seccomp: { profile_name: 'no-link.json' } }));
       expect(other.stdout).toMatch(/^ln: .*No space left/);
@@ -199,7 +199,7 @@ describe('what programs of a container may do', () => {
         await expect(agent.run('true', asking({ seccomp }))).rejects.toThrow(message);
     });
 
-    it('holds whoever joins the container, also after the profile has changed', async () => {
+    it("applies the container's original profile to exec processes after the file has changed", async () => {
       await open(['linux/seccomp'], settings());
       const host = await agent.shell('sleep 100', { user: 'nobody' });
       writeFileSync(join(profiles, 'no-mkdir.json'), profile());
@@ -207,7 +207,7 @@ describe('what programs of a container may do', () => {
       expect((await agent.run('mkdir d 2>&1')).stdout).toBe('');
     });
 
-    it('does not let an agent start whose profile cannot be used', async () => {
+    it('fails agent startup for an invalid profile or a missing profile directory', async () => {
       await open([]);
       writeFileSync(join(profiles, 'no-mkdir.json'), '{');
       const other = {
@@ -226,7 +226,7 @@ describe('what programs of a container may do', () => {
       );
     });
 
-    it('works for an agent in a user namespace', async () => {
+    it('works together with namespaces/user', async () => {
       await open(['linux/seccomp', 'linux/capabilities', 'namespaces/user'], settings());
       const asked = asking({ effective_capabilities: { capabilities: ['SYS_TIME'] } });
       const { stdout } = await agent.run(`mkdir d 2>&1; ${SHOW}`, { ...asked, user: 'nobody' });
@@ -235,7 +235,7 @@ describe('what programs of a container may do', () => {
     });
   });
 
-  it('lets no program gain anything with linux/nnp', async () => {
+  it('linux/nnp disables setuid programs', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'mesoctl-setuid-'));
     onTestFinished(() => rmSync(dir, { recursive: true }));
     copyFileSync('/usr/bin/id', join(dir, 'id'));

@@ -1,4 +1,4 @@
-/** Ports of a program that no supervisor of ours has made, in a network of its own: as those of a Docker container. */
+/** Connections to ports in a network namespace that has no mesoctl supervisor, such as that of a Docker container. */
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -11,12 +11,12 @@ import { ContainerPorts } from '../../../src/runtime/docker/ports/container-port
 import { FakeHost } from '../../harness/fake-host.js';
 import { until } from './fixture.js';
 
-/** Its cgroups have that in their names, as those of everybody have. */
+/** The container id must occur in the process's cgroup list. This string occurs in that of every process. */
 const ID = '0::';
 const PORT = 8000;
 const SERVER = `require('node:net').createServer((socket) => socket.end('hello')).listen(${PORT}, '127.0.0.1', () => console.log('up'))`;
 
-describe('ports of a container of somebody else', () => {
+describe('ports of a container without a supervisor', () => {
   let directory: string;
   let ports: ContainerPorts;
   let host: FakeHost;
@@ -44,7 +44,7 @@ describe('ports of a container of somebody else', () => {
       .stdout.trim()
       .split('\n');
 
-  it('are reached by one process for all connections, until the container has ended', async () => {
+  it('are reached through one helper process, which exits when the container is removed', async () => {
     const address = { host: '127.0.0.1', port: PORT };
     const answers = await Promise.all([1, 2, 3].map(() => text(ports.dial({ id: ID, pid }, address))));
     expect(answers).toEqual(['hello', 'hello', 'hello']);
@@ -58,7 +58,7 @@ describe('ports of a container of somebody else', () => {
     expect(readdirSync(directory)).toEqual([]);
   });
 
-  it('are those of now when somebody has started it again', async () => {
+  it('are reached in the new network namespace after the container restarts', async () => {
     const address = { host: '127.0.0.1', port: PORT };
     const other = await FakeHost.open();
     expect(await once(ports.dial({ id: ID, pid: other.pid }, address), 'error')).toMatchObject([
@@ -70,7 +70,7 @@ describe('ports of a container of somebody else', () => {
     await until('the first way is gone as well', () => readdirSync(directory).length === 0);
   });
 
-  it('are not those of another process that has got the number of its first one', async () => {
+  it("are not dialled if the container's pid now belongs to another process", async () => {
     const id = 'f'.repeat(64);
     const [error] = await once(ports.dial({ id, pid }, { host: '127.0.0.1', port: PORT }), 'error');
     expect(String(error)).toContain('ESRCH');

@@ -1,4 +1,7 @@
-/** An agent without root: everything inside a user namespace, tracked by the pid namespace. Runs as user nobody. */
+/**
+ * A rootless agent, run as the user `nobody`. Its containers live in a user namespace and are tracked by their pid
+ * namespace.
+ */
 import { execFileSync, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { chmodSync, chownSync, cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -51,7 +54,7 @@ describe('an agent without root', () => {
     };
   }
 
-  it('runs tasks in namespaces of their own, without any privilege, and kills all of them', async () => {
+  it('runs unprivileged tasks in their own namespaces, and rejects tasks of root', async () => {
     const agent = start([
       'posix/cpu',
       'posix/mem',
@@ -96,7 +99,7 @@ describe('an agent without root', () => {
     await until('the agent ends', () => agent.child.exitCode !== null);
   });
 
-  it('runs tasks in images, whose files are all its own', async () => {
+  it('runs tasks in images whose files it owns', async () => {
     const agent = start([
       'posix/cpu',
       'posix/mem',
@@ -150,7 +153,7 @@ describe('an agent without root', () => {
     );
   });
 
-  it('is told that namespaces need namespaces/user', async () => {
+  it('exits with an error if it has namespace isolators without namespaces/user', async () => {
     const agent = start(['namespaces/pid', 'namespaces/mnt']);
     await until('the agent ends', () => agent.child.exitCode !== null);
     expect(agent.stderr()).toMatch(/without root these need namespaces\/user/);

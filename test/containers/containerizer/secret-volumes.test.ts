@@ -1,4 +1,4 @@
-/** Volumes that show a secret: a file of the task's user, of which the machine keeps nothing. */
+/** Secret volumes. A secret is a file owned by the task's user, and the host keeps no copy of it. */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
@@ -14,7 +14,7 @@ function secretAt(container_path: string, text: string): mesos.Volume {
   return { container_path, mode: 'RO', source: { type: 'SECRET', secret } };
 }
 
-describe('volumes that show a secret', () => {
+describe('secret volumes', () => {
   let agent: Agent;
   let dir: string;
   beforeEach(() => {
@@ -25,7 +25,7 @@ describe('volumes that show a secret', () => {
     rmSync(dir, { recursive: true, force: true });
   });
 
-  /** Names of files below a directory whose text holds the secret. */
+  /** Returns the paths of the files below `directory` that contain the secret. */
   function findSecret(directory: string): readonly string[] {
     if (!existsSync(directory)) return [];
     const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
@@ -39,25 +39,28 @@ describe('volumes that show a secret', () => {
     { name: 'in a user namespace', isolation: [...ALL, 'namespaces/user'], hasImage: false, path: 'key' },
     { name: 'with an image', isolation: ALL, hasImage: true, path: '/etc/app/key' },
     { name: 'in the sandbox, with an image', isolation: ALL, hasImage: true, path: 'key' },
-  ])('are read by the task and nobody else, $name', async ({ hasImage, isolation, path }) => {
-    agent = await Agent.open({ isolation });
-    const own: Partial<ContainerSpec> = hasImage
-      ? { root: rootOf(dir, makeLayers(dir)), environment: { PATH: '/bin' } }
-      : {};
-    const containerInfo: mesos.ContainerInfo = { type: 'MESOS', volumes: [secretAt(path, 'xyzzy\n')] };
-    const script = `cat ${path}; stat -c '%a %u' ${path}; echo ready; sleep 1000`;
-    const task = await agent.shell(script, { ...own, containerInfo, user: 'nobody' });
-    await agent.printed(task, 'ready');
-    expect(agent.log(task, 'stdout')).toBe('xyzzy\n400 65534\nready\n');
-    await until('no record has it', () => findSecret(join(agent.dir, 'runtime')).length === 0);
-    expect(findSecret(join(agent.dir, 'sandboxes')).filter((file) => !file.endsWith('stdout'))).toEqual([]);
-    const isGone = () => readdirSync('/dev/shm').every((name) => !name.startsWith('mesoctl-secrets'));
-    await until('the agent has nothing of it either', isGone);
-    await agent.containerizer.destroy(task.containerId);
-    await agent.ended(task.containerId);
-  });
+  ])(
+    "are readable only by the task's user and leave no copy on the host, $name",
+    async ({ hasImage, isolation, path }) => {
+      agent = await Agent.open({ isolation });
+      const own: Partial<ContainerSpec> = hasImage
+        ? { root: rootOf(dir, makeLayers(dir)), environment: { PATH: '/bin' } }
+        : {};
+      const containerInfo: mesos.ContainerInfo = { type: 'MESOS', volumes: [secretAt(path, 'xyzzy\n')] };
+      const script = `cat ${path}; stat -c '%a %u' ${path}; echo ready; sleep 1000`;
+      const task = await agent.shell(script, { ...own, containerInfo, user: 'nobody' });
+      await agent.printed(task, 'ready');
+      expect(agent.log(task, 'stdout')).toBe('xyzzy\n400 65534\nready\n');
+      await until('no record has it', () => findSecret(join(agent.dir, 'runtime')).length === 0);
+      expect(findSecret(join(agent.dir, 'sandboxes')).filter((file) => !file.endsWith('stdout'))).toEqual([]);
+      const isGone = () => readdirSync('/dev/shm').every((name) => !name.startsWith('mesoctl-secrets'));
+      await until('the agent has nothing of it either', isGone);
+      await agent.containerizer.destroy(task.containerId);
+      await agent.ended(task.containerId);
+    },
+  );
 
-  it('are refused where the task could not be kept from those of others, and where nobody can look them up', async () => {
+  it('are rejected without a mount namespace, and for secret references', async () => {
     agent = await Agent.open({ isolation: ACCOUNTING });
     const run = (volume: mesos.Volume) => agent.run('true', { containerInfo: { type: 'MESOS', volumes: [volume] } });
     await expect(run({ ...secretAt('key', 'xyzzy'), mode: 'RW' })).rejects.toThrow(

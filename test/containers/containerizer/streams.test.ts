@@ -1,4 +1,4 @@
-/** Standard streams that somebody uses: pipes and terminals between a program and the agent. */
+/** Attached standard streams: pipes and terminals between a program and the agent. */
 import { createHash } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { ACCOUNTING, Agent, findProcesses, NAMESPACES, until } from './fixture.j
 const ALL = [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'];
 const SIZE = { rows: 31, columns: 97 };
 
-/** A program and what was read of it. */
+/** A program with attached streams, and the output that was read from it. */
 class Used {
   stdout = '';
   stderr = '';
@@ -32,7 +32,7 @@ describe.each([
   { name: 'all namespaces', isolation: ALL },
   { name: 'a user namespace', isolation: [...ALL, 'namespaces/user'] },
   { name: 'a cgroup only', isolation: [...ACCOUNTING] },
-])('in a container with $name', ({ isolation }) => {
+])('streams of a container with $name', ({ isolation }) => {
   let agent: Agent;
   let task: ContainerProcess;
   beforeEach(async () => {
@@ -42,7 +42,7 @@ describe.each([
   });
   afterEach(() => agent.dispose());
 
-  /** Beside the task, unless told otherwise. */
+  /** Runs a script as an exec process of the task and attaches to it. `more` overrides the container spec. */
   async function use(script: string, spec: Partial<StreamsSpec> = {}, more: object = {}): Promise<Used> {
     let streams: ContainerStreams | undefined;
     const place = { joins: task.containerId, sandboxDir: task.checkpoint.sandboxDir, ...more };
@@ -57,7 +57,7 @@ describe.each([
   }
   const statusOf = async ({ process }: Used) => (await agent.ended(process.containerId)).waitStatus;
 
-  it('a program reads its input to the end, and both outputs stay apart', async () => {
+  it('stdin is forwarded up to EOF, and stdout and stderr stay separate', async () => {
     const used = await use('cat; echo err >&2; exit 5');
     await used.streams.write(Buffer.from('one\n'));
     await used.streams.write(Buffer.from('two\n'));
@@ -67,7 +67,7 @@ describe.each([
     expect(agent.log(task, 'stdout')).toBe('ready\n');
   });
 
-  it('bytes of every kind pass unharmed both ways', async () => {
+  it('binary data passes unchanged in both directions', async () => {
     const used = await use('sha256sum >&2; head -c 20000000 /dev/zero | tr "\\0" "\\377"');
     const hash = createHash('sha256');
     for (let i = 0; i < 300; i++) {
@@ -82,7 +82,7 @@ describe.each([
     expect(/[^\xff]/.test(used.stdout)).toBe(false);
   });
 
-  it('a terminal has its name, its size and its signals', async () => {
+  it('a terminal has a device name and a size, and delivers SIGWINCH and SIGINT', async () => {
     const used = await use(
       'trap "stty size" WINCH; trap "echo got it; exit 7" INT; tty; stty size; while :; do sleep 0.01; done',
       {
@@ -99,7 +99,7 @@ describe.each([
     expect(await statusOf(used)).toBe(7 << 8);
   });
 
-  it('a terminal takes whole characters back', async () => {
+  it('backspace in a terminal erases a whole UTF-8 character', async () => {
     const used = await use('read -r line; echo "<$line>"', { terminal: SIZE });
     await used.streams.write(Buffer.from('\u00fc\u007fx\n'));
     await used.over;
@@ -116,7 +116,7 @@ describe.each([
     expect(used.stdout).toBe('65534\r\nmine\r\nyes\r\n');
   });
 
-  it('all that was written arrives, however late it is read', async () => {
+  it('no output is lost when the reader starts late', async () => {
     let streams: ContainerStreams | undefined;
     const launched = await agent.launch(
       ['sh', '-c', 'head -c 3000000 /dev/zero; exit 3'],
@@ -132,7 +132,7 @@ describe.each([
     expect([used.stdout.length, await statusOf(used)]).toEqual([3_000_000, 3 << 8]);
   });
 
-  it('a program is killed when nobody uses it any more', async () => {
+  it('an exec process is killed when its client disconnects', async () => {
     const mark = `300.${Math.floor(Math.random() * 1e9)}`;
     const used = await use(`setsid sleep ${mark} & sleep ${mark}`);
     await until('both run', () => findProcesses(`sleep\0${mark}`).length === 2);
@@ -142,7 +142,7 @@ describe.each([
     expect(agent.ends.has(task.containerId)).toBe(false);
   });
 
-  it('a task with a terminal lasts, keeps its log, and can be attached to again', async () => {
+  it('a task with a terminal survives a detach, keeps its log, and can be attached again', async () => {
     const lasting = await agent.launch(['sh', '-c', 'echo begin; while read -r line; do echo "<$line>"; done'], {
       streams: { lasting: true, terminal: SIZE },
     });
@@ -164,7 +164,7 @@ describe.each([
     expect((await agent.ended(lasting.containerId)).waitStatus).toBe(0);
   });
 
-  it('a task gets all that was written for it, also when nobody is there any more', async () => {
+  it('a task receives all buffered input after the client has detached', async () => {
     const lasting = await agent.launch(['sh', '-c', 'until test -e go; do sleep 0.01; done; wc -c'], {
       streams: { lasting: true },
     });

@@ -1,6 +1,7 @@
 /**
- * Two small networks for an agent in a fake host: `red` and `blue`, each a bridge. What they give away lies in a directory, so that a test sees what
- * was never given back. In `broken` nothing can be attached, after all was made. The agent dies at the step that the file `die-at` there names.
+ * Test networks for an agent in a fake host. `red` and `blue` are bridges. Each allocated address is a file in a
+ * directory, so a test can detect leaks. `broken` fails every attach after it has created everything. The agent kills
+ * itself at the step named in that directory's `die-at` file.
  */
 import { execFile } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -20,7 +21,7 @@ interface Plan {
   readonly link: string;
 }
 
-/** `dir`: outlives the agent. */
+/** Creates the test networks. Their state is in `dir`, which outlives the agent. */
 export function testNetworks(dir: string): Networks {
   mkdirSync(dir, { recursive: true });
   const networks = Object.entries(SUBNETS).map(([name, subnet]) => networkOf(name, subnet, dir));

@@ -1,4 +1,6 @@
-/** namespaces/user with an agent that is root: root in a container is nobody outside, and everybody can still use what they share. */
+/**
+ * namespaces/user with a root agent: root in a container is unprivileged on the host, and shared files remain usable.
+ */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -32,7 +34,7 @@ describe('root in a container with namespaces/user', () => {
     environment: { PATH: '/bin' },
   });
 
-  it('reads and writes nothing of root, signals nobody, and gains nothing by a program of root', async () => {
+  it("cannot access root's files, signal host processes, or create setuid-root programs", async () => {
     const containerInfo = { type: 'MESOS' as const, linux_info: { share_pid_namespace: true } };
     const script = `id -u; cat ${SECRET}; touch /etc/x; kill -0 ${process.pid}; cp /bin/sh s; chmod 4755 s; ls -ln s`;
     const { process: task, stderr, stdout } = await agent.run(script, { containerInfo });
@@ -41,7 +43,7 @@ describe('root in a container with namespaces/user', () => {
     expect(statSync(join(task.checkpoint.sandboxDir, 's'))).toMatchObject({ uid: DEFAULT_FIRST_ID });
   });
 
-  it('is root in its image, where it becomes others, and in its sandbox', async () => {
+  it('owns its image and its sandbox, and can chown files in the image', async () => {
     const spec = inImage();
     const script = [
       'stat -c "%u %g" / /etc/release /etc /dev /etc/hosts /mnt/mesos/sandbox',
@@ -54,7 +56,7 @@ describe('root in a container with namespaces/user', () => {
     expect(readFileSync(join(spec.root?.changesDir ?? '', 'upper/etc/release'), 'utf8')).toBe('three\n');
   });
 
-  it('is who it is for programs that join it, also by another agent, and for its terminals', async () => {
+  it('keeps its id mapping for exec processes and terminals, also after an agent restart', async () => {
     const task = await agent.shell('touch by-task; echo ready; sleep 1000', inImage());
     await agent.printed(task, 'ready');
     await agent.containerizer.close();
@@ -72,13 +74,13 @@ describe('root in a container with namespaces/user', () => {
     await agent.ended(task.containerId);
   });
 
-  it('leaves every other user as it is, inside and outside', async () => {
+  it('is the only remapped user: other users keep their ids on the host', async () => {
     const { process: task, stdout } = await agent.run('id -u; touch own; stat -c %u own', { user: 'nobody' });
     expect(stdout).toBe('65534\n65534\n');
     expect(statSync(join(task.checkpoint.sandboxDir, 'own')).uid).toBe(65_534);
   });
 
-  it('can read images that are volumes, and is told that it can do no more', async () => {
+  it('can mount image volumes read-only, but not read-write', async () => {
     const root = rootOf(dir, makeLayers(mkdtempSync(join(dir, 'image-'))));
     for (const name of ['upper', 'work']) mkdirSync(join(root.changesDir ?? '', name));
     const show = (mode: 'RO' | 'RW') => {
@@ -89,7 +91,7 @@ describe('root in a container with namespaces/user', () => {
     await expect(show('RW')).rejects.toThrow('use mode RO');
   });
 
-  it('needs a file system that can shift owners for its images, and says so', async () => {
+  it("gets an error if the image's file system does not support idmapped mounts", async () => {
     const place = mkdtempSync(join(dir, 'overlay-'));
     execFileSync('mount', ['-t', 'ramfs', 'none', place]);
     try {

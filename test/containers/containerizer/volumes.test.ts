@@ -1,4 +1,4 @@
-/** How a container sees its volumes: mounted where it has a mount namespace, linked where it has none. */
+/** Volumes are mounts in a container with a mount namespace, and symlinks in one without. */
 import { execFileSync, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -62,7 +62,7 @@ describe('volumes', () => {
     expect(readFileSync(join(scratch, 'one/new'), 'utf8')).toBe('new\n');
   });
 
-  it('are not to be seen in the sandbox from outside', async () => {
+  it('are not visible in the sandbox from the host', async () => {
     await open(NAMESPACES);
     const { process } = await agent.run('touch data/new', { volumes: [volume('one', 'data')] });
     expect(readdirSync(join(process.checkpoint.sandboxDir, 'data'))).toEqual([]);
@@ -82,7 +82,7 @@ describe('volumes', () => {
   it.each([
     ['a mount namespace', NAMESPACES, ''],
     ['a user namespace, too', [...NAMESPACES, 'namespaces/user', 'namespaces/cgroup'], ',idmapped'],
-  ])('keep what their file system forbids, read-only or not, with %s', async (_, isolation, more) => {
+  ])('keep the restrictive mount options of their file system, with %s', async (_, isolation, more) => {
     await open(isolation);
     const options = 'nosuid,nodev,noexec,noatime,nosymfollow';
     execFileSync('mount', ['-t', 'tmpfs', '-o', options, 'none', scratch]);
@@ -96,7 +96,7 @@ describe('volumes', () => {
     }
   });
 
-  it('that are read-only are refused where nothing holds a task to it', async () => {
+  it('that are read-only are rejected without a mount namespace', async () => {
     await open([]);
     await expect(agent.run('true', { volumes: [volume('one', 'data', true)] })).rejects.toMatchObject({
       code: 'LAUNCH_FAILED',
@@ -107,7 +107,7 @@ describe('volumes', () => {
   it.each([
     ['a mount namespace', NAMESPACES],
     ['none', []],
-  ])('are not put where a link of the sandbox leads, with %s', async (_, isolation) => {
+  ])('are rejected if their path follows a symlink in the sandbox (isolation: %s)', async (_, isolation) => {
     await open(isolation);
     const sandboxDir = join(agent.dir, 'sandbox-with-link');
     const outside = join(scratch, 'outside');
@@ -153,7 +153,7 @@ describe('volumes', () => {
       ['a mount namespace', [...NAMESPACES], false],
       ['an image and a user namespace', USER_NAMESPACE, true],
       ['no namespaces', [], false],
-    ])('come and go one by one and keep their data, with %s', async (_, isolation, hasImage) => {
+    ])('are attached and detached individually and keep their data, with %s', async (_, isolation, hasImage) => {
       const [first, one, two] = [volume('first', 'first'), volume('one', 'data'), volume('two', 'a/b')];
       const { run, sandboxDir, update } = await start(isolation, hasImage, first);
       expect(await update(first, one, two)).toEqual([]);
@@ -194,7 +194,7 @@ describe('volumes', () => {
     });
   });
 
-  describe('of sandboxes', () => {
+  describe('of type SANDBOX_PATH', () => {
     const size = { requests: { cpus: 0.1, memMb: 64, diskMb: 0 }, limits: {} };
     const asking = (...volumes: readonly mesos.Volume[]) => ({
       containerInfo: { type: 'MESOS' as const, volumes: [...volumes] },
@@ -205,7 +205,7 @@ describe('volumes', () => {
       source: { type: 'SANDBOX_PATH' as const, sandbox_path: { type, path } },
     });
     let outerDir: string;
-    /** Where a container within another one is. */
+    /** Returns the id, sandbox and parent of a new nested container. */
     function inner(): Pick<ContainerSpec, 'containerId' | 'sandboxDir' | 'within'> {
       const containerId = randomUUID();
       const within = { containerId: basename(outerDir), size };
@@ -219,7 +219,7 @@ describe('volumes', () => {
       ['a mount namespace', NAMESPACES],
       ['a user namespace, too', [...NAMESPACES, 'namespaces/user']],
       ['neither', []],
-    ])('are shared by the containers in another one, and belong to their user, with %s', async (_, isolation) => {
+    ])('are shared by nested containers and writable by their user, with %s', async (_, isolation) => {
       await open(isolation);
       const user = isolation.length === 0 ? undefined : 'nobody';
       chmodSync(scratch, 0o755);
@@ -236,7 +236,7 @@ describe('volumes', () => {
     it.each([
       ['a mount namespace', NAMESPACES],
       ['none', []],
-    ])('are found again in a sandbox that had a container before, with %s', async (_, isolation) => {
+    ])('work in a sandbox that an earlier container used (isolation: %s)', async (_, isolation) => {
       await open(isolation);
       const sandboxDir = join(scratch, 'again');
       for (const path of ['a', 'a', 'c']) {
@@ -294,7 +294,7 @@ describe('volumes', () => {
     it.each([
       ['a mount namespace', NAMESPACES],
       ['a user namespace, too', [...NAMESPACES, 'namespaces/user']],
-    ])('may be in a persistent volume, which they do not make writable, with %s', async (_, isolation) => {
+    ])('can be inside a persistent volume, and respect its read-only mode, with %s', async (_, isolation) => {
       await open(isolation);
       const volumes = [volume('one', 'data'), volume('two', 'fixed', true)];
       const asked = asking(from('SELF', 'data/sub', 'a'), { container_path: 'b', host_path: 'fixed', mode: 'RW' });
@@ -309,7 +309,7 @@ describe('volumes', () => {
     it.each([
       ['a mount namespace', NAMESPACES],
       ['a user namespace, too', [...NAMESPACES, 'namespaces/user']],
-    ])('may be in a persistent volume of the container around, with %s', async (_, isolation) => {
+    ])('can be inside a persistent volume of the parent container, with %s', async (_, isolation) => {
       await open(isolation);
       const { within, ...own } = inner();
       const around = within && { ...within, volumes: [volume('one', 'data'), volume('two', 'fixed', true)] };
@@ -323,7 +323,7 @@ describe('volumes', () => {
       expect(readdirSync(join(scratch, 'one/sub'))).toEqual(['new']);
     });
 
-    it('are not found where a link leads', async () => {
+    it('are rejected if their source path contains a symlink', async () => {
       await open(NAMESPACES);
       const outside = join(scratch, 'outside');
       mkdirSync(outside);
@@ -337,7 +337,7 @@ describe('volumes', () => {
       expect(readdirSync(outside)).toEqual([]);
     });
 
-    it('stay inside while their owner swaps them for links', async () => {
+    it('stay inside the sandbox while their source is swapped for a symlink', async () => {
       await open(NAMESPACES);
       const outside = join(scratch, 'outside');
       mkdirSync(join(outside, 'y'), { recursive: true });
@@ -374,7 +374,7 @@ describe('volumes', () => {
       [from('SELF', 'x', '/proc/sys'), /container_path '\/proc\/sys' is in \/proc/],
       [from('SELF', 'x', tmpdir()), /would cover the sandbox/],
       [from('SELF', 'x', '../ours'), /container_path '\.\.\/ours' has '\.\.' in it/],
-    ])('are refused by the name of the field: %j', async (asked, message) => {
+    ])('are rejected with a specific error: %j', async (asked, message) => {
       await open(NAMESPACES);
       await expect(agent.run('true', asking(asked))).rejects.toMatchObject({
         code: 'LAUNCH_FAILED',

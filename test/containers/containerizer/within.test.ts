@@ -1,6 +1,6 @@
 /**
- * Containers in another one: in one without a process, as the tasks of a group are, and in one that runs. Limits are for the guest tier, where
- * there are controllers.
+ * Nested containers, under a parent without a process (as for a task group) and under a running parent. The VM tier
+ * tests limits, because it has the cgroup controllers.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, statSync, symlinkSync } from 'node:fs';
@@ -20,7 +20,7 @@ const VARIANTS = [
 ];
 const SIZE = { requests: { cpus: 1, memMb: 96, diskMb: 0 }, limits: {} };
 
-describe.each(VARIANTS)('containers in one without a process, with $name', (variant) => {
+describe.each(VARIANTS)('nested containers of a parent without a process, with $name', (variant) => {
   const { cgroupMount, isolation } = variant;
   let agent: Agent;
   let within: NonNullable<ContainerSpec['within']>;
@@ -34,7 +34,7 @@ describe.each(VARIANTS)('containers in one without a process, with $name', (vari
   const inside = () =>
     readdirSync(join(agent.cgroupDir ?? '', within.containerId)).filter((name) => name.length === 36);
 
-  it('come and go one by one, and take the other along at the end', async () => {
+  it('start and exit independently, and the parent is removed after the last one', async () => {
     const [first, second] = [await agent.shell('sleep 100', { within }), await agent.shell('sleep 100', { within })];
     expect(agent.cgroups()).toEqual(outers());
     if (cgroupMount !== null) expect(inside().sort()).toEqual([first.containerId, second.containerId].sort());
@@ -48,7 +48,7 @@ describe.each(VARIANTS)('containers in one without a process, with $name', (vari
     expect(await agent.containerizer.usage(within.containerId)).toBeUndefined();
   });
 
-  it('are told of, used, signalled and destroyed by the id of the other one', async () => {
+  it("support status, usage, update, signal and destroy through the parent's id", async () => {
     const script = 'trap "exit 5" TERM; echo ready; while :; do sleep 0.01; done';
     const inner = [await agent.shell(script, { within }), await agent.shell(script, { within })];
     for (const one of inner) await agent.printed(one, 'ready');
@@ -74,7 +74,7 @@ describe.each(VARIANTS)('containers in one without a process, with $name', (vari
     expect((await agent.ended(last.containerId)).waitStatus).toBe(9);
   });
 
-  it('are found again by the next agent, but for those that it does not know', async () => {
+  it('are recovered after an agent restart, or destroyed if they have no checkpoint', async () => {
     const mark = `300.${Math.floor(Math.random() * 1e9)}`;
     const known = await agent.shell('sleep 100', { within });
     const spec = agent.spec(['sleep', mark], { within });
@@ -99,7 +99,7 @@ describe.each(VARIANTS)('containers in one without a process, with $name', (vari
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('leave nothing when that happens while no agent looks', async () => {
+  it('leave nothing when their supervisor is killed while the agent is down', async () => {
     const spec = agent.spec(['sleep', '100'], { within });
     const { checkpoint } = await agent.containerizer.launch(spec, () => Promise.resolve());
     await agent.containerizer.close();
@@ -111,7 +111,7 @@ describe.each(VARIANTS)('containers in one without a process, with $name', (vari
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('may begin while the last one ends', async () => {
+  it('can start while the last sibling is exiting', async () => {
     const rounds = Array.from({ length: 6 }, async (_, i) => {
       for (let round = 0; round < 5; round++)
         expect((await agent.run(`exit ${i}`, { within })).termination.waitStatus).toBe(i << 8);
@@ -120,7 +120,7 @@ describe.each(VARIANTS)('containers in one without a process, with $name', (vari
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('have no id in common with it, which is no program', async () => {
+  it('reject id collisions between a parent and a container with a process', async () => {
     const inner = await agent.shell('sleep 100', { within });
     const exists = { code: 'LAUNCH_FAILED', message: expect.stringContaining('exists already') };
     await expect(agent.shell('sleep 100', { containerId: within.containerId })).rejects.toMatchObject(exists);
@@ -131,13 +131,13 @@ describe.each(VARIANTS)('containers in one without a process, with $name', (vari
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('do not keep what a failed launch has made', async () => {
+  it('leave no parent cgroup after a failed launch', async () => {
     await expect(agent.launch(['/no/such/program'], { within })).rejects.toMatchObject({ code: 'LAUNCH_FAILED' });
     expect(agent.cgroups()).toEqual([]);
   });
 });
 
-describe.each(VARIANTS.slice(0, 3))('a container in one that runs, with $name', ({ isolation }) => {
+describe.each(VARIANTS.slice(0, 3))('a nested container of a running parent, with $name', ({ isolation }) => {
   let agent: Agent;
   let outer: ContainerProcess;
   beforeEach(async () => {
@@ -147,7 +147,7 @@ describe.each(VARIANTS.slice(0, 3))('a container in one that runs, with $name', 
   });
   afterEach(() => agent.dispose());
 
-  it('has a sandbox and an end of its own, and can be joined', async () => {
+  it('has its own sandbox, supports exec, and terminates independently', async () => {
     const within = { containerId: outer.containerId };
     const inner = await agent.shell('pwd; sleep 100', { within });
     await agent.printed(inner, inner.checkpoint.sandboxDir);
@@ -158,7 +158,7 @@ describe.each(VARIANTS.slice(0, 3))('a container in one that runs, with $name', 
     expect([isAlive(outer.pid), agent.cgroups()]).toEqual([true, [outer.containerId]]);
   });
 
-  it('has its sandbox in that of the other, whose program leads nobody out of it', async () => {
+  it("has its sandbox inside the parent's, and rejects symlinks that lead out of it", async () => {
     const within = { containerId: outer.containerId };
     const containers = join(outer.checkpoint.sandboxDir, 'containers');
     const volumes = [{ container_path: 'b', mode: 'RW' as const, host_path: 'a' }];
@@ -182,7 +182,7 @@ describe.each(VARIANTS.slice(0, 3))('a container in one that runs, with $name', 
     expect([statSync(join(outside, 'etc')).uid, readdirSync(join(outside, 'etc'))]).toEqual([0, []]);
   });
 
-  it('ends with that one, also for the next agent', async () => {
+  it('is killed with its parent, also after an agent restart', async () => {
     const inner = await agent.shell('sleep 100', { within: { containerId: outer.containerId } });
     await agent.containerizer.close();
     await agent.reopen({ isolation });
@@ -195,10 +195,11 @@ describe.each(VARIANTS.slice(0, 3))('a container in one that runs, with $name', 
     expect(agent.cgroups()).toEqual([]);
   });
 
-  it('does not outlive one that ends while it is being made', async () => {
+  it('fails to launch if its parent terminates in the meantime', async () => {
     const { containerizer } = agent;
     const host = await agent.shell('yes; sleep 100', { streams: { lasting: true } });
-    // Its supervisor tries for a while to hand its last words over, with the cgroup still there.
+    // A client that does not read keeps the parent's supervisor flushing output for a while, so the cgroup still
+    // exists.
     const deaf = connect(join(host.checkpoint.runtimeDir, 'streams')).pause();
     await agent.printed(host, 'y');
     const launcherPid = containerizer.launcherPid ?? 0;
@@ -214,7 +215,7 @@ describe.each(VARIANTS.slice(0, 3))('a container in one that runs, with $name', 
     expect(agent.cgroups()).toEqual([outer.containerId]);
   });
 
-  it('cannot be made once that one is gone, nor with limits of its own', async () => {
+  it('is rejected with share_cgroups: false, or after its parent has terminated', async () => {
     const within = { containerId: outer.containerId };
     const containerInfo = { type: 'MESOS' as const, linux_info: { share_cgroups: false } };
     await expect(agent.shell('true', { within, containerInfo })).rejects.toThrow('linux_info.share_cgroups: false');
