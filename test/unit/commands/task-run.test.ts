@@ -31,7 +31,7 @@ function runAll(master: FakeMaster, options: Partial<TaskRunOptions> = {}) {
   return { run, said };
 }
 
-/** Of a single task. */
+/** Runs a launch with a single task and returns that task's result. */
 function runOn(master: FakeMaster, options: Partial<TaskRunOptions> = {}) {
   return { run: runAll(master, options).run.then(([only]) => only) };
 }
@@ -43,7 +43,10 @@ function launchedTask(call: scheduler.Call): mesos.TaskInfo | undefined {
 const UUID = new Uint8Array(16).fill(7);
 
 describe('TaskRun', () => {
-  /** A task that ran, a connection that was lost, and what `onReconcile` answers then: the times it was asked, from 1. */
+  /**
+   * Starts a master that drops the connection once the task is running. `onReconcile` then answers each RECONCILE call,
+   * numbered from 1.
+   */
   async function lostAndFound(onReconcile: (times: number, tell: (more: Partial<mesos.TaskStatus>) => void) => void) {
     let taskId: mesos.TaskID = { value: '' };
     let times = 0;
@@ -65,7 +68,7 @@ describe('TaskRun', () => {
   const SECOND_HAND = { reason: 'REASON_RECONCILIATION', message: 'latest known state' } as const;
   const OWN_WORD = { message: 'Command exited with status 5', uuid: new Uint8Array(16).fill(8) };
 
-  it('waits for the update of the agent when the master only knows the state', async () => {
+  it("waits for the agent's update when reconciliation returns only the terminal state", async () => {
     const master = await lostAndFound((_, tell) => {
       tell(SECOND_HAND);
       tell(OWN_WORD);
@@ -74,7 +77,7 @@ describe('TaskRun', () => {
     expect(master.types.at(-1)).toBe('TEARDOWN');
   });
 
-  it('does so although the master was asked twice: the first heartbeat follows the subscription', async () => {
+  it("keeps waiting for the agent's update when the first heartbeat causes a second RECONCILE", async () => {
     const master = await lostAndFound((times, tell) => {
       tell(SECOND_HAND);
       if (times === 2) tell(OWN_WORD);
@@ -83,7 +86,7 @@ describe('TaskRun', () => {
     expect(master.types.filter((type) => type === 'RECONCILE')).toHaveLength(2);
   });
 
-  it('makes do with the state when the agent says nothing in time', async () => {
+  it("falls back to the reconciled state when the agent's update does not arrive in time", async () => {
     const master = await lostAndFound((_, tell) => tell(SECOND_HAND));
     expect(await runOn(master, { ownWordMs: 0 }).run).toMatchObject({
       kind: 'ended',
@@ -91,7 +94,7 @@ describe('TaskRun', () => {
     });
   });
 
-  it('tells once that no master answers, however often it tries', async () => {
+  it('reports an unreachable master once, however often it retries', async () => {
     const leave = new AbortController();
     const { master } = await scripted((call, send) => {
       const task = launchedTask(call);
@@ -112,7 +115,7 @@ describe('TaskRun', () => {
     expect(told()).toEqual([...new Set(told())]);
   });
 
-  it('launches again what was dropped, with a new id, and gives up in the end', async () => {
+  it('relaunches a dropped task with a new id and fails after five attempts', async () => {
     const ids = new Set<string>();
     const { master } = await scripted((call, send) => {
       const task = launchedTask(call);
@@ -129,7 +132,7 @@ describe('TaskRun', () => {
     expect(master.types.at(-1)).toBe('TEARDOWN');
   });
 
-  it('does not launch again what its agent dropped because it could not set it up', async () => {
+  it('does not relaunch a task that the agent dropped because its setup failed', async () => {
     const { master } = await scripted((call, send) => {
       const task = launchedTask(call);
       if (task === undefined) return;
@@ -140,7 +143,7 @@ describe('TaskRun', () => {
     expect(master.types.filter((type) => type === 'ACCEPT')).toHaveLength(1);
   });
 
-  it('tears down without launching when it is interrupted in time', async () => {
+  it('sends no call if it is interrupted before it starts', async () => {
     const { master } = await scripted(() => undefined);
     const abort = new AbortController();
     abort.abort({ signal: 2 });
@@ -148,7 +151,7 @@ describe('TaskRun', () => {
     expect(master.types).toEqual([]);
   });
 
-  it('launches nothing again after an interrupt', async () => {
+  it('does not relaunch a dropped task after an interrupt', async () => {
     const abort = new AbortController();
     const { master } = await scripted((call, send) => {
       const task = launchedTask(call);
@@ -164,7 +167,7 @@ describe('TaskRun', () => {
     expect(master.types.at(-1)).toBe('TEARDOWN');
   });
 
-  it('gives up when nothing fits in time, saying what was asked', async () => {
+  it('fails with NO_FIT and the requested resources when no offer fits in time', async () => {
     const { master } = await scripted(() => undefined);
     const request = parseTaskRequest(
       { words: ['big'], cpus: '64', mem: '32', disk: '0', env: [], role: '*' },
@@ -179,7 +182,7 @@ describe('TaskRun', () => {
     expect(master.types.at(-1)).toBe('TEARDOWN');
   });
 
-  it('leaves the framework alone when it detaches', async () => {
+  it('does not tear down the framework when it detaches', async () => {
     const { master } = await scripted((call, send) => {
       const task = launchedTask(call);
       if (task === undefined) return;

@@ -1,4 +1,4 @@
-/** `task launch --runtime`: what is sent for containers that a Docker engine or LXC makes. */
+/** Tests what `task launch --runtime` sends for Docker and LXC containers. */
 import { describe, expect, it } from 'vitest';
 import { chooseOffer, requiredCapabilitiesOf } from '../../../src/cli/launch/agent-capabilities.js';
 import { containerOf, publishedPortsOf } from '../../../src/cli/launch/container-request.js';
@@ -15,8 +15,8 @@ const container = (input: Partial<TaskRequestInput>, ports: readonly number[] = 
 
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
-describe('a container of a Docker engine', () => {
-  it('is as docker run would make it', () => {
+describe('a container with --runtime docker', () => {
+  it('gets the ports, parameters and pull policy of the equivalent docker run', () => {
     const asked = {
       runtime: 'docker',
       publish: ['80'],
@@ -46,12 +46,12 @@ describe('a container of a Docker engine', () => {
     ['host', 'HOST', undefined],
     ['none', 'NONE', undefined],
     ['web', 'USER', [{ name: 'web' }]],
-  ])('is in the network %s', (name, network, network_infos) => {
+  ])('gets the Docker network mode for --network %s', (name, network, network_infos) => {
     const made = container({ runtime: 'docker', networks: name === undefined ? undefined : [name] });
     expect([made?.docker?.network, made?.network_infos]).toEqual([network, network_infos]);
   });
 
-  it('gives its words to the program of the image, and a line to a shell', () => {
+  it("passes arguments to the image's program, and a single command line to a shell", () => {
     const commandOf = (...words: string[]) => request({ runtime: 'docker', words }).command;
     expect(commandOf()).toMatchObject({ shell: false });
     expect(commandOf('sh', '-c', 'x y')).toMatchObject({ shell: false, value: 'sh', arguments: ['-c', 'x y'] });
@@ -62,7 +62,7 @@ describe('a container of a Docker engine', () => {
     });
   });
 
-  it('sees volumes that the engine keeps', () => {
+  it('mounts named Docker volumes and host paths', () => {
     const volumes = ['data:/data', '/srv:/srv:ro'];
     expect(container({ runtime: 'docker', volumes })?.volumes).toEqual([
       { container_path: '/data', mode: 'RW', source: { type: 'DOCKER_VOLUME', docker_volume: { name: 'data' } } },
@@ -71,7 +71,7 @@ describe('a container of a Docker engine', () => {
   });
 });
 
-it('a whole system is a container of Docker that names lxc, with networks as any other', () => {
+it('--runtime lxc sends a DOCKER container with runtime=lxc and ordinary network_infos', () => {
   expect(container({ runtime: 'lxc', publish: ['22'], image: '/srv/debian' }, [31000])).toEqual({
     type: 'DOCKER',
     docker: { image: '/srv/debian', parameters: [{ key: 'runtime', value: 'lxc' }] },
@@ -80,7 +80,7 @@ it('a whole system is a container of Docker that names lxc, with networks as any
   expect(request({ runtime: 'lxc', image: '/srv/debian' }).name).toBe('debian');
 });
 
-it('an image may be asked for again', () => {
+it('--pull disables the image cache', () => {
   expect(container({ mustPull: true })?.mesos?.image?.cached).toBe(false);
 });
 
@@ -92,11 +92,11 @@ it.each([
   [{ dockerParams: ['cap-add=NET_ADMIN'] }, 'add --runtime docker'],
   [{ dockerParams: ['init=true'], imageSemantics: 'mesos' }, 'add --runtime docker'],
   [{ image: undefined, words: ['x'], mustPull: true }, '--pull is for an image'],
-] as const)('%j is refused', (input, message) => {
+] as const)('rejects the runtime options %j', (input, message) => {
   expect(() => request(input)).toThrow(message);
 });
 
-it('an agent is chosen that makes such containers; where there is none, one that says so', async () => {
+it('chooses an agent that supports the runtime, or the first offer if no agent does', async () => {
   const offers = Array.from({ length: 40 }, (_, i) => offerOf(String(i)));
   const agents = ['7', 'other'].map((name) => ({
     active: true,
@@ -110,11 +110,11 @@ it('an agent is chosen that makes such containers; where there is none, one that
     return (await chooseOffer(offered, wish, { getAgents: () => Promise.resolve(agents) }, ask))?.hostname;
   };
   expect([await choose('33'), await choose('none')]).toEqual(['33', '0']);
-  // It is offered to somebody else now.
+  // The capable agent is currently offered to another framework.
   expect([await choose('other'), await choose('33', [])]).toEqual([undefined, undefined]);
 });
 
-it('gets time to end, a whole system more', () => {
+it('the default grace period is 10 s for an image and 30 s for an LXC system container', () => {
   const graceOf = (input: Partial<TaskRequestInput>) => request(input).killPolicy?.grace_period?.nanoseconds;
   expect(graceOf({ image: undefined, words: ['true'] })).toBeUndefined();
   expect(graceOf({})).toBe(10e9);
@@ -124,7 +124,7 @@ it('gets time to end, a whole system more', () => {
   expect(() => request({ grace: 'long' })).toThrow('--grace: "long" is not a duration');
 });
 
-it('agents are asked for what not all of them have', () => {
+it('requires agent capabilities only for a runtime or named networks', () => {
   const wish = (input: Partial<TaskRequestInput>) => requiredCapabilitiesOf(request(input));
   expect(wish({})).toBeUndefined();
   expect(wish({ networks: ['host'] })).toBeUndefined();

@@ -6,11 +6,11 @@ describe('--volume', () => {
     ['/srv/data:data', { container_path: 'data', mode: 'RW', host_path: '/srv/data' }],
     ['/srv/data:a/b:ro', { container_path: 'a/b', mode: 'RO', host_path: '/srv/data' }],
     ['/srv/data:a:rw', { container_path: 'a', mode: 'RW', host_path: '/srv/data' }],
-  ])('%s is a path of the machine', (text, volume) => {
+  ])('parses %s as a host path', (text, volume) => {
     expect(parseTaskVolume(text, { hasImage: false })).toEqual(volume);
   });
 
-  it('is anywhere in an image', () => {
+  it('allows an absolute mount path only with an image', () => {
     const volume = { container_path: '/data', mode: 'RW', host_path: '/srv' };
     expect(parseTaskVolume('/srv:/data', { hasImage: true })).toEqual(volume);
     expect(parseTaskVolume('/srv:/data', { hasImage: false })).toMatchObject({
@@ -21,7 +21,7 @@ describe('--volume', () => {
     });
   });
 
-  it('has a name where a driver brings it', () => {
+  it('accepts a volume name only with a volume driver', () => {
     expect(parseTaskVolume('orders:data', { hasImage: false, driver: 'ebs' })).toEqual({
       container_path: 'data',
       mode: 'RW',

@@ -15,8 +15,8 @@ function request(input: Partial<TaskRequestInput> = {}) {
   return parseTaskRequest({ ...DEFAULTS, ...input }, ME);
 }
 
-describe('what is asked for', () => {
-  it('is a program and its arguments', () => {
+describe('parseTaskRequest', () => {
+  it('parses a program and its arguments', () => {
     expect(request()).toEqual({
       name: 'echo',
       command: { shell: false, value: 'echo', arguments: ['echo', 'hi'], user: undefined, environment: undefined },
@@ -27,12 +27,12 @@ describe('what is asked for', () => {
     });
   });
 
-  it('is a command line when it is a single word with blanks', () => {
+  it('treats a single argument with spaces as a shell command', () => {
     expect(request({ words: ['echo hi | wc'] }).command).toMatchObject({ shell: true, value: 'echo hi | wc' });
     expect(request({ words: ['/bin/true'] })).toMatchObject({ name: 'true', command: { shell: false } });
   });
 
-  it('may be what an image runs by itself', () => {
+  it('accepts an image without a command', () => {
     const image = 'registry.lan:5000/shop/web:1.9';
     expect(request({ words: [], image })).toMatchObject({
       name: 'web',
@@ -46,7 +46,7 @@ describe('what is asked for', () => {
     expect(() => request({ imageSecret: '{}' })).toThrow('give --image as well');
   });
 
-  it('may have a network of its own, with ports that others reach', () => {
+  it('accepts container networks and published ports', () => {
     const published = { publish: ['8080:80', '53/UDP'] };
     const asked = request({ ...published, networks: ['web', 'db'], hostname: 'shop-1' });
     expect(containerOf(asked, [8080, 31000], undefined)).toEqual({
@@ -95,7 +95,7 @@ describe('what is asked for', () => {
       { tcp: '1', interval: '500ms', timeout: '2s', startPeriod: '1m', retries: 5 },
       { interval_seconds: 0.5, timeout_seconds: 2, grace_period_seconds: 60, consecutive_failures: 5 },
     ],
-  ])('has the health check %j', (health, check) => {
+  ])('parses the health check %j', (health, check) => {
     expect(request({ health }).healthCheck).toMatchObject(check);
   });
 
@@ -112,7 +112,7 @@ describe('what is asked for', () => {
     expect(() => request({ health })).toThrow(message);
   });
 
-  it('takes sizes, environment and user', () => {
+  it('parses sizes, environment variables and the user', () => {
     const asked = request({
       mem: '1.5G',
       disk: '2T',
@@ -147,7 +147,7 @@ describe('what is asked for', () => {
     expect(() => request(input as Partial<TaskRequestInput>)).toThrow(text);
   });
 
-  it('takes files, with what is to be done with them behind a comma', () => {
+  it('parses URIs with comma-separated fetch options', () => {
     const uris = ['http://h/a,b.tgz', 'http://h/tool?x=1,executable,as=bin/tool', '/data/x.zip,cache,no-extract'];
     expect(request({ uris }).command.uris).toEqual([
       { value: 'http://h/a,b.tgz' },
@@ -157,7 +157,7 @@ describe('what is asked for', () => {
     expect(() => request({ uris: [',cache'] })).toThrow('--uri: ",cache" names no file');
   });
 
-  it('takes shares of a core, and sizes as other tools write them', () => {
+  it('accepts millicores and the size units of other tools', () => {
     const asked = request({ cpus: '500m', mem: '8Gi', disk: '1073741824B' });
     expect(asked.amounts).toEqual({ cpus: 0.5, mem: 8192, disk: 1024 });
   });
@@ -169,7 +169,7 @@ describe('what is asked for', () => {
     ['été', 'ete'],
     ['仕事', 'task'],
     ['web.7', 'web.7'],
-  ])('takes any name, and makes an id that can be a directory: %s', (name, word) => {
+  ])('keeps the name and derives an id that is a valid directory name: %s', (name, word) => {
     expect(request({ name }).name).toBe(name);
     expect(taskIdPrefixOf(name)).toBe(word);
   });
@@ -179,12 +179,12 @@ describe('what is asked for', () => {
     ['...', 'task'],
     ['-x', 'x'],
     ['é', 'task'],
-  ])('finds a name for %s', (word, name) => {
+  ])('derives a task name from the program %s', (word, name) => {
     expect(request({ words: [word, 'x'] }).name).toMatch(name);
   });
 });
 
-describe('how it ended', () => {
+describe('the outcome of a task', () => {
   const status = (state: mesos.TaskState, message?: string, reason?: mesos.TaskStatus_Reason): mesos.TaskStatus => ({
     task_id: { value: 't' },
     state,
@@ -220,13 +220,13 @@ describe('how it ended', () => {
       143,
       'task t KILLED because its health check failed: Command terminated with signal Terminated',
     ],
-  ])('%j', (ended, exitStatus, problem) => {
+  ])('is derived from the status %j', (ended, exitStatus, problem) => {
     expect(outcomeOf(ended)).toEqual(problem === undefined ? { exitStatus } : { exitStatus, problem });
   });
 
   const place = { taskId: 't', frameworkId: 'f', agentId: 'S', hostname: 'h', agent: undefined, sandbox: '/s' };
 
-  it('becomes the exit status, 128 plus the signal that interrupted us', () => {
+  it('becomes the exit status, or 128 plus the signal number after an interrupt', () => {
     const exitStatusOf = (result: TaskRunResult, signal: number | undefined) =>
       exitStatusOfAll([result], signal, () => undefined);
     expect(exitStatusOf({ kind: 'ended', outcome: { exitStatus: 3 }, place, isKilled: false }, undefined)).toBe(3);
@@ -242,14 +242,14 @@ describe('how it ended', () => {
   });
 });
 
-describe('why nothing fits', () => {
+describe('the explanation for an unplaced task', () => {
   const asked = { cpus: 4, mem: 100, disk: 0 };
   const cpus = (value: number): mesos.Resource[] => [
     { name: 'cpus', type: 'SCALAR', scalar: { value } },
     { name: 'mem', type: 'SCALAR', scalar: { value: 1000 } },
   ];
 
-  it('is told in the words of the master, and what to do first', () => {
+  it("uses the master's reasons and its suggested first step", () => {
     const reason = (message: string) => ({ code: 'X', message, agents: 1 });
     const why = {
       summary: 's.',
@@ -260,7 +260,7 @@ describe('why nothing fits', () => {
     expect(describeWhy({ summary: 'soon' })).toBe('soon.');
   });
 
-  it('is worked out from the agents where the master does not know the question', () => {
+  it('is computed from the agent list for a master that does not support WHY', () => {
     const agent = (hostname: string, total: number, allocated: number) => ({
       agent_info: { hostname },
       active: true,
@@ -274,7 +274,7 @@ describe('why nothing fits', () => {
     expect(describeAgents([], asked)).toBe('The cluster has no agents.');
   });
 
-  it('says which ports of machines there are', () => {
+  it('names the host ports that are unavailable or in use', () => {
     const agent = (begin: number, end: number) => ({
       agent_info: { hostname: 'a', resources: [] },
       active: true,
@@ -302,7 +302,7 @@ describe('why nothing fits', () => {
 describe('a cluster on one machine', () => {
   const machine = { onlineCpus: 2, memTotalBytes: 9 * 1024 ** 3, workDirDiskBytes: 105 * 1024 ** 3 };
 
-  it('promises no more than the machine has', () => {
+  it("divides the machine's resources among the agents", () => {
     expect(shareOfMachine(machine, 0, 1)).toBeUndefined();
     expect([0, 1].map((i) => shareOfMachine(machine, i, 2))).toEqual([
       'cpus:1;mem:4096;disk:51200;ports:[31000-31499]',
@@ -312,7 +312,7 @@ describe('a cluster on one machine', () => {
   });
 });
 
-it('a task that was left running is found by what its agent speaks', () => {
+it('the agent URL of a detached task uses https only with TLS', () => {
   const agent = { host: '10.0.0.4', port: 5051 };
   const place = { taskId: 'web', frameworkId: 'f', agentId: 'a', hostname: 'n1', agent, sandbox: '/' };
   expect(describePlacements([place], true)).toContain('web runs on n1 (https://10.0.0.4:5051)');

@@ -1,10 +1,10 @@
-// Who leaves an editor behind gets a terminal back that is as it was.
+// Detaching from a full-screen program such as an editor must restore the terminal modes.
 import { expect, it } from 'vitest';
 import { TerminalModes } from '../../../src/cli/task/terminal-modes.js';
 
 it.each([
   [['ls\r\n\u001b[1mbold\u001b[0m'], ''],
-  // As vi begins, and ends.
+  // The sequences that vi sends at startup and on exit.
   [
     ['\u001b[?1049h\u001b[22;0;0t\u001b[>4;2m\u001b[?1h\u001b=\u001b[?2004h'],
     '\u001b[0m\u001b[>4m\u001b>\u001b[?1l\u001b[?2004l\u001b[?1049l',
@@ -13,7 +13,7 @@ it.each([
   [['\u001b', '[?10', '49', 'h\u001b[?25', 'l'], '\u001b[0m\u001b[?25h\u001b[?1049l'],
   [['\u001b[?1000;1006h'], '\u001b[0m\u001b[?1000l\u001b[?1006l'],
   [['\u001b[?12;25h'], ''],
-])('%j leaves %j to be done', (output, undo) => {
+])('the terminal modes set by %j are reset with %j', (output, undo) => {
   const modes = new TerminalModes();
   for (const piece of output) modes.push(Buffer.from(piece));
   expect(modes.undo()).toBe(undo);

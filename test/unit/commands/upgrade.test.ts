@@ -1,4 +1,4 @@
-/** `upgrade check`: what is next, what to wait for and the way back, as tables. */
+/** Table-driven tests of `upgrade check`: the next step, reasons to wait, and whether a downgrade is possible. */
 import { describe, expect, it } from 'vitest';
 import type { AgentGroup, ClusterReleases, UpgradeMachine } from '../../../src/cli/upgrade/cluster-releases.js';
 import { evaluateUpgrade, type UpgradeQuery } from '../../../src/cli/upgrade/evaluate-upgrade.js';
@@ -59,7 +59,7 @@ function check(seen: ClusterReleases, question: Partial<UpgradeQuery> = {}) {
   return { ...report.judgement, words, record, text: upgradeText(report) };
 }
 
-describe('the next step', () => {
+describe('the next upgrade step', () => {
   it.each<[string, ClusterReleases, string, object, Partial<UpgradeQuery>?]>([
     ['standbys first', cluster([OLD, OLD, OLD], [group(undefined, 2)]), 'GO', { masters: ['m2', 'm3'], pauses: false }],
     ['the leader last', cluster([OLD, NEW, NEW]), 'GO', { masters: ['m1'], transfer_to: 'm2' }],
@@ -75,7 +75,7 @@ describe('the next step', () => {
     ['any build', cluster(['0.2.0+fffffff']), 'DONE', {}, { to: '0.2.0' }],
     ['back, agents first', cluster([NEW], [group(NEW, 2)]), 'GO', { masters: [], agents: 2 }, { to: PREVIEW }],
     ['back, then masters', cluster([OLD, NEW, OLD], [group(OLD, 2)]), 'GO', { masters: ['m2'] }, { to: OLD }],
-  ])('%s', (_, seen, words, next, question) => {
+  ])('is planned for the case: %s', (_, seen, words, next, question) => {
     expect(check(seen, question)).toMatchObject({ words, record: { next } });
   });
 
@@ -90,12 +90,12 @@ describe('the next step', () => {
     ['WAIT AGENT_AWAY', cluster([NEW], [group(OLD, 0, 1)])],
     ['REFUSED NO_WAY_BACK', cluster([NEW], [], { registry: RAISED }), { to: OLD }],
     ['REFUSED NO_WAY_BACK', cluster([NEW], [group(NEW, 1)]), { to: OLD }],
-  ])('is none: %s', (words, seen, question) => {
+  ])('is blocked with %s', (words, seen, question) => {
     expect(check(seen, question)).toMatchObject({ words, record: { next: { masters: [], agents: 0 } } });
   });
 });
 
-describe('one machine', () => {
+describe('the upgrade check for one machine', () => {
   const master = (name: string): UpgradeMachine => ({ kind: 'master', name });
   const agent = (version: string, isAway = false): UpgradeMachine => ({ kind: 'agent', name: 'a', version, isAway });
   const begun = cluster([OLD, OLD, NEW], [group(OLD, 2)]);
@@ -111,15 +111,15 @@ describe('one machine', () => {
     [halfway, agent(OLD), 'GO', 'agent a may be stopped now'],
     [halfway, agent(NEW), 'DONE', `a runs ${NEW}`],
     [halfway, agent(OLD, true), 'WAIT AGENT_AWAY', 'a is not connected'],
-  ])('case %#', (seen, machine, words, text) => {
+  ])('reports whether the machine may be stopped (case %#)', (seen, machine, words, text) => {
     expect(check(seen, { machine })).toMatchObject({ words, text: expect.stringContaining(text) });
   });
 });
 
-describe('the way back', () => {
+describe('the downgrade check', () => {
   const UNTOLD = { registry: undefined };
 
-  it('is judged by the formats that the daemons have', () => {
+  it('uses the current storage formats of the daemons', () => {
     expect(CURRENT_STORAGE_FORMATS).toEqual({ registry: MIGRATIONS.length, checkpoint: CHECKPOINT_FORMAT });
   });
 
@@ -138,7 +138,7 @@ describe('the way back', () => {
     ['agents', cluster([NEW], [group(OLD, 2)], { awaited: 1 }), OLD, undefined, false],
     ['agents', cluster([NEW], [group(PREVIEW, 2), group(NEW, 1)], { unreachable: 1 }), PREVIEW, true, true],
     ['agents', cluster([LATER], [group(NEW, 2), group(LATER, 1)]), NEW, undefined, false],
-  ])('of %s, case %#', (kind, seen, to, isOpen, isLasting) => {
+  ])('reports whether %s can be downgraded (case %#)', (kind, seen, to, isOpen, isLasting) => {
     expect(check(seen).back[kind]).toMatchObject({ to, isOpen, isLasting });
   });
 });
@@ -164,7 +164,7 @@ describe('the report', () => {
     ]);
   });
 
-  it('stays short and harmless whatever agents say that they run', () => {
+  it('stays short and free of escape sequences for any agent version strings', () => {
     const groups = Array.from({ length: 500 }, (_, i) => group(`\u001b[2J${i}`, 1));
     const { text } = check(cluster([NEW], groups));
     expect(text).toMatch(/492 others +492\n/);

@@ -33,11 +33,11 @@ describe('explainUsage', () => {
       ['x', '--dry-run', '--limit', '1'],
       'The following error occurred: --limit=1 cannot also be provided when using --dry-run',
     ],
-  ])('%j', async (argv, message) => {
+  ])('explains the error in %j', async (argv, message) => {
     expect(await usage(...argv)).toEqual({ message, suggestions: ['mesoctl task kill --help'] });
   });
 
-  it('names the wrong flag, not what its value was taken for', async () => {
+  it('names the unknown flag instead of rejecting its value as an argument', async () => {
     const argv = ['--taks', '5', '--dry_run', '--', '--x'];
     const parsed = Parser.parse(argv, { flags: FLAGS, args: { task: Args.string({ options: ['a'] }) } });
     const error = (await parsed.catch((thrown: unknown) => thrown)) as Errors.CLIError;
@@ -45,7 +45,7 @@ describe('explainUsage', () => {
     expect(message).toBe('there is no flag --taks. Did you mean --task?');
   });
 
-  it('says where a command to run belongs', async () => {
+  it('suggests -- before the command to run', async () => {
     const parsed = Parser.parse(['date', '+%s'], { flags: FLAGS, args: {} });
     const error: unknown = await parsed.catch((thrown: unknown) => thrown);
     const used = { id: 'task:launch', flagNames: [], needsCommand: true };

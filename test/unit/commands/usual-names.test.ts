@@ -1,8 +1,8 @@
-/** What people type who come from docker, kubectl or nomad. */
+/** Tests the aliases for users of docker, kubectl and nomad. */
 import { describe, expect, it } from 'vitest';
 import { expandAliases, expandCommandAlias, suggestEquivalentCommands } from '../../../src/cli/args/aliases.js';
 
-describe('usual names', () => {
+describe('command aliases', () => {
   it.each([
     ['logs -f web', 'task logs -f web'],
     ['kill web', 'task kill web'],
@@ -35,7 +35,7 @@ describe('usual names', () => {
     ['version', '--version'],
     ['help logs', 'help task logs'],
     ['exec -it web -- sh', 'task exec -it web -- sh'],
-  ])('%s is %s', (typed, ours) => {
+  ])('expands %s to %s', (typed, ours) => {
     expect(expandAliases(typed.split(' '))).toEqual(ours.split(' '));
   });
 
@@ -50,17 +50,17 @@ describe('usual names', () => {
     'task constructor',
     'help toString',
     '',
-  ])('leaves "%s" alone', (typed) => {
+  ])('leaves "%s" unchanged', (typed) => {
     expect(expandAliases(typed.split(' '))).toEqual(typed.split(' '));
   });
 
-  it('names what does the work where we have no such command', () => {
+  it('suggests the equivalent of a command that mesoctl does not have', () => {
     expect(suggestEquivalentCommands(['delete', 'web'])).toContain('mesoctl task kill TASK');
     expect(suggestEquivalentCommands(['task', 'rm', 'web'])).toEqual(['mesoctl task kill TASK']);
     expect(suggestEquivalentCommands(['toString'])).toBeUndefined();
   });
 
-  it('completes them as the commands that they are', () => {
+  it('expands a command alias for shell completion', () => {
     expect(expandCommandAlias(['logs'])).toEqual(['task', 'logs']);
     expect(expandCommandAlias(['tasks'])).toEqual(['tasks']);
   });

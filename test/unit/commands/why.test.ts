@@ -1,4 +1,4 @@
-/** `mesoctl why`: what is asked, what is said, the JSON against its schema, the words of errors. */
+/** Tests the request, text output, JSON schema and errors of `mesoctl why`. */
 
 import { describe, expect, it } from 'vitest';
 import { requestExplanation, type WhyRequest } from '../../../src/cli/why/run-why.js';
@@ -84,8 +84,8 @@ const ask = (client: WhyCluster, asked: Partial<WhyRequest>) =>
     },
   );
 
-describe('what is asked', () => {
-  it('is the size of a task, a role and constraints', () => {
+describe('the WHY request', () => {
+  it("carries the task's resources, role and constraints", () => {
     const flags = { cpus: '4', mem: '8G', ports: '3', role: 'eng', where: ['rack=b2', 'hostname~node-.*', 'ssd'] };
     expect(buildWhyCall(flags)).toEqual({
       role: 'eng',
@@ -109,7 +109,7 @@ describe('what is asked', () => {
   });
 
   it.each(['rack==b2,ssd=1', 'rack = "b2" ,ssd=1', "rack='b2',ssd=1,"])(
-    'takes constraints as other tools write them: %s',
+    'accepts the constraint syntax of other tools: %s',
     (where) => {
       expect(buildWhyCall({ where: [where] })).toEqual(buildWhyCall({ where: ['rack=b2', 'ssd=1'] }));
     },
@@ -119,7 +119,7 @@ describe('what is asked', () => {
     ['zone=eu-1', [true, false, true, false, false]],
     ['zone!=eu-1', [false, true, false, true, true]],
     ['zone', [true, true, true, true, false]],
-  ])('takes the zone from the attribute, else from the fault domain: %s', (where, expected) => {
+  ])('takes the zone from the attribute, or else from the fault domain: %s', (where, expected) => {
     const agent = (attribute?: string, zone?: string): mesos.AgentInfo => ({
       hostname: 'node',
       ...(attribute === undefined
@@ -141,11 +141,11 @@ describe('what is asked', () => {
     [{ gpus: '0.5' }, '--gpus: "0.5" is not a whole number'],
     [{ role: 'a//b' }, '--role: Role "a//b" must not contain two slashes in a row'],
     [{ where: ['=x'] }, '--where: "=x" is no constraint: write rack=b2, rack!=b2, rack~b.* or rack'],
-  ])('is refused where it is wrong: %j', (flags, message) => {
+  ])('rejects the invalid flags %j', (flags, message) => {
     expect(() => buildWhyCall(flags)).toThrow(message);
   });
 
-  it('is a whole subject', () => {
+  it('requires a complete subject and rejects flags that do not apply to it', () => {
     expect(subjectOf({ kind: 'agent', id: 'S1' })).toEqual({ kind: 'agent', reference: 'S1' });
     expect(subjectOf({})).toBeUndefined();
     expect(() => subjectOf({ kind: 'role' })).toThrow('which role: its id or name is missing');
@@ -177,7 +177,7 @@ describe('what is asked', () => {
     });
   });
 
-  it('is an error where an older master overlooks that others lend it', async () => {
+  it('fails if an older master ignores that the resources are revocable', async () => {
     const client = cluster();
     const question = buildWhyCall({ cpus: '1', revocable: true });
     const answered = async (best_available: mesos.Resource[] | undefined) => {
@@ -188,7 +188,7 @@ describe('what is asked', () => {
     await answered(question.resources);
   });
 
-  it('is an error where nothing is meant, or several things', async () => {
+  it('is not sent for an unknown or ambiguous subject', async () => {
     const client = cluster();
     await expect(ask(client, { subject: { kind: 'task', reference: 'nope' } })).rejects.toMatchObject({
       code: 'NOT_FOUND',
@@ -203,8 +203,8 @@ describe('what is asked', () => {
   });
 });
 
-describe('the answer', () => {
-  it('is a sentence, what to do first, and the reasons where there are several', () => {
+describe('the output of why', () => {
+  it('has a summary, the first step and a table of reasons', () => {
     expect(whyText(ANSWER, { agents: false }).split('\n')).toEqual([
       ANSWER.summary,
       'First: Wait for tasks to end, or free cpus 3 on node-1.',
@@ -217,7 +217,7 @@ describe('the answer', () => {
     ]);
   });
 
-  it('tells agent by agent', () => {
+  it('lists individual agents with --agents', () => {
     expect(whyText(ANSWER, { agents: true }).split('\n').slice(3)).toEqual([
       '',
       'AGENT   CODE    BEHIND       BECAUSE',
@@ -227,7 +227,7 @@ describe('the answer', () => {
     ]);
   });
 
-  it('is a document that its schema knows, of each kind', async () => {
+  it('matches the JSON schema for every kind of subject', async () => {
     const client = cluster();
     for (const kind of ['framework', 'role', 'agent', 'task'] as const) {
       const reference = { framework: 'shop', role: 'web', agent: 'S1', task: '7f3a' }[kind];
@@ -243,7 +243,7 @@ describe('the answer', () => {
   });
 });
 
-describe('a task', () => {
+describe('explainTask', () => {
   const say = (facts: Partial<api.Task>, agent: Partial<api.Agent> = {}) => {
     const { summary, first_step } = explainTask({ task: taskOf('web.1', facts), agent: agentOf(1, agent) }, NOW);
     return [summary, first_step];
@@ -300,11 +300,11 @@ describe('a task', () => {
       'See how db.1 ended: it took its group along.',
     ],
     [{ state: 'TASK_KILLING' }, 'web.1 is KILLING for 100s on node-1.', 'Wait: it has its grace period to end.'],
-  ])('%j', (facts, summary, step) => {
+  ])('explains a task with %j', (facts, summary, step) => {
     expect(say(facts)).toEqual([summary, step]);
   });
 
-  it('that was killed for its health says what the last check found', () => {
+  it('reports the last check result of a task that was killed as unhealthy', () => {
     const message = 'Health check failed (3 of 3): it answered 503';
     const told: mesos.TaskStatus = {
       task_id: { value: 'web.1' },
@@ -337,7 +337,7 @@ describe('a task', () => {
     expect(first_step).toContain('--grace');
   });
 
-  it('on an agent that is away waits for it', () => {
+  it('advises waiting for a disconnected agent', () => {
     expect(say({ state: 'TASK_STARTING' }, { state: 'DISCONNECTED' })).toEqual([
       'web.1 is STARTING for 100s on node-1, which is DISCONNECTED.',
       'Wait for its agent. Start the agent on node-1 again if it does not run (mesoctl agent join).',

@@ -1,4 +1,4 @@
-/** `task launch --file`: what Mesos people have, what is wrong in it and where. */
+/** Tests `task launch --file` with Mesos task files, including error messages and their positions. */
 import { describe, expect, it } from 'vitest';
 import { parseLaunchFile } from '../../../src/cli/launch/launch-file.js';
 import { placePart } from '../../../src/cli/launch/launch-part.js';
@@ -7,7 +7,7 @@ import type * as mesos from '../../../src/wire/gen/mesos.js';
 
 const parse = (text: string, role = '*') => parseLaunchFile(text, { file: 'task.yaml', role, userName: 'me' });
 
-/** As `mesos-execute --help` shows it. */
+/** A task in the format that `mesos-execute --help` shows. */
 const TASK = `{
 \t"name": "Name of the task",
 \t"task_id": {"value" : "sleeper"},
@@ -45,8 +45,8 @@ const OFFER: mesos.Offer = {
 const placed = (text: string) =>
   parse(text).parts.map((part) => placePart(part, OFFER, Resources.of(OFFER.resources ?? [])));
 
-describe('a file with what to launch', () => {
-  it('is a task of mesos-execute', () => {
+describe('a launch file', () => {
+  it('may hold a task in the format of mesos-execute', () => {
     const launch = parse(TASK);
     expect(launch).toMatchObject({ name: 'Name of the task', user: 'me', role: '*' });
     expect(launch.parts[0]?.need.amounts).toEqual({ cpus: 0.1, mem: 32, disk: 0 });
@@ -60,7 +60,7 @@ describe('a file with what to launch', () => {
     });
   });
 
-  it('is a group: all on one agent, under one executor; text stays text', () => {
+  it('may hold a task group with one executor, and keeps environment values as strings', () => {
     const [part] = placed(GROUP);
     const { executor, task_group } = part?.operation.launch_group ?? {};
     expect(executor).toMatchObject({
@@ -77,7 +77,7 @@ describe('a file with what to launch', () => {
     expect(part?.tasks[1]?.place.sandbox).toMatch(/executors\/web-log\.\w{8}\/runs\/latest\/tasks\/log\.\w{8}$/);
   });
 
-  it('is a list, whose tasks go where there is room', () => {
+  it('may hold a list of independent tasks', () => {
     const launch = parse('- {name: a, command: {value: x}}\n- {name: b, command: {value: y}}\n');
     expect(launch.name).toBe('task.yaml');
     expect(launch.parts.map(({ isGroup, label }) => [label, isGroup])).toEqual([
@@ -87,7 +87,7 @@ describe('a file with what to launch', () => {
     expect(launch.parts[0]?.need.amounts).toEqual({ cpus: 0.1, mem: 256, disk: 0 });
   });
 
-  it('knows what an agent must have beside resources', () => {
+  it('determines the runtime and networks that an agent must support', () => {
     const container = '{type: DOCKER, docker: {image: nginx}}';
     const [docker] = parse(`{name: a, command: {shell: false}, container: ${container}}`).parts;
     expect(docker?.need.runtime?.name).toBe('docker');
@@ -141,7 +141,7 @@ describe('a file with what to launch', () => {
     ['name: *x', 'nothing before it is called &x'],
     ['name: a\ncommand: {value: x}\ncontainer: &c {type: MESOS, volumes: [*c]}', 'the alias *c is inside the node'],
     ['name: a\ncommand: {value: x}\nlimits: {cpus: {value: 1}, disk: {value: 1}}', 'only cpus and mem can be limited'],
-  ])('%j: says what is wrong, and where', (text, message) => {
+  ])('is rejected with a specific error: %j', (text, message) => {
     expect(() => parse(text)).toThrow(message);
   });
 });

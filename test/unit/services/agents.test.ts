@@ -27,7 +27,7 @@ const window = (hostname: string, startMs: number, lastsMs: number): maintenance
   },
 });
 
-test('the core hears of all agents, what becomes of them, and when they go into maintenance', async () => {
+test('AgentWatcher posts the agent snapshot, agent changes and maintenance windows to the core', async () => {
   const told: Extract<ServicesEvent, { readonly kind: 'agents' }>[] = [];
   const ending = new AbortController();
   const at = Date.now() + HOUR_MS;

@@ -19,7 +19,7 @@ it('accepts a new app while more than 100 others fit nowhere', () => {
   expect(world.core.view.deployments.size).toBe(102);
 });
 
-it('changes nothing in a dry run, and refuses what the change itself would be refused for', () => {
+it('a dry run changes nothing and is rejected like the real change', () => {
   const world = new World();
   const check = (basedOn: string | null) => {
     const apps = [{ id: '/web', spec: { ...appSpec('/web'), mem: 77 }, basedOn }];

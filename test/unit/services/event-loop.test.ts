@@ -22,9 +22,9 @@ const request = (id: number): ServicesEvent => ({
   by: {},
 });
 
-/** A store whose writes end when the test says so. */
+/** Fake store whose writes the test completes. */
 class SlowStore implements Pick<StoreClient, 'read' | 'write'> {
-  /** Without what each has beside the changes of its steps. */
+  /** The writes so far. `changes` omits the first change of each write, which the writer adds to those of the steps. */
   readonly writes: { readonly changes: readonly StoreChange[]; readonly end: (error?: Error) => void }[] = [];
 
   read(): Promise<readonly []> {
@@ -70,7 +70,7 @@ function run(script: (events: readonly ServicesEvent[]) => readonly ServicesEffe
 }
 
 describe('the event loop of services', () => {
-  test('does at once what waits for nothing, and the rest when the store has it', async () => {
+  test('performs immediate effects at once and the others after the write completes', async () => {
     const store = new SlowStore();
     const { done, loop } = run(() => [put('/a'), kill(1), log('now')], store);
     loop.post(request(1));
@@ -81,7 +81,7 @@ describe('the event loop of services', () => {
     expect(done).toEqual(['now', 1]);
   });
 
-  test('keeps the order over steps, also of those that write nothing', async () => {
+  test('keeps effects in order across steps, including steps that write nothing', async () => {
     const store = new SlowStore();
     const { done, loop } = run(
       (events) =>
@@ -100,7 +100,7 @@ describe('the event loop of services', () => {
     expect(done).toEqual([1, 2]);
   });
 
-  test('writes what came meanwhile at once, the newest value of each key', async () => {
+  test('batches the steps that arrive during a write, with one change per key', async () => {
     const store = new SlowStore();
     const { done, loop } = run(
       (events) =>
@@ -121,7 +121,7 @@ describe('the event loop of services', () => {
     await until('all kills', () => done.length === 3);
   });
 
-  test('asks again while nobody leads the masters, and gives up where it is refused', async () => {
+  test('retries a write on NO_LEADER and fails when it is rejected', async () => {
     const store = new SlowStore();
     const { done, failures, loop } = run(() => [put('/a'), kill(1)], store);
     loop.post(request(1));

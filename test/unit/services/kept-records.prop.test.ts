@@ -7,7 +7,7 @@ import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { MAX_VALUE_BYTES } from '../../../src/services/store/codec.js';
 import { type DecodedRecords, type RecordChange, RecordCodec } from '../../../src/services/store/record-codec.js';
 
-/** Few, so that changes meet; one is longer than a key may be. */
+/** A small set, so that changes collide. Two ids exceed the maximum key length. */
 const ids = fc.constantFrom(
   '/web',
   '/web/0',
@@ -41,7 +41,7 @@ const groups = fc.record({
   enforceRole: fc.boolean(),
   version: texts,
 }) satisfies fc.Arbitrary<Group>;
-/** An instance is of one app for ever. */
+/** An instance id always belongs to the same app. */
 const instances = fc
   .record({ isReady: fc.boolean(), number: fc.nat(600), incarnation: fc.nat(), phaseSince: times, host: texts })
   .map(({ host, number, ...rest }): Instance => {
@@ -127,7 +127,7 @@ function nameOf(record: StoredRecord): RecordName | { readonly kind: 'framework'
   }
 }
 
-/** What a takeover finds: tasks and checks tell the rest. */
+/** Returns the part of a record that is stored. After a takeover, status updates and checks supply the rest. */
 function keptOf(record: StoredRecord): StoredRecord {
   if (record.kind !== 'instance') return record;
   const { isHealthy: _isHealthy, task: _task, ...instance } = record.instance;
@@ -161,7 +161,7 @@ function decodeAll(records: RecordCodec, entries: Parameters<RecordCodec['decode
 }
 
 describe('records in the store', () => {
-  it('read back as they were written, whoever wrote them in between', () => {
+  it('are read back unchanged across scheduler takeovers', () => {
     fc.assert(
       fc.property(fc.array(fc.array(changes, { maxLength: 30 }), { maxLength: 6 }), (terms) => {
         const store = new Map<string, Uint8Array>();

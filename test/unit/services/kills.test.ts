@@ -64,7 +64,7 @@ describe('a KILL that the master has dropped', () => {
     expect(task).toMatchObject({ agentId: 'a2', state: 'TASK_KILLED' });
   });
 
-  it('is made up for after a takeover, although the job has been deleted', () => {
+  it('is sent again after a takeover even though the job has been deleted', () => {
     const world = new JobWorld();
     const task = runJob(world);
     setAway(world, 'a1', true);

@@ -1,4 +1,4 @@
-/** Records that are too much for one value of the store. */
+/** Tests records that exceed the size limit of one store value. */
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
@@ -11,7 +11,7 @@ import type { KeyChanges } from '../../../src/services/store/value-parts.js';
 type Store = Map<string, Uint8Array>;
 
 const random = seededRandom(1);
-/** They cannot be deflated much. */
+/** Returns random numbers, which compress poorly. */
 const numbers = (length: number) => Array.from({ length }, () => 1 + Math.floor(random.next() * 65_535));
 
 function instanceWith(number: number, ports: number): StoredRecord {
@@ -39,7 +39,7 @@ function put(kept: RecordCodec, records: readonly StoredRecord[]): KeyChanges {
   return kept.encode(records.map((record) => ({ type: 'persist', kind: 'put', record })));
 }
 
-/** As the masters do: it refuses what is too large. */
+/** Applies the changes, and enforces the masters' limit on the value size. */
 function write(store: Store, changes: Iterable<readonly [string, Uint8Array | undefined]>): Store {
   for (const [key, value] of changes) {
     expect(value?.length ?? 0).toBeLessThanOrEqual(MAX_VALUE_BYTES);
@@ -58,8 +58,8 @@ function takeOver(store: Store) {
   }
 }
 
-describe('what is too much for one value', () => {
-  it('is kept: 200 instances that get 800 ports each when they start again', () => {
+describe('a record larger than one store value', () => {
+  it('round-trips for 200 instances that grow to 800 ports each', () => {
     const kept = new RecordCodec();
     const all = (ports: number) => Array.from({ length: 200 }, (_, number) => instanceWith(number, ports));
     const store = write(new Map(), put(kept, all(1)));
@@ -67,7 +67,7 @@ describe('what is too much for one value', () => {
     expect(takeOver(write(store, put(kept, records))).records).toEqual(records);
   });
 
-  it('is avoided where instances have many ports from the start: a change of one writes little', () => {
+  it('is avoided for instances that start with many ports, so one change writes little', () => {
     const kept = new RecordCodec();
     put(
       kept,
@@ -78,7 +78,7 @@ describe('what is too much for one value', () => {
     expect(only?.length).toBeLessThan(MAX_VALUE_BYTES / 4);
   });
 
-  it('is kept: what a deployment of many large apps replaced', () => {
+  it('round-trips for a deployment that replaced many large apps', () => {
     const original = Object.fromEntries(
       Array.from({ length: 50 }, (_, at) => [`/a${at}`, { spec: { cmd: numbers(3_000).join(' ') } } as App]),
     );
@@ -103,7 +103,7 @@ describe('what is too much for one value', () => {
     ['a large one', 550_000, 300_000],
     ['a small one', 300_000, 1],
     ['a large one from a small one', 1, 300_000],
-  ])('becomes %s, or stays as it was, wherever its writes are cut off', (_, from, to) => {
+  ])('is replaced atomically by %s, wherever the writes are interrupted', (_, from, to) => {
     const [before, after, later] = [groupWith(from), groupWith(to), groupWith(300_000)];
     const writer = new RecordCodec();
     const first = write(new Map(), put(writer, [before]));
@@ -113,7 +113,7 @@ describe('what is too much for one value', () => {
       const store = write(new Map(first), changes.slice(0, done));
       const { kept, leftovers, text } = takeOver(store);
       expect(texts.includes(text)).toBe(true);
-      // A successor may write before it has cleared up.
+      // A successor may write before it has deleted the leftover keys.
       write(store, put(kept, [later]));
       for (const key of leftovers) store.delete(key);
       expect(takeOver(store).text === JSON.stringify([later])).toBe(true);

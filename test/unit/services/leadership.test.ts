@@ -1,11 +1,11 @@
-/** Who has the lease and cannot schedule tries again, ever more rarely. */
+/** A lease holder that cannot schedule retries with exponential backoff. */
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { Lease } from '../../../src/client/store.js';
 import { Leadership } from '../../../src/services/shell/leadership.js';
 import { silentLogger } from '../http/fixture.js';
 
-it('terms that fail at once do not begin the back-off anew', async () => {
+it('a term that fails immediately does not reset the backoff', async () => {
   const over = new AbortController();
   const lease = { lost: new AbortController().signal, release: () => Promise.resolve() } as unknown as Lease;
   const pauses: number[] = [];
@@ -25,7 +25,7 @@ it('terms that fail at once do not begin the back-off anew', async () => {
   expect(pauses[3]).toBeGreaterThanOrEqual(1_000);
 });
 
-it('forgets who schedules when the masters have not confirmed it for five seconds', async () => {
+it("drops the scheduler's address when the masters have not confirmed it for five seconds", async () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const over = new AbortController();

@@ -59,7 +59,7 @@ export class MemoryStore {
 
 let lastToken = 0;
 
-/** `release` ends it, as a partition would. */
+/** Creates a lease. `release` marks it as lost, as a partition would. */
 export function newLease(): Lease {
   const lost = new AbortController();
   return {

@@ -11,10 +11,10 @@ const LEASE: Lease = {
 
 type Fate = 'arrives' | 'answer lost' | 'arrives late';
 
-/** The masters' store behind a connection of which the test says what it does to each write. */
+/** Fake store behind an unreliable connection. The test chooses the outcome of each write. */
 class LossyStore implements Pick<StoreClient, 'read' | 'write'> {
   readonly entries = new Map<string, StoreEntry>();
-  /** What is still on its way. */
+  /** Delayed writes that have not been applied. */
   readonly late: (readonly StoreChange[])[] = [];
   readonly #fates: Fate[];
   #revision = 0;
@@ -52,8 +52,8 @@ class LossyStore implements Pick<StoreClient, 'read' | 'write'> {
 
 const app = (text: string): readonly StoreChange[] => [{ key: 'app', value: Buffer.from(text) }];
 
-describe('writes of a term', () => {
-  test('that arrive when newer ones are there change nothing', async () => {
+describe('OrderedWrites', () => {
+  test('makes a delayed write fail once a newer write has been applied', async () => {
     const store = new LossyStore('arrives late');
     const writes = new OrderedWrites({ store, lease: LEASE, turn: 0 });
     await writes.write(app('old'));
@@ -62,14 +62,14 @@ describe('writes of a term', () => {
     expect(store.value).toBe('new');
   });
 
-  test('are made once, also where the answer was lost', async () => {
+  test('applies each write exactly once even if its response is lost', async () => {
     const store = new LossyStore('answer lost', 'arrives', 'answer lost');
     const writes = new OrderedWrites({ store, lease: LEASE, turn: 0 });
     for (const text of ['first', 'second', 'third']) await writes.write(app(text));
     expect([store.value, store.entries.get('app')?.revision]).toEqual(['third', 3]);
   });
 
-  test('end where somebody else has written', async () => {
+  test('fails once another scheduler has written', async () => {
     const store = new LossyStore('arrives', 'arrives late');
     const writes = new OrderedWrites({ store, lease: LEASE, turn: 0 });
     await writes.write(app('ours'));

@@ -51,17 +51,17 @@ const never = new AbortController().signal;
 const check = (port: number, how: HealthCheck | ReadinessCheck, kind: number | 'readiness' = 0) =>
   ({ check: kind, host: '127.0.0.1', port, how }) as const;
 
-describe('one check', () => {
+describe('a single probe', () => {
   test.each([
     [200, true],
     [302, true],
     [404, false],
     [500, false],
-  ])('HTTP with status %i is good: %s', async (status, isGood) => {
+  ])('treats HTTP status %i as healthy: %s', async (status, isGood) => {
     expect(await probe(check(await serve(status), HEALTH), never)).toMatchObject({ isGood, status });
   });
 
-  test('a readiness check takes its own statuses, and keeps the answer', async () => {
+  test('uses the status codes of a readiness check and keeps the response body', async () => {
     const port = await serve(503, 'warming up');
     const found = await probe(check(port, READINESS, 'readiness'), never);
     expect(found).toMatchObject({ isGood: false, status: 503, body: 'warming up' });
@@ -69,12 +69,12 @@ describe('one check', () => {
     expect(await probe(check(port, takes, 'readiness'), never)).toMatchObject({ isGood: true });
   });
 
-  test('TCP is good when somebody listens', async () => {
+  test('passes a TCP check if the port accepts connections', async () => {
     const port = await listen(createTcpServer((socket) => socket.on('error', () => undefined)));
     expect(await probe(check(port, { ...HEALTH, protocol: 'TCP' }), never)).toEqual({ isGood: true });
   });
 
-  test('nobody there, and nobody who answers, are bad with their reason', async () => {
+  test('fails with the cause on a timeout or a refused connection', async () => {
     const server = createTcpServer((socket) => socket.on('error', () => undefined).resume());
     const port = await listen(server);
     expect(await probe(check(port, { ...HEALTH, timeoutSeconds: 0.05 }), never)).toEqual({
@@ -108,7 +108,7 @@ const target = (instanceId: string, checks: ProbeTarget['checks']): ProbeTarget 
 });
 
 describe('the prober', () => {
-  test('repeats each check, until its instance is left alone', async () => {
+  test("repeats each check until the instance's checks are removed", async () => {
     const port = await serve(200);
     const { prober, results } = open();
     prober.watch(target('a', [check(port, READINESS, 'readiness')]));
@@ -120,8 +120,8 @@ describe('the prober', () => {
     expect(results.filter(({ instanceId }) => instanceId === 'a')).toHaveLength(2);
   });
 
-  test('asks the address of the agent where its name has none', async () => {
-    // No resolver is asked for such a name.
+  test("falls back to the agent's IP address if its host name does not resolve", async () => {
+    // This name is malformed, so the lookup fails without querying a resolver.
     const checks = [
       { ...check(await serve(200), { ...READINESS, timeoutSeconds: 60 }, 'readiness'), host: 'agent..1' },
     ];
@@ -145,11 +145,11 @@ describe('the prober', () => {
     expect(of('remote')).toMatchObject({ isGood: false, cause: expect.stringContaining('give that port a hostPort') });
   });
 
-  test('makes 256 at once at most, and all in the end', async () => {
+  test('runs at most 256 probes concurrently and completes all of them', async () => {
     const held: ServerResponse[] = [];
     let answered = 0;
     let most = 0;
-    // Nobody is answered before as many ask as may; who asks beyond that has the time to be seen.
+    // Hold all responses until the limit is reached, then wait briefly so that any excess request is counted.
     const port = await listen(
       createServer((_, response) => {
         held.push(response);

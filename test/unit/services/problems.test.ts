@@ -181,7 +181,7 @@ test.each<[readonly Run['state'][], boolean, number, string | undefined]>([
   expect(jobProblemOf(jobOf(isScheduled), runsOf(states, agoMs), NOW)?.code).toBe(code);
 });
 
-test('the metrics name the apps and jobs in trouble, but only those that the caller may see', () => {
+test('the metrics name the apps and jobs with problems, but only those that the caller may see', () => {
   const jobs = { jobs: new Map([['report', jobOf(true)]]), runsOf: () => runsOf(['missed'], 0) };
   const samplesFor = (maySee: (spec: { readonly role: string }) => boolean) =>
     problemMetrics(viewOf(DRAINED).view, { jobs, maySee }, NOW).match(/^mesoctl.*/gm);

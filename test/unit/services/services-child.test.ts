@@ -11,7 +11,7 @@ interface Line {
   readonly message: string;
 }
 
-/** What a program of ours does in the place of services. */
+/** Scripts that stand in for the services process. */
 const SAYS_READY = `process.send({ kind: 'ready' });`;
 const ANSWERS = `${SAYS_READY}
 process.on('message', ({ kind, settings }) => {
@@ -50,14 +50,14 @@ function start(program: string, options: Partial<ServicesChildOptions> = {}) {
   return { child, lines, processes, restarts };
 }
 
-describe('the process of services', () => {
-  test('one that dies at once starts again after 0.2, 0.4 and 0.8 s', async () => {
+describe('the services subprocess', () => {
+  test('is restarted after 0.2, 0.4 and 0.8 s if it keeps exiting', async () => {
     const { processes, restarts } = start('process.exit(3)');
     await until('four starts', () => processes.length === 4, 30_000);
     expect(restarts().slice(0, 3)).toEqual([200, 400, 800]);
   });
 
-  test('one that is too slow to start has twice the time at its next try', async () => {
+  test('gets twice the startup timeout after a start that timed out', async () => {
     vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
     onTestFinished(() => void vi.useRealTimers());
     const { processes } = start(`process.on('message', () => process.exit(0))`);
@@ -72,7 +72,7 @@ describe('the process of services', () => {
     expect(processes).toHaveLength(3);
   });
 
-  test('one that cannot be started is tried again', async () => {
+  test('is retried after it fails to spawn', async () => {
     let tries = 0;
     const { restarts } = start('', {
       startProcess: () => {
@@ -84,21 +84,21 @@ describe('the process of services', () => {
     expect(restarts()[0]).toBe(200);
   });
 
-  test('it gets its settings when it asks, and is heard when it serves', async () => {
+  test('receives its settings when ready and reports its URL', async () => {
     const urls: string[] = [];
     start(ANSWERS, { onServing: (url) => urls.push(url) });
     await until('it serves', () => urls.length === 1);
     expect(urls).toEqual(['here']);
   });
 
-  test('one that hangs is killed, and the next one started', async () => {
+  test('is killed and restarted if it does not answer pings', async () => {
     const { lines, processes } = start(`${SAYS_READY} setInterval(() => undefined, 1000);`, { pingIntervalMs: 20 });
     await until('another one', () => processes.length === 2, 30_000);
     expect(processes[0]?.signalCode).toBe('SIGKILL');
     expect(lines.map(({ message }) => message)).toContain('the process of services is killed');
   });
 
-  test('one that answers is left alone', async () => {
+  test('keeps running while it answers pings', async () => {
     const { child, processes } = start(ANSWERS, { pingIntervalMs: 20 });
     const [first] = processes;
     let pings = 0;
@@ -110,7 +110,7 @@ describe('the process of services', () => {
     expect([first?.exitCode, processes.length]).toEqual([0, 1]);
   });
 
-  test('stopping ends also one that does not listen, and starts none', async () => {
+  test('is killed and not restarted if it ignores the stop request', async () => {
     const { child, processes } = start('setInterval(() => undefined, 1000);');
     await child.stop();
     expect([processes[0]?.signalCode, processes.length]).toEqual(['SIGKILL', 1]);

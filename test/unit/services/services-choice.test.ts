@@ -18,7 +18,7 @@ function makeRegistry(): void {
   writeFileSync(registryFile(workDir), '');
 }
 
-/** One start after the other on the same directory. */
+/** Simulates consecutive starts in one work directory, and returns whether each runs the services. */
 async function starts(...flags: readonly (boolean | undefined)[]): Promise<readonly boolean[]> {
   const chosen = [];
   for (const services of flags) {
@@ -28,20 +28,20 @@ async function starts(...flags: readonly (boolean | undefined)[]): Promise<reado
   return chosen;
 }
 
-it('a new master does, also after a start without them', async () => {
+it('a new master runs the services by default, even after a start with --no-services', async () => {
   expect(await starts(undefined, undefined, false, undefined)).toEqual([true, true, false, true]);
 });
 
-it('--no-services at the first start holds for that start', async () => {
+it('--no-services at the first start applies only to that start', async () => {
   expect(await starts(false, undefined)).toEqual([false, true]);
 });
 
-it('one that was upgraded does not, until somebody has asked once', async () => {
+it('an upgraded master runs the services only after one start with --services', async () => {
   makeRegistry();
   expect(await starts(undefined, false, undefined, true, undefined)).toEqual([false, false, false, true, true]);
 });
 
-it('who asks for DNS asks for them', async () => {
+it('--dns-port enables the services and conflicts with --no-services', async () => {
   makeRegistry();
   expect(await shouldRunServices({ workDir, dnsPort: 8053 }, false)).toBe(true);
   await expect(shouldRunServices({ workDir, dnsPort: 8053, services: false }, false)).rejects.toThrow('--no-services');
@@ -52,7 +52,7 @@ it.each([
   'authenticatesHttpFrameworks',
   'authenticatesOperators',
   'authenticatesReaders',
-] as const)('one that %s does so only in a secured cluster', async (demand) => {
+] as const)('a master with %s runs the services only in a secured cluster', async (demand) => {
   const settings = { workDir, [demand]: true };
   expect(await shouldRunServices(settings, true)).toBe(true);
   expect(await shouldRunServices(settings, false)).toBe(false);
@@ -60,7 +60,7 @@ it.each([
   expect(await shouldRunServices({ ...settings, [demand]: false }, false)).toBe(true);
 });
 
-it('the help of both flags says that DNS switches them on', () => {
+it('the help of --services and --dns-port says that DNS enables the services', () => {
   expect(SERVICES_FLAGS.services.spec.summary).toContain('--dns-port switches them on');
   expect(SERVICES_FLAGS.dnsPort.spec.summary).toContain('implies --services');
 });

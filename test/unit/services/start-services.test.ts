@@ -4,7 +4,7 @@ import type { Logger } from '../../../src/base/system/logger.js';
 import type { Store } from '../../../src/client/store.js';
 import { type ServicesOptions, startServices } from '../../../src/services/main.js';
 
-/** Nobody schedules: the port is all there is. */
+/** A store that never grants the lease, so the process only opens its port. */
 const store = {
   lease: (_name: string, { signal }: { readonly signal?: AbortSignal }) =>
     new Promise((_, reject) => signal?.addEventListener('abort', () => reject(signal.reason))),
@@ -37,7 +37,7 @@ function start(over: Pick<ServicesOptions, 'isPortWanted' | 'port'>) {
   return { messages, started };
 }
 
-test('the usual port is left to who has it, and another one taken', async () => {
+test('falls back to another port if the default port is in use', async () => {
   const { messages, started } = start({ port: 8080, isPortWanted: false });
   const services = await started;
   expect(services.url).toBe('http://here:4711');
@@ -45,6 +45,6 @@ test('the usual port is left to who has it, and another one taken', async () => 
   await services.stop();
 });
 
-test('a port that somebody asked for is the only one', async () => {
+test('fails with PORT_IN_USE if an explicitly configured port is in use', async () => {
   await expect(start({ port: 8081, isPortWanted: true }).started).rejects.toMatchObject({ code: 'PORT_IN_USE' });
 });

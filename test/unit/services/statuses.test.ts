@@ -1,4 +1,4 @@
-// Which status updates end an instance, and which leave it to `unreachableStrategy`.
+// Tests which status updates terminate an instance and which are handled by `unreachableStrategy`.
 import { expect, test } from 'vitest';
 import { classifyTaskStatus } from '../../../src/services/core/instances/statuses.js';
 
@@ -7,6 +7,6 @@ test.each([
   ['TASK_LOST', 'REASON_AGENT_DISCONNECTED', 'unreachable'],
   // The agent has unregistered. An app whose strategy is `disabled` would otherwise never get a new instance.
   ['TASK_LOST', 'REASON_AGENT_REMOVED', 'ended'],
-] as const)('%s with %s counts as %s', (state, reason, meaning) => {
+] as const)('classifies %s with %s as %s', (state, reason, meaning) => {
   expect(classifyTaskStatus({ state, reason })).toBe(meaning);
 });

@@ -7,21 +7,21 @@ const holding = (answer: Omit<extension.Response, 'type'>) => ({
 });
 const { signal } = new AbortController();
 
-test('services are where the holder of their lease says', async () => {
+test('finds the services address in the value of the lease', async () => {
   const client = holding({
     lease: { holder: 'm1', value: 'node-1:8080', token: 1 } as unknown as extension.Response['lease'],
   });
   expect(await findServices(client, signal)).toEqual({ host: 'node-1', port: 8080 });
 });
 
-test('where none run, the answer is how to start them', async () => {
+test('suggests how to start the services when no process holds the lease', async () => {
   await expect(findServices(holding({}), signal)).rejects.toMatchObject({
     code: 'NO_LEADER',
     suggestions: expect.arrayContaining(['mesoctl master start --services']),
   });
 });
 
-test('one that is about to begin is waited for', async () => {
+test('waits for the lease while the services are starting', async () => {
   const lease = { holder: 'm1', value: 'node-1:8080', token: 1 } as unknown as extension.Response['lease'];
   const answers = [holding({}), holding({}), holding({ lease })];
   const client = { callExtension: () => (answers.shift() ?? holding({})).callExtension() };

@@ -1,4 +1,4 @@
-/** When the client of the scheduler repeats a request, and what it reports if it cannot find out the outcome. */
+/** Tests when the services client retries a request, and what it reports if the outcome is unknown. */
 import type { ServerResponse } from 'node:http';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
@@ -17,7 +17,10 @@ const say =
     void response.writeHead(status, headers).end(JSON.stringify({ message, id: 'run-1' }));
 const drop: Answer = (response) => void response.destroy();
 
-/** `release`: the headers with which it answers the client's probe. The last answer is repeated. */
+/**
+ * Starts a fake scheduler that sends `answers` in order and repeats the last. `release` holds the response headers for
+ * the client's probe.
+ */
 async function scheduler(release: Record<string, string>, ...answers: readonly Answer[]) {
   const keys: unknown[] = [];
   const server = await FakeMaster.start(({ headers, path }, response) => {
@@ -29,7 +32,7 @@ async function scheduler(release: Record<string, string>, ...answers: readonly A
   return { address: { host: '127.0.0.1', port: server.port }, keys };
 }
 
-test('repeats a change under one key until it is answered', async () => {
+test('retries a change with the same idempotency key until it succeeds', async () => {
   const { address, keys } = await scheduler(CURRENT, drop, say(504), say(503), say(201, '', CURRENT));
   expect(await new ServicesClient({ address }).runJob('pay', {}, NEVER)).toMatchObject({ id: 'run-1' });
   expect([keys.length, new Set(keys).size, typeof keys[0]]).toEqual([4, 1, 'string']);

@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import type { Address } from '../../../../src/net/address.js';
 import { ServicesClient } from '../../../../src/services/client/services-client.js';
 
-/** `frameworkId` undefined: it drops every connection. */
+/** Starts a fake scheduler. It drops every connection if `frameworkId` is undefined. */
 async function serve(frameworkId: string | undefined): Promise<Address> {
   const server = createServer((request, response) =>
     frameworkId === undefined ? request.socket.destroy() : response.end(JSON.stringify({ frameworkId })),
@@ -14,7 +14,7 @@ async function serve(frameworkId: string | undefined): Promise<Address> {
   return { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
 }
 
-test('it goes to whoever has taken over, and asks the masters only while nobody answers', async () => {
+test('switches to the new scheduler, and queries the masters only while requests fail', async () => {
   const [old, next] = [await serve(undefined), await serve('next')];
   const answers = [new Error('no leader'), undefined, old, next, old];
   const lookAgain = async () => {

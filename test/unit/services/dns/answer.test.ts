@@ -16,7 +16,7 @@ function instances(count: number) {
   return zoneOf(Array.from({ length: count }, () => ({})));
 }
 
-test('a reply has authority, no recursion, and the name in the case in which it was asked', () => {
+test('a reply is authoritative, offers no recursion and preserves the case of the query name', () => {
   const name = 'B-a.MaRaThOn.mEsOs';
   expect(replyTo(zone, queryOf(name, 'A', { flags: RECURSION_DESIRED }))).toMatchObject({
     id: 7,
@@ -30,13 +30,13 @@ test('a reply has authority, no recursion, and the name in the case in which it 
   });
 });
 
-test('services come with the addresses of their targets', () => {
+test('an SRV reply includes the addresses of its targets', () => {
   const { additionals = [], answers } = replyTo(zone, queryOf(SERVICE, 'SRV'));
   expect(additionals).toMatchObject([{ type: 'A', data: '10.0.1.9' }]);
   expect(answers).toMatchObject([{ data: { priority: 0, weight: 1, port: 31_000, target: additionals[0]?.name } }]);
 });
 
-test('the domain has SOA and NS, and each no says for how long it holds', () => {
+test('the zone has SOA and NS records, and negative replies include the SOA', () => {
   const soa = { type: 'SOA', name: 'mesos', data: { mname: 'ns1.mesos', minimum: 5 } };
   expect(replyTo(zone, queryOf('mesos', 'SOA')).answers).toMatchObject([soa]);
   expect(replyTo(zone, queryOf('mesos', 'NS'))).toMatchObject({
@@ -58,11 +58,11 @@ test.each([
   ['the root', queryOf('.', 'NS')],
   ['a copy of the zone', queryOf('mesos', 'AXFR')],
   ['another class', queryOf('', '', { questions: [{ name: NAME, type: 'A', class: 'CH' }] })],
-])('%s is refused', (_, query) => {
+])('a query for %s gets REFUSED', (_, query) => {
   expect(replyTo(zone, query)).toMatchObject({ rcode: 'REFUSED', flag_aa: false, answers: [] });
 });
 
-test('a label with a dot or bytes that are no text is no name of ours, and comes back as it was', () => {
+test('a label with a dot or a non-ASCII byte gets NXDOMAIN and is echoed unchanged', () => {
   for (const byte of [0x2e, 0xff]) {
     const query = queryOf(NAME);
     query[query.indexOf('-')] = byte;
@@ -76,7 +76,7 @@ test.each([
   ['less than 512', 100, 512],
   ['800', 800, 800],
   ['more than is safe', 4096, 1232],
-])('UDP with %s is filled, and says that there is more', (_, udpPayloadSize, size) => {
+])('a UDP reply fills the allowed size and sets TC (payload size: %s)', (_, udpPayloadSize, size) => {
   const query = queryOf(SERVICE, 'SRV', { additionals: udpPayloadSize ? [edns({ udpPayloadSize })] : [] });
   const many = instances(200);
   const { length = 0 } = answerQuery(many, query, 'udp') ?? {};
@@ -87,13 +87,13 @@ test.each([
   expect(new Set(ask(many, SERVICE, 'SRV')).size).toBe(200);
 });
 
-test('addresses of targets for which there is no room are no reason to ask again', () => {
+test('omitting additional records that do not fit does not set TC', () => {
   const { additionals = [], answers, flag_tc } = replyTo(instances(8), queryOf(SERVICE, 'SRV'));
   expect([answers?.length, flag_tc]).toEqual([8, false]);
   expect(additionals.length).toBeLessThan(8);
 });
 
-test('TCP has as many as a message holds', () => {
+test('a TCP reply holds as many records as fit into 65,535 bytes', () => {
   const many = instances(2_000);
   expect(answerQuery(many, queryOf(SERVICE, 'SRV'), 'tcp')?.length).toBeLessThanOrEqual(65_535);
   const { answers = [], flag_tc } = replyTo(many, queryOf(SERVICE, 'SRV'), 'tcp');
@@ -101,7 +101,7 @@ test('TCP has as many as a message holds', () => {
   expect(flag_tc).toBe(false);
 });
 
-test('EDNS is answered in version 0', () => {
+test('replies with EDNS version 0 and rejects later versions with BADVERS', () => {
   expect(
     replyTo(zone, queryOf(NAME, 'A', { additionals: [edns({ flags: DNSSEC_OK | 1 })] })).additionals,
   ).toMatchObject([{ type: 'OPT', udpPayloadSize: 1232, ednsVersion: 0, extendedRcode: 0, flags: DNSSEC_OK }]);
@@ -122,16 +122,16 @@ test.each([
   ['a name of 300 bytes', queryOf(`${'abcdefghi.'.repeat(30)}mesos`), 'FORMERR'],
   ['EDNS twice', queryOf(NAME, 'A', { additionals: [edns(), edns()] }), 'FORMERR'],
   ['an update', queryOf('mesos', 'SOA', { flags: 5 << 11 }), 'NOTIMP'],
-])('%s is an error', (_, query, rcode) => {
+])('a query with %s gets an error code', (_, query, rcode) => {
   expect(replyTo(zone, query)).toMatchObject({ id: 7, rcode, answers: [] });
 });
 
-test('a reply, and less than a header, get no reply', () => {
+test('ignores responses and packets shorter than a header', () => {
   expect(answerQuery(zone, queryOf(NAME, 'A', { type: 'response' }), 'udp')).toBeUndefined();
   expect(answerQuery(zone, queryOf(NAME).subarray(0, 11), 'udp')).toBeUndefined();
 });
 
-test('a query that is damaged anywhere gets a reply that can be read', () => {
+test('a randomly corrupted query gets a well-formed reply', () => {
   const whole = queryOf(SERVICE, 'SRV', { additionals: [edns()] });
   const place = fc.integer({ min: 3, max: whole.length - 1 });
   fc.assert(

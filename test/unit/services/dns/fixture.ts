@@ -1,4 +1,4 @@
-// A zone with a small cluster in it, and questions as resolvers put them.
+// A DNS zone for a small cluster, and helpers that query it as resolvers do.
 import { createSocket } from 'node:dgram';
 import { once } from 'node:events';
 import { connect } from 'node:net';
@@ -25,7 +25,7 @@ export function zoneOf(tasks: readonly Partial<DnsTask>[] = [], random = seededR
   return zone;
 }
 
-/** Of app /a/b, with a port "http". */
+/** Builds a task of the app /a/b with a port named "http". */
 export function taskOf(more: Partial<DnsTask> = {}): DnsTask {
   const ports = [{ name: 'http', number: 31_000, protocols: ['tcp'], isOfAgent: true }] as const;
   return { id: 't', name: 'b.a', agentId: 'c-S9', addresses: [], ports, ...more };
@@ -39,7 +39,7 @@ export function replyTo(zone: Zone, query: Buffer, transport: DnsTransport = 'ud
   return decode(answerQuery(zone, query, transport) ?? Buffer.alloc(0)) as Replied;
 }
 
-/** Sorted; where there are none, the code of the reply. */
+/** Returns the answer records as sorted text, or the response code if there are none. */
 export function said({ answers = [], rcode }: Replied): readonly string[] | string {
   return answers.length === 0 ? rcode : answers.map(textOf).sort();
 }
@@ -53,7 +53,7 @@ function textOf(record: Answer): string {
   return 'data' in record && typeof record.data === 'string' ? record.data : record.type;
 }
 
-/** Of a server on 127.0.0.1; the first reply to any of them. */
+/** Sends the queries over UDP to 127.0.0.1 and returns the first reply. */
 export async function askByUdp(port: number, ...queries: readonly Buffer[]): Promise<Replied> {
   const socket = createSocket('udp4');
   try {
@@ -65,7 +65,10 @@ export async function askByUdp(port: number, ...queries: readonly Buffer[]): Pro
   }
 }
 
-/** The same on one connection, which is closed for writing then; all replies until the server closes it. */
+/**
+ * Sends the queries on one TCP connection to 127.0.0.1, half-closes it, and returns all replies until the server closes
+ * it.
+ */
 export async function askByTcp(port: number, ...queries: readonly Buffer[]): Promise<readonly Replied[]> {
   const socket = connect(port, '127.0.0.1').end(Buffer.concat(queries.map(framed)));
   const replies: Replied[] = [];

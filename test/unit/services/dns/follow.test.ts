@@ -1,4 +1,4 @@
-// From what schedulers and masters know to the zone of a process, whether it schedules or not.
+// Tests how the state of schedulers and masters reaches the DNS zone of an active or standby process.
 import { describe, expect, onTestFinished, test } from 'vitest';
 import type { Address } from '../../../../src/net/address.js';
 import type { Instance } from '../../../../src/services/core/model.js';
@@ -46,7 +46,7 @@ function follow(source: Partial<TasksSource>): Zone {
   return zone;
 }
 
-/** Resolves when the zone says so; of services only their ports. */
+/** Resolves when the zone returns `wanted` for `name`. SRV records are compared by port only. */
 function says(zone: Zone, name: string, wanted: unknown, type = 'A'): Promise<boolean> {
   const found = () => {
     const said = ask(zone, `${name}.mesos`, type);
@@ -64,7 +64,7 @@ function change(services: FakeServices, instance: Instance, more: Partial<Instan
   services.tell(type, type === 'status_update_event' ? { taskId: taskIdOf(instance) } : { instanceId: instance.id });
 }
 
-describe.each(['schedules', 'does not schedule'])('a process that %s', (role) => {
+describe.each(['schedules', 'does not schedule'])('DNS in a process that %s', (role) => {
   test('publishes only ready instances', async () => {
     const { address, services } = await startPort();
     services.run(APP);
@@ -108,7 +108,7 @@ test('keeps failing instances published only while the prober is cut off and the
   await says(zone, '_http._b-a._tcp.marathon', 'NXDOMAIN', 'SRV');
 });
 
-test('a run has the name of its job while it runs', async () => {
+test('a run is published under the name of its job while it is running', async () => {
   const services = new FakeServices();
   const job = { spec: { id: 'team.report' } as JobSpec, version: '' };
   services.jobs.jobs.set('team.report', job);
@@ -138,14 +138,14 @@ test('a run has no record while an app has the name of its job', async () => {
   await says(zone, 'b-a.marathon', ['10.0.1.1', '10.0.1.9']);
 });
 
-test('what was known outlives its scheduler, and stays until the next one knows better', async () => {
+test('keeps the records of a lost scheduler until its successor reports newer state', async () => {
   const [first, second] = [await startPort(), await startPort()];
   for (const { services } of [first, second]) for (const app of [APP, IN_NETWORK]) services.run(app);
   first.services.start('/a/b');
   first.services.start('/a/b');
   const place = { agentId: 'S1', host: 'a1', values: {}, ports: [null], launchedAt: 0 };
   first.services.start('/c', { place });
-  // As the store has them. The second one of /a/b has ended meanwhile.
+  // The instances as loaded from the store. The second instance of /a/b has terminated in the meantime.
   second.services.start('/a/b', { task: undefined, isReady: false });
   const unheard = second.services.start('/c', { task: undefined, place });
 
@@ -174,7 +174,7 @@ test('what was known outlives its scheduler, and stays until the next one knows 
   await says(zone, 'c.marathon', ['10.0.0.9']);
 });
 
-test('a process that begins during a takeover hands out what was ready', async () => {
+test('a process that starts during a takeover publishes the instances that were ready', async () => {
   const services = new FakeServices();
   services.run(APP);
   services.start('/a/b', { task: undefined });
@@ -182,7 +182,7 @@ test('a process that begins during a takeover hands out what was ready', async (
   await ports(follow({ services: () => services }), [31_000]);
 });
 
-test('all tasks are told in parts, and then only those that change, once', async () => {
+test('the task feed sends a snapshot in batches, then each changed task once', async () => {
   const services = new FakeServices();
   services.run(APP);
   const { id } = Array.from({ length: 1_200 }, () => services.start('/a/b'))[5] as Instance;
@@ -199,7 +199,7 @@ function clusterOf(operator: object): ClusterSource {
   return { operator, hosts, hostname: '10.0.0.3', logger: silentLogger, signal: signalOfTest() } as ClusterSource;
 }
 
-test('agents are those of the last whole picture, and of what changed since', async () => {
+test('agent records follow the last complete snapshot and later changes', async () => {
   const zone = zoneOf();
   const agent = (id: string, state: string, ip?: string) => ({ agent_id: { value: id }, state, ip, port: 5051 });
   const seen: unknown[] = [];
@@ -227,7 +227,7 @@ test('agents are those of the last whole picture, and of what changed since', as
   ]);
 });
 
-test('during an election the leader is the last one', async () => {
+test('leader.mesos keeps the previous leader during an election', async () => {
   const zone = zoneOf();
   const members = [{ api_address: '10.0.0.5:5050', leader: false }, { raft_address: '10.0.0.6:5060' }];
   void followMasters(zone, clusterOf({ members: () => Promise.resolve({ members: { members } }) }));

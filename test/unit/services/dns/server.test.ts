@@ -11,7 +11,7 @@ import { askByTcp, askByUdp, framed, queryOf, said, zoneOf } from './fixture.js'
 
 const zone = zoneOf([{}]);
 const LEADER = queryOf('leader.mesos');
-/** No test waits so long: what closes a connection is not the time. */
+/** Longer than any test, so that a closed connection cannot be due to the deadline. */
 const NEVER_MS = 3_600_000;
 
 function serverOf(more: Partial<DnsServerOptions> = {}): DnsServer {
@@ -38,7 +38,7 @@ async function askOn(socket: Socket): Promise<void> {
   await once(socket, 'data');
 }
 
-test('UDP is answered, also after what is no query, or cannot be answered', async () => {
+test('keeps answering UDP queries after a malformed packet or a handler error', async () => {
   const port = await serverOf({
     answer(packet, transport) {
       if (packet.includes('bug')) throw new Error('a bug');
@@ -57,12 +57,12 @@ test.each(['127.0.0.1', '127.0.0.2'])('on a wildcard address, a UDP query to %s 
   expect(from).toMatchObject({ address: ip, port });
 });
 
-test('queries that come at once on a connection are all answered, in their order', async () => {
+test('answers pipelined TCP queries in order', async () => {
   const replies = await askByTcp(await serverOf().open(), LEADER, queryOf('no.mesos'), queryOf('master0.mesos'));
   expect(replies.map(said)).toEqual([['10.0.0.2'], 'NXDOMAIN', ['10.0.0.1']]);
 });
 
-test('a query may come in pieces', async () => {
+test('reassembles a TCP query that arrives in several chunks', async () => {
   const socket = connection(await serverOf().open());
   const next = framed(queryOf('master0.mesos'));
   socket.write(Buffer.concat([framed(LEADER), next.subarray(0, 1)]));
@@ -75,19 +75,19 @@ test('a query may come in pieces', async () => {
 test.each([
   ['is no query', framed(Buffer.from('no'))],
   ['is too long for one', Buffer.from('GET / HTTP/1.1\r\n')],
-])('what %s ends a connection', async (_, bytes) => {
+])('closes a TCP connection if the expected query %s', async (_, bytes) => {
   const socket = connection(await serverOf().open());
   socket.write(bytes);
   await until('it is closed', () => socket.closed);
 });
 
-test('a query has a deadline, however its bytes trickle', async () => {
+test('closes a connection at the query deadline even if bytes keep trickling in', async () => {
   const socket = connection(await serverOf({ limits: { deadlineMs: 200 } }).open());
   socket.write(Buffer.from([0x10, 0]));
   await until('it is closed', () => socket.closed || !socket.write('x'), { deadlineMs: 20_000 });
 });
 
-test('one connection too many ends the one that has asked nothing for longest', async () => {
+test('closes the longest-idle connection when the connection limit is exceeded', async () => {
   const port = await serverOf({ limits: { connections: 2, deadlineMs: NEVER_MS } }).open();
   const [first, second] = [connection(port), connection(port)];
   for (const socket of [first, second, first]) await askOn(socket);
@@ -96,7 +96,7 @@ test('one connection too many ends the one that has asked nothing for longest', 
   await askOn(first);
 });
 
-test('a port that is taken is an error, and nothing of it is kept', async () => {
+test('fails with PORT_IN_USE for a bound TCP or UDP port, and can be opened later', async () => {
   const other = serverOf();
   const port = await other.open();
   const server = serverOf({ port });

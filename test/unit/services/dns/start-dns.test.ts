@@ -6,7 +6,7 @@ import { silentLogger } from '../../http/fixture.js';
 import { startPort } from '../http/fixture.js';
 import { askByUdp, queryOf, said } from './fixture.js';
 
-test('a port that is taken ends a start by hand; beside a master it is waited for', async () => {
+test('startDns fails on a port in use, or retries until it is free with waitsForPort', async () => {
   const other = new DnsServer({ ip: '127.0.0.1', port: 0, logger: silentLogger, answer: () => undefined });
   onTestFinished(() => other.close());
   const { address, master } = await startPort();

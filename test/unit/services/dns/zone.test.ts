@@ -6,7 +6,7 @@ import { Zone } from '../../../../src/services/dns/zone.js';
 import { labelOf } from '../../../../src/services/spec/dns-label.js';
 import { ask, queryOf, replyTo, taskOf, zoneOf } from './fixture.js';
 
-/** mesos-dns makes 4dfjd of it. */
+/** mesos-dns hashes this task id to 4dfjd. */
 const ID = 'liquor-store.b8db9f73-562f-11e4-a088-c20493233aa5';
 const ONE = 'b-a-4dfjd-s9.marathon';
 
@@ -15,7 +15,7 @@ test.each([
   ['-a b%c-', 'abc'],
   [`${'a'.repeat(62)}---bc`, `${'a'.repeat(62)}b`],
   ['a'.repeat(70), 'a'.repeat(63)],
-])('the label of %s', (text, label) => {
+])('converts %s to a DNS label', (text, label) => {
   expect(labelOf(text)).toBe(label);
 });
 
@@ -24,7 +24,7 @@ test('an app cannot take the name of an instance of another app', () => {
   expect(ask(zone, `${ONE}.mesos`)).toEqual(['10.0.1.9']);
 });
 
-describe('records', () => {
+describe('zone records', () => {
   const zone = zoneOf([{ id: ID }]);
   test.each([
     ['b-a.marathon', 'A', ['10.0.1.9']],
@@ -51,7 +51,7 @@ describe('records', () => {
     ['_slave._tcp', 'SRV', ['slave.mesos:5051', 'slave.mesos:5052']],
     ['_framework._tcp.marathon', 'SRV', ['marathon.mesos:8080']],
     ['b-a.marathon', 'ANY', ['10.0.1.9']],
-  ])('%s has %s', (name, type, records) => {
+  ])('%s answers a query of type %s', (name, type, records) => {
     expect(ask(zone, `${name}.mesos`, type)).toEqual(records);
   });
 
@@ -60,7 +60,7 @@ describe('records', () => {
     ['b-a.marathon', 'SRV'],
     ['b-a.marathon', 'MX'],
     ['_b-a._tcp.marathon', 'A'],
-    // Resolvers that ask label by label pass these.
+    // Resolvers with QNAME minimization query these intermediate names.
     ['a.marathon', 'A'],
     ['a-4dfjd-s9.marathon', 'A'],
     ['a._tcp.marathon', 'A'],
@@ -68,7 +68,7 @@ describe('records', () => {
     ['_tcp.marathon.slave', 'A'],
     ['marathon.slave', 'A'],
     ['_tcp', 'A'],
-  ])('%s is there, without %s', (name, type) => {
+  ])('%s exists but has no %s record', (name, type) => {
     expect(ask(zone, `${name}.mesos`, type)).toBe('NOERROR');
   });
 
@@ -81,12 +81,12 @@ describe('records', () => {
     '_admin._b-a._tcp.marathon',
     'master2',
     'master01',
-  ])('%s is not there', (name) => {
+  ])('%s gets NXDOMAIN', (name) => {
     expect(ask(zone, `${name}.mesos`, 'ANY')).toBe('NXDOMAIN');
   });
 });
 
-test('a task in a network of its own has its addresses, and each port leads to where it is open', () => {
+test('a task with its own IP publishes it, and each SRV record targets the address that has the port', () => {
   const ports = [
     { name: 'http', number: 31_000, protocols: ['tcp'], isOfAgent: true },
     { name: 'peers', number: 7000, protocols: ['udp', 'tcp'], isOfAgent: false },
@@ -100,14 +100,14 @@ test('a task in a network of its own has its addresses, and each port leads to w
   expect(ask(zone, '_b-a._tcp.marathon.slave.mesos', 'SRV')).toEqual([`${ONE}.slave.mesos:31000`]);
 });
 
-test('an address comes once, and each comes first now and then', () => {
+test('A records are deduplicated and shuffled', () => {
   const zone = zoneOf([{}, {}, { agentId: 'c-S10' }]);
   expect(ask(zone, 'b-a.marathon.mesos')).toEqual(['10.0.1.10', '10.0.1.9']);
   const firsts = Array.from({ length: 30 }, () => replyTo(zone, queryOf('b-a.marathon.mesos')).answers?.[0]);
   expect(new Set(firsts.map((first) => JSON.stringify(first))).size).toBe(2);
 });
 
-test('the target of a task with a long name is a label, and is found', () => {
+test('the instance name of a long task name is shortened to one label and resolves', () => {
   const name = 'x'.repeat(63);
   const zone = zoneOf([{ id: ID, name }]);
   const target = `${'x'.repeat(54)}-4dfjd-s9.marathon.mesos`;
@@ -115,7 +115,7 @@ test('the target of a task with a long name is a label, and is found', () => {
   expect(ask(zone, target)).toEqual(['10.0.1.9']);
 });
 
-test('a task that goes takes its names with it, and leaves those of others', () => {
+test('removing a task removes only its own records', () => {
   const zone = zoneOf([{ id: ID }, { agentId: 'c-S10' }, { name: 'b-a', addresses: ['172.16.0.5'] }]);
   zone.tasks.change({ key: 'i0' });
   expect(ask(zone, `${ONE}.mesos`)).toBe('NXDOMAIN');
@@ -126,7 +126,7 @@ test('a task that goes takes its names with it, and leaves those of others', () 
   expect(ask(zone, 'b-a.marathon.mesos')).toEqual(['172.16.0.5']);
 });
 
-test('an agent keeps its address while it looks for a new leader, and takes its tasks along when it is lost', () => {
+test("a reregistering agent keeps its address, and a removed agent loses its tasks' records", () => {
   const zone = zoneOf([{ addresses: ['172.16.0.5'] }]);
   zone.putAgent('c-S9', undefined);
   expect(ask(zone, 'b-a.marathon.slave.mesos')).toEqual(['10.0.1.9']);
@@ -135,7 +135,7 @@ test('an agent keeps its address while it looks for a new leader, and takes its 
   expect(ask(zone, 'slave.mesos')).toEqual(['10.0.1.10']);
 });
 
-test('what is not known yet is a failure, so that resolvers ask another master', () => {
+test('returns SERVFAIL for data that is not loaded yet, so that resolvers try another master', () => {
   for (const name of ['b-a.marathon', 'leader', 'master', 'master0', 'slave', 'marathon'])
     expect(ask(new Zone(seededRandom(1)), `${name}.mesos`), name).toBe('SERVFAIL');
   const zone = zoneOf([{ addresses: undefined }, { name: 'c', agentId: 'c-S11' }]);
@@ -144,7 +144,7 @@ test('what is not known yet is a failure, so that resolvers ask another master',
   expect(ask(zone, 'c.marathon.mesos')).toBe('SERVFAIL');
 });
 
-test('a question looks at as many tasks as its answer takes, however many there are', () => {
+test('a query samples a bounded number of tasks, however large the app is', () => {
   const seeded = seededRandom(1);
   let drawn = 0;
   const next = () => {

@@ -14,7 +14,7 @@ async function securedPort(callers: Readonly<Record<string, Partial<WhoAmI>>>): 
   return startPort({ master });
 }
 
-it('lets in whom the masters know, as far as their level goes', async () => {
+it('authenticates callers with the masters and enforces their access level', async () => {
   const port = await securedPort({ ann: { level: 'OPERATE' }, bob: { level: 'VIEW' } });
   const nobody = await port.ask('POST', '/v2/apps', APP);
   expect([nobody.status, Object.keys(nobody.json)]).toEqual([401, ['message']]);
@@ -28,7 +28,7 @@ it('lets in whom the masters know, as far as their level goes', async () => {
   expect((await port.ask('GET', '/ping')).status).toBe(200);
 });
 
-it('has in the history who changed an app and why, but no version of a role that the caller may not see', async () => {
+it('app history shows who made each change and why, but hides versions of other roles', async () => {
   const port = await securedPort({ ann: { level: 'OPERATE' }, ci: { level: 'OPERATE', roles: ['build'] } });
   const ann = { authorization: 'Bearer ann' };
   const utf8 = Buffer.from('größer').toString('latin1');
@@ -51,7 +51,7 @@ it('refuses a deleted account at its next request', async () => {
   expect((await port.ask('POST', '/v2/apps', APP, as)).status).toBe(401);
 });
 
-it('keeps an account within its roles and users', async () => {
+it('restricts an account to its roles and Unix users', async () => {
   const port = await securedPort({ ci: { level: 'OPERATE', roles: ['build'], run_as: ['nobody'] } });
   const as = { authorization: 'Bearer ci' };
   port.services.run(APP);
@@ -76,31 +76,34 @@ it('keeps an account within its roles and users', async () => {
   expect(port.services.asked.length).toBe(1);
 });
 
-it.each(['suspend', 'resume', 'runs/report.run0/retry'])('lets only those %s a job who may run it', async (path) => {
-  const port = await securedPort({
-    ann: { level: 'OPERATE' },
-    bob: { level: 'VIEW' },
-    ci: { level: 'OPERATE', roles: ['build'] },
-    web: { level: 'OPERATE', run_as: ['www'] },
-  });
-  const as = (name: string) => ({ authorization: `Bearer ${name}` });
-  await port.ask('PUT', '/mesoctl/v1/jobs/report', { run: { cmd: 'true' } }, as('ann'));
-  const statusFor = async (name: string) =>
-    (await port.ask('POST', `/mesoctl/v1/jobs/report/${path}`, {}, as(name))).status;
-  expect([await statusFor('bob'), await statusFor('ci'), await statusFor('web')]).toEqual([403, 404, 403]);
-  expect(port.services.jobsAsked.length).toBe(1);
-  expect(await statusFor('ann')).toBeLessThan(300);
-  expect(port.services.jobsAsked.length).toBe(2);
-});
+it.each(['suspend', 'resume', 'runs/report.run0/retry'])(
+  'allows POST %s only for accounts that may run the job',
+  async (path) => {
+    const port = await securedPort({
+      ann: { level: 'OPERATE' },
+      bob: { level: 'VIEW' },
+      ci: { level: 'OPERATE', roles: ['build'] },
+      web: { level: 'OPERATE', run_as: ['www'] },
+    });
+    const as = (name: string) => ({ authorization: `Bearer ${name}` });
+    await port.ask('PUT', '/mesoctl/v1/jobs/report', { run: { cmd: 'true' } }, as('ann'));
+    const statusFor = async (name: string) =>
+      (await port.ask('POST', `/mesoctl/v1/jobs/report/${path}`, {}, as(name))).status;
+    expect([await statusFor('bob'), await statusFor('ci'), await statusFor('web')]).toEqual([403, 404, 403]);
+    expect(port.services.jobsAsked.length).toBe(1);
+    expect(await statusFor('ann')).toBeLessThan(300);
+    expect(port.services.jobsAsked.length).toBe(2);
+  },
+);
 
-it('says that nobody can be asked, and asks again', async () => {
+it('returns 503 when no master is reachable to authenticate the caller', async () => {
   const port = await securedPort({ ann: { level: 'OPERATE' } });
   await port.master.close();
   const { json, status } = await port.ask('GET', '/v2/apps', undefined, { authorization: 'Bearer ann' });
   expect([status, json.message]).toEqual([503, expect.stringContaining('masters')]);
 });
 
-it('refuses pages of other sites, and names that are not its own', async () => {
+it('rejects cross-origin requests and accepts same-origin ones', async () => {
   const port = await startPort();
   const foreign = await port.ask('POST', '/v2/apps', APP, { origin: 'http://evil.example' });
   expect([foreign.status, foreign.json.message]).toEqual([403, expect.stringContaining('other sites')]);

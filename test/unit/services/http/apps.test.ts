@@ -30,7 +30,7 @@ describe('apps over HTTP', () => {
     expect([gone.status, gone.json]).toEqual([404, { message: "App '/web' does not exist" }]);
   });
 
-  it('takes a part of an app, and the whole where it is told so', async () => {
+  it('replaces an app with partialUpdate=false, and creates an app by PUT but not by PATCH', async () => {
     const port = await startPort();
     port.services.run(WEB);
     await port.ask('PUT', '/v2/apps/web?partialUpdate=false', { cmd: 'true' });
@@ -41,7 +41,7 @@ describe('apps over HTTP', () => {
     expect([unknown.status, unknown.json.message]).toEqual([404, "App '/other' does not exist"]);
   });
 
-  it('says of a locked app by what it is locked, and deletes it all the same', async () => {
+  it('names the deployments that lock an app, and forces a DELETE by default', async () => {
     const port = await startPort();
     port.services.run(WEB);
     port.services.answers.push({ type: 'locked', deployments: ['d1'] });
@@ -52,7 +52,7 @@ describe('apps over HTTP', () => {
     expect(port.services.asked.map(({ change }) => 'force' in change && change.force)).toEqual([false, true]);
   });
 
-  it('shows nothing of a rollout, and keeps it when an app comes back as it was read', async () => {
+  it('omits rollout settings from responses and keeps them when a PUT leaves them out', async () => {
     const port = await startPort();
     port.services.run({ ...WEB, rollout: { canary: 1 } });
     const { json } = await port.ask('GET', '/v2/apps/web');
@@ -64,7 +64,7 @@ describe('apps over HTTP', () => {
     expect(port.services.apps.get('/web')?.spec.rollout).toBeUndefined();
   });
 
-  it('changes only the version that a client has seen, where it names it', async () => {
+  it('returns 412 if If-Match names an outdated version', async () => {
     const port = await startPort();
     const { version } = port.services.run(WEB);
     port.services.run({ ...WEB, instances: 3 });
@@ -75,7 +75,7 @@ describe('apps over HTTP', () => {
     expect((await port.ask('PUT', '/v2/apps/web', { instances: 1 }, { 'if-match': `"${now}"` })).status).toBe(200);
   });
 
-  it('works a change out again when somebody was faster, and gives up in the end', async () => {
+  it('retries a change after a concurrent update, and returns 503 when the retries run out', async () => {
     const port = await startPort();
     port.services.run(WEB);
     port.services.answers.push({ type: 'stale' }, { type: 'stale' });
@@ -85,7 +85,7 @@ describe('apps over HTTP', () => {
     expect((await port.ask('PUT', '/v2/apps/web', { instances: 8 })).status).toBe(503);
   });
 
-  it('changes several apps at once, or none', async () => {
+  it('changes several apps atomically', async () => {
     const port = await startPort();
     port.services.run(WEB);
     const both = [
@@ -99,7 +99,7 @@ describe('apps over HTTP', () => {
     expect([...port.services.apps.keys()]).toEqual(['/web', '/db']);
   });
 
-  it('goes back to an older version', async () => {
+  it('rolls back to an older version', async () => {
     const port = await startPort();
     const { version } = port.services.run(WEB);
     port.services.run({ ...WEB, cmd: 'false' });
@@ -112,7 +112,7 @@ describe('apps over HTTP', () => {
     expect(port.services.apps.get('/web')?.spec.cmd).toBe('sleep 1000');
   });
 
-  it('restarts an app as it is, and says who wanted it and why', async () => {
+  it('restarts an app with its spec unchanged and records the message', async () => {
     const port = await startPort();
     const app = port.services.run(WEB);
     await port.ask('POST', '/v2/apps/web/restart?force=true', undefined, { 'mesoctl-message': 'new certificate' });
@@ -130,7 +130,7 @@ describe('apps over HTTP', () => {
 });
 
 describe('lists of apps', () => {
-  it('are the same with a slash at their end, and ids may begin with two', async () => {
+  it('tolerate extra slashes and the /service/marathon prefix', async () => {
     const port = await startPort();
     port.services.run({ ...WEB, id: '/a/b' });
     expect((await port.ask('GET', '/v2/apps//a/b')).json.app.id).toBe('/a/b');
@@ -140,7 +140,7 @@ describe('lists of apps', () => {
     expect((await port.ask('GET', '/v2/apps/a/*')).json['*'].length).toBe(1);
   });
 
-  it('have what is asked for', async () => {
+  it('can be filtered by cmd, id and label', async () => {
     const port = await startPort();
     port.services.run({ ...WEB, labels: { tier: 'front', stage: 'test' } });
     port.services.run({ ...WEB, id: '/db', cmd: './store', labels: { tier: 'back' } });
@@ -158,7 +158,7 @@ describe('lists of apps', () => {
     expect(await ids('label=tier%3D%3Dfront%2C')).toBe(422);
   });
 
-  it('follow each change of a task, and have tasks only where they are wanted', async () => {
+  it('reflect task changes and include tasks only with embed', async () => {
     const port = await startPort();
     port.services.run(WEB);
     const apps = async (query = '') => (await port.ask('GET', `/v2/apps${query}`)).json.apps[0];

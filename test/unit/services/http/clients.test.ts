@@ -1,6 +1,6 @@
 /**
- * Clients of Marathon that no registry here has: what they send, and what they read of the answers. Written from what their sources do; a key that
- * is marked as one that may be missing is one that they can do without.
+ * Emulates Marathon clients that cannot be installed for the tests: the requests they send and the response fields they
+ * read, based on their source code. A key marked as optional is one that the client does not need.
  */
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -38,7 +38,7 @@ function read(shape: z.ZodType, { json, status }: Answered, expected = 200): voi
   expect([status, shape.safeParse(json).error?.issues ?? []]).toEqual([expected, []]);
 }
 
-/** Go's decoder takes no text for a number, and fractions for no whole number. */
+/** Go's JSON decoder rejects a string for a number and a fraction for an integer. */
 describe('go-marathon, and the terraform provider on top of it', () => {
   const JSON_HEADERS = { accept: 'application/json', 'content-type': 'application/json' };
   const task = z.object({
@@ -83,7 +83,7 @@ describe('go-marathon, and the terraform provider on top of it', () => {
     read(z.object({ versions: z.array(time) }), await port.ask('GET', '/v2/apps/shop/web/versions'));
   });
 
-  it('creates an app with lists that are null, and waits for what the answer names', async () => {
+  it('creates an app with null lists and gets a deployment id to wait for', async () => {
     const port = await startPort();
     const app = { id: 'tf/web', cmd: 'x', cpus: 0.1, mem: 32, instances: 1, ports: null, dependencies: null };
     const created = await port.ask('POST', '/v2/apps', app, JSON_HEADERS);
@@ -97,7 +97,7 @@ describe('go-marathon, and the terraform provider on top of it', () => {
     expect(id).toMatch(/^[0-9a-f-]{36}$/);
   });
 
-  it('reads deployments, the queue, groups and who schedules', async () => {
+  it('reads deployments, the queue, groups and the leader', async () => {
     const port = await withApp();
     const action = z.object({ action: z.string(), app: z.string() });
     const deployment = z.object({
@@ -134,7 +134,7 @@ describe('go-marathon, and the terraform provider on top of it', () => {
     read(z.object({ leader: z.string() }), await port.ask('GET', '/v2/leader'));
   });
 
-  it('tells errors apart by what is in them', async () => {
+  it('distinguishes errors by their response fields', async () => {
     const port = await withApp();
     expect((await port.ask('POST', '/v2/apps', { id: '/shop/web', cmd: 'x' })).json).not.toHaveProperty('deployments');
     port.services.answers.push({ type: 'locked', deployments: ['d1'] });
@@ -145,11 +145,11 @@ describe('go-marathon, and the terraform provider on top of it', () => {
     );
     const details = z.array(z.object({ path: z.string(), errors: z.array(z.string()) })).min(1);
     read(z.object({ message: z.string(), details }), await port.ask('PUT', '/v2/apps/shop/web', { mem: 'x' }), 422);
-    // It asks so whether there are pods.
+    // The client uses this request to detect pod support.
     expect((await port.ask('HEAD', '/v2/pods')).status).toBe(200);
   });
 
-  it('kills a task by an app id that it makes out of the id of the task', async () => {
+  it('kills a task using an app id derived from the task id', async () => {
     const port = await withApp();
     const id = 'shop_web.instance-00000000-0000-1000-8000-000000000000._app.1';
     const made = id.slice(0, id.lastIndexOf('.')).replaceAll('_', '/');
@@ -157,7 +157,7 @@ describe('go-marathon, and the terraform provider on top of it', () => {
   });
 });
 
-it('marathon-lb reads what it makes its proxies of, without asking whether it is there', async () => {
+it('the app list has every field that marathon-lb reads unconditionally', async () => {
   const port = await withApp();
   const { json } = await port.ask('GET', '/v2/apps?embed=apps.tasks', undefined, { 'user-agent': 'marathon-lb' });
   const [app] = json.apps;
@@ -166,11 +166,11 @@ it('marathon-lb reads what it makes its proxies of, without asking whether it is
   expect([task.host, task.ports, task.state]).toEqual(['a1', [31_000], 'TASK_RUNNING']);
   expect(task.healthCheckResults[0].alive).toBe(true);
   expect(app.portDefinitions[0].port).toBe(10_001);
-  // It takes any answer with a message for an error.
+  // marathon-lb treats any response with a `message` key as an error.
   expect(json).not.toHaveProperty('message');
 });
 
-it('the dcos tools go by a prefix, and compare the version', async () => {
+it('serves the DC/OS tools under /service/marathon and reports a 1.x version', async () => {
   const port = await withApp();
   const { version } = (await port.ask('GET', '/service/marathon/v2/info')).json;
   expect(version.split('.').map(Number)[0]).toBe(1);

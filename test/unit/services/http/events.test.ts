@@ -5,7 +5,7 @@ import { startPort, type TestPort } from './fixture.js';
 
 interface Reader {
   readonly response: IncomingMessage;
-  /** Names of the events so far; each has one line of data. */
+  /** Returns the names of the events received so far. Each event has one data line. */
   names(): string[];
   data(): Record<string, unknown>[];
   isEnded(): boolean;
@@ -39,7 +39,7 @@ async function read(port: TestPort, path: string): Promise<Reader> {
   };
 }
 
-it('sends the types that are asked for, one line of data each', async () => {
+it('streams only the requested event types, with one data line each', async () => {
   const port = await startPort();
   const reader = await read(port, '/v2/events?event_type=deployment_success&event_type=status_update_event');
   expect(reader.response.headers['content-type']).toBe('text/event-stream');
@@ -53,7 +53,7 @@ it('sends the types that are asked for, one line of data each', async () => {
   ]);
 });
 
-it('sends everything of Marathon, and what is ours only where it is ours', async () => {
+it("streams Marathon's events on both routes and mesoctl's events only on its own route", async () => {
   const port = await startPort();
   const theirs = await read(port, '/v2/events?plan-format=light');
   const ours = await read(port, '/mesoctl/v1/events');
@@ -72,7 +72,7 @@ it('sends everything of Marathon, and what is ours only where it is ours', async
   expect(ours.data()[2]?.plan).toEqual({ id: 'd', original: {}, target: {} });
 });
 
-it('cuts off whoever stops reading, and nobody else', async () => {
+it('disconnects a subscriber that stops reading and keeps the others', async () => {
   const port = await startPort();
   const reading = await read(port, '/v2/events?event_type=big');
   const stopped = await read(port, '/v2/events?event_type=big');
@@ -83,19 +83,19 @@ it('cuts off whoever stops reading, and nobody else', async () => {
     for (let turn = 0; turn < 25 && sent < all; turn++, sent++) port.services.tell('big', { message });
     await until('the reader has them', () => reading.names().length === sent);
   }
-  // Nothing more has to happen for it.
+  // The disconnect needs no further event.
   await until('the other is cut off', () => stopped.response.socket.destroyed || stopped.isEnded() || resumed(stopped));
   expect(stopped.names().length).toBeLessThan(all);
   expect(reading.isEnded()).toBe(false);
 });
 
-/** A paused stream does not tell that its connection is gone: it has to be read for that. */
+/** Resumes reading, because a paused stream does not notice that its connection has closed. */
 function resumed({ response }: Reader): false {
   response.resume();
   return false;
 }
 
-it('ends streams when another process schedules', async () => {
+it('closes event streams when another process takes over scheduling', async () => {
   let isScheduling = true;
   const port = await startPort();
   const other = await startPort({ services: () => (isScheduling ? port.services : undefined), master: port.master });

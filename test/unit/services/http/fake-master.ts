@@ -1,4 +1,4 @@
-// A master that knows who asks, and nothing else.
+// Fake master that answers only WHOAMI.
 
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -8,10 +8,10 @@ import * as extension from '../../../../src/wire/gen/mesoctl-api.js';
 import type { WhoAmI } from '../../../../src/wire/gen/mesoctl-security.js';
 
 export class FakeMaster {
-  /** By the header that is shown; without one: nobody. */
+  /** Callers by their `Authorization` header. A request without the header is anonymous. */
   readonly callers = new Map<string, WhoAmI>();
   security: WhoAmI['security'] = 'off';
-  /** How often it was asked. */
+  /** Number of requests received. */
   calls = 0;
   readonly #server: Server;
 

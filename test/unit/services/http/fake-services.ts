@@ -1,4 +1,5 @@
-// Services without a cluster: what is asked for is wanted at once, and tests say what runs.
+// Fake scheduler without a cluster. Changes apply to the desired state immediately, and tests add the running
+// instances.
 import { randomUUID } from 'node:crypto';
 import type {
   App,
@@ -33,10 +34,10 @@ export class FakeServices implements ActiveScheduler {
   readonly revisions = new Map<string, number>();
   readonly runs = new Map<string, Run[]>();
   readonly jobs = { jobs: new Map<string, Job>(), runsOf: (id: string): readonly Run[] => this.runs.get(id) ?? [] };
-  /** All that was asked, in order. */
+  /** All requested changes, in order. */
   readonly asked: { readonly change: ServicesChange; readonly by: ChangeNote }[] = [];
   readonly jobsAsked: JobChange[] = [];
-  /** Given instead of what would be said, one for each change. */
+  /** Scripted results that replace the normal ones. Each change consumes one. */
   readonly answers: AppChangeResult[] = [];
   readonly listeners = new Set<(event: PublishedEvent) => void>();
   isLoaded = true;
@@ -117,7 +118,7 @@ export class FakeServices implements ActiveScheduler {
     return undefined;
   }
 
-  /** Newest first, as jobs keep them. */
+  /** Adds a run at the front of the job's list, which is ordered newest first. */
   startRun({ spec }: Job, more: Partial<Run> = {}): Run {
     const runs = this.runs.get(spec.id) ?? [];
     const id = `${spec.id}.run${runs.length}`;
@@ -144,7 +145,7 @@ export class FakeServices implements ActiveScheduler {
     for (const listener of this.listeners) listener({ isOurs, type, at: BEGAN_MS, body });
   }
 
-  /** From Marathon's JSON. */
+  /** Adds an app from its Marathon JSON. */
   run(json: object): App {
     const spec = readApp(json, { isPartial: false });
     if (isSpecErrors(spec)) throw new Error(JSON.stringify(spec.details));
@@ -154,7 +155,7 @@ export class FakeServices implements ActiveScheduler {
     return app;
   }
 
-  /** A task that runs on host a1. */
+  /** Adds a running instance on host a1. */
   start(appId: string, more: Partial<Instance> = {}): Instance {
     const app = this.apps.get(appId);
     if (app === undefined) throw new Error(`no ${appId}`);

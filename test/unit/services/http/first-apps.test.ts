@@ -1,10 +1,10 @@
-/** What a screen asks for: as many apps as it has room for, those with problems first, and how many there are. */
+/** Tests the query that screens use: a limited number of apps, those with problems first, plus the total counts. */
 import { expect, test } from 'vitest';
 import { startPort } from './fixture.js';
 
 const APP = { cmd: 'sleep 1000', instances: 1 };
 
-test('a screen gets the first apps that fit, and the numbers of all', async () => {
+test('?first returns the first matching apps with the total and matching counts', async () => {
   const port = await startPort();
   for (const id of ['/shop/web', '/shop/db', '/mail']) port.services.run({ ...APP, id });
   port.services.run({ ...APP, id: '/idle', instances: 0 });
@@ -17,7 +17,7 @@ test('a screen gets the first apps that fit, and the numbers of all', async () =
   expect((await port.ask('GET', '/mesoctl/v1/apps')).json.apps).toHaveLength(4);
 });
 
-test('a number that is none is refused', async () => {
+test('rejects a non-numeric value of ?first', async () => {
   const port = await startPort();
   expect((await port.ask('GET', '/mesoctl/v1/apps?first=all')).status).toBe(422);
 });

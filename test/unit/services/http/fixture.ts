@@ -1,4 +1,4 @@
-// A port of services with fakes behind it, and a client that says what it got.
+// Starts the services HTTP server with a fake scheduler and master, and provides a test client.
 import { afterEach } from 'vitest';
 import type { Address } from '../../../../src/net/address.js';
 import { type ServicesHttp, type ServicesHttpOptions, startHttp } from '../../../../src/services/http/server.js';

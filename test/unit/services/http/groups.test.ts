@@ -30,7 +30,7 @@ it('creates, shows, changes and deletes a tree of apps', async () => {
   expect([...port.services.apps.keys()]).toEqual([]);
 });
 
-it('goes back to what a tree was', async () => {
+it('rolls a group back to an earlier version', async () => {
   const port = await startPort();
   port.services.run({ id: '/shop/web', cmd: 'old' });
   const [before] = (await port.ask('GET', '/v2/groups/shop/versions')).json;
@@ -42,7 +42,7 @@ it('goes back to what a tree was', async () => {
   expect((await port.ask('PUT', '/v2/groups/shop', { version: 'never' })).status).toBe(422);
 });
 
-it('deletes no data by going back', async () => {
+it('rejects a group rollback that would delete persistent volumes', async () => {
   const port = await startPort();
   const { version } = port.services.run({ id: '/shop/web', cmd: 'x' });
   port.services.run({ id: '/shop/db', cmd: 'x' });
@@ -60,7 +60,7 @@ it('deletes no data by going back', async () => {
   expect(port.services.asked).toEqual([]);
 });
 
-it('does not take an app whose old versions are forgotten for one that was created since', async () => {
+it('rejects a group rollback if the needed version of an app was evicted', async () => {
   const port = await startPort();
   port.services.run({ id: '/shop/busy', cmd: 'x' });
   const { version } = port.services.run({ id: '/shop/web', cmd: 'x' });
@@ -71,7 +71,7 @@ it('does not take an app whose old versions are forgotten for one that was creat
   expect(port.services.asked).toEqual([]);
 });
 
-it('refuses to go back to a version from which a deleted app was evicted', async () => {
+it('rejects a group rollback if a deleted app was evicted from the archive', async () => {
   const port = await startPort();
   const { version } = port.services.run({ id: '/shop/web', cmd: 'x' });
   const other = port.services.run({ id: '/other/web', cmd: 'x' });
@@ -81,7 +81,7 @@ it('refuses to go back to a version from which a deleted app was evicted', async
   expect((await port.ask('PUT', '/v2/groups/other', { version: other.version })).status).toBe(200);
 });
 
-it('refuses to go back to a version from before the archive began, unless an incomplete result is allowed', async () => {
+it('rejects a rollback to before the start of the archive, unless allowIncomplete is set', async () => {
   const port = await startPort();
   const { version } = port.services.run({ id: '/shop/web', cmd: 'x' });
   port.services.archiveStart = port.services.nextVersion();
@@ -92,7 +92,7 @@ it('refuses to go back to a version from before the archive began, unless an inc
   expect((await port.ask('PUT', '/v2/groups/shop?allowIncomplete=true', { version })).status).toBe(200);
 });
 
-it('takes the role of a top-level group for its apps, and nothing else by PATCH', async () => {
+it('PATCH of a group sets enforceRole and rejects other keys', async () => {
   const port = await startPort();
   port.services.run({ id: '/shop/web', cmd: 'x' });
   expect((await port.ask('PATCH', '/v2/groups/shop', { enforceRole: true })).status).toBe(200);

@@ -9,7 +9,7 @@ const REPORT = {
 const NIGHTLY = { id: 'nightly', cron: '0 2 * * *', timezone: 'Europe/Berlin', concurrencyPolicy: 'FORBID' };
 const DUE = '2026-01-02T10:00:00.000+0000';
 
-it("takes a job and its schedules apart, as Metronome's clients send them", async () => {
+it("manages a job and its schedules through Metronome's separate routes", async () => {
   const port = await startPort();
   const created = await port.ask('POST', '/v1/jobs', REPORT);
   expect(created.status).toBe(201);
@@ -40,7 +40,7 @@ it("takes a job and its schedules apart, as Metronome's clients send them", asyn
   expect([gone.status, gone.json]).toEqual([404, { message: 'Job not found', id: 'team.report' }]);
 });
 
-it('keeps what Metronome has no words for when a job comes back as it was read', async () => {
+it("keeps mesoctl-only job fields across a GET and PUT on Metronome's route", async () => {
   const port = await startPort();
   const run = { ...REPORT.run, retries: 3, role: 'team' };
   await port.ask('PUT', '/mesoctl/v1/jobs/team.report', { ...REPORT, run, schedules: [NIGHTLY] });
@@ -74,7 +74,7 @@ it('starts, shows and stops runs', async () => {
   expect((await port.ask('POST', '/mesoctl/v1/jobs/team.report/runs', { env: ['A'] })).status).toBe(422);
 });
 
-it('says how runs ended', async () => {
+it('reports the outcomes of runs in the job history', async () => {
   const port = await startPort();
   await port.ask('POST', '/v1/jobs', REPORT);
   const job = port.services.jobs.jobs.get('team.report');
@@ -90,7 +90,7 @@ it('says how runs ended', async () => {
   expect((await port.ask('GET', '/mesoctl/v1/jobs/team.report')).json.runs.length).toBe(3);
 });
 
-it('says what is wrong with a job', async () => {
+it('returns 422 with details for an invalid job or schedule', async () => {
   const port = await startPort();
   const wrong = await port.ask('POST', '/v1/jobs', { ...REPORT, id: 'No Spaces' });
   expect([wrong.status, wrong.json.details[0].path]).toEqual([422, '/id']);

@@ -301,7 +301,7 @@ it("refuses a forced change that would cancel a deployment of another role's app
   expect(await as('ann')('PUT', '/v2/apps/mine?force=true', { instances: 2 })).toBe(403);
 });
 
-it('refuses to take back a deployment that changed the settings of a group with other roles', async () => {
+it('refuses to roll back a deployment that changed the settings of a group with other roles', async () => {
   const { as, services } = await start();
   const { version } = services.run({ id: '/shared/mine', cmd: 'true', role: 'a' });
   services.run({ id: '/shared/theirs', cmd: 'true', role: 'b' });

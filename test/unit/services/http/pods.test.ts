@@ -23,7 +23,7 @@ async function portWithPod(): Promise<TestPort> {
   return port;
 }
 
-/** `init` has finished, and `web` is healthy. */
+/** Adds a pod instance in which `init` has finished and `web` is healthy. */
 function start({ services }: TestPort, more: Partial<Instance> = {}): Instance {
   const launchedAt = Date.parse(AT);
   return services.start(POD.id, {
@@ -63,7 +63,7 @@ it('creates, changes and deletes a pod, and keeps its versions', async () => {
   expect((await port.ask('GET', '/v2/pods/shop/web')).json).toEqual({ message: "Pod '/shop/web' does not exist" });
 });
 
-it('says what is wrong as Marathon does', async () => {
+it("reports an invalid pod in Marathon's error format", async () => {
   const port = await startPort();
   const { json, status } = await port.ask('POST', '/v2/pods', { ...POD, containers: [INIT, INIT] });
   const details = [{ path: '/containers', errors: ['container names must be unique'] }];
@@ -72,7 +72,7 @@ it('says what is wrong as Marathon does', async () => {
   expect((await port.ask('POST', '/v2/pods', '{')).status).toBe(400);
 });
 
-it('tells the status of a pod, its instances and their containers', async () => {
+it('reports the status of a pod, its instances and their containers', async () => {
   const port = await portWithPod();
   const statusOf = async () => (await port.ask('GET', '/v2/pods/shop/web::status')).json;
   expect(await statusOf()).toMatchObject({ status: 'DEGRADED', instances: [] });
@@ -111,7 +111,7 @@ it('tells the status of a pod, its instances and their containers', async () => 
   expect((await statusOf()).status).toBe('TERMINAL');
 });
 
-it('kills instances, of that pod only', async () => {
+it('kills only instances of the addressed pod', async () => {
   const port = await portWithPod();
   port.services.run({ id: '/app', cmd: 'true' });
   const [first, second, foreign] = [start(port).id, start(port).id, port.services.start('/app').id];
@@ -125,7 +125,7 @@ it('kills instances, of that pod only', async () => {
   expect((await port.ask('DELETE', '/v2/pods/shop/web::instances', {})).status).toBe(422);
 });
 
-it('is no app to clients of Marathon, and one to our commands', async () => {
+it('hides pods from the app routes unless the client sends mesoctl-pods: as-apps', async () => {
   const port = await portWithPod();
   start(port);
   port.services.run({ id: '/app', cmd: 'true' });
@@ -145,7 +145,7 @@ it('is no app to clients of Marathon, and one to our commands', async () => {
   expect((await port.ask('GET', '/v2/pods')).json).toMatchObject([{ id: '/shop/web' }, { id: '/second' }]);
 });
 
-it('is in groups, deployments and the queue', async () => {
+it('lists a pod in groups, deployments and the queue', async () => {
   const port = await portWithPod();
   const { json: pod } = await port.ask('GET', '/v2/pods/shop/web');
   expect((await port.ask('GET', '/v2/groups')).json.groups).toMatchObject([{ id: '/shop', apps: [], pods: [pod] }]);
@@ -168,7 +168,7 @@ it('is in groups, deployments and the queue', async () => {
   expect((await port.ask('DELETE', '/v2/queue/shop/web/delay')).status).toBe(204);
 });
 
-it('goes with its group, and not because a list of apps leaves it out', async () => {
+it("deletes a pod with its group, but keeps it when the group's apps are replaced or scaled", async () => {
   const port = await portWithPod();
   for (const change of [{ apps: [] }, { scaleBy: 3 }]) await port.ask('PUT', '/v2/groups/shop', change);
   expect((await port.ask('GET', '/v2/pods')).json).toMatchObject([{ scaling: { instances: 1 } }]);
@@ -176,7 +176,7 @@ it('goes with its group, and not because a list of apps leaves it out', async ()
   expect((await port.ask('GET', '/v2/pods')).json).toEqual([]);
 });
 
-it('keeps an account within its roles and users, in each container', async () => {
+it('restricts an account to its roles and Unix users in every container of a pod', async () => {
   const master = await FakeMaster.start();
   master.security = 'required';
   const ci = { principal: 'ci', security: 'required', level: 'OPERATE' } as const;

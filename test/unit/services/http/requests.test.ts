@@ -1,4 +1,4 @@
-// What is answered to requests that Marathon answers so, word by word: clients compare.
+// Responses that must match Marathon's verbatim, because clients compare them.
 import { expect, it } from 'vitest';
 import { startPort } from './fixture.js';
 
@@ -26,13 +26,13 @@ const ROWS: readonly Row[] = [
   ['GET', '/nothing', undefined, 404, { message: 'There is nothing at /nothing' }],
 ];
 
-it.each(ROWS)('%s %s', async (method, path, body, status, answer) => {
+it.each(ROWS)('returns the exact status and body for %s %s', async (method, path, body, status, answer) => {
   const port = await startPort();
   const got = await port.ask(method, path, body);
   expect([got.status, got.json ?? got.text]).toEqual([status, answer]);
 });
 
-it('says of bad JSON where it is bad, and of bad values what is wrong with them', async () => {
+it('returns 400 for malformed JSON and 422 with details for invalid values', async () => {
   const port = await startPort();
   const broken = await port.ask('POST', '/v2/apps', '{"id": ');
   expect(broken.status).toBe(400);
@@ -46,13 +46,13 @@ it('says of bad JSON where it is bad, and of bad values what is wrong with them'
     expect([body, (await port.ask('POST', '/v2/apps', body)).status]).toEqual([body, 422]);
 });
 
-it('says by the status why it did not read a body', async () => {
+it('returns 415 for an unsupported content encoding', async () => {
   const port = await startPort();
   const packed = await port.ask('POST', '/v2/apps', { id: '/x', cmd: 'true' }, { 'content-encoding': 'br' });
   expect([packed.status, packed.json.message]).toEqual([415, expect.stringContaining("'br' is not supported")]);
 });
 
-it('takes JSON as people save it', async () => {
+it('accepts JSON with a byte order mark, CRLF or UTF-16', async () => {
   const port = await startPort();
   const text = '{"id": "/x",\r\n "cmd": "true"}\r\n';
   const wide = Buffer.concat([Buffer.from([0xff, 0xfe]), Buffer.from(text, 'utf16le')]);
@@ -62,13 +62,13 @@ it('takes JSON as people save it', async () => {
   }
 });
 
-it('leads browsers to the pages of the masters', async () => {
+it('redirects / to the web UI of a master', async () => {
   const port = await startPort();
   const { headers, status } = await port.ask('GET', '/');
   expect([status, headers.get('location')]).toEqual([302, `http://127.0.0.1:${port.master.address.port}/`]);
 });
 
-it('answers ping in the form that is accepted', async () => {
+it('answers /ping according to the Accept header', async () => {
   const port = await startPort();
   const ping = async (accept: string) => {
     const { headers, status, text } = await port.ask('GET', '/ping', undefined, { accept });
@@ -79,7 +79,7 @@ it('answers ping in the form that is accepted', async () => {
   expect(await ping('image/png')).toEqual([204, null, '']);
 });
 
-it('tells of itself what strict clients make objects of', async () => {
+it('/v2/info and /v2/leader have the fields that strict clients require', async () => {
   const port = await startPort();
   const { json } = await port.ask('GET', '/v2/info');
   expect(json).toMatchObject({ name: 'marathon', elected: true, frameworkId: 'f-0001', zookeeper_config: {} });
@@ -88,7 +88,7 @@ it('tells of itself what strict clients make objects of', async () => {
   expect((await port.ask('GET', '/v2/leader')).json).toEqual({ leader: json.leader });
 });
 
-it('counts for monitoring, by the names that Marathon has', async () => {
+it("exposes metrics under Marathon's names", async () => {
   const port = await startPort();
   port.services.run({ id: '/x', cmd: 'true' });
   port.services.start('/x');

@@ -9,7 +9,7 @@ async function pair(): Promise<{ leader: TestPort; standby: TestPort }> {
   return { leader, standby };
 }
 
-it('passes requests on, and the answers back', async () => {
+it('a standby proxies requests to the active scheduler', async () => {
   const { leader, standby } = await pair();
   const app = { id: '/web', cmd: 'sleep 1000' };
   const created = await standby.ask('POST', '/v2/apps?force=true', app, { 'mesoctl-message': 'by way of another' });
@@ -29,13 +29,13 @@ it('passes requests on, and the answers back', async () => {
   expect(standby.master.calls).toBe(0);
 });
 
-it('sends readers of events to whoever schedules', async () => {
+it('redirects event subscribers to the active scheduler', async () => {
   const { leader, standby } = await pair();
   const { headers, status } = await standby.ask('GET', '/v2/events?event_type=a');
   expect([status, headers.get('location')]).toEqual([302, `${leader.url}/v2/events?event_type=a`]);
 });
 
-it('passes large answers on as they are, packed or not', async () => {
+it('proxies large responses with and without compression', async () => {
   const { leader, standby } = await pair();
   for (let i = 0; i < 2_000; i++) leader.services.run({ id: `/app${i}`, cmd: 'x'.repeat(200) });
   for (const encoding of ['gzip', 'identity']) {
@@ -44,7 +44,7 @@ it('passes large answers on as they are, packed or not', async () => {
   }
 });
 
-it('notices that requests go in a circle', async () => {
+it('returns 502 for a proxy loop', async () => {
   const holders: (Address | undefined)[] = [undefined, undefined];
   const a = await startPort({ services: () => undefined, holder: () => holders[1] });
   const b = await startPort({ services: () => undefined, holder: () => holders[0] });
@@ -53,12 +53,12 @@ it('notices that requests go in a circle', async () => {
   expect([status, json]).toEqual([502, { message: 'Detected proxying loop.' }]);
 });
 
-it('says that whoever schedules does not answer', async () => {
+it('returns 502 when the active scheduler refuses connections', async () => {
   const gone = await startPort();
   const { address } = gone;
   const standby = await startPort({ services: () => undefined, holder: () => address });
   await gone.close();
-  // Each try leaves nothing behind: Node warns of listeners that pile up.
+  // Retries must not leak listeners, which Node would report as a warning.
   const warnings: Error[] = [];
   const keep = (warning: Error) => void warnings.push(warning);
   process.on('warning', keep);
@@ -68,7 +68,7 @@ it('says that whoever schedules does not answer', async () => {
   expect(warnings).toEqual([]);
 });
 
-it('goes on with whoever schedules next when the one before is gone', async () => {
+it('retries at the new scheduler when the previous one is gone', async () => {
   const [gone, next] = [await startPort(), await startPort()];
   let asked = 0;
   const holder = () => (++asked > 2 ? next.address : gone.address);
@@ -78,7 +78,7 @@ it('goes on with whoever schedules next when the one before is gone', async () =
   expect([created.status, next.services.asked.length]).toEqual([201, 1]);
 });
 
-it('answers itself when it schedules by then, and asks who is there first', async () => {
+it('authenticates and serves a waiting request itself after it becomes the scheduler', async () => {
   const port = await startPort();
   port.master.security = 'required';
   port.master.callers.set('Bearer ann', { principal: 'ann', level: 'OPERATE', security: 'required' });
@@ -95,7 +95,7 @@ it('answers itself when it schedules by then, and asks who is there first', asyn
   expect(port.services.asked.map(({ by }) => by.principal)).toEqual(['ann']);
 });
 
-it('waits for somebody to schedule', async () => {
+it('holds a request until a scheduler is active', async () => {
   const leader = await startPort();
   let asked = 0;
   const holder = () => (++asked > 3 ? leader.address : undefined);
@@ -103,14 +103,14 @@ it('waits for somebody to schedule', async () => {
   expect((await ask(`${standby.url}/v2/apps`, 'GET')).status).toBe(200);
 });
 
-it('is ready only while it schedules or knows who does', async () => {
+it("is ready only while it is the scheduler or knows the scheduler's address", async () => {
   const { leader, standby } = await pair();
   const cutOff = await startPort({ services: () => undefined });
   const answers = await Promise.all([leader, standby, cutOff].map((port) => port.ask('GET', '/ready')));
   expect(answers.map(({ status }) => status)).toEqual([200, 200, 503]);
 });
 
-it('stops waiting for a silent scheduler once another is named: it repeats a read, and answers a change with 504', async () => {
+it('retries a read and returns 504 for a change when an unresponsive scheduler is replaced', async () => {
   const next = await startPort();
   const silent = await FakeMaster.start(() => undefined);
   onTestFinished(() => silent.close());

@@ -12,7 +12,7 @@ async function withTwoTasks(): Promise<{ port: TestPort; ids: string[] }> {
   return { port, ids: two.map(taskIdOf) };
 }
 
-it('lists tasks with where they are, and no instance that has none', async () => {
+it('lists tasks with their placement and omits instances without a task', async () => {
   const { ids, port } = await withTwoTasks();
   const { json } = await port.ask('GET', '/v2/apps/shop/web/tasks');
   expect(json.tasks.map(({ id }: { id: string }) => id)).toEqual(ids);
@@ -43,7 +43,7 @@ it('lists addresses as text for old load balancers', async () => {
   expect([headers.get('content-type'), text]).toEqual(['text/plain', 'shop_web\t10001\ta1:31000\ta1:31001\n']);
 });
 
-it('kills tasks, one, some or all of a host, and says which', async () => {
+it('kills tasks by id, list, host or app and returns them', async () => {
   const { ids, port } = await withTwoTasks();
   const one = await port.ask('DELETE', `/v2/apps/shop/web/tasks/${ids[0]}`);
   expect(one.json.task.id).toBe(ids[0]);
@@ -62,7 +62,7 @@ it('kills tasks, one, some or all of a host, and says which', async () => {
   ]);
 });
 
-it('lowers what is wanted with the kill where it is told to scale', async () => {
+it('returns a deployment for a kill with scale=true', async () => {
   const { ids, port } = await withTwoTasks();
   port.services.answers.push({ type: 'deployed', deploymentId: 'd1', version: 'v1' });
   const scaled = await port.ask('DELETE', `/v2/apps/shop/web/tasks/${ids[0]}?scale=true`);
@@ -75,7 +75,7 @@ it('lowers what is wanted with the kill where it is told to scale', async () => 
   expect([unknown.status, unknown.json.message]).toEqual([404, "Task 'nothing' does not exist"]);
 });
 
-it('wipes volumes that no task has, and kills nothing else for them', async () => {
+it('wipes the volumes of an instance without a task and kills no other instance', async () => {
   const { port } = await withTwoTasks();
   const instanceId = 'shop_web.instance-spare';
   const place = { agentId: 'S2', host: 'a2', values: {}, ports: [], launchedAt: 0 };

@@ -9,7 +9,7 @@ const status = (state: mesos.TaskState, reason?: mesos.TaskStatus_Reason): mesos
   return { task_id: { value: placed.taskId }, state, reason };
 };
 
-describe('the end of a task, with no retries', () => {
+describe('a run without retries', () => {
   it.each<[mesos.TaskState, mesos.TaskStatus_Reason | undefined, string, string]>([
     ['TASK_DROPPED', undefined, 'waiting', 'failed'],
     ['TASK_DROPPED', 'REASON_EXECUTOR_TERMINATED', 'failed', 'failed'],
@@ -20,12 +20,12 @@ describe('the end of a task, with no retries', () => {
     ['TASK_UNKNOWN', 'REASON_RECONCILIATION', 'failed', 'failed'],
     ['TASK_KILLED', undefined, 'failed', 'failed'],
     ['TASK_FINISHED', 'REASON_RECONCILIATION', 'succeeded', 'succeeded'],
-  ])('%s (%s): %s before its agent has told of it, %s after', (state, reason, before, after) => {
+  ])('on %s (%s) is %s if the agent never confirmed the task, and otherwise %s', (state, reason, before, after) => {
     const seen = applyRunStatus(placed, status('TASK_STARTING'), 20);
     expect([placed, seen].map((run) => applyRunStatus(run, status(state, reason), 30).state)).toEqual([before, after]);
   });
 
-  it('makes another task only with another id', () => {
+  it('relaunches a dropped task under a new id without using an attempt', () => {
     const again = applyRunStatus(placed, status('TASK_DROPPED'), 30);
     expect([placed.taskId, again.taskId, again.attempt]).toEqual([
       'report.20260101T010000Z.1',
@@ -34,7 +34,7 @@ describe('the end of a task, with no retries', () => {
     ]);
   });
 
-  it('is not what a master says that has not heard of its agent', () => {
+  it('ignores TASK_STAGING and TASK_UNREACHABLE before the agent confirms the task', () => {
     expect(applyRunStatus(placed, status('TASK_STAGING'), 20)).toBe(placed);
     expect(applyRunStatus(placed, status('TASK_UNREACHABLE'), 20)).toBe(placed);
   });

@@ -5,7 +5,7 @@ import { readSchedules } from '../../../../src/services/jobs/schedule/read-sched
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { jobSpec, schedule } from '../../../sim/services/job-world.js';
 
-/** Of one day, in UTC: "01:00 02:00". */
+/** Returns the due times of one day in UTC, such as "01:00 02:00". */
 function dayOf(cron: string, timezone: string, day: string): string {
   const when = { cron, timezone };
   const end = Date.parse(`${day}T24:00:00Z`);
@@ -15,7 +15,7 @@ function dayOf(cron: string, timezone: string, day: string): string {
   return times.join(' ');
 }
 
-describe('summer time', () => {
+describe('schedules across daylight saving changes', () => {
   it.each([
     ['30 2 * * *', 'Europe/Berlin', '2026-03-29', '01:00'],
     ['30 2 * * *', 'Europe/Berlin', '2026-10-25', '00:30'],
@@ -28,12 +28,12 @@ describe('summer time', () => {
       '02:30 04:30 06:30 08:30 10:30 12:30 14:30 16:30 18:30 20:30 22:30',
     ],
     ['0 1-3 * * *', 'Europe/Berlin', '2026-10-25', '00:00 01:00 02:00'],
-  ])('%s in %s on %s: %s', (cron, timezone, day, expected) => {
+  ])('%s in %s on %s is due at %s UTC', (cron, timezone, day, expected) => {
     expect(dayOf(cron, timezone, day)).toBe(expected);
   });
 });
 
-describe('schedules as they are written', () => {
+describe('schedule parsing', () => {
   const now = Date.UTC(2026, 0, 1, 12);
   const read = (cron: string, timezone = 'UTC') => {
     const schedules = readSchedules([schedule(cron, { timezone })], now);
@@ -49,7 +49,7 @@ describe('schedules as they are written', () => {
     ['R/2026-01-02T02:05:00Z/P7D', '5 2 * * 5'],
     ['R/2026-01-15T02:05:00Z/P1M', '5 2 15 * *'],
     ['0 2 * * MON-FRI', '0 2 * * MON-FRI'],
-  ])('%s is %s', (written, expected) => {
+  ])('reads %s as the cron pattern %s', (written, expected) => {
     expect(read(written)).toBe(expected);
   });
 
@@ -63,19 +63,19 @@ describe('schedules as they are written', () => {
     ['61 0 * * *', /minute field "61"/],
     ['* * * * * *', /write minute, hour/],
     ['', /write minute, hour/],
-  ])('"%s" is refused', (written, why) => {
+  ])('rejects "%s"', (written, why) => {
     expect(read(written)).toMatch(why);
   });
 
-  it('a time zone that is none is refused, and one that an interval does not follow', () => {
+  it('rejects an unknown time zone, and one that conflicts with a UTC interval', () => {
     expect(read('0 0 * * *', 'Mars/X')).toMatch(/unknown time zone "Mars\/X"/);
     expect(read('R/2026-01-01T02:00:00Z/P1D', 'Europe/Berlin')).toMatch(/give the time zone UTC/);
     expect(read('R/2026-01-01T02:00:00/P1D', 'Europe/Berlin')).toBe('0 2 * * *');
   });
 });
 
-describe('due times that nobody served', () => {
-  it('are found without counting the weeks, the newest last', () => {
+describe('missed due times', () => {
+  it('are listed oldest first without iterating over the whole outage', () => {
     let asked = 0;
     const counting = (...args: Parameters<typeof nextDue>) => {
       asked++;

@@ -13,7 +13,7 @@ const spot = {
   ],
 };
 
-describe('constraints on the agent alone', () => {
+describe('constraints that depend only on the agent', () => {
   it.each<[Constraint, boolean]>([
     [['rack', 'LIKE', 'r[0-9]'], true],
     [['rack', 'LIKE', 'r'], false],
@@ -33,7 +33,7 @@ describe('constraints on the agent alone', () => {
     [['@zone', 'UNLIKE', 'eu-1'], false],
     [['rack', 'LIKE', '('], false],
     [['rack', 'UNLIKE', '('], false],
-  ])('%j: %s', (constraint, expected) => {
+  ])('%j evaluates to %s', (constraint, expected) => {
     expect(agentMeetsConstraint(constraint, spot)).toBe(expected);
   });
 
@@ -42,7 +42,7 @@ describe('constraints on the agent alone', () => {
     expect(operators.filter((operator) => agentMeetsConstraint(['gpu', operator, 'x'], spot))).toEqual(['UNLIKE']);
   });
 
-  it('a pattern that makes others try for ever is answered', () => {
+  it('evaluates a pattern that would cause catastrophic backtracking', () => {
     const long = { host: `${'a'.repeat(10_000)}b`, attributes: [] };
     expect(agentMeetsConstraint(['hostname', 'LIKE', '(a+)+$'], long)).toBe(false);
   });

@@ -3,7 +3,7 @@ import type { PlacementResult } from '../../../../src/services/placement/placeme
 import type { AppSpec, Constraint } from '../../../../src/services/spec/app-spec.js';
 import { appSpec, demandOf, factsOf, matchOffers, offerOf, passInput, threeOffers } from './small-cluster.js';
 
-/** How many went to each agent: "a2:2 a3:1". */
+/** Returns the number of tasks placed on each agent, such as "a2:2 a3:1". */
 function spread({ placed }: PlacementResult): string {
   const counts = new Map<string, number>();
   for (const { place } of placed) counts.set(place.agentId, (counts.get(place.agentId) ?? 0) + 1);
@@ -15,13 +15,13 @@ function placedOf({ placed }: PlacementResult, id: string): number {
   return placed.filter(({ demandId }) => demandId === id).length;
 }
 
-/** Reasons that some offers met. */
+/** Returns the number of declined offers by reason, without reasons that never applied. */
 function declinedBy(result: PlacementResult, id = '/w'): Record<string, number> {
   const rejects = result.rejects.get(id) ?? [];
   return Object.fromEntries(rejects.flatMap(({ declined, reason }) => (declined > 0 ? [[reason, declined]] : [])));
 }
 
-describe('constraints that count', () => {
+describe('constraints that count instances', () => {
   const cases: readonly [string, Constraint[], number, RegExp, Record<string, number>][] = [
     ['UNIQUE hostname: one on each', [['hostname', 'UNIQUE']], 4, /^a1:1 a2:1 a3:1$/, { UnfulfilledConstraint: 3 }],
     ['CLUSTER rack: all in one', [['rack', 'CLUSTER']], 3, /^a[23]:3$/, {}],
@@ -44,7 +44,7 @@ describe('constraints that count', () => {
     expect(result.placed.length + (Object.keys(rejects).length > 0 ? 1 : 0)).toBe(wanted);
   });
 
-  it('count those that are there already', () => {
+  it('include instances that are already placed', () => {
     const spec = appSpec({ constraints: [['hostname', 'UNIQUE']], instances: 3 });
     const first = matchOffers(passInput([demandOf(spec, 1)], threeOffers().slice(0, 1)));
     const placed = first.placed.map(({ place }) => place);
@@ -73,8 +73,8 @@ describe('constraints that count', () => {
   });
 });
 
-describe('who gets an offer', () => {
-  it('is a small app that comes while a large one waits for room', () => {
+describe('offer matching', () => {
+  it('places a new small app ahead of a large app that waits for capacity', () => {
     const large = demandOf(appSpec({ id: '/large', instances: 1_000 }), 900);
     const placed = matchOffers(
       passInput([demandOf(large.spec, 100)], [offerOf('a0', { cpus: 50, mem: 10_000 })]),
@@ -86,7 +86,7 @@ describe('who gets an offer', () => {
     expect(declinedBy(result, '/large')).toEqual({ InsufficientCpus: 1 });
   });
 
-  it('is anybody who fits, however long another waits that fits nowhere', () => {
+  it('does not let an app that fits nowhere block other apps', () => {
     const huge = demandOf(appSpec({ id: '/huge', cpus: 64 }), 1);
     const result = matchOffers(passInput([huge, demandOf(appSpec(), 2)], threeOffers()));
     expect([placedOf(result, '/w'), placedOf(result, '/huge')]).toEqual([2, 0]);
@@ -100,7 +100,7 @@ describe('who gets an offer', () => {
     ]);
   });
 
-  it('is first of all what replaces a lost instance', () => {
+  it('places the replacement of a lost instance first', () => {
     const other = demandOf(appSpec({ id: '/other' }), 1);
     const { placed, waiting, ...lost } = demandOf(appSpec({ id: '/lost' }), 1);
     const replaced = waiting.map((one) => ({ ...one, since: 1_000, isReplacement: true }));
@@ -110,17 +110,17 @@ describe('who gets an offer', () => {
     expect(result.placed.map(({ demandId }) => demandId)).toEqual(['/lost']);
   });
 
-  it('work spreads over agents', () => {
+  it('spreads tasks evenly over agents', () => {
     expect(spread(matchOffers(passInput([demandOf(appSpec(), 6)], threeOffers())))).toBe('a1:2 a2:2 a3:2');
   });
 
-  it('goes on until nothing fits, also where only one agent will do', () => {
+  it('places all instances even if only one agent qualifies', () => {
     const offers = [...threeOffers(), offerOf('ssd', { cpus: 50, attributes: 'disk:ssd' })];
     const spec = appSpec({ constraints: [['disk', 'IS', 'ssd']] });
     expect(spread(matchOffers(passInput([demandOf(spec, 40)], offers)))).toBe('ssd:40');
   });
 
-  it('are no more than may be under way, half of them of one app while others wait', () => {
+  it('limits launches in flight, and gives one app at most half while others wait', () => {
     const demands = [demandOf(appSpec({ id: '/a' }), 20), demandOf(appSpec({ id: '/b', cpus: 64 }), 1)];
     const offers = [offerOf('a1', { cpus: 32 }), offerOf('a2', { cpus: 32 })];
     const together = matchOffers(passInput(demands, offers, { mostUnderWay: 10 }));
@@ -134,7 +134,7 @@ describe('offers', () => {
   const rejected = (changes: Partial<AppSpec>, offers = threeOffers(), more = {}) =>
     declinedBy(matchOffers(passInput([demandOf(appSpec(changes), 1)], offers, more)));
 
-  it('say why they were not taken, by the first reason in Marathon’s order', () => {
+  it("are declined with the first applicable reason in Marathon's order", () => {
     expect(rejected({ role: 'web' })).toEqual({ UnfulfilledRole: 3 });
     expect(rejected({ acceptedResourceRoles: ['web'], role: '*' })).toEqual({ UnfulfilledRole: 3 });
     expect(rejected({ mem: 5_000 })).toEqual({ InsufficientMemory: 3 });
@@ -146,14 +146,14 @@ describe('offers', () => {
     });
   });
 
-  it('of agents with GPUs are for those who use them, or say that they may waste them', () => {
+  it('with GPUs go only to apps that use GPUs or are labelled unrestricted', () => {
     const offers = threeOffers({ gpus: 2 });
     expect(rejected({}, offers)).toEqual({ DeclinedScarceResources: 3 });
     expect(rejected({ labels: { GPU_SCHEDULING_BEHAVIOR: 'unrestricted' } }, offers)).toEqual({});
     expect(rejected({ gpus: 1 }, offers)).toEqual({});
   });
 
-  it('of agents that go away within ten minutes get nothing, within a day they are taken last', () => {
+  it('are declined within ten minutes of maintenance, and used last within a day of it', () => {
     const offers = threeOffers();
     const at = 1_000_000;
     expect(rejected({}, offers, { agents: factsOf(offers, { unavailableAt: at + 500_000 }) })).toEqual({
@@ -166,7 +166,7 @@ describe('offers', () => {
     expect(spread(result)).toBe('a3:1');
   });
 
-  it('of agents without an engine take any container but those that only it can make', () => {
+  it('from agents without Docker Engine are declined only for containers that need it', () => {
     const docker = { image: 'nginx', forcePullImage: false, privileged: false, parameters: [] };
     const inEngine = (changes: Partial<typeof docker>): Partial<AppSpec> => ({
       container: { type: 'DOCKER', docker: { ...docker, ...changes }, volumes: [] },
@@ -179,13 +179,13 @@ describe('offers', () => {
     expect(placed[0]?.task.container?.type).toBe('DOCKER');
   });
 
-  it('of another region are for those who name one', () => {
+  it('from another region go only to apps with a region constraint', () => {
     const offers = [offerOf('far', { region: 'r9' })];
     expect(rejected({}, offers, { region: 'r1' })).toEqual({ UnfulfilledConstraint: 1 });
     expect(rejected({ constraints: [['@region', 'IS', 'r9']] }, offers, { region: 'r1' })).toEqual({});
   });
 
-  it('of which nothing is used are named', () => {
+  it('are reported as unused if no task is placed on them', () => {
     expect(matchOffers(passInput([demandOf(appSpec(), 1)], threeOffers())).unused).toEqual(['offer-a2', 'offer-a3']);
     expect(matchOffers(passInput([], threeOffers())).unused).toHaveLength(3);
   });
@@ -194,7 +194,7 @@ describe('offers', () => {
 describe('ports', () => {
   const port = (number: number) => ({ port: number, protocol: 'tcp' as const });
 
-  it('that were in use a moment ago are taken where there are no others', () => {
+  it('in cooldown are used only if no others are offered', () => {
     const spec = appSpec({ portDefinitions: [port(10_000)] });
     const offers = [offerOf('a1', { ports: [31_005, 31_005] }), offerOf('a2')];
     const isRestingPort = (_: string, number: number) => number === 31_005;
@@ -204,7 +204,7 @@ describe('ports', () => {
     expect(spread(other)).toBe('a1:1');
   });
 
-  it('that an app requires are on each agent once', () => {
+  it('that an app requires limit it to one instance per agent', () => {
     const spec = appSpec({ portDefinitions: [port(31_005)], requirePorts: true, instances: 4 });
     const result = matchOffers(passInput([demandOf(spec, 4)], threeOffers()));
     expect(spread(result)).toBe('a1:1 a2:1 a3:1');
@@ -212,7 +212,7 @@ describe('ports', () => {
     expect(declinedBy(result)).toEqual({ InsufficientPorts: 3 });
   });
 
-  it('are any that are offered, each once, and not those that were in use a moment ago', () => {
+  it('are assigned once each, preferring those that are not in cooldown', () => {
     const spec = appSpec({ cpus: 0.01, portDefinitions: [port(10_000), port(10_001)] });
     const isRestingPort = (agentId: string, number: number) => agentId === 'a1' && number < 31_095;
     const offers = [offerOf('a1', { ports: [31_090, 31_099] })];

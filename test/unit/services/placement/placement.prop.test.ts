@@ -40,7 +40,7 @@ function offersOf({ racks }: Cluster) {
   return racks.map((rack, i) => offerOf(`a${i}`, rack === 0 ? {} : { attributes: `rack:r${rack}` }));
 }
 
-/** What holds of all that is placed, whoever asked and in however many passes. */
+/** Asserts the placement invariants, which hold for any demands and any number of passes. */
 function expectLegal(placed: readonly PlacedTask[], demands: readonly PlacementDemand[]): void {
   for (const agent of new Set(placed.map(({ place }) => place.agentId))) {
     const tasks = placed.filter(({ place }) => place.agentId === agent);
@@ -67,7 +67,7 @@ function expectLegal(placed: readonly PlacedTask[], demands: readonly PlacementD
   }
 }
 
-/** As the core asks again: with what it placed, and who is left. */
+/** Returns the demands for the next pass, as the core builds them: placed tasks no longer wait. */
 function afterwards(demands: readonly PlacementDemand[], { placed }: PlacementResult): PlacementDemand[] {
   return demands.map((demand) => {
     const own = placed.filter(({ demandId }) => demandId === demand.id);
@@ -78,7 +78,7 @@ function afterwards(demands: readonly PlacementDemand[], { placed }: PlacementRe
 }
 
 describe('placement', () => {
-  it('keeps what apps and offers say, and does not depend on its slices', () => {
+  it('respects constraints and capacity, and picks the same offers for any random seed', () => {
     fc.assert(
       fc.property(cluster, (given) => {
         const demands = demandsOf(given);
@@ -98,7 +98,7 @@ describe('placement', () => {
     );
   });
 
-  it('keeps them when offers come one by one, and leaves nothing over that fits', () => {
+  it('respects constraints when offers arrive one by one, and declines only offers that fit nothing', () => {
     fc.assert(
       fc.property(cluster, (given) => {
         const offers = offersOf(given);
@@ -118,7 +118,7 @@ describe('placement', () => {
     );
   });
 
-  it('counters of constraints equal a recount', () => {
+  it('keeps incremental constraint counters equal to a full recount', () => {
     const values = fc.record({ hostname: fc.constantFrom('a', 'b', 'c'), rack: fc.constantFrom('r1', 'r2') });
     fc.assert(
       fc.property(fc.array(constraint, { maxLength: 3 }), fc.array(values, { maxLength: 12 }), (constraints, added) => {

@@ -16,21 +16,21 @@ function given(spec: AppSpec, previous?: AppSpec, taken: Iterable<number> = []):
 }
 
 describe('service ports', () => {
-  it('are given where the app names none: from 10000 to 20000, each once', () => {
+  it('are assigned uniquely from 10000 to 20000 where the app specifies 0', () => {
     const ports = given(withPorts(0, 8080, 0));
     expect(ports[1]).toBe(8080);
     expect(new Set(ports).size).toBe(3);
     expect(ports.every((port) => port === 8080 || (port >= 10_000 && port <= 20_000))).toBe(true);
   });
 
-  it('stay with the app, unless it names them itself or another has them', () => {
+  it('are reused in an update unless the app names them or another app has them', () => {
     const before = withPorts(10_001, 10_002);
     expect(given(withPorts(0, 0), before)).toEqual([10_001, 10_002]);
     expect(given(withPorts(0, 10_001), before)).toEqual([10_002, 10_001]);
     expect(given(withPorts(0), before, [10_001])).toEqual([10_002]);
   });
 
-  it('are those of port mappings in a network of its own', () => {
+  it('are assigned to the port mappings of a container network', () => {
     const portMappings = [{ containerPort: 80, hostPort: 0, servicePort: 0, protocol: 'tcp' as const }];
     const spec = appSpec({
       networks: [{ mode: 'container/bridge' }],
@@ -39,7 +39,7 @@ describe('service ports', () => {
     expect(given(spec)[0]).toBeGreaterThanOrEqual(10_000);
   });
 
-  it('end: what needs more than there are is refused', () => {
+  it('cannot be assigned to an app that needs more than the range has', () => {
     const all = Array.from({ length: 10_001 }, () => 0);
     expect(new Set(given(withPorts(...all))).size).toBe(10_001);
     const refused = assignServicePorts(withPorts(...all, 0), undefined, new Set(), random);

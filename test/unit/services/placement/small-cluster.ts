@@ -16,7 +16,7 @@ import { appSpec as specOf } from '../../../sim/services/specs.js';
 
 export const VERSION = '2026-01-02T10:00:00.000Z';
 
-/** `sleep 1000` with half a processor. */
+/** Builds an app that runs `sleep 1000` with 0.5 CPUs. */
 export function appSpec(changes: Partial<AppSpec> = {}): AppSpec {
   return specOf('/w', changes);
 }
@@ -33,7 +33,7 @@ export interface AgentOptions {
   readonly cpus?: number;
   readonly mem?: number;
   readonly gpus?: number;
-  /** As `--attributes` has them. */
+  /** Attributes in the syntax of `--attributes`. */
   readonly attributes?: string;
   readonly role?: string;
   readonly region?: string;
@@ -107,7 +107,7 @@ export function passInput(
   };
 }
 
-/** A whole pass at once. */
+/** Runs a placement pass to completion. */
 export function matchOffers(input: PlacementInput): PlacementResult {
   const pass = matchInSlices(input);
   for (;;) {

@@ -129,12 +129,12 @@ it('gives the network to the executor, so that all containers share it', () => {
   expect(variables(side)).not.toHaveProperty('EP_HOST_INNER');
 });
 
-it('never ends a container for its health where no failure is too many', () => {
+it('never kills an unhealthy container if maxConsecutiveFailures is 0', () => {
   const healthCheck = { ...SIDE.healthCheck, maxConsecutiveFailures: 0 };
   expect(placed({}, {}, { healthCheck }).side.health_check?.consecutive_failures).toBe(2 ** 32 - 1);
 });
 
-it('hands arguments to the program of an image, unless they take its place', () => {
+it("passes argv to the image's entrypoint unless overrideEntrypoint is set", () => {
   const command = { argv: ['serve', '-q'] };
   expect(placed({}, { exec: { command } }).web.command).not.toHaveProperty('value');
   expect(placed({}, { exec: { command, overrideEntrypoint: true } }).web.command?.value).toBe('serve');

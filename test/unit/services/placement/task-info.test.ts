@@ -37,7 +37,7 @@ function labelsIn(labels: mesos.Labels | undefined): Record<string, string | und
 const http: PortMapping = { containerPort: 80, hostPort: 0, servicePort: 10_001, protocol: 'tcp', name: 'http' };
 
 describe('the environment of a task', () => {
-  it('says what it is, where its ports are, and what its app says last', () => {
+  it("has Marathon's app and port variables, which the app's env overrides", () => {
     const portDefinitions = [
       { port: 10_001, protocol: 'tcp' as const, name: 'http-api' },
       { port: 10_002, protocol: 'udp,tcp' as const },
@@ -77,8 +77,8 @@ describe('the environment of a task', () => {
   });
 });
 
-describe('what an agent is told', () => {
-  it('is the command, its files, its user, its end and its limits', () => {
+describe('the TaskInfo of an app', () => {
+  it('has the command, URIs, user, kill policy and limits', () => {
     const fetch = [{ uri: 'http://x/a.tgz', extract: true, executable: false, cache: true, destPath: 'b' }];
     const task = taskOf({
       fetch,
@@ -101,7 +101,7 @@ describe('what an agent is told', () => {
     expect(task.container).toBeUndefined();
   });
 
-  it('is a program and its arguments, or arguments for that of an image', () => {
+  it('uses args as the program, or as the arguments for an image', () => {
     const args = ['ls', '-l'];
     expect(taskOf({ cmd: undefined, args }).command).toMatchObject({ shell: false, value: 'ls', arguments: args });
     const docker = { image: 'alpine', forcePullImage: true, privileged: false, parameters: [] };
@@ -114,13 +114,13 @@ describe('what an agent is told', () => {
     });
   });
 
-  it('is an executor of its own, where the app has one', () => {
+  it('has a custom executor if the app defines one', () => {
     const { command, executor } = taskOf({ executor: "/opt/it's", cmd: 'x 1' });
     expect(command).toBeUndefined();
     expect(executor?.command?.value).toBe(`chmod ug+rx '/opt/it'\\''s' && exec '/opt/it'\\''s' x 1`);
   });
 
-  it('is a network with the ports that lead into it', () => {
+  it('has the bridge network with its port mappings', () => {
     const container = { type: 'MESOS' as const, volumes: [], portMappings: [http, { ...http, containerPort: 0 }] };
     const task = taskOf({ networks: [{ mode: 'container/bridge' }], container }, [31_001, 31_002]);
     expect(task.container?.network_infos).toEqual([
@@ -134,7 +134,7 @@ describe('what an agent is told', () => {
     ]);
   });
 
-  it('is a container of Docker with its parameters, volumes and ports', () => {
+  it('has a Docker container with its parameters, volumes and ports', () => {
     const docker = {
       image: 'nginx',
       forcePullImage: false,
@@ -188,7 +188,7 @@ describe('what an agent is told', () => {
     });
   });
 
-  it('is a container that the agent makes itself, where a definition of type DOCKER meets no engine', () => {
+  it('uses the Mesos containerizer for type DOCKER on an agent without Docker Engine', () => {
     const docker = { image: 'nginx', forcePullImage: true, privileged: false, parameters: [] };
     const volumes = [{ containerPath: '/data', hostPath: '/srv', mode: 'RO' as const }];
     const container = { type: 'DOCKER' as const, docker, volumes, portMappings: [http] };
@@ -201,7 +201,7 @@ describe('what an agent is told', () => {
     });
   });
 
-  it('are checks that it makes itself, where the program listens', () => {
+  it('has the agent-run checks, which target the container port', () => {
     const check = httpCheck({ protocol: 'MESOS_HTTPS', path: '/up' });
     const own = { networks: [{ mode: 'container/bridge' as const }] };
     const container = { type: 'MESOS' as const, volumes: [], portMappings: [http] };
@@ -223,13 +223,13 @@ describe('what an agent is told', () => {
   });
 });
 
-describe('what others find', () => {
+describe('the discovery info of a task', () => {
   const portsOf = (task: mesos.TaskInfo) =>
     (task.discovery?.ports?.ports ?? []).map(({ labels, name, number, protocol }) => {
       return [name, number, protocol, labelsIn(labels)];
     });
 
-  it('are ports of the agent, one for each protocol', () => {
+  it('lists a host port once for each protocol', () => {
     const definition = { port: 10_001, protocol: 'udp,tcp' as const, name: 'dns', labels: { VIP_0: '/d:53' } };
     const task = taskOf({ portDefinitions: [definition] }, [31_005]);
     expect(task.discovery).toMatchObject({ visibility: 'FRAMEWORK', name: 'web.shop' });
@@ -239,7 +239,7 @@ describe('what others find', () => {
     ]);
   });
 
-  it('are ports of its own address, where none of the agent leads to them', () => {
+  it('lists the container port of a mapping without a host port', () => {
     const { hostPort: _, ...inside } = http;
     const container = { type: 'MESOS' as const, volumes: [], portMappings: [http, inside] };
     const networks = [{ mode: 'container' as const, name: 'blue' }];

@@ -25,14 +25,14 @@ function place(volumes: Partial<PersistentVolume>[], disks: mesos.Resource[] = [
   return matchOffers(passInput([demandOf(resident(...volumes), count)], [offer], { reserver }));
 }
 
-/** "/mnt/a 500", of each volume that is made. */
+/** Returns the disk root and size of each created volume, such as "/mnt/a 500". */
 function disksOf(...args: Parameters<typeof place>): readonly string[] {
   return place(...args)
     .placed.flatMap(({ operations }) => operations?.[1]?.create?.volumes ?? [])
     .map(({ disk: info, scalar }) => `${(info?.source?.mount ?? info?.source?.path)?.root ?? 'root'} ${scalar?.value}`);
 }
 
-it('reserves all that the task takes, with the labels and ids of Marathon and the principal of the framework', () => {
+it("reserves all task resources with Marathon's labels and ids and the framework's principal", () => {
   const [placed] = place([{}]).placed;
   const [reserve, create] = placed?.operations ?? [];
   const labels = [
@@ -47,7 +47,7 @@ it('reserves all that the task takes, with the labels and ids of Marathon and th
   expect(placed?.task.container?.volumes).toBeUndefined();
 });
 
-it('takes a part of a PATH disk, and all of the smallest MOUNT disk that will do', () => {
+it('takes part of a PATH disk, or all of the smallest MOUNT disk that fits', () => {
   const disks = [disk('MOUNT', '/a', 900), disk('MOUNT', '/b', 500), disk('MOUNT', '/c', 50), disk('PATH', '/p', 250)];
   expect(disksOf([{ type: 'mount' }], disks, 3)).toEqual(['/b 500', '/a 900']);
   expect(disksOf([{ type: 'path' }], disks, 3)).toEqual(['/p 100', '/p 100']);
@@ -59,12 +59,12 @@ it('takes a part of a PATH disk, and all of the smallest MOUNT disk that will do
   ]);
 });
 
-it('says that disk is missing where the volumes together are too large', () => {
+it('declines with InsufficientDisk if the volumes together are too large', () => {
   const { placed, rejects } = place([{ size: 6000 }, { size: 6000 }]);
   expect([placed, rejects.get('/w')?.find(({ declined }) => declined > 0)?.reason]).toEqual([[], 'InsufficientDisk']);
 });
 
-it('gives what is reserved to its instance alone, and only with all its volumes', () => {
+it('uses a reservation only for its own instance, and only if all its volumes are offered', () => {
   const spec = resident({}, {});
   const [first] = place([{}, {}]).placed;
   if (first === undefined) throw new Error('nothing was placed');

@@ -15,7 +15,7 @@ function groupsNow(ids: readonly string[], notes: readonly GroupSettings[] = [])
   return { apps: new Map(ids.map((id) => [id, app(id, 3)])), groups: new Map(notes.map((note) => [note.id, note])) };
 }
 
-/** "+/id" and "-/id" of apps, in order; faults as "path: why". */
+/** Returns the sorted app changes as "+/id" and "-/id", or the validation errors as "path: message". */
 function change(json: unknown, base: string, now: ReadGroupContext): string[] {
   const update = readGroup(json, base, now);
   if (isSpecErrors(update)) return update.details.map(({ errors, path }) => `${path}: ${errors.join('; ')}`);
@@ -23,8 +23,8 @@ function change(json: unknown, base: string, now: ReadGroupContext): string[] {
   return [...update.apps].map(([id, spec]) => `${spec === null ? '-' : '+'}${id}`).sort();
 }
 
-describe('a tree that is sent', () => {
-  test('names apps by where they are', () => {
+describe('readGroup', () => {
+  test('resolves app ids relative to their group', () => {
     const tree = {
       id: 'shop',
       apps: [{ id: 'web', cmd: 'x' }],
@@ -33,14 +33,14 @@ describe('a tree that is sent', () => {
     expect(change(tree, '/', groupsNow([]))).toEqual(['+/shop/data/db', '+/shop/web']);
   });
 
-  test('ends what a list no longer names, and leaves alone what has no list', () => {
+  test('deletes the entries that a list omits, and keeps them if the list is absent', () => {
     const now = groupsNow(['/shop/web', '/shop/old', '/shop/data/db', '/shop/logs/x', '/other']);
     expect(change({ apps: [{ id: 'web', cmd: 'x' }] }, '/shop', now)).toEqual(['+/shop/web', '-/shop/old']);
     expect(change({ groups: [{ id: 'data' }] }, '/shop', now)).toEqual(['-/shop/logs/x']);
     expect(change({}, '/shop', now)).toEqual([]);
   });
 
-  test('multiplies what is there, rounding up', () => {
+  test('multiplies instance counts by scaleBy and rounds up', () => {
     const update = readGroup({ scaleBy: 0.5 }, '/shop', groupsNow(['/shop/web', '/shop/data/db', '/other']));
     expect(update).toMatchObject({ kind: 'tree' });
     const apps = isSpecErrors(update) || update.kind === 'version' ? [] : [...update.apps.values()];
@@ -51,20 +51,20 @@ describe('a tree that is sent', () => {
     expect(change({ scaleBy: 2, apps: [] }, '/shop', groupsNow([]))).toEqual([expect.stringContaining('/scaleBy: ')]);
   });
 
-  test('multiplies no app beyond its bound', () => {
+  test('rejects a scaleBy that exceeds the instance limit', () => {
     expect(change({ scaleBy: 50_000 }, '/shop', groupsNow(['/shop/web']))).toEqual([
       '/scaleBy: /shop/web would have 150000 instances: it must be 100000 or less',
     ]);
   });
 
-  test('goes back to a version, which stands alone', () => {
+  test('accepts an earlier version only without other keys', () => {
     expect(change({ version: 'v' }, '/shop', groupsNow([]))).toEqual(['v']);
     expect(change({ version: 'v', groups: [] }, '/shop', groupsNow([]))).toEqual([
       expect.stringContaining('/version: '),
     ]);
   });
 
-  test('tells where something is wrong', () => {
+  test('reports the path of each validation error', () => {
     const tree = {
       id: 'shop',
       groups: [
@@ -86,7 +86,7 @@ describe('a tree that is sent', () => {
     ]);
   });
 
-  test('is held against what is there once, however many groups it has', () => {
+  test('scans the existing apps a constant number of times for any number of groups', () => {
     class CountedApps extends Map<string, AppSpec> {
       walks = 0;
       override keys(): MapIterator<string> {
@@ -101,7 +101,7 @@ describe('a tree that is sent', () => {
     expect(apps.walks).toBeLessThan(5);
   });
 
-  test('names each group once', () => {
+  test('rejects a duplicate group', () => {
     const twice = {
       groups: [
         { id: 'a', apps: [{ id: 'x', cmd: 'x' }] },
@@ -111,7 +111,7 @@ describe('a tree that is sent', () => {
     expect(change(twice, '/', groupsNow([]))).toEqual(['/groups: a group is there twice']);
   });
 
-  test('takes groups with what is in them, and their notes', () => {
+  test('deletes an omitted group with its apps, subgroups and settings', () => {
     const note = (id: string) => ({ id, dependencies: ['/db'], enforceRole: false });
     const now = groupsNow(
       ['/shop/a/b/web', '/shop/c/web'],
@@ -123,7 +123,7 @@ describe('a tree that is sent', () => {
     expect([...update.groups].filter(([, kept]) => kept === null).map(([id]) => id)).toEqual(['/shop/a', '/shop/a/b']);
   });
 
-  test('gives the apps of a group its role', () => {
+  test('gives apps the role of a group with enforceRole', () => {
     const update = readGroup({ id: 'shop', enforceRole: true, apps: [{ id: 'web', cmd: 'x' }] }, '/', groupsNow([]));
     expect(update).toMatchObject({ kind: 'tree' });
     if (isSpecErrors(update) || update.kind === 'version') return;
@@ -132,7 +132,7 @@ describe('a tree that is sent', () => {
   });
 });
 
-test('what is there is shown as a tree', () => {
+test('writeGroup returns the apps and groups as a tree', () => {
   const apps = new Map(['/shop/web', '/shop/data/db', '/top'].map((id) => [id, id]));
   const notes = new Map([['/shop/data', { id: '/shop/data', dependencies: ['/top'], enforceRole: false }]]);
   const bare = { dependencies: [], groups: [], pods: [], version: 'v' };

@@ -10,7 +10,7 @@ function read(json: unknown, options: Partial<ReadAppOptions> = {}): AppSpec {
   return app;
 }
 
-/** `/path: why` of each fault. */
+/** Returns each validation error as `/path: message`. */
 function faults(json: unknown, options: Partial<ReadAppOptions> = {}): string[] {
   const app = readApp(json, { isPartial: true, ...options });
   return isSpecErrors(app) ? app.details.map(({ errors, path }) => `${path}: ${errors.join('; ')}`) : [];
@@ -19,7 +19,7 @@ function faults(json: unknown, options: Partial<ReadAppOptions> = {}): string[] 
 const web = { id: '/shop/web', cmd: './serve' };
 
 describe('defaults', () => {
-  test('what nobody wrote has the values that Marathon gives it', () => {
+  test("omitted keys get Marathon's defaults", () => {
     expect(read(web)).toMatchObject({
       id: '/shop/web',
       instances: 1,
@@ -40,7 +40,7 @@ describe('defaults', () => {
     });
   });
 
-  test('text of any kind is kept as it is', () => {
+  test('labels and env keep arbitrary keys and values unchanged', () => {
     const texts = '{"__proto__": "a", "toString": "b", "\u00fc \\"\\u202e\\n": "\\u001b[2J"}';
     const app = read({ ...web, labels: JSON.parse(texts), env: JSON.parse(texts) });
     const written = JSON.parse(JSON.stringify(writeApp(app)));
@@ -49,11 +49,11 @@ describe('defaults', () => {
     expect(faults({ ...web, labels: JSON.parse('{"__proto__": 1}') })).toEqual(['/labels/__proto__: it must be text']);
   });
 
-  test('null is as if the key were not there, and unknown keys do no harm', () => {
+  test('null is treated as absent and unknown keys are ignored', () => {
     expect(read({ ...web, args: null, user: null, container: null, comment: 'x' })).toEqual(read(web));
   });
 
-  test('a check without port takes the first, one with a command none', () => {
+  test('a health check defaults to the first port, and a COMMAND check has no port', () => {
     const [http, command] = read({
       ...web,
       healthChecks: [{ path: '/' }, { protocol: 'COMMAND', command: { value: 'true' }, portIndex: 0 }],
@@ -62,7 +62,7 @@ describe('defaults', () => {
     expect(command?.portIndex).toBeUndefined();
   });
 
-  test('a bridge gives each port one of the agent', () => {
+  test('each port mapping on a bridge gets a host port', () => {
     const { container, portDefinitions } = read({
       id: 'web',
       networks: [{ mode: 'container/bridge' }],
@@ -72,7 +72,7 @@ describe('defaults', () => {
     expect(portDefinitions).toEqual([]);
   });
 
-  test('a network of its own needs a container, which is made', () => {
+  test('a container network adds a default container', () => {
     expect(read({ ...web, networks: [{ mode: 'container', name: 'dmz' }] }).container).toMatchObject({
       type: 'MESOS',
       portMappings: [{ containerPort: 0, name: 'default' }],
@@ -80,14 +80,14 @@ describe('defaults', () => {
   });
 });
 
-describe('old keys', () => {
-  test('ports and uris', () => {
+describe('deprecated keys', () => {
+  test('ports and uris become portDefinitions and fetch', () => {
     const app = read({ ...web, ports: [0, 8080], uris: ['http://x/a.tar.gz?v=1', 'http://x/run'] });
     expect(app.portDefinitions.map(({ port }) => port)).toEqual([0, 8080]);
     expect(app.fetch.map(({ extract }) => extract)).toEqual([true, false]);
   });
 
-  test('the network and the ports of an image', () => {
+  test('docker.network and docker.portMappings become networks and container.portMappings', () => {
     const app = read({
       id: 'web',
       container: { docker: { image: 'nginx', network: 'BRIDGE', portMappings: [{ containerPort: 80 }] } },
@@ -97,14 +97,14 @@ describe('old keys', () => {
     expect(app.container?.docker).not.toHaveProperty('network');
   });
 
-  test('an address for each task', () => {
+  test('ipAddress becomes a container network with port mappings', () => {
     const ports = [{ number: 80, name: 'http' }];
     const app = read({ ...web, ipAddress: { networkName: 'dmz', discovery: { ports } } });
     expect(app.networks).toEqual([{ mode: 'container', name: 'dmz' }]);
     expect(app.container?.portMappings).toMatchObject([{ containerPort: 80, name: 'http' }]);
   });
 
-  test('beside the new ones they are refused', () => {
+  test('are rejected together with their replacements', () => {
     expect(faults({ ...web, uris: ['a'], fetch: [{ uri: 'b' }] })).toEqual(['/uris: it cannot stand beside "fetch"']);
     expect(faults({ ...web, ports: [1], portDefinitions: [{ port: 2 }] })).toEqual([
       '/ports: it says something else than "portDefinitions"',
@@ -115,7 +115,7 @@ describe('old keys', () => {
   });
 });
 
-describe('changes of a part', () => {
+describe('app updates', () => {
   const existing = read({
     ...web,
     mem: 64,
@@ -128,26 +128,26 @@ describe('changes of a part', () => {
     upgradeStrategy: { minimumHealthCapacity: 0.5 },
   });
 
-  test('keep the rest, and replace a key as a whole', () => {
+  test('keep omitted keys and replace each given key as a whole', () => {
     expect(read({ env: { A: '3' } }, { existing })).toEqual({ ...existing, env: { A: '3' } });
   });
 
-  test('replace the rest by defaults where the whole is sent', () => {
+  test('reset omitted keys to their defaults if the update is not partial', () => {
     expect(read({ cmd: 'x' }, { existing, isPartial: false })).toMatchObject({ id: '/shop/web', mem: 128, env: {} });
   });
 
-  test('give a command in the other form', () => {
+  test('can replace cmd with args', () => {
     expect(read({ args: ['./serve'] }, { existing })).toMatchObject({ cmd: undefined, args: ['./serve'] });
   });
 
-  test('move an app to a network of its own and back', () => {
+  test('can move an app to a container network and back', () => {
     const moved = read({ networks: [{ mode: 'container/bridge' }] }, { existing });
     expect(moved.portDefinitions).toEqual([]);
     const back = read({ networks: [{ mode: 'host' }] }, { existing: moved });
     expect(back).toMatchObject({ container: { portMappings: undefined }, portDefinitions: [{ name: 'default' }] });
   });
 
-  test('a rollout stays until it is named, as clients that never saw it send all the rest back', () => {
+  test('keep the rollout settings unless they name the rollout key', () => {
     const careful = read({ rollout: { canary: 1 } }, { existing });
     expect(careful.rollout).toEqual({
       canary: 1,
@@ -164,31 +164,31 @@ describe('changes of a part', () => {
 });
 
 describe('ids and roles', () => {
-  test('relative ids are meant in their group', () => {
+  test('relative ids are resolved against the group', () => {
     expect(read({ id: 'web', cmd: 'x', dependencies: ['db', '../dns'] }, { base: '/shop' })).toMatchObject({
       id: '/shop/web',
       dependencies: ['/shop/db', '/dns'],
     });
   });
 
-  test.each(['/', 'Web', 'a_b', '-a', 'a/restart', 'a..b'])('"%s" is no id', (id) => {
+  test.each(['/', 'Web', 'a_b', '-a', 'a/restart', 'a..b'])('"%s" is an invalid id', (id) => {
     expect(faults({ id, cmd: 'x' })).toEqual([expect.stringMatching(/^\/id: /)]);
   });
 
-  test('the role of another Marathon is taken, also where only the accepted ones name it', () => {
+  test('any role is accepted, and can be inferred from acceptedResourceRoles', () => {
     expect(read({ ...web, role: 'slave_public' }).role).toBe('slave_public');
     expect(read({ ...web, acceptedResourceRoles: ['*', 'slave_public'] }).role).toBe('slave_public');
     expect(faults({ ...web, acceptedResourceRoles: ['a', 'b'] })).toEqual([expect.stringMatching(/^\/accepted/)]);
   });
 
-  test('a group can be the only role', () => {
+  test('enforceRole allows only the role of the group', () => {
     expect(read(web, { enforceRole: true }).role).toBe('shop');
     expect(read({ ...web, role: 'shop' }).role).toBe('shop');
     expect(faults({ ...web, role: '*' }, { enforceRole: true })).toEqual(['/role: here it can be shop']);
   });
 });
 
-test('what is not of its kind is told with its path, as a fault of JSON', () => {
+test('reports type and range errors as "Invalid JSON" with their paths', () => {
   const errors = readApp(
     { id: 'a', cmd: 1, ports: ['x'], upgradeStrategy: { maximumOverCapacity: 2 } },
     { isPartial: true },
@@ -212,7 +212,7 @@ const volumes = (external: object) => {
   return { container: { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', external }] } };
 };
 
-describe('rules', () => {
+describe('app validation', () => {
   test.each<[string, object, string]>([
     ['no command', { cmd: null }, '/: it needs "cmd" or "args"'],
     ['an empty command', { cmd: ' ' }, '/cmd: '],
@@ -260,7 +260,7 @@ describe('rules', () => {
       { ...own, container: { ...image, portMappings: [{ networkNames: ['x'] }] } },
       '/container/portMappings(0)/networkNames: ',
     ],
-  ])('%s', (_name, change, begin) => {
+  ])('rejects %s', (_name, change, begin) => {
     expect(faults({ ...web, ...change })).toContainEqual(expect.stringContaining(begin));
   });
 });

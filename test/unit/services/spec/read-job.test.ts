@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { readJob } from '../../../../src/services/spec/read-job.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
-test('the id of a job leaves room for those of its tasks, which name directories', () => {
+test('limits a job id to 200 characters, so that task ids fit into directory names', () => {
   const read = (id: string) => {
     const job = readJob({ id, run: { cmd: 'true' } });
     return isSpecErrors(job) ? job.details : job.id.length;

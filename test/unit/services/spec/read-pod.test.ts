@@ -12,7 +12,7 @@ function valid(spec: AppSpec | SpecErrors): AppSpec {
   return spec;
 }
 
-/** `/path: error`, a line each. */
+/** Returns each validation error as `/path: message`. */
 function faults(spec: AppSpec | SpecErrors): string[] {
   return isSpecErrors(spec) ? spec.details.flatMap(({ errors, path }) => errors.map((why) => `${path}: ${why}`)) : [];
 }
@@ -48,7 +48,7 @@ describe('a pod', () => {
     },
   );
 
-  it('is an app that needs what its containers and its executor need together', () => {
+  it('becomes an app with the summed resources of its containers and executor', () => {
     expect(valid(readPod(whole))).toMatchObject({
       id: '/shop/web',
       instances: 3,
@@ -92,13 +92,13 @@ describe('a pod', () => {
     });
   });
 
-  it('stays as it is when it is sent back, with what was not in the answer', () => {
+  it('is unchanged when its response is sent back, including fields that the response omits', () => {
     const existing = valid(readPod({ ...whole, dependencies: ['/db'], rollout: { canary: 1 } }));
     expect(writePod(existing)).not.toHaveProperty('rollout');
     expect(readPod(JSON.parse(JSON.stringify(writePod(existing))), { existing })).toEqual(existing);
   });
 
-  it('is scaled by a part, and changed by none', () => {
+  it('accepts a partial update only to scale it', () => {
     const existing = valid(readPod(whole));
     const change = (json: Record<string, unknown>, isPartial = true) => readAppOrPod(json, { existing, isPartial });
     expect(change({ instances: 5 })).toEqual({ ...existing, instances: 5 });

@@ -1,4 +1,4 @@
-/** Pods with persistent volumes: the rules are those of apps, told at the places of a pod. */
+/** Pods with persistent volumes follow the rules of apps, and errors use the pod's field paths. */
 import { expect, test } from 'vitest';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { readPod } from '../../../../src/services/spec/read-pod.js';
@@ -20,7 +20,7 @@ function specOf(json: object, existing?: AppSpec): AppSpec {
   return spec;
 }
 
-test('it has the role and the strategies of such an app, and can be sent back as it was read', () => {
+test('a resident pod gets the role and strategies of a resident app, and round-trips', () => {
   const spec = specOf(DB);
   expect(spec).toMatchObject({
     role: 'marathon',
@@ -40,7 +40,7 @@ test.each([
     '/scheduling/upgrade/maximumOverCapacity: with',
     { scheduling: { upgrade: { minimumHealthCapacity: 1, maximumOverCapacity: 1 } } },
   ],
-])('refused: %s', (why, given) => {
+])('rejects a resident pod with the error %s', (why, given) => {
   expect(() => specOf({ ...DB, ...given })).toThrow(why);
 });
 
@@ -49,11 +49,11 @@ test.each([
   ['/volumes: it cannot change', { volumes: volumesOf(undefined) }],
   ['/containers: the sum of their "cpus" is reserved', { containers: [{ ...main, resources: { cpus: 2 } }] }],
   ['/containers: the list of their ports', { containers: [{ ...main, endpoints: [{ name: 'http' }] }] }],
-])('refused as a change: %s', (why, given) => {
+])('rejects an update of a resident pod with the error %s', (why, given) => {
   expect(() => specOf({ ...DB, ...given }, specOf(DB))).toThrow(why);
 });
 
-test('other containers may share what is reserved; a pod without such volumes gets none', () => {
+test('a pod may split its reservation among other containers, but cannot gain a persistent volume', () => {
   const containers = ['a', 'b'].map((name) => ({ ...main, name, resources: { cpus: 0.5, mem: 64 } }));
   expect(specOf({ ...DB, containers }, specOf(DB)).pod?.containers).toHaveLength(2);
   expect(() => specOf(DB, specOf({ ...DB, volumes: volumesOf(undefined) }))).toThrow('cannot be added');

@@ -28,7 +28,7 @@ describe('an app with persistent volumes', () => {
     });
   });
 
-  it('has a role to reserve for: the one it names, that of a group that insists, or "marathon"; and keeps it', () => {
+  it('reserves for its own role, the group\'s enforced role or "marathon", and keeps that role', () => {
     expect(read(db).role).toBe('marathon');
     expect(read(db, { enforceRole: true }).role).toBe('shop');
     expect(faults({ ...db, role: 'other' }, { enforceRole: true })).toEqual(['role: here it can be shop']);
@@ -62,12 +62,12 @@ describe('an app with persistent volumes', () => {
     ]);
   });
 
-  it('may change all else, other volumes too', () => {
+  it('can change its command, instance count and host volumes', () => {
     const change = { cmd: 'other', instances: 3, ...withVolumes({ containerPath: 'etc', hostPath: '/etc' }, data) };
     expect(faults(change, { existing: read(db), isPartial: true })).toEqual([]);
   });
 
-  it('is none that was there without them', () => {
+  it('cannot be created by adding volumes to an existing app', () => {
     const existing = read({ id: db.id, cmd: 'serve' });
     expect(faults(db, { existing })).toEqual([expect.stringContaining('cannot be added')]);
   });
@@ -76,7 +76,7 @@ describe('an app with persistent volumes', () => {
 describe('volumes in files', () => {
   const expand = (more: object) => expandApp(appWithNamedPorts.parse({ id: 'db', ...more }));
 
-  it('have a name and a size, and leave the ports on the agent', () => {
+  it('have a name and a size, and keep the app on the host network', () => {
     const spec = read(expand({ cmd: 'serve', ports: { sql: 0 }, volumes: { data: '1G' } }).json);
     expect(spec.container).toMatchObject({ type: 'MESOS', volumes: [{ ...data, persistent: { size: 1024 } }] });
     expect([spec.networks, spec.portDefinitions.length]).toEqual([[{ mode: 'host' }], 1]);
@@ -90,7 +90,7 @@ describe('volumes in files', () => {
     ]);
   });
 
-  it('do not stand beside the long form', () => {
+  it('cannot be combined with container.volumes', () => {
     expect(expand({ ...withVolumes(data), volumes: { log: 10 } }).faults).toMatchObject([{ at: ['volumes'] }]);
   });
 });

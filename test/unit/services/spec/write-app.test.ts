@@ -9,7 +9,7 @@ function write(json: object): object {
   return writeApp(app);
 }
 
-test('a small app has the keys that strict clients know, and no empty ones but labels', () => {
+test('writes only keys that strict clients know, and omits empty collections except labels', () => {
   expect(write({ id: 'web', cmd: './serve', args: [], env: {}, rollout: { canary: 1 } })).toStrictEqual({
     id: '/web',
     backoffFactor: 1.15,
@@ -49,7 +49,7 @@ test.each<object>([
     taskKillGracePeriodSeconds: 20,
     tty: true,
   },
-])('what was written is read as the same app', (json) => {
+])('an app is unchanged after it is written and read again', (json) => {
   const once = write(json);
   expect(write(once)).toStrictEqual(once);
   expect(JSON.parse(JSON.stringify(once))).toStrictEqual(once);
