@@ -1,14 +1,16 @@
-/** The least Debian that boots: apt and systemd. Made once, from the mirror of this machine. */
+/** Builds and caches a minimal bootable Debian with apt and systemd, using this machine's apt mirror. */
 import { chmodSync, existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { execa } from 'execa';
 
-/** That of test/vm/guest.sh. */
+/** The cache directory that test/vm/guest.sh also uses. */
 export const GUEST_CACHE = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'mesoctl-vm');
 const SUITE = 'bookworm';
 
-/** With `packages` besides. Needs root and mmdebstrap. Resolves with its root directory, which must not be changed. */
+/**
+ * Resolves with the root directory of a minimal Debian plus `packages`. Do not modify it. Requires root and mmdebstrap.
+ */
 export async function bareDebian(packages: readonly string[] = []): Promise<string> {
   const directory = join(GUEST_CACHE, [SUITE, ...packages].join('+'));
   if (existsSync(directory)) return directory;

@@ -10,10 +10,10 @@ import { Machines, PATIENT, scriptOfManual } from './machines.js';
 import type { Releases } from './make.js';
 
 const MASTERS = ['m1', 'm2', 'm3'] as const;
-/** One machine is both. */
+/** m3 runs both a master and an agent. */
 const AGENTS = ['a1', 'm3'] as const;
 const NODES = ['m1', 'm2', 'm3', 'a1'] as const;
-/** Where the operator sits. */
+/** The operator's workstation. */
 const DESK = 'desk';
 const MASTER_LIST = MASTERS.map((name) => `${name}:5050`).join(',');
 
@@ -21,7 +21,7 @@ type Name = (typeof NODES)[number] | typeof DESK;
 
 export function declareClusterTests(scratch: string, releases: Releases): void {
   const machines = new Machines<Name>('cluster', scratch);
-  /** The tasks that have to stay. */
+  /** Names of the tasks that must keep running, one per line. */
   let tasks = '';
 
   const at = (name: Name) => machines.at(name);
@@ -31,7 +31,7 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
   const runningTasks = () => ask('task list -o name --filter state=RUNNING | sort');
   const leads = async (name: Name) => (await listed('master', 'name,role')).includes(`${name} leader`);
   const tokenOf = (command: string) => at('m1').run(`mesoctl ${command} --timeout 2mins`);
-  /** Each agent has a resource of its name. */
+  /** Launches a task on `agent`, by requesting the custom resource that is named after it. */
   const launch = (agent: Name, rest: string) =>
     ask(`task launch --resources 'cpus:0.1;mem:32;${agent}:1' --timeout 2mins ${rest}`);
 
@@ -48,7 +48,7 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
       systemctl enable --now mesoctl-agent`);
   }
 
-  /** After `act` the same tasks run as before, and the clock has never been started again. */
+  /** Asserts that the same tasks are running after `act`, and that the clock task was never restarted. */
   async function unnoticed(act: () => Promise<void>): Promise<string> {
     await at('a1').run(': >/srv/ticks');
     await act();
@@ -64,7 +64,7 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
       'openssh-server',
     ]);
     await letDeskIn();
-    // The first package does not bring that directory.
+    // The first released package does not create /etc/mesoctl.
     for (const name of [...NODES, DESK] as const)
       await at(name).run('apt-get install -y /srv/mesoctl.deb; mkdir -p /etc/mesoctl');
     const ipOf = (name: Name) => machines.network.ipOf(name);

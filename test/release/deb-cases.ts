@@ -14,7 +14,7 @@ import { GUEST_IP, SystemGuest } from './system-guest.js';
 const DEADLINE_MS = 30 * 60_000;
 const UNITS = 'mesoctl-master mesoctl-agent';
 const PATIENT = { deadlineMs: 300_000, pollMs: 1000 };
-/** Open, so that this machine can be an agent and ask it: commands take long in the guest. */
+/** The master is insecure so that the host can join as an agent and run commands, which are slow in the guest. */
 const SETTINGS = `MESOS_IP=0.0.0.0\nMESOS_ADVERTISE_IP=${GUEST_IP}\nMESOS_INSECURE=true`;
 
 export function declareDebTests(scratch: string, releases: Releases): void {

@@ -14,7 +14,7 @@ import { SystemContainer } from './system-container.js';
 export const PATIENT = { deadlineMs: 300_000, pollMs: 1000 };
 const DEADLINE_MS = 15 * 60_000;
 
-/** The one block of shell commands in a page of docs/ that has `words`. */
+/** Returns the only shell code block that contains `words` in a page of docs/. */
 export function scriptOfManual(page: string, words: string): string {
   const manual = readFileSync(join(projectRoot, 'docs', page), 'utf8');
   const blocks = [...manual.matchAll(/^```sh\n(.*?)^```$/gms)].map(([, block = '']) => block);

@@ -8,7 +8,7 @@ import { copyCheckout } from '../other-node/copy-checkout.js';
 export class Release {
   constructor(readonly directory: string) {}
 
-  /** The one file whose name ends so. */
+  /** Returns the path of the only release file whose name has the suffix `ending`. */
   file(ending: string): string {
     const names = readdirSync(this.directory).filter((name) => name.endsWith(ending));
     if (names.length !== 1) throw new Error(`${names.length} files of the release end in ${ending}`);
@@ -20,13 +20,13 @@ export class Release {
     return this.file(`_${process.arch === 'x64' ? 'amd64' : 'arm64'}.deb`);
   }
 
-  /** As `mesoctl --version` has it, without the commit. */
+  /** The version that `mesoctl --version` prints, without the commit. */
   get version(): string {
     return /mesoctl-([^/]+)\.cdx\.json$/.exec(this.file('.cdx.json'))?.[1] ?? '';
   }
 }
 
-/** Those between which is upgraded. */
+/** The two releases that upgrade tests switch between. */
 export interface Releases {
   first(): Promise<Release>;
   newest(): Release;
@@ -52,7 +52,10 @@ export async function releaseCheckout(directory: string, flags: readonly string[
   return new Release(join(directory, 'release'));
 }
 
-/** As the manual has it, in a new clone at `directory`. `setting`: shell commands that come before. */
+/**
+ * Builds a release of `commit` in a new clone at `directory`, as the manual describes. `setting` is run first, by the
+ * same shell.
+ */
 export async function releaseClone(
   directory: string,
   commit: string,
@@ -69,7 +72,9 @@ export async function git(...args: readonly string[]): Promise<string> {
   return (await execa('git', args, { cwd: projectRoot })).stdout;
 }
 
-/** The Debian package of the first commit that makes one. MESOCTL_FIRST_RELEASE names a directory that has it already. */
+/**
+ * Builds the Debian package of the first commit that supports one, unless MESOCTL_FIRST_RELEASE names a prebuilt copy.
+ */
 export async function releaseFirst(directory: string): Promise<Release> {
   const given = process.env.MESOCTL_FIRST_RELEASE;
   if (given !== undefined) return new Release(given);

@@ -1,4 +1,4 @@
-/** The npm package: what it holds, and that it installs and runs where there is Node, npm and no compiler. */
+/** Tests the contents of the npm package, and that it installs and runs with Node and npm but no compiler. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';

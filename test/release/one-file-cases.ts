@@ -27,7 +27,7 @@ export function declareSingleExecutableTests(scratch: string, release: () => Rel
   const run = (args: readonly string[], home = join(scratch, 'program')) =>
     execa(file(), args, { env: cleanEnvironment({ MESOCTL_PROGRAM_DIR: home }), extendEnv: false, reject: false });
 
-  /** In mounts of its own, after `before`; without any variable but those of `environment`. */
+  /** Runs the executable as `uid` with only PATH and `environment`, in a mount namespace that `before` prepares. */
   function runAs(uid: number, before: string, environment: readonly string[], args: readonly string[]) {
     const user = ['setpriv', `--reuid=${uid}`, `--regid=${uid}`, '--clear-groups', 'env', '-i', 'PATH=/usr/bin:/bin'];
     const script = ['sh', '-c', `${before} && exec "$@"`, 'sh', ...user, ...environment, file(), ...args];

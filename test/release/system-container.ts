@@ -1,6 +1,7 @@
 /**
- * A machine without emulation: a Debian with systemd as the first process of namespaces of its own. Several fit where one guest does. It has cgroup v2 with
- * the controllers that this machine leaves to it, perhaps none, and can change neither kernel nor clock. Needs root.
+ * A system container: Debian with systemd as PID 1 in private namespaces, much cheaper than a QEMU guest. It has cgroup
+ * v2 with whichever controllers the host delegates, possibly none, and cannot change the kernel or the clock. Requires
+ * root.
  */
 import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -13,7 +14,7 @@ const ENVIRONMENT = { PATH: '/usr/sbin:/usr/bin:/sbin:/bin', HOME: '/root', DEBI
 
 const CONFINED = 'setpriv --bounding-set=-sys_module,-sys_time,-sys_boot,-sys_rawio,-syslog,-audit_control';
 const JOIN_CGROUP = 'echo $$ >"$0/cgroup.procs" && exec "$@"';
-/** $0 is its name, $1 the Debian that it does not change. */
+/** Boot script. $0 is the hostname, and $1 is the Debian root that serves as the read-only lower layer. */
 const INIT = `mount -t overlay -o "lowerdir=$1,upperdir=changes,workdir=work" overlay root
 cd root
 echo "$0" >etc/hostname
@@ -35,7 +36,9 @@ export class SystemContainer {
   readonly #cgroup: string;
   #machine: ResultPromise<{ reject: false }> | undefined;
 
-  /** `launcher` runs a command in its network; `directory` gets its disk. */
+  /**
+   * `launcher` is the command prefix that enters the container's network. `directory` stores its file system changes.
+   */
   constructor(
     readonly name: string,
     readonly debian: string,
@@ -63,7 +66,7 @@ export class SystemContainer {
     const machine = execa(
       'sh',
       ['-c', JOIN_CGROUP, this.#cgroup, ...this.launcher, ...apart, 'sh', '-ec', INIT, this.name, this.debian],
-      // Also when this process ends before its time: unshare ignores SIGTERM.
+      // SIGKILL also stops the container if this process exits early. unshare ignores SIGTERM.
       { cwd: this.directory, reject: false, killSignal: 'SIGKILL' },
     );
     this.#machine = machine;
@@ -74,7 +77,7 @@ export class SystemContainer {
     await this.#until(`${this.name} has its systemd`, probe);
   }
 
-  /** As root, by `sh -e`. Resolves with stdout. */
+  /** Runs `script` in the container as root with `sh -e`, and resolves with its stdout. */
   async run(script: string): Promise<string> {
     const options = { env: ENVIRONMENT, extendEnv: false, all: true, reject: false, stdin: 'ignore' } as const;
     const inside = ['--all', '--target', this.#init, ...CONFINED.split(' ')];
@@ -83,20 +86,20 @@ export class SystemContainer {
     return stdout.trim();
   }
 
-  /** Where this process finds its file `path`, while it runs. */
+  /** Returns the host path of the container's file `path`. It is valid only while the container runs. */
   pathOf(path: string): string {
     return join('/proc', this.#init, 'root', path);
   }
 
-  /** In order, as `systemctl reboot` begins. */
+  /** Shuts down cleanly through `systemctl reboot`, without booting again. */
   async shutDown(): Promise<void> {
-    // It may be ended before it can say that it has asked.
+    // The shutdown may kill systemctl before it reports success.
     await this.run('systemctl reboot').catch(() => '');
     await this.#until(`${this.name} is off`, () => this.#machine?.exitCode !== null);
     await this.powerOff();
   }
 
-  /** All its processes end at once. What they have written stays, synchronized or not. */
+  /** Kills all processes of the container. Their writes survive even without fsync. */
   async powerOff(): Promise<void> {
     this.#machine?.kill('SIGKILL');
     await this.#machine;

@@ -1,6 +1,6 @@
 /**
- * A machine in QEMU that boots a bare Debian from a disk, with systemd as its first process and cgroup v2. Commands go in by a serial line.
- * Its network leads nowhere; one port of 127.0.0.1 here leads to its port 5050.
+ * A QEMU guest that boots a minimal Debian from disk, with systemd and cgroup v2. It receives commands over a serial
+ * line. Its network is isolated, except for one host loopback port that is forwarded to its port 5050.
  */
 import { once } from 'node:events';
 import { copyFileSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -12,7 +12,7 @@ import { freePorts } from '../harness/cluster.mjs';
 import { projectRoot, until } from '../harness/process.mjs';
 import { bareDebian, GUEST_CACHE } from './bare-debian.js';
 
-/** What QEMU's own network gives. */
+/** The guest's address in QEMU's user-mode network. */
 export const GUEST_IP = '10.0.2.15';
 const MODULES = ['virtio_pci', 'virtio_blk', 'virtio_net', 'crc32c_generic', 'ext4', 'overlay'];
 const DEADLINE_MS = 600_000;
@@ -26,7 +26,7 @@ until mount -t ext4 /dev/vda /root; do sleep 0.1; done
 exec switch_root /root /sbin/init
 `;
 
-/** Each line is a script in base64; each answer its exit status and its output. */
+/** Guest script that runs each base64 input line as a script, and replies with the exit status and base64 output. */
 const LISTENER = `stty raw -echo
 echo up
 while read -r line; do
@@ -63,7 +63,7 @@ async function makeDisk(directory: string, files: Readonly<Record<string, string
   const units = join(tree, 'etc/systemd/system');
   writeFileSync(join(units, 'listener.service'), LISTENER_UNIT);
   symlinkSync('../listener.service', join(units, 'multi-user.target.wants/listener.service'));
-  // It would wait for udev, which is not there.
+  // Mask the serial getty, which would wait for udev. The guest has no udev.
   symlinkSync('/dev/null', join(units, 'serial-getty@ttyS0.service'));
   for (const [to, from] of Object.entries(files)) copyFileSync(from, join(tree, to));
   await execa('mkfs.ext4', ['-q', '-d', tree, disk, '4G']);
@@ -77,11 +77,11 @@ export class SystemGuest {
 
   private constructor(
     readonly directory: string,
-    /** Leads to its port 5050. */
+    /** Host port that is forwarded to the guest's port 5050. */
     readonly port: number,
   ) {}
 
-  /** `files`: of this machine, by their paths in the guest. */
+  /** Boots a guest. `files` maps guest paths to the host files that are copied there. */
   static async boot(directory: string, files: Readonly<Record<string, string>>): Promise<SystemGuest> {
     await execa(join(projectRoot, 'test/vm/guest.sh'), ['--setup']);
     const [initramfs, disk] = await Promise.all([makeInitramfs(directory), makeDisk(directory, files)]);
@@ -103,7 +103,7 @@ export class SystemGuest {
       server.close();
     });
     await once(server.listen(0, '127.0.0.1').unref(), 'listening');
-    // Without norandmaps QEMU translates Node anew for each of its starts.
+    // Without norandmaps, QEMU retranslates Node's code at every start.
     const kernel =
       'console=ttyS0 quiet cgroup_no_v1=all mitigations=off nokaslr norandmaps init_on_alloc=0 audit=0 apparmor=0 nowatchdog no_timer_check cryptomgr.notests random.trust_cpu=on';
     const flags =
@@ -137,7 +137,7 @@ export class SystemGuest {
     while (!(await this.#next('the guest boots')).endsWith('up'));
   }
 
-  /** As root, by `sh -e`. Resolves with stdout and stderr in one. */
+  /** Runs `script` in the guest as root with `sh -e`, and resolves with its combined stdout and stderr. */
   async run(script: string): Promise<string> {
     this.#line?.write(`${Buffer.from(script).toString('base64')}\n`);
     const [status, encoded = ''] = (await this.#next(script)).split(' ');

@@ -32,7 +32,7 @@ export function declareUnitTests(scratch: string, release: () => Release): void 
       names.map((name) => machines.network.ipOf(name)).join('\n'),
     );
 
-  /** What `act` waits for shows that the machine has tried without its address. */
+  /** Reboots without an IP address and adds it after `act`, which waits until the daemon has tried to start. */
   async function bootBeforeAddress(name: Name, act: () => Promise<void>): Promise<void> {
     await machines.at(name).shutDown();
     machines.network.setAddress('del', name);
@@ -112,7 +112,7 @@ export function declareUnitTests(scratch: string, release: () => Release): void 
       await onAgent(
         `systemctl stop mesoctl-agent; rm -r /var/lib/mesoctl/agent; systemctl start --no-block mesoctl-agent`,
       );
-      // By then the shell of its unit has begun to wait.
+      // In the start-post state, the unit's shell is already waiting for the agent.
       await untilSaid(
         'a1',
         'test -d /var/lib/mesoctl/agent/checkpoint && systemctl show -P SubState mesoctl-agent',

@@ -1,4 +1,4 @@
-/** Everything that passes the switch of a network, in a file, and what can be read in it. Needs dumpcap. */
+/** Captures all packets on a test network's switch to a file, and searches them for plaintext. Requires dumpcap. */
 import { readFileSync, statSync } from 'node:fs';
 import { StartedProcess, until } from '../harness/process.mjs';
 
@@ -12,7 +12,7 @@ export class Capture {
     this.#process = new StartedProcess({ name: 'capture', logPath: `${file}.log`, command, args });
   }
 
-  /** Resolves when it listens. */
+  /** Resolves once dumpcap is capturing. */
   static async start(file: string, launcher: readonly string[]): Promise<Capture> {
     const capture = new Capture(file, launcher);
     const explain = () => capture.#process.log();
@@ -20,7 +20,9 @@ export class Capture {
     return capture;
   }
 
-  /** Whether `text` can be read in it by now. The last packets come late: dumpcap takes them from the kernel in blocks. */
+  /**
+   * Whether the capture so far contains `text`. Recent packets may be missing, because dumpcap reads them in blocks.
+   */
   shows(text: string): boolean {
     return readFileSync(this.#file).includes(text);
   }

@@ -1,5 +1,6 @@
-// The clock on the wall of the secured tier, which every process of it loads (node --require, worker threads included): as many milliseconds
-// ahead as the file SECURED_CLOCK says. What a daemon looks after once an hour it looks after once a second. Time that is measured goes on as it is.
+// Adjustable wall clock for the secured tier, loaded into every process and worker thread with `node --require`. It
+// adds the offset in ms from the file named by SECURED_CLOCK, and makes the daemons' hourly checks run every second.
+// Monotonic time is unaffected.
 'use strict';
 const { readFileSync } = require('node:fs');
 const { syncBuiltinESMExports } = require('node:module');
@@ -14,7 +15,7 @@ const pause = promised.setTimeout;
 let aheadMs = 0;
 
 function read() {
-  // Empty while it is written.
+  // The file is empty while it is being written.
   aheadMs = Number(readFileSync(file, 'utf8')) || aheadMs;
 }
 
@@ -24,7 +25,7 @@ if (file !== undefined) {
   // A process that deletes the file calls this first.
   exports.stopReading = () => clearInterval(timer);
   Date.now = () => wallClock() + aheadMs;
-  // Masters look at their certificates like this, agents at old images.
+  // Only masters check certificates with setInterval. Agents use it to check for old images.
   if (process.argv.includes('master'))
     globalThis.setInterval = (run, ms, ...rest) => every(run, ms >= LONG_MS ? SHORT_MS : ms, ...rest);
   promised.setTimeout = (ms, ...rest) => pause(ms >= LONG_MS ? SHORT_MS : ms, ...rest);

@@ -1,4 +1,4 @@
-/** A framework with one task on each agent, which counts its subscriptions and what ended of its tasks. */
+/** A framework that runs one task per agent, counts its subscriptions and records tasks that stop running. */
 import { type Access, type mesos, SchedulerClient, takeScalars } from '../../src/client/index.js';
 import { messageAndCause } from '../harness/failure.mjs';
 import { until } from '../harness/process.mjs';
@@ -10,7 +10,7 @@ export interface ErrandOptions {
 
 export class Errands {
   readonly client: SchedulerClient;
-  /** One by agent. */
+  /** The latest offer of each agent, by agent id. */
   readonly #offers = new Map<string, mesos.Offer>();
   subscriptions = 0;
   readonly ended: string[] = [];
@@ -25,7 +25,7 @@ export class Errands {
     });
   }
 
-  /** Of its current stream, once it has one. */
+  /** Waits until the framework has subscribed at least `count` times and is currently subscribed. */
   async subscribed(count = 1): Promise<void> {
     await until('the framework is subscribed', () => {
       if (this.#failure !== undefined) throw new Error(`the framework has ended: ${this.#failure}`);

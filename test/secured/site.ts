@@ -1,6 +1,6 @@
 /**
- * A secured cluster in a network of its own: masters and agents, each at an address that others reach, set up by the commands that
- * docs/security.md gives. With a clock file, all its processes have the clock of clock.cjs.
+ * A secured cluster in a private network, with a non-loopback address for each master and agent. It is set up with the
+ * commands of docs/security.md. Given a clock file, all its processes use the clock of clock.cjs.
  */
 import { execFile } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
@@ -47,7 +47,7 @@ export class Site {
     this.#nodeArgs = clockFile === undefined ? [] : CLOCK_ARGS;
   }
 
-  /** Of the APIs of all masters. */
+  /** Comma-separated API addresses of all masters. */
   get addresses(): string {
     return MASTERS.map((name) => `${this.network.ipOf(name)}:${PORT}`).join(',');
   }
@@ -56,12 +56,12 @@ export class Site {
     return `${this.network.ipOf(name)}:${RAFT_PORT}`;
   }
 
-  /** For everybody, at the same moment or a tenth of a second later. */
+  /** Sets the wall clock offset. All processes pick it up within 100 ms. */
   setClock(aheadMs: number): void {
     writeFileSync(present(this.#clockFile, 'the site has a clock file'), String(aheadMs));
   }
 
-  /** `mesoctl ARGS`, typed on the machine of that master as root. Returns what it prints. */
+  /** Runs `mesoctl ARGS` as root on the host of `master`, and returns its stdout. */
   async command(master: string, ...args: readonly string[]): Promise<string> {
     const daemon = this.masters.get(master);
     const socket = daemon && { MESOCTL_ADMIN_SOCKET: adminSocketOf(daemon) };
@@ -92,7 +92,7 @@ export class Site {
   async startMaster(name: string, args: readonly string[]): Promise<void> {
     const daemon = await startMaster({
       name,
-      // On a disk of its own: agents run nothing as the user who keeps the keys of a master beside them.
+      // Use a separate parent directory: an agent runs no tasks as the user that owns the keys of a master next to it.
       workDir: join(this.scratchDir, `disk-${name}`, 'master'),
       scratchDir: this.scratchDir,
       port: PORT,
@@ -123,7 +123,7 @@ export class Site {
       .join('\n');
   }
 
-  /** Ends and forgets all of it, tasks included. */
+  /** Kills all daemons and tasks, and deletes their files. */
   async end(): Promise<void> {
     await Promise.all([...this.agents.values(), ...this.masters.values()].map((daemon) => daemon.kill()));
     await sweep(this.scratchDir);

@@ -1,4 +1,4 @@
-/** What a secured cluster goes through, in this order, with tasks running and the stream of their framework open. */
+/** The ordered steps of the secured cluster test, which run with live tasks and an open scheduler stream. */
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
@@ -15,7 +15,7 @@ import { AGENTS, MASTERS, Site } from './site.js';
 
 const TASK = 'errand-of-the-crown';
 const DAY_MS = 86_400_000;
-/** Certificates last a year: after two such leaps the first ones have ended, and after each the others are due. */
+/** Size of a clock jump. Certificates last a year, so each jump makes them due for renewal and two expire them. */
 const LEAP_MS = 250 * DAY_MS;
 const SLEEPER = 'a5';
 const PATIENCE = { deadlineMs: 90_000, pollMs: 100 } as const;
@@ -24,7 +24,7 @@ interface AgentSeen {
   readonly id: string;
   readonly ip: string;
   readonly isActive: boolean;
-  /** When it came to this leader. */
+  /** Time at which the agent registered or reregistered with the current leader. */
   readonly since: string;
 }
 
@@ -32,7 +32,7 @@ export class Suite {
   readonly #network: Network;
   readonly #clockFile: string;
   readonly #site: Site;
-  /** What nobody may read on the way. */
+  /** Strings that must not appear in network traffic. */
   readonly #secrets = [TASK];
   #capture: Capture | undefined;
   #aheadMs = 0;
@@ -41,7 +41,7 @@ export class Suite {
   #frameworkToken = '';
   #operator: OperatorClient | undefined;
   #errands: Errands | undefined;
-  /** By agent: its id. */
+  /** Agent ids, by host name. */
   #ids: ReadonlyMap<string, string> = new Map();
   #sites: Site[] = [];
 
@@ -51,7 +51,7 @@ export class Suite {
     this.#site = this.#newSite();
   }
 
-  /** Masters that found a cluster together. */
+  /** Bootstraps a separate cluster of three masters from a shared CA file. */
   async found(): Promise<void> {
     const site = this.#newSite();
     try {
@@ -69,7 +69,7 @@ export class Suite {
     }
   }
 
-  /** The first master alone, then others with a token each, then agents with one token for all. */
+  /** Starts one master, joins the others with a token each and the agents with a shared token, and launches tasks. */
   async build(): Promise<void> {
     const site = this.#site;
     this.#capture = await Capture.start(join(site.scratchDir, 'traffic.pcapng'), this.#network.launcherOfSwitch);
@@ -111,7 +111,7 @@ export class Suite {
     return `all agents and the framework were back after ${(backMs / 1000).toFixed(1)} s`;
   }
 
-  /** Twice, while one agent sleeps, whose certificate ends meanwhile. */
+  /** Triggers two renewals while one agent is stopped, so that its certificate expires, then restarts that agent. */
   async renew(): Promise<void> {
     const sleeper = this.#agent(SLEEPER);
     await sleeper.stop();
@@ -130,7 +130,7 @@ export class Suite {
       await this.#site.command('m1', 'security', 'rotate', '--finish');
       await until('all masters show the new authority', () => this.#haveReplaced(old), this.#patience);
     });
-    // Who knows only the old one goes on: it vouches for the new one.
+    // A client that trusts only the old CA keeps working, because the old CA cross-signs the new one.
     const client = new OperatorClient({ masters: this.#site.addresses, access });
     await client.getInfo();
     client.close();
@@ -138,7 +138,7 @@ export class Suite {
     await this.#mustBeWhole();
   }
 
-  /** All disks of masters as well; there is a snapshot, and the authority beside it. */
+  /** Destroys all masters and their disks, then restores one from a snapshot and the exported CA. */
   async loseMasters(): Promise<void> {
     const site = this.#site;
     const [snapshot, authority] = ['registry.snapshot', 'cluster.pem'].map((name) => join(site.scratchDir, name));
@@ -182,7 +182,9 @@ export class Suite {
     return secrets.filter((secret) => this.#capture?.shows(secret));
   }
 
-  /** The same names in an open cluster, or the capture proves nothing. */
+  /**
+   * Control experiment: the task name must be visible in an insecure cluster's traffic, or the capture proves nothing.
+   */
   async readOpenTraffic(): Promise<void> {
     await this.#site.end();
     const site = this.#newSite();
@@ -217,7 +219,7 @@ export class Suite {
     await until('three masters vote', areAllVoters, { ...PATIENCE, pollMs: 250, explain });
   }
 
-  /** Every agent is there by its first id, and all tasks run. */
+  /** Waits until every agent is active under its original id and all tasks are running. */
   async #mustBeWhole(): Promise<void> {
     const isWhole = async () => {
       const { ended } = this.#framework;
@@ -229,7 +231,7 @@ export class Suite {
     await until('all agents and tasks are there', isWhole, this.#patience);
   }
 
-  /** Neither that of the framework nor those of agents end. */
+  /** Asserts that neither the framework nor any agent reconnects during `change`. */
   async #keepingStreams(change: () => Promise<void>): Promise<void> {
     const streams = async () =>
       [this.#framework.subscriptions, ...(await this.#agents()).map(({ since }) => since)].join();
@@ -239,7 +241,7 @@ export class Suite {
     if (after !== before) throw new Error(`streams before: ${before}, after: ${after}\n${this.#site.logs()}`);
   }
 
-  /** Time passes, and everybody who is awake shows another certificate. */
+  /** Advances the clock and waits until every running daemon presents a new certificate. */
   async #leap(): Promise<void> {
     const awake = [...this.#site.masters.values(), ...this.#site.agents.values()].filter(({ running }) => running);
     const before = await Promise.all(awake.map(serialOf));
@@ -249,7 +251,7 @@ export class Suite {
     await until('all certificates are renewed', isRenewed, this.#patience);
   }
 
-  /** Each master believes one authority, none of `old`, and shows a certificate of that one. */
+  /** Whether each master trusts a single CA that is not in `old`, and presents a certificate issued by it. */
   async #haveReplaced(old: readonly string[]): Promise<boolean> {
     const masters = [...this.#site.masters.values()];
     const isNew = async (master: Daemon): Promise<boolean> => {
@@ -281,7 +283,7 @@ export class Suite {
     this.#errands = new Errands({ masters, access: this.#access(this.#frameworkToken) });
   }
 
-  /** Whom clients believe: they are told of new authorities, and need no new connection for that. */
+  /** Returns client credentials whose trusted CAs follow `#authorities`, so that a rotation needs no reconnect. */
   #access(token: string): Access {
     const authorities = () => this.#authorities;
     return {
@@ -352,7 +354,7 @@ async function runningAt(operator: OperatorClient): Promise<number> {
   return tasks.filter(({ state }) => state === 'TASK_RUNNING').length;
 }
 
-/** Those that it believes. */
+/** Returns the CA certificates that the daemon trusts. */
 function authoritiesOf({ workDir }: Daemon): readonly string[] {
   const text = readFileSync(join(workDir, 'security/ca.pem'), 'utf8');
   return text.match(/-----BEGIN[\s\S]+?-----END CERTIFICATE-----\n?/g) ?? [];
@@ -362,7 +364,7 @@ async function serialOf(daemon: Daemon): Promise<string> {
   return (await certificateOf(daemon)).serialNumber;
 }
 
-/** What new connections are shown. */
+/** Returns the certificate that the daemon presents to new connections. */
 function certificateOf({ ip, port }: Daemon): Promise<X509Certificate> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: ip, port, servername: 'mesoctl.internal', rejectUnauthorized: false }, () => {

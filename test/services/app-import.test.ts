@@ -1,4 +1,4 @@
-/** `app import` from a Marathon that has an app of every kind, into a cluster that runs them. */
+/** Runs `app import` from a fake Marathon with every kind of app into a real cluster. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -58,7 +58,7 @@ const idsOf = (items: ReadonlyMap<string, Item>, fate: string) =>
 const IMPOSSIBLE = ['app /team/secret', 'app /volumes/csi', 'app /volumes/secret'];
 
 describe('app import', () => {
-  test('only tells with --dry-run: what comes, what cannot run and why, what it needs', async () => {
+  test('reports importable apps, unsupported apps and requirements with --dry-run, and changes nothing', async () => {
     const items = await importAll('--dry-run');
     expect(idsOf(items, 'impossible')).toEqual(IMPOSSIBLE);
     expect(items.get('app /volumes/kept')?.notes).toEqual([expect.stringContaining('its data does not move')]);
@@ -75,7 +75,7 @@ describe('app import', () => {
     expect(new Set(marathon.asked.map((request) => request.split(' ')[0]))).toEqual(new Set(['GET']));
   });
 
-  test('creates them as they were, and the second time nothing', async () => {
+  test('creates apps, pods, groups and jobs as defined, and changes nothing on a second import', async () => {
     const { stderr, stdout } = await mesoctl(['app', 'import', login()], env);
     expect(stdout).toContain('app host: new, 1 instance.\n');
     expect(stdout).toContain('app volumes/csi: cannot run here: ');
@@ -98,7 +98,7 @@ describe('app import', () => {
     expect(jobs).toContain('report');
   });
 
-  test('changes what is here and another only by --force', async () => {
+  test('overwrites an existing app that differs only with --force', async () => {
     expect((await mesoctl(['app', 'scale', 'host', '2'], env)).status).toBe(0);
     const items = await importAll();
     expect(items.get('app /host')).toMatchObject({ fate: 'differs', is_taken: false });
@@ -107,7 +107,7 @@ describe('app import', () => {
     await running(api, '/host', 1);
   });
 
-  test('takes saved answers, and says what it cannot use', async () => {
+  test('imports a saved API response, and reports invalid files, URLs and missing credentials', async () => {
     const saved = join(directory, 'apps.json');
     writeFileSync(
       saved,

@@ -1,4 +1,4 @@
-// An app with a persistent volume beside a real master and real agents: its data stays while its tasks come and go, and goes with it.
+// Tests an app's persistent volume on a real cluster: the data outlives tasks and is deleted with the app.
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, expect, test } from 'vitest';
@@ -36,7 +36,7 @@ function linesIn(file: string): readonly string[] {
   }
 }
 
-/** What tasks have written, by volume. */
+/** Returns the lines that tasks have written, by volume id. */
 function dataOn(agent: Daemon): Record<string, readonly string[]> {
   const ids = existsSync(volumesOf(agent)) ? readdirSync(volumesOf(agent)) : [];
   return Object.fromEntries(ids.map((id) => [id, linesIn(join(volumesOf(agent), id, 'tasks'))]));
@@ -48,7 +48,7 @@ async function hasReservations(): Promise<boolean> {
   return resources.some(({ reservations = [] }) => reservations.length > 0);
 }
 
-test('a volume is made where it can be, outlasts tasks and the scheduler, and is freed by wipe and delete', async () => {
+test('a volume is created on a working agent, outlives tasks and the scheduler, and is freed by wipe and delete', async () => {
   cluster = await startServicesCluster();
   operator = new OperatorClient({ masters: [{ host: cluster.master.ip, port: cluster.master.port }] });
   const {
@@ -60,7 +60,7 @@ test('a volume is made where it can be, outlasts tasks and the scheduler, and is
   const env = { MESOCTL_MASTER: master.address };
   const report = async () => (await (await ask(api, '/mesoctl/v1/apps/db')).json()) as AppReport;
 
-  // A file where its directory would be: CREATE fails.
+  // A file in place of the volume directory makes CREATE fail.
   mkdirSync(dirname(volumesOf(broken)), { recursive: true });
   writeFileSync(volumesOf(broken), '');
   await ask(api, '/v2/apps', DB);

@@ -1,6 +1,6 @@
 /**
- * What a load balancer does: it reads an app from the API after each event, and each second for when there are none, and sends requests to the tasks
- * that run and are good by all their checks. Without an answer it stays with what it knows.
+ * A simulated load balancer. It reloads the app from the API after each event and once per second, and routes to
+ * running tasks that pass all health checks. If the API is unavailable, it keeps its last backends.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -19,7 +19,7 @@ export interface Backend {
 }
 
 const RETRY_MS = 50;
-/** Somebody who sends events sends line ends at least as often. */
+/** Idle timeout of the event stream. A live server sends keep-alive newlines at least this often. */
 const SILENCE_MS = 15_000;
 const READ_DEADLINE_MS = 5_000;
 const READ_INTERVAL_MS = 1_000;
@@ -35,7 +35,7 @@ export class Balancer {
   #following: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
-  /** `apis`: of all masters; some may be down. */
+  /** `apis` returns the services API URLs of all masters, some of which may be down. */
   constructor(appId: string, apis: () => readonly string[]) {
     this.#appId = appId;
     this.#apis = apis;
@@ -56,7 +56,7 @@ export class Balancer {
     await this.#following;
   }
 
-  /** Each in turn; undefined: there is none. */
+  /** Returns the next backend in round-robin order, or undefined if there is none. */
   next(): Backend | undefined {
     this.#turn += 1;
     return this.#backends[this.#turn % this.#backends.length];
@@ -70,7 +70,7 @@ export class Balancer {
     }
   }
 
-  /** Until the stream ends. There is no replay: what happened before is read. */
+  /** Follows the event stream until it closes. Missed events are not replayed, so it first reloads the app. */
   async #hear(url: string): Promise<void> {
     const silent = new AbortController();
     const timer = setTimeout(() => silent.abort(), SILENCE_MS);
@@ -89,7 +89,7 @@ export class Balancer {
     }
   }
 
-  /** One at a time; once more for what came meanwhile. */
+  /** Reloads the app. Calls during a reload are coalesced into one more reload. */
   #read(): void {
     this.#isStale = true;
     if (this.#isReading) return;

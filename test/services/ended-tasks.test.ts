@@ -1,4 +1,4 @@
-/** What commands report about tasks that wait for a download, and about ended tasks that masters and agents have forgotten. */
+/** CLI output for tasks that wait for a download, and for terminal tasks that masters and agents no longer track. */
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -47,7 +47,7 @@ test('why app shows the progress of a slow download', async () => {
   }
 });
 
-test('logs and outcomes of ended tasks outlast a restart of the master and of the agent', async () => {
+test('logs and results of terminal tasks survive a restart of the master and the agent', async () => {
   expect(await mesoctl('job', 'run', 'once', '--', 'echo hi; exit 3')).toMatchObject({ status: 3 });
   await mesoctl('job', 'run', 'again', '--retries', '1', '--detach', '--', 'echo first; exit 1');
   const container = {

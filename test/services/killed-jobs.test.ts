@@ -31,7 +31,7 @@ step(
 );
 
 step(
-  'records a truthful run for every due time',
+  'records a run with the correct result for every due time',
   () => {
     const { errors, summary } = jobs.auditHistory();
     expect(errors, jobs.schedulerLog()).toEqual([]);

@@ -1,8 +1,8 @@
 /**
- * Jobs that may never run twice, while whoever schedules them is killed again and again. Patterns name minutes, so the clock of the scheduler leaps
- * from one to the next; masters and agents have the clock of the machine.
+ * Runs jobs that must never start twice while their scheduler is killed repeatedly. Cron has a resolution of one
+ * minute, so the scheduler's clock jumps from minute to minute. Masters and agents use the real clock.
  *
- * Each command writes the name of its task, which has its due time, to a file that outlives everybody.
+ * Each run appends its task id, which includes the due time, to a file that outlives all processes.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, userInfo } from 'node:os';
@@ -18,7 +18,7 @@ import { CLOCK_ARGS, CLOCK_VARIABLE } from '../secured/site.js';
 const JOBS = ['first', 'second', 'third', 'fourth'] as const;
 const MINUTE_MS = 60_000;
 const ANSWER_MS = 5_000;
-/** Between a due time and the end of whoever serves it, at most: to store, to place, to start, to end. */
+/** Maximum delay from a due time to the scheduler's kill. It spans storing, placing, starting and finishing a run. */
 const LONGEST_LIFE_MS = 1_500;
 const OVER: ReadonlySet<Run['state']> = new Set<Run['state']>([
   'succeeded',
@@ -38,7 +38,7 @@ export class KilledJobs {
   readonly #directory = mkdtempSync(join(tmpdir(), 'mesoctl-jobs-'));
   readonly #clock = join(this.#directory, 'clock');
   readonly #trace = join(this.#directory, 'trace');
-  /** By id, as it was seen last: histories are bounded. */
+  /** Last observed state of each run, by id. The test retains them because job histories are limited. */
   readonly #runs = new Map<string, Run>();
   #aheadMs = 0;
   /** The due times to which the scheduler's clock was advanced, in Unix ms. */
@@ -89,7 +89,9 @@ export class KilledJobs {
     writeFileSync(this.#clock, String(aheadMs));
   }
 
-  /** The scheduler looks at its clock when something happens, so that something does. */
+  /**
+   * Advances the clock to the next minute. The scheduler reads its clock only on events, so this sends dummy requests.
+   */
   async #nextMinute(): Promise<void> {
     const next = (this.#minute() + 1) * MINUTE_MS;
     this.#dueTimes.push(next);

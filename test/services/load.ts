@@ -11,15 +11,15 @@ const DEADLINE_MS = 60_000;
 
 export interface Failure {
   readonly count: number;
-  /** Since the load began. */
+  /** Time of the first failure, relative to the start of the load. */
   readonly firstMs: number;
   readonly lastMs: number;
 }
 
 export class Load {
-  /** By what was answered, how often. */
+  /** Number of successful responses, by response body. */
   readonly answers = new Map<string, number>();
-  /** By backend and reason. */
+  /** Failed requests, grouped by backend and error message. */
   readonly failures = new Map<string, Failure>();
   readonly #balancer: Balancer;
   readonly #perSecond: number;
@@ -42,7 +42,7 @@ export class Load {
     this.#timer = setInterval(() => this.#sendNext(), 1000 / this.#perSecond);
   }
 
-  /** Resolves when every request has its answer. */
+  /** Stops sending and waits for pending requests. */
   async stop(): Promise<void> {
     clearInterval(this.#timer);
     await Promise.all(this.#underWay);

@@ -35,7 +35,7 @@ export interface Probe {
   readonly server: 'master' | 'agent' | 'services';
   readonly name: string;
   readonly request: (target: Target) => ProbeRequest;
-  /** What the test creates anew after the request was allowed. */
+  /** The objects that the test must recreate after the request succeeds. */
   readonly damages?: 'apps' | 'task' | 'job' | 'framework' | undefined;
 }
 

@@ -1,4 +1,4 @@
-/** An app behind a load balancer gets a new version, while who schedules it is killed, and the master beside, and an agent. */
+/** Updates an app behind a load balancer while the scheduler, the scheduler's master and an agent are killed. */
 import { fileURLToPath } from 'node:url';
 import { lastApiOf, type ServicesCluster, servicesPid, startServicesCluster } from '../e2e/services-fixture.js';
 import type { Daemon } from '../harness/cluster.mjs';
@@ -8,12 +8,12 @@ import { Load } from './load.js';
 
 const APP = '/shop';
 const INSTANCES = 2;
-/** Longer than a balancer is blind where all cores are busy and those that answer it are killed. */
+/** Exceeds the time for which the load balancer can be stale when the machine is busy and API servers are killed. */
 const DRAIN_SECONDS = 12;
 const REQUESTS_PER_SECOND = 200;
 const SERVER = fileURLToPath(new URL('server.cjs', import.meta.url));
 const PATIENCE_MS = 90_000;
-/** A process that does not schedule looks for another one for some seconds. */
+/** Request timeout. A standby process may spend several seconds looking for the scheduler. */
 const ANSWER_MS = 15_000;
 
 interface AppJson {
@@ -104,7 +104,7 @@ export class RollingUpdate {
     );
   }
 
-  /** Each start takes another port, and its log says which. */
+  /** Returns each master's current services API URL from its log, because the port changes on every start. */
   #apisNow(): readonly string[] {
     return this.#running.masters.map((master) => {
       const api = lastApiOf(master) ?? this.#apis.get(master.name) ?? '';
@@ -146,7 +146,7 @@ export class RollingUpdate {
     return ((await (await this.#ask(`/v2/apps${APP}`)).json()) as { readonly app: AppJson }).app;
   }
 
-  /** Whoever answers. */
+  /** Sends the request to each master in rotation until it succeeds. Throws on a client error. */
   #ask(path: string, body?: object, method = 'GET'): Promise<Response> {
     let at = 0;
     return until(
@@ -170,7 +170,7 @@ export class RollingUpdate {
     return { deadlineMs: PATIENCE_MS, pollMs: 50, explain: async () => `${await this.#seen()}\n${this.#logs()}` };
   }
 
-  /** By whoever answers now. */
+  /** Returns each master's current view of the app, for failure messages. */
   async #seen(): Promise<string> {
     const asked = this.#apisNow().map(async (api) => (await send(`${api}/v2/apps${APP}`, 'GET')).text());
     return (await Promise.allSettled(asked)).map((one) => JSON.stringify(one)).join('\n');

@@ -1,4 +1,5 @@
-// A web server as many are: it listens before it can serve, takes a moment for each answer, and ends at SIGTERM at once, whoever is waiting.
+// A typical web server: it listens before it is ready, responds with a short delay, and exits on SIGTERM without
+// finishing pending requests.
 'use strict';
 const { createServer } = require('node:http');
 

@@ -55,7 +55,7 @@ function waitForRun(id: string, ...states: readonly Run['state'][]): Promise<Run
   );
 }
 
-describe('without faults', () => {
+describe('services API without faults', () => {
   test.concurrent('runs an app that requests no resources and has an empty user', async () => {
     await ask(api, '/v2/apps', { ...SLEEP, id: '/free', cpus: 0, mem: 0, portDefinitions: [], user: '' });
     await running(api, '/free', 1);
@@ -132,7 +132,7 @@ describe('without faults', () => {
   });
 });
 
-describe('under faults', () => {
+describe('services API under faults', () => {
   const step = createSteps();
   let before: readonly string[];
 

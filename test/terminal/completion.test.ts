@@ -1,4 +1,4 @@
-/** Completion in real, fresh shells on a pseudo terminal: what a TAB puts on the screen, and that no name is ever run. */
+/** Tests tab completion in real shells on a pseudo-terminal, including that completed names are never executed. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -18,13 +18,13 @@ const FRESH: Readonly<Record<Shell, readonly string[]>> = {
   zsh: ['-f', '-i'],
   fish: ['--no-config', '-i'],
 };
-/** A prompt that is the same everywhere, and the script taken in as the help says. */
+/** Shell commands that set a uniform prompt and load the completion script as the help describes. */
 const SOURCE: Readonly<Record<Shell, string>> = {
   bash: "PS1='ready> '; source <(mesoctl completion bash)",
   zsh: "PS1='ready> '; source <(mesoctl completion zsh)",
   fish: "function fish_prompt; printf 'ready> '; end; mesoctl completion fish | source",
 };
-/** Names that would do something if a shell read them as a command. `%` is where the file would be made. */
+/** Names that create a file if a shell evaluates them. `%` stands for the file's path. */
 const HOSTILE = [
   'alpha $(touch %)',
   'bravo `touch %`',
@@ -35,7 +35,7 @@ const HOSTILE = [
   'golf > % <(touch %) {a,b} * ~ # !! \\ $HOME',
 ];
 
-/** Nothing timed decides: this machine may be slow. */
+/** A long completion timeout, so that results do not depend on the machine's speed. */
 const PATIENT = { MESOCTL_COMPLETION_TIMEOUT: '20secs' };
 
 let scratch: string;
@@ -98,7 +98,7 @@ async function open(shell: Shell, masters: string): Promise<PtyProgram> {
   return program;
 }
 
-/** Resolves once the line with the cursor is this one, its end included. */
+/** Waits until the text between the prompt and the cursor equals `line`, including trailing spaces. */
 function lineIs(program: PtyProgram, line: string): Promise<string> {
   return program.waitFor(`the line "${line}"`, () => cursorLine(program) === line);
 }
@@ -109,7 +109,7 @@ function cursorLine({ emulator: { terminal } }: PtyProgram): string {
   return (row ?? '').replace(/^.*?ready> /, '');
 }
 
-describe.each(SHELLS)('%s', (shell) => {
+describe.each(SHELLS)('tab completion in %s', (shell) => {
   it(`leaves no failure behind in a startup file`, () => {
     const flags = FRESH[shell].filter((flag) => flag !== '-i');
     const env = { PATH: `${join(scratch, 'bin')}:${process.env.PATH}`, HOME: scratch };
@@ -152,7 +152,7 @@ describe.each(SHELLS)('%s', (shell) => {
     await lineIs(program, 'mesoctl task kill web.90b1 ');
     program.type('\x15mesoctl task kill db\t');
     await lineIs(program, 'mesoctl task kill db:main=1 ');
-    // An empty line in between: what is awaited stands there already, and what was typed must be read before the shell ends.
+    // Clear the line first. The expected text is already on screen, and the shell must read all input before it exits.
     program.type('\x15');
     await lineIs(program, '');
     program.type('mesoctl task kill db:m\t');
@@ -165,7 +165,7 @@ describe.each(SHELLS)('%s', (shell) => {
     const program = await open(shell, master.address);
     for (const id of taskIds)
       for (const quote of ['', '"', "'"]) {
-        // bash is not offered what would not survive these quotes.
+        // bash gets no candidates that would be unsafe inside these quotes.
         if (quote !== '' && (id.includes(quote) || (quote === '"' && id.includes('!')))) continue;
         const typed = `mesoctl task kill ${quote}${id.slice(0, 4)}`;
         program.type(`\x15${typed}\t`);
@@ -194,7 +194,7 @@ describe('mesoctl __complete', () => {
       env: cleanEnvironment({ XDG_CACHE_HOME: join(scratch, 'cache'), ...env }),
     });
 
-  it('gives up on a master that takes the question and does not answer', async () => {
+  it('returns no candidates when the master accepts the request but never responds', async () => {
     const silent = await FakeMaster.start(() => undefined);
     const { status, stdout, stderr } = ask({ MESOCTL_MASTER: silent.address }, 'zsh', 'task', 'kill', 'x');
     await silent.close();
@@ -203,7 +203,7 @@ describe('mesoctl __complete', () => {
   });
 
   it.each([[[]], [['tcsh']], [['bash']], [['bash', '9']], [['zsh']], [['fish', '-', '--=', '']]])(
-    'has nothing to say about %j, quietly',
+    'exits with status 0 and no error output for the malformed arguments %j',
     (args) => {
       const { status, stderr } = ask({}, ...args);
       expect({ status, stderr }).toEqual({ status: 0, stderr: '' });
@@ -211,7 +211,7 @@ describe('mesoctl __complete', () => {
   );
 });
 
-describe('against a real cluster', () => {
+describe('completion against a real cluster', () => {
   let cluster: Cluster;
   let taskId: string;
 
@@ -224,7 +224,7 @@ describe('against a real cluster', () => {
   });
   afterAll(() => cluster?.stop());
 
-  /** Values and descriptions that a TAB gets; a cache of its own, so that each asks. */
+  /** Returns the completion values and descriptions. Each call uses an empty cache, so it queries the master. */
   async function tab(...words: readonly string[]): Promise<readonly (readonly string[])[]> {
     const { stdout, stderr } = await mesoctl(['__complete', 'zsh', ...words], {
       ...PATIENT,
@@ -237,7 +237,7 @@ describe('against a real cluster', () => {
     return lines.map((line) => line.split('\t'));
   }
 
-  it('knows its tasks, agents, frameworks and roles', async () => {
+  it('completes tasks, agents, frameworks and roles', async () => {
     expect(taskId).toMatch(/^web\./);
     expect(await tab('task', 'kill', 'w')).toEqual([[taskId, expect.stringMatching(/^(RUNNING|STARTING) {2}web/)]]);
     expect(await tab('task', 'show', 'x')).toEqual([]);

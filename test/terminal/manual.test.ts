@@ -1,4 +1,4 @@
-/** The pages of man/ against the commands' own metadata, and against the programs that show them. */
+/** Checks the pages in man/ against the command metadata, and with mandoc and groff. */
 import { spawnSync } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -22,7 +22,7 @@ const pages = readdirSync(manDir).sort();
 const manifest = JSON.parse(readFileSync(join(projectRoot, 'oclif.manifest.json'), 'utf8'));
 const commands = Object.values<CommandMetadata>(manifest.commands).filter(({ hidden }) => hidden !== true);
 
-/** As a reader sees it: no bold, no underline, one blank between words. */
+/** Renders a man page as plain text, without bold or underline. */
 function shown(file: string): string {
   const { stdout } = spawnSync('mandoc', ['-T', 'ascii', '-O', 'width=100', join(manDir, file)], { encoding: 'utf8' });
   // biome-ignore lint/suspicious/noControlCharactersInRegex: that is how bold and underlined letters are printed
@@ -51,7 +51,7 @@ describe('the manual', () => {
   it.each<[string, FlagTable]>([
     ['master:start', MASTER_FLAGS],
     ['agent:join', AGENT_FLAGS],
-  ])('names every variable of %s', (id, table) => {
+  ])('lists every environment variable of %s', (id, table) => {
     const source = readFileSync(join(manDir, pageOf(id)), 'utf8');
     for (const { spec } of Object.values(table))
       for (const name of environmentNamesOf(spec)) expect(source).toMatch(new RegExp(`\\b${name}\\b`));
@@ -68,20 +68,20 @@ describe('the manual', () => {
     }
   });
 
-  it('mandoc has nothing to say about', () => {
+  it("passes mandoc's lint check", () => {
     const args = ['-T', 'lint', ...pages.map((page) => join(manDir, page))];
     const { stdout, stderr, status } = spawnSync('mandoc', args, { encoding: 'utf8' });
     expect({ stdout, stderr, status }).toEqual({ stdout: '', stderr: '', status: 0 });
   });
 
-  it('groff has no warning for', () => {
+  it('is formatted by groff without warnings', () => {
     // One run formats all pages, because loading the macros takes most of its time. A warning names its file.
     const args = ['-man', '-ww', '-Tutf8', ...pages.map((page) => join(manDir, page))];
     const { stderr, status } = spawnSync('groff', args, { encoding: 'utf8', stdio: ['ignore', 'ignore', 'pipe'] });
     expect({ stderr, status }).toEqual({ stderr: '', status: 0 });
   });
 
-  it('reads well', () => {
+  it('renders the expected sections, synopses, options and examples', () => {
     const launch = shown('mesoctl-task-launch.1');
     const heads = launch.split('\n').filter((line) => /^[A-Z ]+$/.test(line));
     expect(heads).toEqual([

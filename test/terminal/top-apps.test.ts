@@ -1,4 +1,4 @@
-/** `mesoctl top` with real services: an app appears, is scaled, leads to the log of an instance, and is deleted. */
+/** Tests the apps screen of `mesoctl top` against a real cluster. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { mesoctl } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
@@ -16,7 +16,7 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-test('an app appears, is scaled, shows what an instance writes, and is deleted', async () => {
+test("top lists a new app, scales it, shows an instance's log and deletes the app", async () => {
   const master = ['--master', cluster.master.address];
   const top = new PtyProgram({ command: process.execPath, args: [mesoctlPath, 'top', ...master, '--screen', 'apps'] });
   await top.waitForText('No apps yet');
@@ -37,7 +37,7 @@ test('an app appears, is scaled, shows what an instance writes, and is deleted',
   top.type('y');
   await top.waitFor('two instances', (screen) => /\/hello +RUNNING +2\/2/.test(screen));
 
-  // Services and the master tell of a task each by themselves.
+  // The services API and the master report tasks independently, so wait for the master as well.
   top.type('5');
   await top.waitFor('their tasks', (screen) => /Tasks 2 +running 2/.test(screen));
   top.type('8\r');

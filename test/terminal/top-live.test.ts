@@ -11,7 +11,7 @@ import { endAllPrograms } from '../harness/pty.js';
 afterEach(endAllPrograms);
 
 describe('mesoctl top on a generated cluster', () => {
-  it('says at once what it connects to, then shows the cluster, and leaves the terminal as it was', async () => {
+  it('shows the address while connecting, then the cluster, and restores the terminal on exit', async () => {
     const master = await startStream();
     const top = startTop(master.address);
     const screen = await top.waitForText('* live');
@@ -20,14 +20,14 @@ describe('mesoctl top on a generated cluster', () => {
     expect(screen).toMatch(/AGENTS\s+20/);
     top.type('q');
     expect((await top.exited).code).toBe(0);
-    // What it wrote last may still be on its way through the terminal when it has ended.
+    // The last output may still be buffered in the terminal after the process exits.
     await until('its last line', () => /prod: (no problems|\d+ problems?)\r\n$/.test(top.raw));
     await until('the screen that was there before', () => !top.emulator.isAlternate);
     expect(top.raw).not.toContain('\u001b[3J');
   });
 });
 
-describe('mesoctl top elsewhere', () => {
+describe('mesoctl top without the full-screen interface', () => {
   it('prints one plain snapshot into a pipe, in 80 columns, without control sequences', async () => {
     const master = await startStream();
     const { status, stdout, stderr } = await mesoctl(['top', '--master', master.address]);
@@ -39,17 +39,20 @@ describe('mesoctl top elsewhere', () => {
     expect(stdout).not.toMatch(/[\u0000-\u0009\u000b-\u001f]/);
   });
 
-  it.each([['--once'], ['--plain', '--once']])('refuses or reports %s without a master', async (...args) => {
-    const { status, stdout, stderr } = await mesoctl(['top', ...args, '--master', '127.0.0.1:1']);
-    expect(stdout).toBe('');
-    if (args.length === 1) {
-      expect(status).toBe(5);
-      expect(stderr).toMatch(/no master answers[\s\S]*NO_MASTER 5/);
-      expect(stderr).toContain('127.0.0.1:1 (refused');
-    } else expect(status).toBe(2);
-  });
+  it.each([['--once'], ['--plain', '--once']])(
+    'fails with a connection or usage error for %s when no master is running',
+    async (...args) => {
+      const { status, stdout, stderr } = await mesoctl(['top', ...args, '--master', '127.0.0.1:1']);
+      expect(stdout).toBe('');
+      if (args.length === 1) {
+        expect(status).toBe(5);
+        expect(stderr).toMatch(/no master answers[\s\S]*NO_MASTER 5/);
+        expect(stderr).toContain('127.0.0.1:1 (refused');
+      } else expect(status).toBe(2);
+    },
+  );
 
-  it('speaks in sentences when asked to, without control sequences', async () => {
+  it('prints sentences without control sequences when MESOCTL_ACCESSIBLE is set', async () => {
     const master = await startStream();
     const top = startTop(master.address, { env: { MESOCTL_ACCESSIBLE: '1' } });
     const screen = await top.waitForText('roles: ');
@@ -122,7 +125,7 @@ describe('mesoctl top on a real cluster', () => {
     expect((await top.exited).code).toBe(0);
   });
 
-  it('is left by mesoctl top --once with the facts of the cluster', async () => {
+  it('prints a summary of agents and frameworks with --once', async () => {
     const { status, stdout } = await mesoctl(['top', '--once', '--master', cluster.master.address]);
     expect(status).toBe(0);
     expect(stdout).toMatch(/AGENTS\s+1 {2}active 1/);

@@ -1,4 +1,4 @@
-/** The tour of `mesoctl top` as a person takes it: in tmux, on a real cluster, from open to quit, with everything that goes wrong. */
+/** A complete interactive session of `mesoctl top` in tmux on a real cluster, including failures. */
 import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -10,7 +10,7 @@ import { mesoctlPath, until } from '../harness/process.mjs';
 
 const run = promisify(execFile);
 
-/** One tmux server of our own with one window. */
+/** A private tmux server with one window. */
 class Tmux {
   readonly #socket: string;
   readonly #directory: string;
@@ -86,7 +86,7 @@ function task(name: string, command: string): unknown {
   };
 }
 
-describe('the tour of mesoctl top', () => {
+describe('mesoctl top in tmux', () => {
   let cluster: Cluster;
   let scheduler: TestScheduler;
   let tmux: Tmux;
@@ -125,7 +125,7 @@ describe('the tour of mesoctl top', () => {
     );
     await tmux.keys('Enter');
 
-    // Open: the overview, and what failed.
+    // The overview opens first and lists the failed task.
     await tmux.sees('the overview', (screen) => screen.includes('[1]Overview') && screen.includes('* live'));
     await tmux.sees('its tasks', (screen) => /TASKS .*running 2/.test(screen));
     await tmux.seesText('etl.1');
@@ -139,7 +139,7 @@ describe('the tour of mesoctl top', () => {
     await tmux.keys('Escape');
     await tmux.sees('all tasks', (screen) => screen.includes('web.1 ') && screen.includes('etl.1'));
 
-    // Drill down: why did it fail, what did it say.
+    // Open the failed task to see its status and output.
     await tmux.keys('g');
     await tmux.sees('the failed task first', (screen) => /^!>etl\.1/m.test(screen));
     await tmux.keys('Enter');
@@ -148,7 +148,7 @@ describe('the tour of mesoctl top', () => {
     await tmux.keys('Escape');
     await tmux.seesText('[5]Tasks');
 
-    // A log that grows.
+    // Follow a growing log.
     await tmux.type('/web.1');
     await tmux.keys('Enter');
     await tmux.sees('the task', (screen) => /^.>web\.1/m.test(screen));
@@ -159,7 +159,7 @@ describe('the tour of mesoctl top', () => {
     await tmux.keys('Escape');
     await tmux.seesText('[5]Tasks');
 
-    // Resize, small, large and back.
+    // Resize the window several times, then restore its size.
     for (const [columns, rows] of [
       [120, 40],
       [40, 10],
@@ -173,20 +173,20 @@ describe('the tour of mesoctl top', () => {
       });
     }
 
-    // The master dies and comes back: no key, same row.
+    // After a master restart, top reconnects without a key press and keeps the selection.
     await cluster.master.kill();
     await tmux.seesText('? stale');
     await cluster.master.restart();
     await tmux.seesText('* live');
     await tmux.sees('the same row', (screen) => /^.>web\.1 .*RUNNING/m.test(screen));
 
-    // Kill, with a question.
+    // Kill the task and confirm the prompt.
     await tmux.keys('x');
     await tmux.sees('a question', (screen) => /\[y\/N\]/i.test(screen));
     await tmux.keys('y');
     await tmux.sees('the end of the task', (screen) => /web\.1 .*KILLED/.test(screen));
 
-    // Quit: the shell's screen is back, history included, the settings are as before.
+    // Quitting restores the shell's screen contents and the terminal settings.
     await tmux.keys('q');
     const after = await tmux.seesText('all done');
     expect(after).toContain('status 0');

@@ -15,7 +15,7 @@ describe('mesoctl top on a generated cluster', () => {
     ['\u0003', undefined, 130],
     [undefined, 'SIGTERM', 143],
     [undefined, 'SIGHUP', 129],
-  ] as const)('ends on key %j, signal %s', async (key, signal, status) => {
+  ] as const)('exits and restores the terminal on key %j, signal %s', async (key, signal, status) => {
     const top = startTop((await startStream()).address);
     await top.waitForText('* live');
     if (key !== undefined) top.type(key);
@@ -26,14 +26,14 @@ describe('mesoctl top on a generated cluster', () => {
     expect(top.raw.lastIndexOf('\u001b[?25h')).toBeGreaterThan(top.raw.lastIndexOf('\u001b[?25l'));
   });
 
-  it('takes keys that were typed before it was ready', async () => {
+  it('handles keys that were typed before it connected', async () => {
     const top = startTop((await startStream()).address);
     await until('the first output', () => top.raw.includes('connecting to'));
     top.type('5');
     await top.waitForText('[5]Tasks');
   });
 
-  it('begins with the screen that was asked for, without colours where they are not wanted', async () => {
+  it('opens the screen given by --screen, and respects NO_COLOR and --ascii', async () => {
     const master = await startStream();
     const top = startTop(master.address, { args: ['--screen', 'roles', '--ascii'], env: { NO_COLOR: '1' } });
     await top.waitForText('[6]Roles');
@@ -44,7 +44,7 @@ describe('mesoctl top on a generated cluster', () => {
     expect(top.raw).not.toMatch(/[^\u0000-\u007f]/);
   });
 
-  it('waits for a master that is not there, saying so, and shows the cluster when it comes', async () => {
+  it('reports that it is retrying an unreachable master, and connects once the master starts', async () => {
     const [port] = await freePorts(1);
     const top = startTop(`127.0.0.1:${port}`);
     const screen = await top.waitForText('retrying');
@@ -54,7 +54,7 @@ describe('mesoctl top on a generated cluster', () => {
     await top.waitForText('* live');
   });
 
-  it('shows a lost master, resumes without a key, keeps the row that was selected', async () => {
+  it('marks data as stale when the master is lost, reconnects automatically and keeps the selection', async () => {
     const master = await startStream({ eventsPerSecond: 1, unreachableEverySeconds: 0 });
     const top = startTop(master.address, { args: ['--screen', 'agents'] });
     await top.waitForText('* live');
@@ -75,7 +75,7 @@ describe('mesoctl top on a generated cluster', () => {
     top.type('/state=RUNNING\r');
     await top.waitForText('state=RUNNING');
     await top.waitFor('a selected task', (screen) => selectedOf(screen) !== undefined);
-    // As a short paste comes that the terminal does not announce: nobody has seen the question.
+    // Like a short unbracketed paste: the y arrives before the user can see the prompt, so it must not confirm.
     top.type('xy');
     await top.waitFor('a question', (screen) => /\[y\/N\]/i.test(screen));
     top.type('n');
@@ -88,7 +88,7 @@ describe('mesoctl top on a generated cluster', () => {
     await top.waitForText('killing ');
   });
 
-  it('never takes a paste for keys', async () => {
+  it('does not interpret a bracketed paste as key presses', async () => {
     const master = await startStream();
     const top = startTop(master.address, { args: ['--screen', 'tasks'] });
     await top.waitForText('* live');
@@ -99,7 +99,7 @@ describe('mesoctl top on a generated cluster', () => {
     expect(top.isRunning).toBe(true);
   });
 
-  it('is right after any resize: cell by cell what a fresh paint gives', async () => {
+  it('matches a full repaint cell by cell after each resize', async () => {
     const master = await startStream({ eventsPerSecond: 0.001, unreachableEverySeconds: 0 });
     const top = startTop(master.address, { args: ['--screen', 'agents'] });
     await top.waitForText('* live');
@@ -130,7 +130,7 @@ describe('mesoctl top on a generated cluster', () => {
     expect(top.raw).not.toContain('\u001b[3J');
   });
 
-  it('stays current before a terminal that does not read for a while', async () => {
+  it('shows the latest screen after the terminal stops and resumes reading', async () => {
     const master = await startStream({ eventsPerSecond: 200 });
     const top = startTop(master.address, { args: ['--screen', 'events'] });
     await top.waitForText('* live');
@@ -144,7 +144,7 @@ describe('mesoctl top on a generated cluster', () => {
     expect((await top.exited).code).toBe(0);
   });
 
-  it('is stopped by Ctrl-Z and continued by fg, whole again', async () => {
+  it('suspends on Ctrl-Z and redraws after fg', async () => {
     const master = await startStream();
     const shell = new PtyProgram({ command: 'bash', args: ['--norc', '--noprofile', '-i'], env: { PS1: 'prompt> ' } });
     await shell.waitForText('prompt>');
@@ -160,7 +160,7 @@ describe('mesoctl top on a generated cluster', () => {
     await shell.waitFor('the prompt', (screen) => screen.trim().endsWith('prompt>'));
   });
 
-  it('is one line where there is no room for more', async () => {
+  it('shows a single line in a very small terminal', async () => {
     const master = await startStream();
     const top = startTop(master.address, { columns: 30, rows: 5 });
     const screen = await top.waitForText('prod');
@@ -168,7 +168,7 @@ describe('mesoctl top on a generated cluster', () => {
   });
 });
 
-/** What the program shows when it paints everything anew (Ctrl-L), in an emulator that has seen nothing before. */
+/** Forces a full repaint with Ctrl-L, and returns the cells that it produces in a new terminal emulator. */
 async function repaint(top: PtyProgram, columns: number, rows: number): Promise<string[]> {
   const from = top.raw.length;
   top.type('\u000c');
@@ -183,7 +183,7 @@ async function repaint(top: PtyProgram, columns: number, rows: number): Promise<
   return emulator.cells();
 }
 
-/** The first line holds a clock and the age of the newest event, which move on between two paints. */
+/** Masks the clock and the age of the newest event in the first line, which change between paints. */
 function withoutTime([first = '', ...rest]: readonly string[]): string {
   const text = first.replace(/\{[^}]*\}/g, '').replace(/live [\d.]+s|\d\d:\d\d:\d\d/g, 'time');
   return [text.replace(/ +/g, ' '), ...rest].join('\n');

@@ -1,17 +1,18 @@
 /**
- * The TypeScript SDK, held against the declarations that a release published: every export is there, takes at least what it took and gives
- * at least what it gave. The compiler judges. The messages of the wire are those of today: written-surface.ts compares them by name.
+ * Uses the TypeScript compiler to compare the SDK with a release's published declarations. Every export must still
+ * exist, accept what it accepted and return what it returned. Both sides use the current wire message types, which
+ * written-surface.ts compares by name.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import ts from 'typescript';
 
-/** Text by path below dist/, without comments. */
+/** Declaration files without comments, by path relative to dist/. */
 export type Declarations = Readonly<Record<string, string>>;
 
 const ENTRY = 'client/index.d.ts';
 const WIRE = /^wire\/gen\//;
-/** Where the release's declarations stand while they are compared; nothing is written there. */
+/** Virtual directory that holds the released declarations during the comparison. Nothing is written to disk. */
 const RELEASED = 'released-sdk';
 
 const OPTIONS: ts.CompilerOptions = {
@@ -25,7 +26,7 @@ const OPTIONS: ts.CompilerOptions = {
   types: ['node'],
 };
 
-/** Of a built checkout: what `mesoctl/client` exports, and all that this is made of but the messages. */
+/** Reads the declarations of `mesoctl/client` and its imports from a built checkout, except wire messages. */
 export function readDeclarations(root: string): Declarations {
   const dist = join(root, 'dist');
   const found: Record<string, string> = {};
@@ -40,7 +41,7 @@ export function readDeclarations(root: string): Declarations {
   return Object.fromEntries(Object.entries(found).sort());
 }
 
-/** `#private` would make a class its own and no other. */
+/** Strips comments, and also `#private`, which would make a class incompatible with every other declaration. */
 function withoutComments(text: string): string {
   const file = ts.createSourceFile('one.d.ts', text, ts.ScriptTarget.ES2023);
   const printed = ts.createPrinter({ removeComments: true }).printFile(file);
@@ -72,12 +73,14 @@ export function findNarrowedExports(releases: readonly Declarations[], root: str
   });
 }
 
-/** Programs have to expect codes that they do not know; one that is gone still shows. */
+/**
+ * Adds the current error codes to the released type. Clients must expect new codes; removed ones are still detected.
+ */
 function withNewErrorCodes(text: string): string {
   return text.replace('type MesoErrorCode =', `type MesoErrorCode = import('../../../base/error.js').MesoErrorCode |`);
 }
 
-/** Of the compiler's way down to what does not fit: which members it went through, and the end. */
+/** Shortens a compiler diagnostic to the lines that name properties, plus the final cause. */
 function reasonOf(explanation: string): string {
   const lines = explanation.split('\n').map((line) => line.trim());
   return lines.filter((line, at) => /propert/i.test(line) || at === lines.length - 1).join(' ');
@@ -85,7 +88,7 @@ function reasonOf(explanation: string): string {
 
 interface Exported {
   readonly name: string;
-  /** A type alone, a value, or a namespace of types. */
+  /** Whether the export is only a type, a value, or a namespace of types. */
   readonly kind: 'type' | 'value' | 'namespace';
 }
 
@@ -102,9 +105,10 @@ function exportsOf(entry: string): readonly Exported[] {
 }
 
 /**
- * One line per export, its name behind it. Methods become functions, since the compiler lets methods ask for more than they did; by two
- * types that say the same, since of one it would compare only the arguments. Of a type it is not known who makes it and who reads it:
- * its fields must be there, and one way or the other it must fit.
+ * Generates one type assertion per export, with the export's name in a trailing comment. Methods are mapped to function
+ * types, because the compiler checks method parameters bivariantly. `Old` and `New` are identical aliases; with a
+ * single alias, the compiler would compare only its type arguments. An exported type may be an input or an output, so
+ * it must keep its fields and be assignable in at least one direction.
  */
 function comparisonOf(exports: readonly Exported[], folder: string): string {
   return [
@@ -126,7 +130,9 @@ function comparisonOf(exports: readonly Exported[], folder: string): string {
   ].join('\n');
 }
 
-/** Reads the disk, but for `files`; the messages that released declarations ask for are today's. */
+/**
+ * Returns a compiler host that overlays `files` on the disk and resolves released wire messages to the current ones.
+ */
 function hostWith(files: ReadonlyMap<string, string>, dist: string): ts.CompilerHost {
   const host = ts.createCompilerHost(OPTIONS);
   const textOf = (path: string): string | undefined => {

@@ -1,4 +1,4 @@
-/** What masters and agents hold, in a form that two moments can be compared in. */
+/** Reads the state of masters and agents in a form that can be compared before and after an upgrade step. */
 import { readFileSync } from 'node:fs';
 import { callMaster } from '../failover/api.js';
 import type { Json } from '../harness/api.mjs';
@@ -6,7 +6,7 @@ import type { ClusterClient, Endpoint } from './cluster-client.js';
 import { ROLE } from './old-framework.js';
 import { SteadyWriter } from './steady-writer.js';
 
-/** Of the process of a task: its pid and when it started, which tell it from any later one. */
+/** Identifies a task's process by pid and start time, which distinguishes it from a later one with the same pid. */
 export type ProcessMark = `${number} since ${string}`;
 
 export async function ask(url: string, type: string): Promise<Json> {
@@ -15,7 +15,7 @@ export async function ask(url: string, type: string): Promise<Json> {
   return (body as Json)[type.toLowerCase()];
 }
 
-/** The registry and what agents report, without what time changes. */
+/** Returns the registry contents and the agents' reported state, without time-dependent fields. */
 export async function readContent(client: ClusterClient, leader: Endpoint): Promise<Json> {
   const [weights, quota, maintenance, agents, frameworks] = await Promise.all(
     ['GET_WEIGHTS', 'GET_QUOTA', 'GET_MAINTENANCE_SCHEDULE', 'GET_AGENTS', 'GET_FRAMEWORKS'].map((type) =>
@@ -62,6 +62,6 @@ export async function readTasks(
 
 function markOf(pid: number): ProcessMark {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-  // Field 22, start time; the name in field 2 may hold blanks.
+  // Field 22 is the start time. The process name in field 2 may contain spaces.
   return `${pid} since ${stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]}`;
 }

@@ -1,4 +1,7 @@
-/** An old scheduler driver in a cluster of two versions: it works at a new leader, and nothing is stored that a released master could not read. */
+/**
+ * Checks that a v0 scheduler driver works with an upgraded leader in a mixed-version cluster, and that nothing is
+ * stored that a released master cannot read.
+ */
 import assert from 'node:assert/strict';
 import { OperatorClient } from '../../src/client/index.js';
 import * as internal from '../../src/wire/gen/internal.js';
@@ -19,7 +22,7 @@ export async function checkDriver(binPath: string): Promise<void> {
   const lead = (master: Daemon) => {
     const leads = async () => {
       if ((await findLeader(cluster.masters)) === master) return true;
-      // Refused during an election, and while that master catches up.
+      // The transfer is rejected during an election and while the target is catching up.
       await operator
         .callExtension({ type: 'TRANSFER_LEADERSHIP', transfer_leadership: { name: master.name } })
         .catch(() => undefined);

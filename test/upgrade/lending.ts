@@ -1,4 +1,7 @@
-/** An agent of today lends to a master of the released version: it offers that, finds it again after an election, and hears of its end. */
+/**
+ * Tests oversubscription with a current agent and a released master. The master must offer the revocable resources,
+ * recover them after an election, and drop them when the agent revokes them.
+ */
 import { Framework } from '../e2e/agent-fixture.js';
 import { get, type Json } from '../harness/api.mjs';
 import { startCluster } from '../harness/cluster.mjs';
@@ -6,11 +9,11 @@ import { until } from '../harness/process.mjs';
 
 const RESOURCES = 'cpus:1;mem:512';
 const LENDING = ['--resource-estimator=fixed', '--oversubscribed-resources=cpus:4;mem:512'];
-/** No machine is below it. */
+/** A load threshold of zero, which every machine exceeds. */
 const NO_LOAD = ['--qos-controller=load', '--qos-load15-threshold=0'];
 const REVOCABLE = [{ name: 'cpus', type: 'SCALAR', scalar: { value: 3 }, revocable: {} }];
 
-/** `binPath`: of the released version. */
+/** `binPath` is the executable of the released version. */
 export async function checkLending(binPath: string): Promise<void> {
   const cluster = await startCluster({
     agents: 1,
@@ -20,7 +23,7 @@ export async function checkLending(binPath: string): Promise<void> {
   const { master } = cluster;
   const [agent] = cluster.agents;
   const counts = async (): Promise<Json> => JSON.parse((await get(`${master.url}/metrics/snapshot`)).text);
-  /** Tasks that run, cpus on loan, and those in use. */
+  /** Waits until the master reports these numbers of running tasks, total revocable CPUs and used revocable CPUs. */
   const becomes = (...wanted: readonly number[]) =>
     until(
       `the master counts ${wanted}`,

@@ -1,4 +1,4 @@
-/** Compares what a framework heard of its launches with what the tasks wrote themselves. */
+/** Compares the status updates that a framework received with the traces that its tasks wrote. */
 import type { mesos } from '../../src/client/index.js';
 import type { Trace } from './mixed-evidence.js';
 import { type Launch, wasHeard } from './mixed-framework.js';
@@ -6,7 +6,7 @@ import { type Launch, wasHeard } from './mixed-framework.js';
 export interface Audit {
   readonly finished: readonly Launch[];
   readonly dropped: readonly Launch[];
-  /** A line for each launch that is neither. */
+  /** One message for each launch that neither finished nor was dropped correctly. */
   readonly faults: readonly string[];
 }
 

@@ -1,4 +1,7 @@
-/** Masters and agents that begin as the released version, with a busy framework on them: takes steps, and counts how mixed it is. */
+/**
+ * A cluster that starts on the released version and runs a busy framework. It executes upgrade steps and measures how
+ * long both versions run together.
+ */
 import { execFile } from 'node:child_process';
 import { copyFileSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -20,14 +23,17 @@ import { SERVICES_ARGS, ServicesWorkload } from './services-workload.js';
 export const DEADLINE_MS = 180_000;
 const LONG_TASKS_PER_AGENT = 3;
 const POLL_MS = 250;
-/** The harness says `node PROGRAM ...`; a program that is no .js file is run by itself. */
+/** Wrapper for the harness's `node PROGRAM ...` that runs the program directly unless it is a .js file. */
 const LAUNCHER = ['/bin/sh', '-c', 'case $2 in *.js) ;; *) shift ;; esac; exec "$@"', 'sh'];
-/** Exit statuses of `master transfer`: no leader, it cannot lead now, it did not take over. */
+/** Retryable exit statuses of `master transfer`: no leader, target not ready, and target did not take over. */
 const TRANSFER_AGAIN: readonly unknown[] = [5, 6, 7];
 
 export class MixedCluster {
   readonly counts = { masters: 0, agents: 0, back: 0, restarts: 0, kills: 0, transfers: 0, leaderChanges: 0 };
-  /** `old`, `new`: a master of that age led, and one of the other ran. `agents`: some of each age ran. */
+  /**
+   * Time spent with mixed versions. `old` and `new`: a master of that version led while one of the other was running.
+   * `agents`: agents of both versions were running.
+   */
   readonly mixedMs = { old: 0, new: 0, agents: 0 };
   readonly evidence: Evidence;
   readonly framework: BusyFramework;
@@ -35,7 +41,7 @@ export class MixedCluster {
   readonly workload: ServicesWorkload | undefined;
   readonly #cluster: Cluster;
   readonly #programs: Readonly<Record<Age, string>>;
-  /** By the task's id. */
+  /** Original pid of each long task, by task id. */
   readonly #longPids = new Map<string, number>();
   readonly #sampling = setInterval(() => this.#sample(), POLL_MS);
   #agentIds: readonly string[] = [];
@@ -87,7 +93,7 @@ export class MixedCluster {
     await this.#settle();
   }
 
-  /** Resolves when the cluster is whole again, with what was done. */
+  /** Executes a step, waits for the cluster to recover, and returns a description of the step. */
   async take(step: Step): Promise<string> {
     const daemon = (step.kind === 'agent' ? this.#cluster.agents : this.#cluster.masters)[step.at];
     if (daemon === undefined) throw new Error(`no machine for ${JSON.stringify(step)}`);
@@ -95,7 +101,7 @@ export class MixedCluster {
     await this.framework.disturbedBy(async () => {
       if (step.kind === 'transfer' || (step.kind === 'master' && step.leads)) {
         await this.#transferTo(daemon);
-        // Launches are under way again when it is ended.
+        // Wait for launches to resume, so that the leader is terminated under load.
         if (step.kind === 'master') await this.#settle();
       }
       if (daemon === this.#leader) done += ' leads';
@@ -109,7 +115,7 @@ export class MixedCluster {
     return done;
   }
 
-  /** A line for each long task that is not the process that it was. */
+  /** Returns a message for each long task whose process has changed or exited. */
   changedLongTasks(): readonly string[] {
     return [...this.#longPids].flatMap(([id, pid]) => {
       const now = this.evidence.pidsOf(id).join();
@@ -117,7 +123,9 @@ export class MixedCluster {
     });
   }
 
-  /** No more launches, and the long tasks end. Resolves when the framework has heard the end of each. */
+  /**
+   * Stops launching and releases the long tasks. Resolves when the framework has a terminal status for every launch.
+   */
   async drain(): Promise<void> {
     const { open } = this.framework;
     this.framework.stopLaunching();
@@ -129,7 +137,10 @@ export class MixedCluster {
     });
   }
 
-  /** While the framework is still there: its end would clear away what was forgotten. */
+  /**
+   * Waits until nothing is running or allocated. Call it while the framework exists, because a teardown would hide
+   * leaks.
+   */
   async untilEmpty(): Promise<void> {
     await this.#until('nothing is left', async () => {
       const { tasks = [], unreachable_tasks: unreachable = [] } = await this.#askLeader('GET_TASKS');
@@ -185,7 +196,7 @@ export class MixedCluster {
     this.#lastLeader = leader;
   }
 
-  /** Again if it is dropped: a loaded machine has elections that nobody asked for. */
+  /** Launches a long task, and retries if it is dropped. A busy machine can cause unplanned elections. */
   async #launchLong(agentId: string): Promise<void> {
     const { framework, evidence } = this;
     const launch = () => framework.launch(agentId, 'long', (id) => evidence.longCommand(id));
@@ -213,7 +224,7 @@ export class MixedCluster {
     await daemon.restart();
   }
 
-  /** By the command of the other release, until the framework has followed. */
+  /** Transfers leadership with the other version's CLI, and waits until the framework subscribes to the new leader. */
   async #transferTo(master: Daemon): Promise<void> {
     const program = this.#programs[this.#ageOf(master) === 'old' ? 'new' : 'old'];
     const args = ['master', 'transfer', master.name, '--master', addressesOf(this.#cluster)];
@@ -230,7 +241,9 @@ export class MixedCluster {
     this.#sample();
   }
 
-  /** What an operator waits for before the next machine, and a task launched from now on runs on each agent. */
+  /**
+   * Waits until each agent runs a newly launched task, all masters have caught up and the original agents are active.
+   */
   async #settle(): Promise<void> {
     const sinceMs = performance.now();
     await this.#until('every agent runs a new task', () => {
@@ -269,7 +282,9 @@ export class MixedCluster {
     return (await ask(this.#leaderUrl(), type)) ?? {};
   }
 
-  /** What `probe` throws means "not yet", and is told at the deadline. A daemon or a framework that has ended ends the wait. */
+  /**
+   * Polls `probe`, whose last error is reported at the deadline. Fails immediately if a daemon or the framework exits.
+   */
   #until<T>(what: string, probe: () => T | undefined | false | Promise<T | undefined | false>): Promise<T> {
     let why = '';
     const patient = async () => {
@@ -293,7 +308,7 @@ function addressesOf({ masters }: Cluster): string {
   return masters.map(({ address }) => address).join(',');
 }
 
-/** `status`: its exit status, or why there is none. */
+/** Runs a command. `status` is its exit status, or else the signal or the spawn error code. */
 export function runProgram(program: string, args: readonly string[]): Promise<{ status: unknown; output: string }> {
   const [command = '', ...words] = [...LAUNCHER, process.execPath, program, ...args];
   return new Promise((resolve) => {

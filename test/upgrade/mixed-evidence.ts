@@ -1,10 +1,13 @@
-/** The commands of the tasks in a mixed cluster, and what they leave in a directory that no master or agent knows of. */
+/**
+ * Builds task commands for the mixed-version test, and reads the traces that they write outside the daemons'
+ * directories.
+ */
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, mkdirSync, openSync, readFileSync, writeFileSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { findProcesses } from '../harness/process.mjs';
 
-/** How often a task wrote each of its two lines. */
+/** Number of `began` and `ended` lines that a task wrote. */
 export interface Trace {
   began: number;
   ended: number;
@@ -25,30 +28,30 @@ export class Evidence {
     return this.#traced(id, `sleep ${seconds.toFixed(2)}`);
   }
 
-  /** One shell that costs nothing until `release`. */
+  /** Returns a command that runs as a single shell and blocks without using CPU until `release`. */
   longCommand(id: string): string {
     execFileSync('mkfifo', [this.#pipeOf(id)]);
     return this.#traced(id, `read line < '${this.#pipeOf(id)}'`);
   }
 
-  /** Lets a long task end; does nothing if it has. */
+  /** Lets a long task finish. Does nothing if it has already exited. */
   release(id: string): void {
     try {
       const pipe = openSync(this.#pipeOf(id), constants.O_WRONLY | constants.O_NONBLOCK);
       writeSync(pipe, '\n');
       closeSync(pipe);
     } catch (error) {
-      // Nobody reads.
+      // ENXIO means that the FIFO has no reader.
       if ((error as NodeJS.ErrnoException).code !== 'ENXIO') throw error;
     }
   }
 
-  /** The shells of a long task, by their pids on the machine: in its namespace each has the same. */
+  /** Returns the host pids of a long task's shells. Inside their pid namespaces, all shells have the same pid. */
   pidsOf(id: string): readonly number[] {
     return findProcesses(this.#pipeOf(id)).filter(isShell);
   }
 
-  /** Of all tasks. */
+  /** Returns the pids of all task processes. */
   processes(): readonly number[] {
     return findProcesses(this.file);
   }

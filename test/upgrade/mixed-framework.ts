@@ -1,6 +1,6 @@
 /**
- * A framework on the SDK of the released version that launches short tasks on all agents in turn, and keeps what it hears of each. It uses
- * no task id twice, and reconciles what it has not heard the end of.
+ * A framework on the released SDK that launches short tasks on all agents in rotation and records their status updates.
+ * It never reuses a task id, and it reconciles tasks that have no terminal status.
  */
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
@@ -14,11 +14,11 @@ type Sdk = typeof import('../../src/client/index.js');
 export interface Launch {
   readonly id: string;
   readonly agentId: string;
-  /** By `performance.now()`. */
+  /** Launch time, from `performance.now()`. */
   readonly atMs: number;
-  /** In order; what is said again at once is left out. */
+  /** Received status updates in order, without consecutive repeats of a state. */
   readonly heard: Pick<mesos.TaskStatus, 'state' | 'reason' | 'message'>[];
-  /** Before its end was heard, a daemon was ended or the subscription broke. */
+  /** Whether a daemon was terminated or the subscription was lost before the terminal status arrived. */
   wasDisturbed: boolean;
 }
 
@@ -29,9 +29,9 @@ const TASK = { cpus: 0.1, mem: 32 };
 
 export class BusyFramework {
   readonly launches = new Map<string, Launch>();
-  /** Those of which no end was heard. */
+  /** Launches that have no terminal status yet. */
   readonly open = new Set<Launch>();
-  /** Why it hears no more. */
+  /** The error that stopped the event stream, if any. */
   failure: unknown;
   readonly #offers = new Map<string, mesos.Offer>();
   readonly #client: SchedulerClient;
@@ -41,7 +41,7 @@ export class BusyFramework {
   #launching: NodeJS.Timeout | undefined;
   #isDisturbed = false;
 
-  /** `released`: a built checkout; `masters`: HOST:PORT,... */
+  /** `released` is the directory of a built release. `masters` is a comma-separated list of HOST:PORT. */
   static async start(released: string, masters: string, evidence: Evidence): Promise<BusyFramework> {
     const sdk = (await import(join(released, 'dist/client/index.js'))) as Sdk;
     const framework: mesos.FrameworkInfo = {
@@ -63,12 +63,14 @@ export class BusyFramework {
     });
   }
 
-  /** Of the master that it is subscribed to. */
+  /** Port of the master to which the framework is subscribed. Undefined while it is disconnected. */
   get leaderPort(): number | undefined {
     return this.#client.isSubscribed ? this.#client.master?.port : undefined;
   }
 
-  /** Undefined: it holds no offers of that agent that would do. `command` gets the task's id. */
+  /**
+   * Launches a task on the agent, or returns undefined if it has no sufficient offers. `command` receives the task id.
+   */
   launch(agentId: string, kind: 'short' | 'long', command: (id: string) => string): Launch | undefined {
     const offers = [...this.#offers.values()].filter(({ agent_id }) => agent_id.value === agentId);
     const isEnough = Object.entries(TASK).every(([name, value]) => offered(offers, name) >= value);
@@ -86,7 +88,7 @@ export class BusyFramework {
       command: { shell: true, value: command(id) },
     };
     const offerIds = offers.map((offer) => offer.id);
-    // Reconciliation tells what became of a call that failed. Its offers may still stand.
+    // Reconciliation reveals the outcome of a failed call. Its offers may still be outstanding, so decline them.
     this.#client.launch(offerIds, [task], { refuse_seconds: 0 }).catch(() => {
       launch.wasDisturbed = true;
       this.#client.decline(offerIds, { refuse_seconds: 0 }).catch(() => undefined);
@@ -94,7 +96,7 @@ export class BusyFramework {
     return launch;
   }
 
-  /** The agent that has waited longest and has room gets the next task. */
+  /** Launches short tasks periodically, each on the least recently used agent that has capacity. */
   startLaunching(agentIds: readonly string[], random: Random): void {
     const turns = [...agentIds];
     const command = (id: string) => this.#evidence.shortCommand(id, random.next() * LONGEST_SLEEP_SECONDS);
@@ -108,7 +110,7 @@ export class BusyFramework {
     clearInterval(this.#launching);
   }
 
-  /** Launches that are open while `action` runs may be dropped. */
+  /** Runs `action`, and marks every launch that is pending meanwhile as allowed to be dropped. */
   async disturbedBy(action: () => Promise<void>): Promise<void> {
     this.#disturbOpen();
     this.#isDisturbed = true;
@@ -131,7 +133,7 @@ export class BusyFramework {
     const tasks = [...this.open]
       .filter(({ atMs }) => performance.now() - atMs >= olderThanMs)
       .map(({ id, agentId }) => ({ task_id: { value: id }, agent_id: { value: agentId } }));
-    // It is asked again.
+    // A failed call is retried at the next interval.
     if (tasks.length > 0) this.#client.reconcile(tasks).catch(() => undefined);
   }
 
@@ -154,7 +156,7 @@ export class BusyFramework {
     if (launch === undefined) throw new Error(`${state} of ${id.value}, which was never launched`);
     if (launch.heard.at(-1)?.state !== state) launch.heard.push({ state, reason, message });
     if (TERMINAL_STATES.has(state) || state === 'TASK_UNKNOWN') this.open.delete(launch);
-    // If this is lost, the update comes again.
+    // If the acknowledgement is lost, the update is resent.
     this.#client.acknowledge(status).catch(() => undefined);
   }
 }

@@ -1,13 +1,14 @@
 /**
- * What is done to a mixed cluster, from a seed: masters first, then agents. From the first step of a part to its last, both releases are
- * there. Masters go back and forth; agents cannot go back. Machines are named by their index.
+ * Generates the upgrade steps of the mixed-version test from a seed: first masters, then agents. Both versions run from
+ * the first to the last step of each phase. Masters are upgraded and downgraded; agents are only upgraded. Machines are
+ * identified by index.
  */
 import { type Random, shuffle } from '../../src/base/random.js';
 
 export type Age = 'old' | 'new';
 export type End = 'SIGTERM' | 'SIGKILL';
 
-/** `master` and `agent`: it is ended, and started as `age`, which may be what it was. */
+/** A `master` or `agent` step terminates that daemon and starts version `age`, which may be the same version. */
 export type Step =
   | { readonly kind: 'transfer'; readonly at: number }
   | { readonly kind: 'master'; readonly at: number; readonly age: Age; readonly end: End; readonly leads: boolean }
@@ -15,7 +16,7 @@ export type Step =
 
 export const MASTERS = 3;
 export const AGENTS = 4;
-/** A part has a step for each such time, and at least those that do everything once. */
+/** A phase has one step per this interval, but at least enough to take every kind of step once. */
 const STEP_MS = 30_000;
 
 export function planMasters(durationMs: number, random: Random): readonly Step[] {
@@ -69,7 +70,7 @@ function indices(count: number): number[] {
   return Array.from({ length: count }, (_, at) => at);
 }
 
-/** Gives each of the cards once before it shuffles them again, so that a short run meets all. */
+/** Returns a function that draws each item once before reshuffling, so that even a short run covers all of them. */
 function dealer<Card>(cards: readonly Card[], random: Random): () => Card {
   let left: Card[] = [];
   return () => {

@@ -1,4 +1,4 @@
-/** A framework on the SDK of the released version: it holds a volume and tasks while the masters below it are replaced. */
+/** A framework on the released SDK that keeps a volume and tasks while the masters are replaced. */
 import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { mesos, SchedulerClient } from '../../src/client/index.js';
@@ -10,9 +10,9 @@ export const ROLE = 'eng/db';
 type Sdk = typeof import('../../src/client/index.js');
 
 export class OldFramework {
-  /** What was heard of each task, in order. */
+  /** Received task states in order, by task id. */
   readonly states = new Map<string, mesos.TaskState[]>();
-  /** Why it hears no more: a master refused it. */
+  /** The error that stopped the event stream, if a master rejected the framework. */
   failure: unknown;
   readonly #offers = new Map<string, mesos.Offer>();
   readonly #principal: string | undefined;
@@ -50,7 +50,9 @@ export class OldFramework {
     });
   }
 
-  /** Runs a task on that agent; with a volume: reserves the disk and makes the volume first, and the task writes into it. */
+  /**
+   * Runs a task on the agent. With `hasVolume`, it first reserves disk and creates a volume that the task writes to.
+   */
   async launch(agentId: string, name: string, options: { readonly hasVolume: boolean }): Promise<void> {
     const offer = await until(`an offer of ${agentId}`, () =>
       [...this.#offers.values()].find((one) => one.agent_id.value === agentId),
@@ -80,7 +82,7 @@ export class OldFramework {
     });
   }
 
-  /** Leaves what is free to others. */
+  /** Suppresses and declines offers, so that other frameworks get the free resources. */
   async suppress(): Promise<void> {
     await this.#client.suppress();
     await this.#client.decline([...this.#offers.values()].map(({ id }) => id));
@@ -100,7 +102,7 @@ export class OldFramework {
       else if (event.type === 'UPDATE') {
         const { task_id: id, state } = event.status;
         this.states.set(id.value, [...(this.states.get(id.value) ?? []), state]);
-        // A lost answer is no matter: the update comes again.
+        // If the acknowledgement is lost, the update is resent.
         await this.#client.acknowledge(event.status).catch(() => undefined);
       }
     }

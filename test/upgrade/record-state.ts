@@ -106,7 +106,7 @@ function writeImageArchive(scratchDir: string): string {
   return join(scratchDir, 'registry');
 }
 
-/** Leaves a retired CA and a cross-signed one. An unfinished rotation would finish by itself after 30 days. */
+/** Leaves a retired CA and a cross-signed one. An unfinished rotation would finish automatically after 30 days. */
 async function rotateCa({ master }: Cluster, client: ClusterClient): Promise<void> {
   await client.run(binPath, ['security', 'rotate', '--wait']);
   await client.callExtension(master, 'ROTATE_AUTHORITY', { finish: true });

@@ -1,8 +1,11 @@
-/** A task with an executor on an agent that cannot run any: it fails, and the leader gives back what it had counted for the executor. */
+/**
+ * Checks that a task with a custom executor fails on an agent without executor support, and that the leader releases
+ * the executor's resources.
+ */
 import { type Json, postJson, scalars, TestScheduler } from '../harness/api.mjs';
 import { until } from '../harness/process.mjs';
 
-/** Throws if the executor stays. */
+/** Throws if the master still lists the executor. */
 export async function checkRefusedExecutor(leaderUrl: string): Promise<void> {
   const scheduler = await TestScheduler.subscribe(leaderUrl, { user: 'root', name: 'executors' });
   const framework_id = scheduler.frameworkId;

@@ -22,7 +22,7 @@ import { SteadyWriter } from './steady-writer.js';
 export type Shutdown = 'stop' | 'kill';
 export type Age = 'old' | 'new';
 
-/** Commands that only read; each prints JSON. */
+/** Read-only commands that support --json. */
 const READING: readonly string[] = [
   'master list',
   'master show',
@@ -47,7 +47,7 @@ const GOOD_STATES: ReadonlySet<string> = new Set(['TASK_STAGING', 'TASK_STARTING
 const REFUSAL = /WORK_DIR_NEWER|newer version of mesoctl/;
 
 export class RollingCluster {
-  /** Which kind led while a master of the other kind followed. */
+  /** The versions that have led while a master of the other version was a follower. */
   readonly ledOthers = new Set<Age>();
   readonly #released: ReleasedCheckout;
   readonly #cluster: Cluster;
@@ -156,14 +156,14 @@ export class RollingCluster {
     return report;
   }
 
-  /** Leadership goes to that master by the command of the other version. */
+  /** Transfers leadership to `master` with the other version's CLI. */
   async transferTo(master: Daemon): Promise<void> {
     await this.run(this.ageOf(master) === 'old' ? 'new' : 'old', 'master', 'transfer', master.name);
     const leader = await this.leader();
     if (leader !== master) throw new Error(`${leader.name} leads, not ${master.name}\n${this.#cluster.logs()}`);
   }
 
-  /** Everything is as it was, and both versions' commands work. */
+  /** Checks that the cluster's state is unchanged and that the commands of both versions work. */
   async check(): Promise<void> {
     await this.#settle();
     const leader = await this.leader();
@@ -182,7 +182,7 @@ export class RollingCluster {
     return words.split(' ');
   }
 
-  /** Both versions change things: what one sets the other takes back. */
+  /** Sets a quota with each version's CLI and removes it with the other's. Each version also runs a task. */
   async change(): Promise<void> {
     for (const [age, other] of BOTH) {
       await this.run(age, 'quota', 'set', 'passing', '--limit', 'cpus=2');
@@ -193,7 +193,7 @@ export class RollingCluster {
     await this.#settle();
   }
 
-  /** What one version saves the other could restore, while masters of both are there. */
+  /** Checks, by a dry run in the mixed cluster, that each version can restore a snapshot that the other saved. */
   async exchangeSnapshots(): Promise<void> {
     for (const [age, other] of BOTH) {
       const file = join(this.#cluster.scratchDir, `${++this.#snapshots}.snapshot`);
@@ -214,7 +214,7 @@ export class RollingCluster {
     await this.#cluster.stop();
   }
 
-  /** A volume, tasks of a framework and of the command line, quota, weights, maintenance, a deactivated agent. */
+  /** Populates the cluster: a volume, framework and CLI tasks, quota, maintenance and a deactivated agent. */
   async #fill(): Promise<void> {
     const leader = await this.leader();
     const agents = await this.#client.until('both agents are registered', async () => {

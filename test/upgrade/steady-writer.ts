@@ -1,4 +1,4 @@
-/** Writes to whoever leads, one after the other, and remembers what was acknowledged: no upgrade may lose any of it. */
+/** Writes sequentially to the current leader and records the acknowledged writes, which no upgrade may lose. */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Json } from '../harness/api.mjs';
 import type { ClusterClient, Endpoint } from './cluster-client.js';
@@ -23,7 +23,7 @@ export class SteadyWriter {
     return this.#acknowledged.size;
   }
 
-  /** Roles whose weight is another one there than was acknowledged before. */
+  /** Returns the roles whose weight on the leader differs from the acknowledged one. */
   async findLost(leader: Endpoint): Promise<readonly string[]> {
     const acknowledged = [...this.#acknowledged];
     const { weight_infos: infos = [] } = await this.#client.call(leader, 'GET_WEIGHTS');
@@ -43,10 +43,10 @@ export class SteadyWriter {
   async #write(): Promise<void> {
     let leader: Endpoint | undefined;
     let lastMs = performance.now();
-    // A role of weight 1 is like one that has none.
+    // Start at 2, because weight 1 is indistinguishable from the default.
     for (let number = 2; this.#goesOn; number++) {
       leader ??= await this.#client.findLeader();
-      // Each role is written once: of a write without an answer nothing is expected.
+      // Each role is written only once, so an unacknowledged write cannot affect the check.
       const role = `${PREFIX}${number}`;
       const body = { type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: [{ role, weight: number }] } };
       const options = { body, timeoutMs: 5_000 };

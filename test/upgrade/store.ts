@@ -1,8 +1,8 @@
-/** The store of frameworks in a cluster of two versions: nothing is written that a master of the released one could not read. */
+/** Checks that the framework store writes nothing that a released master in the cluster could not read. */
 import { MesoError } from '../../src/base/error.js';
 import { Store } from '../../src/client/store.js';
 
-/** `older`: names of masters of the released version; none: it can be written. */
+/** `older` names the masters that run the release. A write must succeed if it is empty, and be rejected otherwise. */
 export async function checkStore(
   masters: readonly { readonly address: string }[],
   older: readonly string[],

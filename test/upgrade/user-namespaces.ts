@@ -1,6 +1,6 @@
 /**
- * An agent with namespaces/user is replaced by one of today, for which root in a container is somebody else on the machine. Containers of both kinds use
- * one volume at the same time, and whoever comes after them without that isolator as well.
+ * Upgrades an agent with namespaces/user to the current version, which maps container root to a different host uid. Old
+ * and new containers must be able to share a volume, and a later container without that isolator must read it too.
  */
 import { chmodSync } from 'node:fs';
 import { mesoctl } from '../e2e/cli-process.js';
@@ -11,10 +11,10 @@ import { mesoctlPath } from '../harness/process.mjs';
 const WITHOUT = 'posix/cpu,posix/mem,namespaces/pid,namespaces/mnt,namespaces/ipc,namespaces/uts';
 const RESOURCES = 'cpus:4;mem:1024;disk:1024';
 const VOLUME = volume('v1', 64, { shared: true });
-/** Only root can read what it writes. */
+/** Command prefix that makes new files readable only by their owner, root. */
 const CLOSED = 'umask 077; ';
 
-/** `binPath`: of the released version. */
+/** `binPath` is the executable of the released version. */
 export async function checkUserNamespaces(binPath: string): Promise<void> {
   const agentOptions = { isolation: `${WITHOUT},namespaces/user`, resources: RESOURCES };
   const cluster = await startCluster({ agents: 1, agent: { ...agentOptions, binPath } });

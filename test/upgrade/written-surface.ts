@@ -1,6 +1,6 @@
 /**
- * What a checkout promises in files: commands, flags, exit statuses, the JSON of commands, the messages between its programs, environment
- * variables. Read from what is published or generated for others, not from sources, which move.
+ * Reads a checkout's public surface from files: commands, flags, exit statuses, JSON output, protobuf messages and
+ * environment variables. It uses published and generated files, because source files move.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,21 +9,22 @@ import type { Declarations } from './client-surface.js';
 import type { RoutePaths } from './running-surface.js';
 
 /**
- * Facts by whose they are. A fact that starts with `needs ` is asked of users or of the other side: an old one may go, a new one
- * breaks them. Every other fact is promised: a new one is welcome, an old one must stay.
+ * Entries of the public surface, grouped by owner, such as a command or a route. An entry that starts with `needs ` is
+ * a requirement on users or peers: it may be removed but not added. Any other entry is a guarantee: it may be added but
+ * not removed.
  */
 export type Surface = Readonly<Record<string, readonly string[]>>;
 
 const NEED = 'needs ';
 
-/** What is kept of a release. */
+/** Contents of a release's fixture file. */
 export interface RecordedRelease {
   readonly surface: Surface;
   readonly paths: RoutePaths;
   readonly declarations: Declarations;
 }
 
-/** What today's surface lacks of a released one, and what it newly asks for; empty: nothing. */
+/** Returns the breaking changes since a release: removed guarantees and new requirements. */
 export function findBreaks(released: Surface, today: Surface): readonly string[] {
   return Object.entries(released).flatMap(([owner, facts]) => {
     const found = today[owner];
@@ -34,14 +35,14 @@ export function findBreaks(released: Surface, today: Surface): readonly string[]
   });
 }
 
-/** `root`: a built checkout. */
+/** Reads the surface of the built checkout at `root`. */
 export function readWrittenSurface(root: string): Surface {
   return { ...readCommands(root), ...readSchemas(root), ...readMessages(root), ...readEnvironment(root) };
 }
 
 /** Error codes, as JSON errors name them, with the exit status of each. */
 export async function readExitStatuses(root: string): Promise<Surface> {
-  // The release has each module compiled, today's program is one.
+  // A release may have one compiled file per module. The current build is a bundle, so its source is used.
   const compiled = join(root, 'dist/base/error.js');
   const path = existsSync(compiled) ? compiled : join(root, 'src/base/error.ts');
   const { EXIT_STATUS_OF_ERROR } = (await import(path)) as {
@@ -108,7 +109,7 @@ function factsOfFlag(flag: ManifestOption): readonly string[] {
   ];
 }
 
-/** Of `5 no leader · 6 it is a member already`. */
+/** Extracts the numbers from help text such as `5 no leader · 6 it is a member already`. */
 function exitStatusesIn(text: string): readonly string[] {
   return text.split(' · ').flatMap((part) => /^\d[\d, ]*/.exec(part)?.[0].match(/\d+/g) ?? []);
 }
@@ -126,7 +127,7 @@ interface Schema {
   readonly items?: Schema;
 }
 
-/** Of docs/schemas: which fields there are, of which type, and what an enumeration may say. */
+/** Reads the fields, types and enum values of the schemas in docs/schemas. */
 function readSchemas(root: string): Surface {
   const directory = join(root, 'docs/schemas');
   const files = readdirSync(directory).filter((name) => name.endsWith('.json'));
@@ -164,7 +165,7 @@ function factsOfSchema(whole: Schema): readonly string[] {
   return facts(whole, '$');
 }
 
-/** Of our own .proto files: the extension API, and what masters and agents send each other and store. */
+/** Reads mesoctl's own .proto files: the extension API, and the messages that masters and agents exchange and store. */
 function readMessages(root: string): Surface {
   const protoDirectory = join(root, 'src/wire/proto');
   const files = readdirSync(join(protoDirectory, 'mesoctl')).map((name) => `mesoctl/${name}`);
@@ -193,7 +194,7 @@ function factsOfField(field: protobuf.Field): readonly string[] {
   return [`${rule} ${type} ${field.name} = ${field.id}`, ...(field.required ? [`${NEED}${field.name}`] : [])];
 }
 
-/** Of the manual, which is made of the same tables as the programs' own reading. */
+/** Reads environment variable names from the man pages, which are generated from the tables that the programs use. */
 function readEnvironment(root: string): Surface {
   const pages = readdirSync(join(root, 'man')).filter((name) => /\.\d$/.test(name));
   return Object.fromEntries(

@@ -37,7 +37,7 @@ test('apps and jobs are listed, filtered and changed', async ({ web }) => {
   }
 });
 
-/** `/shop/web` is being changed: another change is refused, unless it ends that one. */
+/** Pauses, scales and rolls back `/shop/web`. It has a deployment in progress, so scaling is rejected unless forced. */
 async function changeApp(page: Page, services: FakeServices): Promise<void> {
   await answer(page, 'Pause…', 'Pause');
   await page.getByRole('status').getByText('is paused').waitFor();
@@ -61,7 +61,7 @@ async function changeApp(page: Page, services: FakeServices): Promise<void> {
   ]);
 }
 
-/** The only run of `report` has failed. What the page offers follows what services say. */
+/** Uses each action of the job `report`, whose only run has failed. The available actions follow the API's state. */
 async function changeJob(page: Page, services: FakeServices): Promise<void> {
   const done = (text: string) => page.getByRole('status').getByText(text).waitFor();
   await answer(page, 'Run now…', 'Run it now');

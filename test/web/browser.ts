@@ -22,9 +22,9 @@ const FLAGS = [
   '--disable-sync',
 ];
 
-/** Of one wait. Nothing timed decides a test: another may have the machine. */
+/** Timeout of one wait. It is generous, because results must not depend on the machine's load. */
 const PATIENCE_MS = 110_000;
-/** Of a case, with all its waits. */
+/** Timeout of a whole test, including all its waits. */
 export const CASE_MS = 280_000;
 
 /** Returns MESOCTL_CHROMIUM if it is set, and otherwise the program on the PATH. */
@@ -42,8 +42,8 @@ export function startBrowser(): Promise<Chromium> {
 export type Browser = Pick<Chromium, 'newContext'>;
 
 /**
- * Lends the browser to a case, and closes what it opened: at its end, or when its time is over. Then the call in which it hangs fails, and
- * says where that is: `evaluate` and keys have no deadline of their own.
+ * Passes the browser to a test, and closes the test's contexts when it finishes or times out. Closing them makes a
+ * hanging call fail with its location; `evaluate` and keyboard calls have no timeout of their own.
  */
 export async function lendBrowser(browser: Browser, use: (lent: Browser) => Promise<void>): Promise<void> {
   const contexts: BrowserContext[] = [];
@@ -66,9 +66,9 @@ export async function lendBrowser(browser: Browser, use: (lent: Browser) => Prom
 
 export interface Visit {
   readonly page: Page;
-  /** What was wrong with it until now, one line each. */
+  /** Problems found so far, such as console errors and requests to other hosts. */
   readonly complaints: string[];
-  /** What its master has sent it until now, message by message. */
+  /** WebSocket messages that the page has received so far. */
   readonly heard: readonly string[];
   close(): Promise<void>;
 }
@@ -98,10 +98,13 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
   return { page, complaints, heard, close: () => context.close() };
 }
 
-/** Agents on the map are small; each is in the table beside it as well (WCAG 2.5.8, "Equivalent"). */
+/**
+ * Agent squares on the map are exempt from the target size rule, because the table repeats them (WCAG 2.5.8,
+ * "Equivalent").
+ */
 const SMALL_TARGET = 'class="square"';
 
-/** What axe finds, by all its rules or the named ones. */
+/** Returns the accessibility violations that axe finds with `rules`, or with all rules if it is undefined. */
 export async function judge(page: Page, rules: readonly string[] | undefined): Promise<readonly string[]> {
   if ((await page.evaluate('typeof axe')) === 'undefined') await page.evaluate(axe.source);
   const chosen: RunOptions =
@@ -118,13 +121,15 @@ export async function judge(page: Page, rules: readonly string[] | undefined): P
   });
 }
 
-/** Whether the page scrolls sideways. */
+/** Returns a message if the page overflows horizontally, and an empty list otherwise. */
 export async function measure(page: Page): Promise<readonly string[]> {
   const excess = await page.evaluate('document.documentElement.scrollWidth - innerWidth');
   return Number(excess) > 0 ? [`${excess} px wider than the screen`] : [];
 }
 
-/** Not `waitForFunction`: it evaluates texts, which the Content-Security-Policy of the pages forbids. */
+/**
+ * Polls `probe`. Playwright's `waitForFunction` evaluates strings, which the pages' Content-Security-Policy forbids.
+ */
 export function until<T>(
   what: string,
   probe: () => T | undefined | false | Promise<T | undefined | false>,

@@ -1,4 +1,7 @@
-/** The master that serves a page dies, and the page goes on at another: by itself behind one name for all, by a key otherwise. */
+/**
+ * Kills the master that serves a page. The page must move to another master: automatically if all masters share one
+ * address, and otherwise on a key press.
+ */
 import { strict as assert } from 'node:assert';
 import type { Page } from 'playwright-core';
 import { type Json, postJson } from '../harness/api.mjs';
@@ -16,7 +19,7 @@ export async function checkLostMaster(browser: Browser): Promise<void> {
   const [lost, other] = followers as [Daemon, Daemon];
   const name = await openTunnel([lost.port, other.port]);
   try {
-    // A page asks for the others once in a term.
+    // A page requests the list of masters only once per term.
     await until('the leader knows where all masters are', () => knowsAll(leader, masters));
     const direct = await visit(browser, lost.url + PAGE);
     const byName = await visit(browser, `http://127.0.0.1:${name.port}${PAGE}`);

@@ -14,14 +14,14 @@ import { checkSignIn } from './sign-in.js';
 
 const test = createWebTest();
 
-/** A minute of its life has passed: tasks have failed, an agent does not answer. */
+/** A cluster frozen after one simulated minute, with failed tasks and an unreachable agent. */
 const TROUBLED = { agents: 12, tasks: 80, eventsPerSecond: 50, stillAfterMs: 60_000, clusterName: 'dev' };
 
 async function inspect(page: Page): Promise<readonly string[]> {
   return [...(await judge(page, undefined)), ...(await measure(page))];
 }
 
-/** `1,204`, `0.5`, `18.1 T`, `512 M` */
+/** Parses a displayed amount, such as `1,204`, `0.5`, `18.1 T` or `512 M`. */
 function amountOf(text: string): number {
   const plain = text.replaceAll(/[\s,\u00a0]/g, '');
   const size = /[KMGTP]$/.test(plain) ? parseSize(plain) : Number(plain);
@@ -48,7 +48,7 @@ test('resource totals add up, and they and the task count match the CLI', async 
     const [, , allocated = '', share = '', offered = '', free = '', total = ''] = await textsOf(page, name);
     const parts = [allocated, offered, free].map(amountOf);
     const sum = parts.reduce((all, part) => all + part, 0);
-    // Each is rounded: 1.25 T is 1.3 T.
+    // Allow for rounding: 1.25 T is displayed as 1.3 T.
     assert.ok(Math.abs(sum - amountOf(total)) <= 0.05 * amountOf(total), `${name}: ${parts.join(' + ')} = ${total}`);
     const line = top.stdout.split('\n').find((each) => each.startsWith(name.slice(0, 3).toUpperCase())) ?? '';
     for (const text of [allocated, share, offered, free, total])
@@ -58,7 +58,7 @@ test('resource totals add up, and they and the task count match the CLI', async 
   assert.deepEqual(complaints, []);
 });
 
-/** Rows, folds of several as many, are all that the command line lists. */
+/** Checks that the table has as many tasks as the CLI lists, including every task of a grouped row. */
 async function checkTasks(page: Page, own: WebCluster): Promise<void> {
   await page.goto(urlOf(own, '/tasks?filter=severity%3Dbad'));
   await page.locator('tr[data-key]').first().waitFor();

@@ -1,4 +1,4 @@
-/** Apps of real services in a secured cluster, on the page of whoever is signed in: what they may see, and what they may change. */
+/** Checks what signed-in users may view and change on the app pages of a real secured cluster. */
 import { strict as assert } from 'node:assert';
 import type { Page } from 'playwright-core';
 import { until } from '../harness/process.mjs';

@@ -1,4 +1,4 @@
-/** What only real masters and agents show, on a page of a master that does not lead: a laptop that reaches this one and nobody else. */
+/** Tests the web UI against real masters and agents, from a browser that can reach only one follower. */
 import { strict as assert } from 'node:assert';
 import type { Page } from 'playwright-core';
 import { mesoctl } from '../e2e/cli-process.js';
@@ -14,7 +14,7 @@ export async function checkRealCluster(browser: Browser): Promise<void> {
   try {
     const leader = await leaderOf(cluster);
     const follower = cluster.masters.find((master) => master !== leader) as Daemon;
-    // As from a laptop that reaches this one port and nothing else.
+    // The tunnel simulates a laptop that can reach only this port.
     const tunnel = await openTunnel([follower.port]);
     await followTask(browser, { cluster, leader, follower, port: tunnel.port }).finally(() => tunnel.close());
   } finally {
@@ -33,11 +33,11 @@ interface Roles {
   readonly cluster: Cluster;
   readonly leader: Daemon;
   readonly follower: Daemon;
-  /** Leads to `follower`. */
+  /** Local port of the tunnel to `follower`. */
   readonly port: number;
 }
 
-/** Its log grows, its shell answers, another master takes over, and it is killed: all on one page that is never loaded again. */
+/** Follows a task's log, uses its terminal, fails over the leader and kills the task, all without a page reload. */
 async function followTask(browser: Browser, roles: Roles): Promise<void> {
   const { cluster, port } = roles;
   const masters = cluster.masters.map(({ address }) => address).join();
@@ -75,7 +75,9 @@ async function followTask(browser: Browser, roles: Roles): Promise<void> {
   await close();
 }
 
-/** Nobody is elected before the page has said that its leader is lost: an election may be over before it is drawn. */
+/**
+ * Kills the leader and blocks the election until the stale banner appears. A fast election could finish before that.
+ */
 async function changeLeader(page: Page, { cluster, leader, follower }: Roles): Promise<void> {
   const third = cluster.masters.find((master) => master !== leader && master !== follower) as Daemon;
   const banner = page.getByText('What you see is old');

@@ -1,4 +1,4 @@
-/** The web UI of a real master of a secured cluster: over TLS, with accounts, each page with the rights of whoever has it open. */
+/** Tests the web UI of a real secured master over TLS. Each page must act with the signed-in user's permissions. */
 import { strict as assert } from 'node:assert';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -46,7 +46,7 @@ export async function checkSecuredPages(browser: Browser): Promise<void> {
     assert.equal(await askAs(page, 'mesoctl', { type: 'WHOAMI' }), 'ann');
     assert.equal(await askAs(page, 'mesos', weights), 'done');
 
-    // Who is bound to a role sees that on each page, and may change no machines.
+    // A user who is bound to a role sees that role on the page, and cannot change other roles.
     const bound = {
       name: 'eve',
       create: true,
@@ -69,7 +69,7 @@ export async function checkSecuredPages(browser: Browser): Promise<void> {
     await page.getByRole('button', { name: 'Sign out eve' }).first().click();
     await signIn(page, 'ann');
 
-    // Whoever is deleted has to leave at once.
+    // A deleted user is signed out immediately.
     await admin.callExtension({ type: 'DELETE_USER', delete_user: { name: 'ann' } });
     await page.getByRole('heading', { name: 'Sign in to' }).waitFor();
     await page.getByText('Your session has ended.').waitFor();
@@ -86,7 +86,7 @@ export async function checkSecuredPages(browser: Browser): Promise<void> {
 }
 
 async function signIn(page: Page, user: string): Promise<void> {
-  // Until the sign-out is answered there is the page before, whose search has "names" in its label.
+  // Wait for the sign-out to complete. Until then the previous page remains, whose search label contains "names".
   await page.getByRole('heading', { name: 'Sign in to' }).waitFor();
   // The form focuses this field after its first paint, and would take the focus away from the password field.
   await page.locator('input[name=name]:focus').fill(user);
@@ -98,9 +98,9 @@ async function signIn(page: Page, user: string): Promise<void> {
     .waitFor();
 }
 
-/** What a tab of this browser is answered: the principal, `done`, or the code of the refusal. */
+/** Sends a call over a WebSocket with the page's session. Returns the principal, `done`, or the error code. */
 function askAs(page: Page, ask: string, call: object): Promise<unknown> {
-  // A text: what compiles this file would add names that a page does not know.
+  // The script is a string, because the compiler would inject helper names that do not exist in the page.
   return page.evaluate(`(async () => {
     const headers = { 'Mesoctl-Key': JSON.parse(localStorage.getItem('mesoctl-session')).key };
     const { pass } = await (await fetch('/api/mesoctl/v1/pass', { method: 'POST', headers })).json();

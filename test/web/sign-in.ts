@@ -1,4 +1,4 @@
-/** Signing in to the web UI of a master that demands credentials. */
+/** Tests signing in to the web UI of a master that requires credentials. */
 import { strict as assert } from 'node:assert';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { startWebCluster } from '../harness/web-cluster.js';
 import { type Browser, judge, measure, until, visit } from './browser.js';
 import { saveScreenshot } from './fixture.js';
 
-/** Browsers tell of each answer that says no. */
+/** Expected console errors. Browsers log every rejected request. */
 const EXPECTED = /status of 401|WebSocket connection to .* failed/;
 const PHONE = { width: 360, height: 780 };
 
@@ -41,7 +41,7 @@ export async function checkSignIn(browser: Browser): Promise<void> {
     await headingIs(page, 'Sign in to');
     assert.deepEqual(await page.evaluate('localStorage.length'), 0);
 
-    // As `mesoctl ui` does it.
+    // Sign in with a one-time code, as `mesoctl ui` does.
     const authorization = `Basic ${Buffer.from('ann:correct-horse').toString('base64')}`;
     const answer = await fetch(`${origin}/api/mesoctl/v1/code`, { method: 'POST', headers: { authorization } });
     const { code } = (await answer.json()) as { readonly code: string };
@@ -67,7 +67,7 @@ async function headingIs(page: Page, text: string): Promise<void> {
   );
 }
 
-/** The page that was wanted, with what only a connection brings. */
+/** Waits for table rows, which appear only once the requested page is connected. */
 async function isThere(page: Page): Promise<void> {
   await page.locator('main tbody tr').first().waitFor();
 }

@@ -14,10 +14,10 @@ const test = createWebTest();
 
 const ROWS = 'tr[data-key]';
 const RUNNING = '?filter=state%3Drunning';
-/** Quickly drawn: each change is. */
+/** A small viewport, which is faster because the page redraws on every change. */
 const SMALL = { viewport: { width: 1000, height: 600 } };
 
-/** The list of tasks, of a cluster that stands still. */
+/** An open task list of a cluster that changes only when the test publishes an event. */
 interface Tasks extends Visit {
   readonly master: StreamMaster;
 }
@@ -33,19 +33,21 @@ function keysOf(page: Page): Promise<readonly (string | null)[]> {
   return page.locator(ROWS).evaluateAll((rows) => rows.map((row) => row.getAttribute('data-key')));
 }
 
-/** Changes that a table keeps back. */
+/** Returns the number of changes that the table is deferring. */
 async function countWaiting(page: Page): Promise<number> {
   return Number(/(\d+) changes wait while you read/.exec((await page.locator('.shown').textContent()) ?? '')?.[1] ?? 0);
 }
 
-/** New tasks come first. Resolves when the page has counted them, and so has drawn all that happened before. */
+/**
+ * Starts tasks, which sort first. Resolves when the page shows the new total, and so has rendered all earlier events.
+ */
 async function startTasks({ page, master }: Tasks, count: number): Promise<void> {
   for (let started = 0; started < count; started++) master.publish(master.stream.startTask());
   const total = master.stream.liveTasks + master.stream.allCompleted().length;
   await page.locator('.shown', { hasText: `${formatCount(total)} tasks` }).waitFor();
 }
 
-/** Rows are held when the master has heard of the wish, which shows only when something has to wait. */
+/** Waits until the master has frozen the rows. That is observable only once a change is deferred. */
 async function untilHeld(tasks: Tasks): Promise<void> {
   await until('a change waits', async () => {
     await startTasks(tasks, 1);
@@ -53,7 +55,7 @@ async function untilHeld(tasks: Tasks): Promise<void> {
   });
 }
 
-/** Returns the key of its row. */
+/** Selects a word in the third row, and returns that row's key. */
 async function selectWord(page: Page): Promise<string> {
   const row = page.locator(ROWS).nth(2);
   await row.getByText('Running').dblclick();
@@ -68,7 +70,7 @@ function focusedRow(page: Page): Promise<string | null | undefined> {
   return page.evaluate(() => document.activeElement?.getAttribute('data-key'));
 }
 
-/** Resolves when the rows of that end of the table are there. */
+/** Scrolls to the first or last row and waits until it is rendered. */
 async function scrollToEnd(page: Page, end: 'first' | 'last'): Promise<void> {
   const count = Number(await page.getByRole('table').getAttribute('aria-rowcount'));
   await page.evaluate(`scrollTo(0, ${end === 'first' ? 0 : 'document.documentElement.scrollHeight'})`);
@@ -92,7 +94,7 @@ test('rows do not move during a touch', async ({ web }) => {
   const { page, master, heard } = await openTasks(web, '', PHONE);
   const [first] = await keysOf(page);
   const link = page.locator(`${ROWS} a`).first();
-  // Not `tap`, which leaves no time between its halves.
+  // `tap` would leave no time between pointerdown and pointerup.
   await link.dispatchEvent('pointerdown', { pointerType: 'touch' });
   const event = master.stream.startTask();
   const id = event.tasks_updated?.[0]?.task_id.value ?? '';
@@ -104,7 +106,7 @@ test('rows do not move during a touch', async ({ web }) => {
 });
 
 test('the URL stores the filter and the sort order, and a reload restores them', async ({ web }) => {
-  // By then there are tasks of other states.
+  // After 30 simulated seconds, some tasks are no longer running.
   const { page } = await visit(web.browser, urlOf(await web.startStill({ stillAfterMs: 30_000 }), '/tasks'), SMALL);
   await page.waitForSelector(ROWS);
   await page.getByLabel('Filter', { exact: true }).fill('state=running');
@@ -139,7 +141,7 @@ test('rows, dialogs, search and navigation work by keyboard', async ({ web }) =>
   await page.keyboard.press('/');
   await page.keyboard.type('node-0');
   await page.keyboard.press('Escape');
-  // Together: g is forgotten after a moment, and a busy page may take longer to say that it had it.
+  // Send both keys together. The g prefix expires quickly, and a busy page may acknowledge it too late.
   await Promise.all([page.keyboard.press('g'), page.keyboard.press('o')]);
   await page.getByRole('heading', { level: 1, name: /prod/ }).waitFor();
   await page.keyboard.press('?');
@@ -250,7 +252,7 @@ test('a page keeps its URL and text selection while the leader is lost and retur
   await untilHeld(tasks);
   const port = await master.die();
   await page.getByText('What you see is old').waitFor();
-  // The page hears of these when the leader is back.
+  // The page receives these tasks when the leader returns.
   await Promise.all([startTasks(tasks, 3), master.listen(port)]);
   await page.getByText('What you see is old').waitFor({ state: 'detached' });
   assert.deepEqual([await selectedText(page), page.url(), complaints], ['Running', url, []]);

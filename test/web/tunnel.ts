@@ -1,4 +1,6 @@
-/** A tunnel as `ssh -L` makes it, or a name behind which several servers stand: each connection goes to the first port that answers. */
+/**
+ * A TCP forwarder that simulates `ssh -L` or a load balancer. Each connection goes to the first port that accepts it.
+ */
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
@@ -9,7 +11,7 @@ export interface Tunnel {
   close(): void;
 }
 
-/** `ports`: of servers of this machine that the test started. */
+/** `ports` belong to loopback servers that the test started. */
 export async function openTunnel(ports: readonly number[]): Promise<Tunnel> {
   const clients = new Set<Socket>();
   const server = createServer((client) => {
