@@ -1,4 +1,4 @@
-/** Projects of the kernel's quotas: whose they are, and that they come back, also after a crash. */
+/** Allocation and release of quota project ids, including after an agent crash. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -14,7 +14,7 @@ const [A, B, C, D] = ['a', 'b', 'c', 'd'].map((letter) => `${letter.repeat(8)}-0
   string,
 ];
 let dir: string;
-/** What the disk knows: projects of paths, limits of projects. */
+/** Fake file system state: the project id of each path. `limits` holds the limit of each project. */
 let marks: Map<string, number>;
 let limits: Map<number, number>;
 beforeEach(() => {
@@ -46,7 +46,7 @@ function open(): QuotaProjectAllocator {
   });
 }
 
-test('each container has one, those within it the same, and none is had twice', async () => {
+test('assigns a unique quota project to each container, shared with its nested containers', async () => {
   const projects = open();
   await Promise.all([projects.assign(A, ['/a']), projects.assign(B, ['/b'])]);
   await projects.assign(C, ['/a/c'], A);
@@ -56,7 +56,7 @@ test('each container has one, those within it the same, and none is had twice', 
   await expect(projects.assign('eeeeeeee-0000-4000-8000-000000000000', [])).rejects.toThrow('are in use');
 });
 
-test('it is free, without a limit, once nothing has it, also if another agent finds it', async () => {
+test('frees a quota project and its limit after the last release, also across a restart', async () => {
   const crashed = open();
   await crashed.assign(A, ['/a']);
   await crashed.limit(A, 100);
@@ -76,7 +76,7 @@ test('it is free, without a limit, once nothing has it, also if another agent fi
   expect(marks.get('/d')).toBe(10);
 });
 
-test('what somebody has deleted keeps none', async () => {
+test('releases the quota project of a deleted directory', async () => {
   const projects = open();
   await expect(projects.assign(A, ['/gone'])).rejects.toThrow('gone');
   await projects.release(A);

@@ -21,8 +21,8 @@ describe('protected memory', () => {
   const low = (path: string) => Number(readFileSync(join(mount, path, 'memory.low'), 'utf8'));
   const open = (path: string) => new ProtectedMemory(new Cgroup(join(mount, path)), mount);
 
-  // All sums have eight digits: a plain file keeps what a shorter text does not cover.
-  it('is the sum of the containers that there are', async () => {
+  // All sums have eight digits, because a shorter write would leave old digits in the plain file.
+  it('is the sum over the current containers', async () => {
     make('mesos', 0);
     const memory = open('mesos');
     memory.set('a', 16 * MB);
@@ -35,7 +35,7 @@ describe('protected memory', () => {
     await expect.poll(() => low('mesos')).toBe(24 * MB);
   });
 
-  it('is carried by those above, who keep what they have', async () => {
+  it('raises memory.low of ancestor cgroups, and never lowers it', async () => {
     make('top', 10 * MB);
     make('top/slice', 64 * MB);
     make('top/slice/neighbour', 16 * MB);
@@ -49,7 +49,7 @@ describe('protected memory', () => {
     expect(low('top/slice')).toBe(88 * MB);
   });
 
-  it('has room for another agent below', async () => {
+  it("includes another agent's cgroup below the root", async () => {
     make('mesos', 0);
     make('mesos/agent-2', 32 * MB);
     make('mesos/supervisors', 0);
@@ -58,7 +58,7 @@ describe('protected memory', () => {
     await expect.poll(() => low('mesos')).toBe(48 * MB);
   });
 
-  it('does without where it may not write', async () => {
+  it('tolerates an ancestor whose memory.low cannot be written', async () => {
     make('top/mesos', 0);
     rmSync(join(mount, 'top/memory.low'), { force: true });
     const memory = open('top/mesos');

@@ -41,7 +41,7 @@ describe('the status of a container', () => {
     });
   });
 
-  it('counts as absent unless it is complete', () => {
+  it('is treated as absent if it is truncated or malformed', () => {
     const whole = `${STATUS}${MEMORY}end\n`;
     for (let length = 0; length < whole.length; length++)
       expect(parseStatusRecord(whole.slice(0, length))).toBeUndefined();
@@ -50,7 +50,7 @@ describe('the status of a container', () => {
     expect(parseStatusRecord(whole.replace('wait_status 768\n', ''))).toBeUndefined();
   });
 
-  it('becomes a termination', () => {
+  it('is converted to a termination', () => {
     const record = parseStatusRecord(`${STATUS}${MEMORY}end\n`);
     if (record === undefined) throw new Error('not parsed');
     expect(terminationOf('c', record)).toMatchObject({
@@ -66,7 +66,7 @@ describe('the status of a container', () => {
   });
 });
 
-describe('a container that was killed for want of memory elsewhere', () => {
+describe('a container hit by an OOM kill outside its own limit', () => {
   const text = `${STATUS}${MEMORY}end\n`.replace(/^oom \d+$/m, 'oom 0');
   const cause = expect.stringContaining('ran out of memory');
 
@@ -77,7 +77,7 @@ describe('a container that was killed for want of memory elsewhere', () => {
     expect(killedTermination('c', record.memory)).toMatchObject({ waitStatus: 9, limitation: undefined, cause });
   });
 
-  it('has none when the task itself lived on', () => {
+  it('has no cause if its main process survived', () => {
     const record = parseStatusRecord(text);
     if (record === undefined) throw new Error('not parsed');
     expect(terminationOf('c', record)).toMatchObject({ waitStatus: 768, limitation: undefined, cause: undefined });
@@ -96,7 +96,7 @@ sandbox /path with spaces
 cgroup /sys/fs/cgroup/x
 end
 `;
-  it('is read, cgroup or not', () => {
+  it('is parsed with and without a cgroup', () => {
     const record = {
       containerId: '0e3a',
       bootId: 'b',
@@ -110,7 +110,7 @@ end
     expect(parseContainerRecord(text.replace(/cgroup .*\n/, ''))).toEqual({ ...record, cgroup: undefined });
   });
 
-  it('counts as absent unless it is complete', () => {
+  it('is treated as absent if it is truncated or malformed', () => {
     for (let length = 0; length < text.length; length++)
       expect(parseContainerRecord(text.slice(0, length))).toBeUndefined();
     expect(parseContainerRecord(text.replace('init_pid 3', 'init_pid'))).toBeUndefined();

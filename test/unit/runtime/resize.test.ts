@@ -17,7 +17,7 @@ describe('lowerMemory', () => {
   });
   afterEach(() => rmSync(dir, { recursive: true, force: true }));
 
-  /** Of 100 MB in use 30 are copies of files. */
+  /** Creates a fake cgroup that uses 100 MB, of which 30 MB is page cache. */
   function cgroupOf(limit: string): Cgroup {
     const files = {
       'memory.max': limit,
@@ -30,12 +30,12 @@ describe('lowerMemory', () => {
   }
   const read = (name: string) => readFileSync(join(dir, name), 'utf8');
 
-  it('lowers the limit to no less than is in use, and slows nobody afterwards', async () => {
+  it('lowers memory.max and resets memory.high afterwards', async () => {
     await lowerMemory(cgroupOf(String(512 * MB)), 100 * MB);
     expect([read('memory.max').slice(0, 9), read('memory.high').slice(0, 3)]).toEqual([String(100 * MB), 'max']);
   });
 
-  it('refuses with the numbers, copies of files not counted', async () => {
+  it('rejects a limit below the usage, excluding the page cache', async () => {
     await expect(lowerMemory(cgroupOf(String(512 * MB)), 64 * MB)).rejects.toMatchObject({
       code: 'REFUSED',
       message: '70.0 MB of memory are in use, more than 64.0 MB',
@@ -43,7 +43,7 @@ describe('lowerMemory', () => {
     expect([read('memory.max'), read('memory.high')]).toEqual([String(512 * MB), 'max']);
   });
 
-  it('raises nothing, and ends what an agent left that died in the middle', async () => {
+  it('never raises the limit, and resets a memory.high left by a crashed agent', async () => {
     const cgroup = cgroupOf(String(64 * MB));
     writeFileSync(join(dir, 'memory.high'), 'xxx');
     await lowerMemory(cgroup, 128 * MB);
@@ -60,7 +60,7 @@ describe('resizeContainers', () => {
     return new Container(process, undefined, sizeOf(memMb), undefined, false, false);
   }
 
-  /** `used`: shrinking below it is refused. */
+  /** Returns a fake isolator that records its calls and refuses to shrink below `used` MB. */
   function machine(used: number) {
     const done: string[] = [];
     const fake = isolator('cgroups/mem', {
@@ -75,7 +75,7 @@ describe('resizeContainers', () => {
     return { done, isolators: [fake] };
   }
 
-  it('takes from the inside and gives from the outside', async () => {
+  it('shrinks inner containers first and grows outer containers first', async () => {
     const { done, isolators } = machine(0);
     const inner = containerOf('inner', 10);
     const outer = containerOf('outer', 20);
@@ -87,7 +87,7 @@ describe('resizeContainers', () => {
     expect([inner.resources, outer.resources]).toEqual([sizeOf(15), sizeOf(25)]);
   });
 
-  it('leaves all as it was where one of them cannot', async () => {
+  it('rolls back all containers if one cannot be resized', async () => {
     const { done, isolators } = machine(12);
     const inner = containerOf('inner', 30);
     const outer = containerOf('outer', 40);

@@ -1,4 +1,4 @@
-/** Where container records go: the same place after every restart, never a place that somebody else may write. */
+/** The directory for container records must be stable across restarts and not writable by other users. */
 import {
   chmodSync,
   existsSync,
@@ -21,7 +21,7 @@ const TMPFS_MAGIC = 0x01021994;
 const MIN_FREE_BYTES = 256 * 1024 * 1024;
 const SHM = '/dev/shm';
 
-/** Why the cases in memory cannot run here. */
+/** Returns the reason why the tmpfs tests cannot run, or undefined if they can. */
 function findObstacle(): string | undefined {
   if (process.geteuid?.() !== 0) return 'not root';
   if (!existsSync(SHM)) return `no ${SHM}`;
@@ -43,20 +43,20 @@ afterEach(() => {
   for (const path of [workDir, root]) rmSync(path, { recursive: true, force: true });
 });
 
-describe('without memory', () => {
-  it('is a private directory of the work directory', () => {
+describe('the runtime directory without a tmpfs', () => {
+  it('is a private subdirectory of the work directory', () => {
     expect(openRuntimeDir(workDir, { roots: ['/nowhere', tmpdir()] })).toBe(`${workDir}/runtime`);
     expect(lstatSync(`${workDir}/runtime`).mode & 0o777).toBe(0o700);
     expect(openRuntimeDir(workDir, { roots: [root] })).toBe(`${workDir}/runtime`);
   });
 
-  it('says which directory cannot be made', () => {
+  it('fails with DISK if it cannot be created', () => {
     writeFileSync(`${workDir}/file`, '');
     expect(() => openRuntimeDir(`${workDir}/file`)).toThrow(expect.objectContaining({ code: 'DISK' }));
   });
 });
 
-/** What a supervisor writes of a container. */
+/** Writes a container record as the supervisor does, and returns its directory. */
 function record(runtimeDir: string, sandboxOf: string): string {
   const dir = join(runtimeDir, 'containers/c1');
   mkdirSync(dir, { recursive: true });
@@ -66,7 +66,7 @@ function record(runtimeDir: string, sandboxOf: string): string {
   return dir;
 }
 
-/** Where a work directory was copied to, or moved. */
+/** Creates a temporary directory that stands for a copied or moved work directory. */
 function elsewhere(): string {
   const path = mkdtempSync(join(tmpdir(), 'mesoctl-runtime-dir-'));
   onTestFinished(() => rmSync(path, { recursive: true }));
@@ -74,7 +74,7 @@ function elsewhere(): string {
 }
 
 describe('a new agent', () => {
-  it('leaves the containers alone that its work directory was copied with', () => {
+  it('discards container records that were copied from another work directory', () => {
     const copy = elsewhere();
     const copied = record(join(copy, 'runtime'), workDir);
     expect(openRuntimeDir(copy, { roots: [] })).toBe(`${copy}/runtime`);
@@ -86,7 +86,7 @@ describe('a new agent', () => {
   it.each([
     ['itself, by another name', () => workDir],
     ['gone: it was moved', () => '/nowhere'],
-  ])('finds its own where the old work directory is %s', (_, origin) => {
+  ])('keeps its container records if the original work directory is %s', (_, origin) => {
     const link = join(elsewhere(), 'link');
     symlinkSync(workDir, link);
     const own = record(join(workDir, 'runtime'), origin());
@@ -95,7 +95,7 @@ describe('a new agent', () => {
   });
 });
 
-describe.skipIf(obstacle !== undefined)('in memory (needs root and a tmpfs at /dev/shm)', () => {
+describe.skipIf(obstacle !== undefined)('the runtime directory on a tmpfs (needs root and /dev/shm)', () => {
   const open = () => openRuntimeDir(workDir, { roots: ['/nowhere', root] });
 
   it('is not shared with a new agent on a copy of the work directory', () => {
@@ -109,7 +109,7 @@ describe.skipIf(obstacle !== undefined)('in memory (needs root and a tmpfs at /d
     expect(existsSync(kept)).toBe(true);
   });
 
-  it('is said to be that of another agent where the work directory was copied', () => {
+  it('has a lock conflict explained if the work directory is a copy', () => {
     const target = open();
     const locked = new MesoError('WORK_DIR_LOCKED', `another agent uses ${target}`);
     expect(explainCopiedWorkDir(locked, workDir)).toBe(locked);
@@ -134,20 +134,20 @@ describe.skipIf(obstacle !== undefined)('in memory (needs root and a tmpfs at /d
     expect(existsSync(`${target}/kept`)).toBe(true);
   });
 
-  it('is another one for another work directory', () => {
+  it('differs between work directories', () => {
     const other = mkdtempSync(join(tmpdir(), 'mesoctl-runtime-dir-'));
     expect(openRuntimeDir(other, { roots: [root] })).not.toBe(open());
     rmSync(other, { recursive: true });
   });
 
-  it('is made again after a boot has emptied the memory', () => {
+  it('is recreated after a reboot has emptied the tmpfs', () => {
     const target = open();
     rmSync(`${root}/mesoctl`, { recursive: true });
     expect(open()).toBe(target);
     expect(lstatSync(target).mode & 0o777).toBe(0o700);
   });
 
-  it('becomes a directory of the work directory when the memory is gone for good', () => {
+  it('falls back to the work directory if the tmpfs is no longer usable', () => {
     open();
     rmSync(root, { recursive: true });
     writeFileSync(root, '');
@@ -155,12 +155,12 @@ describe.skipIf(obstacle !== undefined)('in memory (needs root and a tmpfs at /d
     expect(lstatSync(`${workDir}/runtime`).isDirectory()).toBe(true);
   });
 
-  it('leaves the records where an agent has them already', () => {
+  it('is not used if the work directory already has a runtime directory', () => {
     mkdirSync(`${workDir}/runtime`);
     expect(open()).toBe(`${workDir}/runtime`);
   });
 
-  it('is not where others prepared a place for it', () => {
+  it('is not created in a world-writable or symlinked parent', () => {
     mkdirSync(`${root}/mesoctl`);
     chmodSync(`${root}/mesoctl`, 0o777);
     expect(open()).toBe(`${workDir}/runtime`);
@@ -170,7 +170,7 @@ describe.skipIf(obstacle !== undefined)('in memory (needs root and a tmpfs at /d
     expect(open()).toBe(`${workDir}/runtime`);
   });
 
-  it('is removed on request, and nothing else is', () => {
+  it('is deleted by removeRuntimeDir, unlike one inside the work directory', () => {
     const target = open();
     mkdirSync(`${target}/containers/c1`, { recursive: true });
     removeRuntimeDir(workDir);

@@ -22,7 +22,7 @@ interface Call {
   readonly args?: readonly bigint[];
 }
 
-/** What the kernel would do. */
+/** Interprets the BPF filter and returns the action that the kernel would take. */
 function run(filter: Buffer, { architecture = MACHINE.architecture, args = [], number }: Call): number {
   const data = Buffer.alloc(64);
   data.writeUInt32LE(number, 0);
@@ -45,7 +45,7 @@ function run(filter: Buffer, { architecture = MACHINE.architecture, args = [], n
   }
 }
 
-/** Programs can start, whatever else the profile says. */
+/** Compiles a profile, adding a rule that allows `execve`. */
 function compile(
   { syscalls = [], ...profile }: { readonly defaultAction: string; readonly syscalls?: readonly object[] },
   bounding = ALL_CAPABILITIES,
@@ -72,8 +72,8 @@ function holds({ operator, other, value }: Condition, given: bigint): boolean {
   return results[operator];
 }
 
-describe('a filter of system calls', () => {
-  it('allows what the profile names, refuses the rest, and does not know what came later', () => {
+describe('a seccomp filter', () => {
+  it('allows listed calls, returns EPERM for others and ENOSYS for newer ones', () => {
     const filter = compile({
       defaultAction: 'SCMP_ACT_ERRNO',
       syscalls: [allow(['read', 'arm_fadvise64_64'])],
@@ -85,14 +85,14 @@ describe('a filter of system calls', () => {
     expect([424, 0x3fff_ffff, 0xffff_ffff].map((number) => run(filter, { number }))).toEqual([ENOSYS, ENOSYS, ENOSYS]);
   });
 
-  it('ends programs that make the calls of another architecture', () => {
+  it('kills a process that makes a system call of another architecture', () => {
     const filter = compile({ defaultAction: 'SCMP_ACT_ALLOW' });
     expect(run(filter, { number: 1 })).toBe(ALLOW);
     expect(run(filter, { number: 1, architecture: 0x4000_0003 })).toBe(KILL);
     expect(run(filter, { number: 0x4000_0001 })).toBe(KILL);
   });
 
-  it('is as long as the tree of its ranges, not as the list of its calls', () => {
+  it('stays short by merging adjacent calls into ranges', () => {
     const calls = new Map(Array.from({ length: 400 }, (_, number) => [`call${number}`, number]));
     const names = [...calls.keys()].filter((_, index) => index % 40 !== 0);
     const filter = compile({ defaultAction: 'SCMP_ACT_ERRNO', syscalls: [allow(names)] }, ALL_CAPABILITIES, {
@@ -103,7 +103,7 @@ describe('a filter of system calls', () => {
     for (const [name, number] of calls) expect(run(filter, { number })).toBe(names.includes(name) ? ALLOW : EPERM);
   });
 
-  it('jumps as far as it has to', () => {
+  it('is correct when it needs long jumps', () => {
     const calls = new Map(Array.from({ length: 420 }, (_, number) => [`call${number}`, number]));
     const names = [...calls.keys()].filter((_, index) => index % 2 === 0);
     const filter = compile({ defaultAction: 'SCMP_ACT_ERRNO', syscalls: [allow(names)] }, ALL_CAPABILITIES, {
@@ -113,7 +113,7 @@ describe('a filter of system calls', () => {
     for (const number of calls.values()) expect(run(filter, { number })).toBe(number % 2 === 0 ? ALLOW : EPERM);
   });
 
-  it('looks at the capabilities that programs can have, at the machine and at its kernel', () => {
+  it('applies includes and excludes by capability, architecture and kernel version', () => {
     const rules = [
       allow(['read'], { includes: { caps: ['CAP_SYS_ADMIN'] } }),
       allow(['write'], { excludes: { caps: ['CAP_SYS_ADMIN'] } }),
@@ -131,7 +131,7 @@ describe('a filter of system calls', () => {
     expect(allowed(0n)).toEqual(['write', 'open', 'clone', 'execve']);
   });
 
-  it('prefers the exact rule, then the strict one, in any order', () => {
+  it('prefers the more specific rule, then the stricter one, in any order', () => {
     const args = [{ index: 0, value: 7, op: 'SCMP_CMP_EQ' }];
     const rules = [
       allow(['open']),
@@ -176,12 +176,12 @@ describe('a filter of system calls', () => {
     );
   });
 
-  it('is not made where no program could start', () => {
+  it('fails to compile if execve is not allowed', () => {
     const profile = parseProfile('{"defaultAction": "SCMP_ACT_ERRNO"}');
     expect(() => compileFilter(profile, MACHINE, 0n)).toThrow(/it must allow execve/);
   });
 
-  it('is not made where it would let pass what is to be refused', () => {
+  it('fails to compile if it would have to deny an unknown system call', () => {
     const profile = { defaultAction: 'SCMP_ACT_ALLOW', syscalls: [refuse(['opeen'])] };
     expect(() => compile(profile)).toThrow(/forbids the system call "opeen", which is not known here/);
     expect(() => compile({ ...profile, syscalls: [refuse(['create_module'])] })).not.toThrow();
@@ -215,7 +215,7 @@ describe('a seccomp profile', () => {
     return `{"defaultAction": "SCMP_ACT_ALLOW", "syscalls": [{"names": ["open"], "action": "SCMP_ACT_ERRNO", ${more}}]}`;
   }
 
-  it('has what Docker writes, old and new', () => {
+  it('may use the old or the new Docker format', () => {
     const { rules } = parseProfile(
       JSON.stringify({
         defaultAction: 'SCMP_ACT_ERRNO',

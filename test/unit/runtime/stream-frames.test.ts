@@ -1,4 +1,4 @@
-// Output of a program comes apart at any byte, and means the same.
+// Container output frames decode the same wherever the stream is split.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type ContainerOutput, OutputDecoder } from '../../../src/runtime/streams/frames.js';
@@ -10,7 +10,7 @@ function frame(type: number, data: Uint8Array): Buffer {
   return Buffer.concat([header, data]);
 }
 
-/** Neighbours of one stream joined. */
+/** Merges adjacent chunks of the same stream. */
 function joined(outputs: readonly ContainerOutput[]): readonly (readonly [string, string])[] {
   const all: [string, string][] = [];
   for (const { data, name } of outputs) {

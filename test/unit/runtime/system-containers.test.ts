@@ -1,4 +1,4 @@
-/** What a container of LXC asks for and is told, without LXC. */
+/** Selection, validation and configuration of LXC containers. These tests do not need LXC. */
 import { describe, expect, it } from 'vitest';
 import { formatLxcConfig } from '../../../src/runtime/lxc/configuration.js';
 import { findLxcIsolationConflict, findUnsupportedLxcField } from '../../../src/runtime/lxc/support.js';
@@ -11,8 +11,8 @@ function system(docker: Partial<mesos.ContainerInfo_DockerInfo> = {}): mesos.Con
   return { type: 'DOCKER', docker: { image: 'debian:12', parameters: [{ key: 'runtime', value: 'lxc' }], ...docker } };
 }
 
-describe('a container of LXC', () => {
-  it("is one of Docker's with that run-time", () => {
+describe('an LXC container', () => {
+  it('is a DOCKER container with the parameter runtime=lxc', () => {
     expect(isSystemContainer(system())).toBe(true);
     expect(isSystemContainer(system({ parameters: [{ key: 'runtime', value: 'runc' }] }))).toBe(false);
     expect(isSystemContainer({ ...system(), type: 'MESOS' })).toBe(false);
@@ -23,7 +23,7 @@ describe('a container of LXC', () => {
     });
   });
 
-  it('has the networks that Docker clients name, and their ports', () => {
+  it('takes its networks and port mappings from the Docker settings', () => {
     const port_mappings = [{ host_port: 31_000, container_port: 80, protocol: 'tcp' }];
     expect(namedNetworks(system())).toEqual([]);
     expect(namedNetworks(system({ network: 'BRIDGE', port_mappings }))).toEqual([{ name: 'bridge', port_mappings }]);
@@ -31,14 +31,14 @@ describe('a container of LXC', () => {
     expect(namedNetworks(web)).toEqual([{ name: 'web', port_mappings }, { name: 'db' }]);
   });
 
-  it('is refused what nobody does for it, by name', () => {
+  it('has unsupported fields and missing isolators reported by name', () => {
     expect(findUnsupportedLxcField(system())).toBeUndefined();
     expect(findUnsupportedLxcField(system({ privileged: true }))).toContain('container.docker.privileged');
     expect(findUnsupportedLxcField(system({ parameters: [{ key: 'cap-add', value: 'ALL' }] }))).toContain('cap-add');
     expect(findLxcIsolationConflict(['namespaces/pid', 'namespaces/mnt'])).toContain('namespaces/cgroup');
   });
 
-  it('is a system where its program is an init', () => {
+  it('is a full system if its program is an init', () => {
     expect([['/sbin/init'], ['/lib/systemd/systemd', '--unit=x'], ['/bin/sh']].map(isInit)).toEqual([
       true,
       true,
@@ -46,7 +46,7 @@ describe('a container of LXC', () => {
     ]);
   });
 
-  it('is described in lines that nobody can add to', () => {
+  it('rejects line breaks that would inject LXC configuration', () => {
     const describe = (environment: Record<string, string>) =>
       formatLxcConfig({
         root: '/r',

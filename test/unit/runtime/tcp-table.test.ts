@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { findSocket } from '../../../src/runtime/callers/tcp-table.js';
 
 const HEAD = '  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n';
-/** As the kernel of a little-endian machine writes them. */
+/** /proc/net/tcp as it appears on a little-endian machine. */
 const TCP = Buffer.from(
   `${HEAD}` +
     '   0: 0100007F:13BB 00000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 11 1 0000000000000000 100 0 0 10 0\n' +
@@ -20,25 +20,22 @@ const TCP6 = Buffer.from(
 const agent = { ip: '127.0.0.1', port: 5051 };
 const find = (near: { ip: string; port: number }, far = agent) => findSocket({ tcp: TCP, tcp6: TCP6 }, { near, far });
 
-describe.skipIf(endianness() !== 'LE')('the socket with two ends (needs a little-endian machine)', () => {
+describe.skipIf(endianness() !== 'LE')('findSocket (needs a little-endian machine)', () => {
   it.each<[string, string | undefined, string, number]>([
     ['is found', '13', '127.0.0.1', 0xd2a0],
     ['is found among those of IPv6, where its program opened it so', '14', '127.0.0.1', 0xd2a2],
     ['is none when no process has it any more', undefined, '127.0.0.1', 0xd2a1],
     ['is none with another port', undefined, '127.0.0.1', 0xd2a4],
     ['is none with another address', undefined, '127.0.0.2', 0xd2a0],
-  ])('%s', (_what, inode, ip, port) => {
+  ])('the socket %s', (_what, inode, ip, port) => {
     expect(find({ ip, port })).toBe(inode);
   });
 
-  it('is that of the near end', () => {
+  it('returns the socket of the near end', () => {
     expect(find(agent, { ip: '127.0.0.1', port: 0xd2a0 })).toBe('12');
   });
 
-  it.each(['2001:db8::2', '2001:db8:0:0:0:0:0:2', '2001:db8::2%eth0'])(
-    'has an IPv6 address as Node writes it: %s',
-    (ip) => {
-      expect(find({ ip, port: 0xd2a3 }, { ip: '2001:db8::1', port: 5051 })).toBe('15');
-    },
-  );
+  it.each(['2001:db8::2', '2001:db8:0:0:0:0:0:2', '2001:db8::2%eth0'])('accepts the IPv6 address form %s', (ip) => {
+    expect(find({ ip, port: 0xd2a3 }, { ip: '2001:db8::1', port: 5051 })).toBe('15');
+  });
 });

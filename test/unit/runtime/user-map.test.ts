@@ -3,8 +3,8 @@ import { toHostIds, userMapOf } from '../../../src/runtime/users/user-map.js';
 
 const ROOT = { uid: 0, gid: 0, groups: [] };
 
-describe('who users of a container are outside', () => {
-  it('is nobody for root, and for all others that its programs make up or files belong to', () => {
+describe('user namespace id maps', () => {
+  it('map root and all other container ids to unprivileged host ids', () => {
     const map = userMapOf(ROOT, ROOT, 100_000);
     const ids = '0 100000 65536\n65536 2147549184 2147418111';
     expect(map).toEqual({ uidMap: ids, gidMap: ids, denySetgroups: false });
@@ -15,7 +15,7 @@ describe('who users of a container are outside', () => {
     expect(toHostIds({ uid: 33, gid: 0, groups: [4] }, map)).toEqual({ uid: 100_033, gid: 100_000, groups: [100_004] });
   });
 
-  it("is the task's user for that one alone, with its groups but for that of root", () => {
+  it("map the task's user and groups to themselves, except group 0", () => {
     const alice = { uid: 1000, gid: 0, groups: [27, 28, 200_000] };
     const map = userMapOf(alice, ROOT, 100_000_000);
     expect(map.uidMap.split('\n').sort()).toEqual([
@@ -36,7 +36,7 @@ describe('who users of a container are outside', () => {
     expect(toHostIds(alice, map)).toEqual({ ...alice, gid: 100_000_000 });
   });
 
-  it('is who the agent is where that is not root', () => {
+  it("contain only the agent's own ids if it is not root", () => {
     expect(userMapOf(ROOT, { uid: 7, gid: 8 })).toEqual({ uidMap: '7 7 1', gidMap: '8 8 1', denySetgroups: true });
   });
 
@@ -45,7 +45,7 @@ describe('who users of a container are outside', () => {
     { firstId: 2 ** 31 + 200_000, uid: 200_000 },
     { firstId: 2 ** 31 + 10, uid: 2 ** 31 + 5 },
     { firstId: 2 ** 32 - 65_537, uid: 2 ** 32 - 2 - 65_537 },
-  ])('is one for each, and another for each: $firstId, $uid', ({ firstId, uid }) => {
+  ])('have no overlapping ranges for first id $firstId and uid $uid', ({ firstId, uid }) => {
     const lines = userMapOf({ uid, gid: uid, groups: [] }, ROOT, firstId).uidMap.split('\n');
     const ranges = lines.map((line) => line.split(' ').map(Number));
     for (const column of [0, 1]) {
@@ -57,13 +57,13 @@ describe('who users of a container are outside', () => {
     expect(lines).toContain(`${uid} ${uid} 1`);
   });
 
-  it('is refused where somebody has one of those ids', () => {
+  it('reject a user with an id in the reserved host range', () => {
     expect(() => userMapOf({ uid: 5, gid: 5, groups: [100_001] }, ROOT, 100_000)).toThrow(
       "the id 100001 is one of those that --user-namespace-first-id takes for nobody's",
     );
   });
 
-  it('keeps all groups where a user is in more than the kernel takes one by one', () => {
+  it('map all groups to themselves if a user has too many to list', () => {
     const groups = Array.from({ length: 200 }, (_, index) => 1000 + 2 * index);
     const alice = { uid: 5, gid: 5, groups };
     const map = userMapOf(alice, ROOT, 100_000);

@@ -43,7 +43,7 @@ describe('SandboxFiles', () => {
     return { dir, outside, files };
   }
 
-  it('reads at an offset, caps at sixteen pages and tells the size', async () => {
+  it('reads at an offset, at most 16 pages at a time, and reports the size', async () => {
     const { dir, files } = await attached();
     writeFileSync(`${dir}/stdout`, 'x'.repeat(100_000));
     const first = accepted(await files.read(`${VIRTUAL}/stdout`, 0));
@@ -61,7 +61,7 @@ describe('SandboxFiles', () => {
     expect(statusOf(await files.read(`${VIRTUAL}/stdout`, -5))).toBe(400);
   });
 
-  it('answers 404 for what is missing and 400 for what is no file', async () => {
+  it('returns 404 for a missing path and 400 for one that is not a regular file', async () => {
     const { dir, files } = await attached();
     mkdirSync(`${dir}/sub`);
     writeFileSync(`${dir}/plain`, '');
@@ -191,7 +191,7 @@ describe('SandboxFiles', () => {
     expect(await text(empty.stream)).toBe('');
   });
 
-  it('gives what is left of a file that shrinks', async () => {
+  it('reads the remainder of a truncated file', async () => {
     const { dir, files } = await attached();
     writeFileSync(`${dir}/out`, 'hello');
     truncateSync(`${dir}/out`, 2);
@@ -199,7 +199,7 @@ describe('SandboxFiles', () => {
     expect(accepted(await files.read(`${VIRTUAL}/out`, 4)).data.length).toBe(0);
   });
 
-  it('takes the longest attached prefix, attaches single files, forgets on detach', async () => {
+  it('uses the longest attached prefix, and supports single files and detach', async () => {
     const { dir, outside, files } = await attached();
     writeFileSync(`${dir}/x`, 'outer');
     expect(await files.attach(`${VIRTUAL}/sub`, outside)).toBeUndefined();
@@ -214,7 +214,7 @@ describe('SandboxFiles', () => {
     expect([...files.attachments().keys()]).toEqual([VIRTUAL, '/slave/log']);
   });
 
-  it('leaks no descriptor, whatever the answer', async () => {
+  it('leaks no file descriptors on success or failure', async () => {
     const { dir, files } = await attached();
     mkdirSync(`${dir}/a/b`, { recursive: true });
     writeFileSync(`${dir}/a/b/f`, 'x');
@@ -230,7 +230,7 @@ describe('SandboxFiles', () => {
     expect(openDescriptors()).toBe(before);
   });
 
-  it('closes a file whose real path is too long to be judged: Node 25 and newer end with one that is left open', async () => {
+  it('closes a file whose real path is too long to authorize (a leak is fatal on Node 25+)', async () => {
     const { dir, files } = await attached();
     const name = 'd'.repeat(200);
     const half = Array.from({ length: 12 }, () => name).join('/');
@@ -244,7 +244,7 @@ describe('SandboxFiles', () => {
     }
   });
 
-  it('never shows the outside to an owner who swaps directories for links', async () => {
+  it('never reads outside the sandbox while a directory is swapped for a symlink', async () => {
     const { dir, outside, files } = await attached();
     mkdirSync(`${dir}/d`);
     writeFileSync(`${dir}/d/secret`, 'inside');
@@ -260,7 +260,7 @@ describe('SandboxFiles', () => {
       expect(seen).not.toContain('secret');
       expect(seen).toContain('inside');
     } finally {
-      // With the program that it runs at that moment.
+      // Kill the process group, to include the command that the shell is running.
       if (swapper.pid !== undefined) process.kill(-swapper.pid, 'SIGKILL');
       await new Promise((resolve) => swapper.once('exit', resolve));
     }

@@ -35,7 +35,7 @@ describe('garbage collection rules', () => {
     expect(removalDelayMs(1000, 9000, 4000)).toBe(-4000);
   });
 
-  it('takes paths when due, and by remaining time when the disk fills', () => {
+  it('collects paths earlier as the disk fills', () => {
     const schedule = new GcSchedule(RULES);
     schedule.schedule('/old', 0.05 * WEEK_MS, 0);
     schedule.schedule('/mid', 0.5 * WEEK_MS, 0);
@@ -58,7 +58,7 @@ describe('garbage collection rules', () => {
     expect(schedule.takeDue(1000)).toEqual([]);
   });
 
-  it('never takes a path twice or before a fuller disk would', () => {
+  it('collects each path once, those with the least remaining time first', () => {
     fc.assert(
       fc.property(
         fc.array(fc.nat(WEEK_MS), { maxLength: 20 }),
@@ -94,7 +94,7 @@ describe('removeTree', () => {
     expect(readFileSync(`${dir}/out/keep`, 'utf8')).toBe('kept');
   });
 
-  it('deletes a link itself and single files, and tells what is missing', async () => {
+  it('deletes a symlink or a single file, and reports a missing path', async () => {
     const dir = scratch();
     mkdirSync(`${dir}/out`);
     symlinkSync(`${dir}/out`, `${dir}/link`);
@@ -106,7 +106,7 @@ describe('removeTree', () => {
     expect(readdirSync(dir)).toEqual(['out']);
   });
 
-  it('deletes what has a name that is no text', async () => {
+  it('deletes entries whose names are not UTF-8', async () => {
     const dir = scratch();
     const name = Buffer.from('caf\xe9', 'latin1');
     const inside = (path: Buffer) => Buffer.concat([path, Buffer.from('/'), name]);
@@ -118,7 +118,7 @@ describe('removeTree', () => {
     expect(readdirSync(dir)).toEqual([]);
   });
 
-  it('deletes what is write-protected, also without being root', async () => {
+  it('deletes read-only directories without root', async () => {
     const dir = scratch();
     chmodSync(dir, 0o777);
     const isRoot = process.geteuid?.() === 0;
@@ -134,7 +134,7 @@ describe('removeTree', () => {
     expect(readdirSync(dir)).toEqual([]);
   });
 
-  it('deletes a tree deeper than any path can name', async () => {
+  it('deletes a tree deeper than PATH_MAX', async () => {
     const dir = scratch();
     const digger = [
       "const fs = require('fs'); fs.mkdirSync('t'); process.chdir('t');",
@@ -205,7 +205,7 @@ describe('SandboxCollector', () => {
     expect(existsSync(`${workDir}/new`)).toBe(true);
   });
 
-  it('deletes first what is due first, whatever was scheduled before it', async () => {
+  it('deletes a due path even if a later one was scheduled first', async () => {
     const workDir = scratch();
     for (const name of ['new', 'old']) mkdirSync(`${workDir}/${name}`);
     utimesSync(`${workDir}/old`, 1, 1);
@@ -217,7 +217,7 @@ describe('SandboxCollector', () => {
     expect(removed).toEqual([`${workDir}/old`]);
   });
 
-  it('makes room with everything that is finished, and with nothing else', async () => {
+  it('frees disk space by deleting only scheduled paths', async () => {
     const workDir = scratch();
     for (const name of ['finished', 'running', 'needed again']) mkdirSync(`${workDir}/${name}`);
     const { collector: gc, removed } = collector(workDir, WEEK_MS);
@@ -229,7 +229,7 @@ describe('SandboxCollector', () => {
     await gc.close();
   });
 
-  it('keeps an unscheduled path even when its time is over', async () => {
+  it('keeps a path that was unscheduled', async () => {
     const workDir = scratch();
     mkdirSync(`${workDir}/a`);
     const { collector: gc, removed } = collector(workDir, 200);

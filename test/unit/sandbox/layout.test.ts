@@ -31,7 +31,7 @@ describe('sandbox layout', () => {
     expect(() => paths.runDir('/w', { ...IDS, executorId: id })).toThrow(MesoError);
   });
 
-  it('creates the sandbox private, with latest links, twice without harm', async () => {
+  it('idempotently creates a private sandbox and its "latest" links', async () => {
     const workDir = scratch();
     createAgentDir(workDir, 'A');
     const sandbox = createSandbox({ workDir, ids: IDS });
@@ -58,14 +58,17 @@ describe('sandbox layout', () => {
     expect(readlinkSync(`${workDir}/meta/slaves/latest`)).toBe('B');
   });
 
-  it.skipIf(process.getuid?.() !== 0)('gives the sandbox alone to its owner (needs root)', async () => {
-    const workDir = scratch();
-    const sandbox = createSandbox({ workDir, ids: IDS, owner: { uid: 65534, gid: 65534 } });
-    expect(statSync(sandbox)).toMatchObject({ uid: 65534, gid: 65534 });
-    expect(statSync(`${sandbox}/..`)).toMatchObject({ uid: 0, gid: 0 });
-  });
+  it.skipIf(process.getuid?.() !== 0)(
+    'changes the owner of the sandbox but not of its parent (needs root)',
+    async () => {
+      const workDir = scratch();
+      const sandbox = createSandbox({ workDir, ids: IDS, owner: { uid: 65534, gid: 65534 } });
+      expect(statSync(sandbox)).toMatchObject({ uid: 65534, gid: 65534 });
+      expect(statSync(`${sandbox}/..`)).toMatchObject({ uid: 0, gid: 0 });
+    },
+  );
 
-  it('says which directory cannot be made', async () => {
+  it('fails with DISK if a directory cannot be created', async () => {
     const workDir = scratch();
     writeFileSync(`${workDir}/slaves`, '');
     expect(() => createSandbox({ workDir, ids: IDS })).toThrow(expect.objectContaining({ code: 'DISK' }));
@@ -78,7 +81,7 @@ describe('AccountNames', () => {
     'root:x:0:\nusers:x:100:ann\n',
   );
 
-  it('names numbers, the first line winning', () => {
+  it('maps ids to the first matching name, or to the number itself', () => {
     expect(names.userName(0)).toBe('root');
     expect(names.userName(7)).toBe('7');
     expect(names.groupName(100)).toBe('users');

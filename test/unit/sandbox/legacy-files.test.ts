@@ -9,7 +9,7 @@ import {
   parseFilePosition,
 } from '../../../src/runtime/sandbox/legacy-files.js';
 
-describe('legacy /files shapes', () => {
+describe('legacy /files formats', () => {
   it.each([
     [0o100644, '-rw-r--r--'],
     [0o040755, 'drwxr-xr-x'],
@@ -52,7 +52,7 @@ describe('legacy /files shapes', () => {
     expect([downloadMediaType(name), downloadDisposition(name)]).toEqual([type, disposition]);
   });
 
-  it('reads positions', () => {
+  it('parses offset and length parameters', () => {
     expect(parseFilePosition('offset', undefined)).toBeUndefined();
     expect(parseFilePosition('offset', '-1')).toBeUndefined();
     for (const twelve of ['12', '+12', '012', '0xc']) expect(parseFilePosition('offset', twelve)).toBe(12n);

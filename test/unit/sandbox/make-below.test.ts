@@ -1,4 +1,4 @@
-/** Directories made step by step in a tree of somebody else: what its owner reads where that cannot be. */
+/** Creating directories one level at a time in an untrusted tree, and the error messages when that fails. */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -14,13 +14,13 @@ afterEach(() => rmSync(top, { recursive: true, force: true }));
 
 const make = async (path: string) => (await makeBelow(await open(top), path.split('/'))).close();
 
-it('makes what is missing', async () => {
+it('makeBelow creates missing directories', async () => {
   mkdirSync(join(top, 'a'));
   await make('a/b/c');
   expect(readdirSync(top, { recursive: true })).toEqual(['a', 'a/b', 'a/b/c']);
 });
 
-it('names the entry that is in the way, as its owner knows it', async () => {
+it('makeBelow names the entry that is a symlink, a file or too long', async () => {
   mkdirSync(join(top, 'data'));
   symlinkSync('data', join(top, 'link'));
   writeFileSync(join(top, 'file'), '');

@@ -17,7 +17,7 @@ export function scratchDirs(): () => string {
   };
 }
 
-/** The value, or a failure that shows the rejection. */
+/** Returns `value`, or throws if it is a rejection or an error. */
 export function accepted<T>(value: T): Exclude<T, import('../../../src/base/rejection.js').Rejection> {
   if (value instanceof Error || (typeof value === 'object' && value !== null && 'code' in value && 'message' in value))
     throw new Error(`rejected: ${JSON.stringify(value)}`);

@@ -1,4 +1,4 @@
-// What --acls take and refuse, and who may do what by them and by level. Sentences in quotes are those of Mesos.
+// Parsing of --acls, and authorization by ACLs and access levels. Quoted messages match those of Mesos.
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { type AccessLevel, type Caller, SERVICES_CALLER } from '../../../src/security/caller.js';
@@ -23,7 +23,7 @@ function complaint(text: unknown): string | undefined {
   return isRejection(acls) ? acls.message : undefined;
 }
 
-describe('what --acls refuse', () => {
+describe('--acls validation', () => {
   it.each([
     [
       'a flag that has values',
@@ -59,46 +59,46 @@ describe('what --acls refuse', () => {
     ['no object', [], 'must be a JSON object of actions and their rules'],
     ['neither yes nor no', { permissive: 'maybe' }, '"permissive" must be true or false'],
     ['a word of every object', { constructor: [] }, '"constructor" is no action'],
-  ])('%s', (_, text, message) => expect(complaint(text)).toBe(message));
+  ])('rejects %s', (_, text, message) => expect(complaint(text)).toBe(message));
 });
 
-it('one rule or one value may stand without its list, as in Mesos', () => {
+it('accepts a single rule or value in place of a list, as Mesos does', () => {
   const approver = approverOf({ permissive: 'false', run_tasks: { principals: { values: 'old' }, users: ANY } });
   expect(approver.approves(old, 'run_tasks', { value: 'root' })).toBe(true);
   expect(approver.approves(other, 'run_tasks', { value: 'root' })).toBe(false);
 });
 
-describe('the first rule that matches decides', () => {
+describe('ACL rule matching', () => {
   const nobody = { principals: NONE, framework_principals: ANY };
   const onlyOld = { principals: { values: ['old'] }, framework_principals: ANY };
   const teardown = (rules: unknown, caller: Caller) =>
     approverOf({ teardown_frameworks: rules }).approves(caller, 'teardown_frameworks', { value: 'fw' });
 
-  it('a rule for nobody before one for a principal forbids it to all', () => {
+  it('a leading NONE rule denies every principal', () => {
     expect([old, other].map((caller) => teardown([nobody, onlyOld], caller))).toEqual([false, false]);
   });
-  it('behind it, it forbids the others', () => {
+  it('a trailing NONE rule denies only principals that no earlier rule allows', () => {
     expect([old, other].map((caller) => teardown([onlyOld, nobody], caller))).toEqual([true, false]);
   });
-  it('a pattern of roles means those below it only', () => {
+  it('the role pattern eng/% matches only subroles', () => {
     const rules = { permissive: false, register_frameworks: [{ principals: ANY, roles: { values: ['eng/%'] } }] };
     const mayBe = (value: string) => approverOf(rules).approves(old, 'register_frameworks', { value });
     expect(['eng/a', 'eng/a/b', 'eng', 'engine'].map(mayBe)).toEqual([true, true, false, false]);
   });
 });
 
-it('without rules and accounts everything is allowed, and nothing is asked', () => {
+it('everything is allowed without ACLs and accounts', () => {
   expect(createApprover({ hasAccounts: false })).toBe(ALLOWS_EVERYTHING);
 });
 
-it('what --acls have no word for is as open as the rest, or needs an account where there are some', () => {
+it('administer follows "permissive", but requires an account once accounts exist', () => {
   expect(approverOf({}).approves(old, 'administer')).toBe(true);
   expect(approverOf({ permissive: false }).approves(old, 'administer')).toBe(false);
   expect(approverOf({}, true).approves(old, 'administer')).toBe(false);
   expect(approverOf({}, true).approves(old, 'view_masters')).toBe(true);
 });
 
-describe('levels', () => {
+describe('access levels', () => {
   const account = (level: AccessLevel, more: Partial<Caller> = {}): Caller => ({
     proof: 'token',
     principal: 'me',
@@ -109,8 +109,8 @@ describe('levels', () => {
   const actions: readonly Action[] = ['view_masters', 'administer', ...(Object.keys(MESOS_ACTIONS) as Action[])];
   const mayAll = (caller: Caller) => actions.filter((action) => approver.approvesAll(caller, action));
 
-  it('view is everything that looks, operate the rest of Mesos, admin all', () => {
-    // One of the endpoints changes something.
+  it('view allows reads, operate all Mesos actions, and admin everything', () => {
+    // `get_endpoints` is excluded because /logging/toggle changes state.
     expect(mayAll(account('view'))).toEqual(
       actions.filter((one) => /^(view|get)_/.test(one) && one !== 'get_endpoints'),
     );
@@ -120,7 +120,7 @@ describe('levels', () => {
     expect(mayAll(account('admin'))).toEqual(actions);
   });
 
-  it('a framework may do what frameworks do, and see what is its own', () => {
+  it('framework allows scheduling within its roles and users, and viewing its own tasks', () => {
     const fw = account('framework', { roles: ['web', 'web/%'], runAs: ['www'] });
     const may = (action: Action, object: object) => approver.approves(fw, action, object);
     expect(may('register_frameworks', { value: 'web' })).toBe(true);
@@ -137,7 +137,7 @@ describe('levels', () => {
     expect(approver.approvesAll(account('framework'), 'view_tasks')).toBe(false);
   });
 
-  it('roles and users bind every level; what belongs to no role can be looked at only', () => {
+  it('role and user restrictions apply to operate, and make role-less objects read-only', () => {
     const ann = account('operate', { roles: ['web'], runAs: ['www'] });
     const may = (action: Action, object: object = {}) => approver.approves(ann, action, object);
     expect(may('teardown_frameworks', { value: 'fw', roles: ['web'] })).toBe(true);
@@ -151,7 +151,7 @@ describe('levels', () => {
     expect(may('access_sandboxes', { value: 'root', roles: ['web'] })).toBe(true);
   });
 
-  it('--acls bind accounts too, but not root on a master', () => {
+  it('--acls also apply to accounts, but not to root on a master', () => {
     const rules = approverOf({ permissive: false }, true);
     expect(rules.approves(account('admin'), 'teardown_frameworks', { value: 'fw' })).toBe(false);
     expect(rules.approves(account('admin', { isRoot: true }), 'teardown_frameworks', { value: 'fw' })).toBe(true);
@@ -160,7 +160,7 @@ describe('levels', () => {
   });
 });
 
-it('an executor may handle containers within its own, whatever --acls say, and nothing else', () => {
+it('an executor may manage only its own nested containers, regardless of --acls', () => {
   const claims = { frameworkId: 'f', executorId: 'e', containerId: 'c' };
   const executor: Caller = { proof: 'executor', claims };
   const approver = approverOf({ permissive: false });

@@ -27,8 +27,8 @@ function judged(pem: string, options: Partial<Parameters<typeof verifyNode>[1]> 
   return verifyNode(new X509Certificate(pem), { authorities: [authority.certificate], nowMs: NOW, ...options });
 }
 
-describe('who a node is', () => {
-  it('is told by a certificate of the cluster', () => {
+describe('verifyNode', () => {
+  it("returns the node's role and id from a cluster certificate", () => {
     const pem = certificate();
     expect(judged(pem)).toEqual(AGENT);
     const read = new X509Certificate(pem);
@@ -38,15 +38,15 @@ describe('who a node is', () => {
     expect(judged(certificate({ node: { ...AGENT, role: 'master' } }))).toMatchObject({ role: 'master' });
   });
 
-  it('is not told by one of another authority, even of the same name', () => {
+  it('rejects a certificate from another CA, even one with the same name', () => {
     const other = createCertificateAuthority({ nowMs: NOW });
     expect(judged(certificate({ authority: other }))).toMatchObject({ code: 'unauthenticated' });
-    // The name and key identifier of ours, the signature of another key.
+    // This certificate has the cluster CA's name and key identifier, but is signed by another key.
     const forged = certificate({ authority: { certificate: authority.certificate, key: other.key } });
     expect(judged(forged)).toMatchObject({ message: expect.stringContaining('another authority') });
   });
 
-  it('is not told by a certificate that a node signed', () => {
+  it('rejects a certificate that a node signed', () => {
     const node = createKey();
     const middle = { certificate: certificate({ publicKey: node.publicKey }), key: node.key };
     const forged = certificate({ authority: middle, node: { ...AGENT, role: 'master' } });
@@ -54,11 +54,11 @@ describe('who a node is', () => {
     expect(judged(forged, { authorities: [middle.certificate] })).toMatchObject({ code: 'unauthenticated' });
   });
 
-  it('is not told by the authority itself', () => {
+  it('rejects the CA certificate itself', () => {
     expect(judged(authority.certificate)).toMatchObject({ message: 'The certificate names no node of a cluster' });
   });
 
-  it('counts from an hour before, until its end, and later only for a renewal', () => {
+  it('accepts a certificate from an hour before issue until expiry, and later only for renewal', () => {
     const pem = certificate({ days: 1 });
     expect(judged(pem, { nowMs: NOW - 3_600_000 })).toMatchObject(AGENT);
     expect(judged(pem, { nowMs: NOW - 3_601_000 })).toMatchObject({
@@ -71,7 +71,7 @@ describe('who a node is', () => {
     expect(judged(pem, { nowMs: NOW + 900 * DAY, atAnyTime: true })).toMatchObject(AGENT);
   });
 
-  it('never counts longer than its authority', () => {
+  it('accepts a certificate whose validity is capped at that of its CA', () => {
     const short = createCertificateAuthority({ nowMs: NOW, days: 3 });
     const pem = certificate({ authority: short });
     expect(judged(pem, { authorities: [short.certificate] })).toEqual(AGENT);
@@ -80,7 +80,7 @@ describe('who a node is', () => {
 });
 
 describe('keys and names', () => {
-  it('of P-256 alone get certificates', () => {
+  it('accepts only P-256 public keys as node keys', () => {
     const other = generateKeyPairSync('ec', { namedCurve: 'P-384' }).publicKey;
     expect(isNodeKey(publicKey)).toBe(true);
     expect(isNodeKey(other.export({ type: 'spki', format: 'pem' }).toString())).toBe(false);
@@ -89,7 +89,7 @@ describe('keys and names', () => {
     expect(isNodeKey('-----BEGIN PUBLIC KEY-----\nAAAA\n-----END PUBLIC KEY-----\n')).toBe(false);
   });
 
-  it('the pin is that of the key, and any key has the form that OpenSSL reads', () => {
+  it('the CA has a P-256 key, and the same pin in PEM and parsed form', () => {
     const pin = pinOf(authority.certificate);
     expect(pin).toMatch(/^[A-Za-z0-9_-]{43}$/);
     expect(pinOf(new X509Certificate(authority.certificate))).toBe(pin);
@@ -114,9 +114,9 @@ describe('keys and names', () => {
     ['a..b', false],
     ['*.example', false],
     [`${'a'.repeat(64)}.b`, false],
-  ])('%j: %j', (text, right) => expect(isCertificateName(text)).toBe(right));
+  ])('isCertificateName(%j) is %j', (text, right) => expect(isCertificateName(text)).toBe(right));
 
-  it('every IPv6 address comes back as it was meant', () => {
+  it('IPv6 addresses round-trip through a certificate', () => {
     const groups = fc.array(fc.oneof(fc.constant(0), fc.integer({ min: 0, max: 0xffff })), {
       minLength: 8,
       maxLength: 8,

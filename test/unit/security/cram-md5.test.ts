@@ -6,22 +6,25 @@ const CHALLENGE = Buffer.from('<1896.697170952@postoffice.reston.mci.net>');
 const DIGEST = 'b913a602c7eda7a495b4e6e7334d3890';
 
 describe('CRAM-MD5', () => {
-  it('knows the answer of the RFC by its secret, and by no other', () => {
+  it('verifies the RFC 2195 example only with the correct secret', () => {
     const answer = parseCramResponse(CHALLENGE, Buffer.from(`tim ${DIGEST}`));
     expect(answer?.principal).toBe('tim');
     const isOf = (secret: string) => answer?.matchesAnyKey(cramKeysOf(secret));
     expect([isOf('tanstaaftanstaaf'), isOf('tanstaaf'), answer?.matchesAnyKey([])]).toEqual([true, false, false]);
   });
 
-  it('takes the principal up to the last blank', () => {
+  it('reads the principal up to the last space', () => {
     expect(parseCramResponse(CHALLENGE, Buffer.from(`tim é ${DIGEST}`))?.principal).toBe('tim é');
   });
 
-  it.each(['', DIGEST, ` ${DIGEST}`, `tim ${DIGEST}0`, `tim ${DIGEST.slice(1)}`])('reads no answer in %j', (text) => {
-    expect(parseCramResponse(CHALLENGE, Buffer.from(text))).toBeUndefined();
-  });
+  it.each(['', DIGEST, ` ${DIGEST}`, `tim ${DIGEST}0`, `tim ${DIGEST.slice(1)}`])(
+    'rejects the malformed response %j',
+    (text) => {
+      expect(parseCramResponse(CHALLENGE, Buffer.from(text))).toBeUndefined();
+    },
+  );
 
-  it('never asks the same twice', () => {
+  it('creates a different challenge each time', () => {
     expect(createChallenge()).not.toEqual(createChallenge());
   });
 });

@@ -1,4 +1,4 @@
-/** The key of an agent for the tokens of its executors: the same after a restart, whatever has become of its file. */
+/** The key with which an agent signs executor tokens must never change across restarts. */
 import { mkdirSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -11,14 +11,14 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-it('is made once, and kept', async () => {
+it('the executor key is generated once and then reused', async () => {
   const made = await openExecutorKey(undefined, folder);
   expect(await openExecutorKey(undefined, folder)).toEqual(made);
 });
 
-it('is not replaced when it cannot be read: executors that run have tokens of it', async () => {
+it('an unreadable executor key is an error and is not replaced', async () => {
   const path = join(folder, 'executor.key');
-  // Root may read every file.
+  // Use a directory, because root can read a file of any mode.
   mkdirSync(path);
   await expect(openExecutorKey(undefined, folder)).rejects.toMatchObject({
     code: 'WORK_DIR_CORRUPT',

@@ -7,7 +7,7 @@ const CLAIMS = { frameworkId: 'f-1', executorId: 'größe', containerId: 'c-1' }
 const NOW_MS = 1_800_000_000_000;
 const NOW = NOW_MS / 1000;
 
-/** Made by hand, as another program would. */
+/** Builds a JWT by hand, independently of the code under test. */
 function tokenOf(payload: object, header: object = { alg: 'HS256', typ: 'JWT' }, key: Buffer = KEY): string {
   const body = [header, payload].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
   return `${body}.${createHmac('sha256', key).update(body).digest('base64url')}`;
@@ -18,7 +18,7 @@ function read(token: string) {
 }
 
 describe('the token of an executor', () => {
-  it('says whose it is, and is as Mesos makes it', async () => {
+  it('has the header and claims that Mesos uses, and round-trips', async () => {
     const token = await issueExecutorToken(CLAIMS, KEY);
     const [header = '', payload = ''] = token.split('.').map((part) => Buffer.from(part, 'base64url').toString());
     expect(JSON.parse(header)).toEqual({ alg: 'HS256', typ: 'JWT' });
@@ -26,7 +26,7 @@ describe('the token of an executor', () => {
     expect(await read(token)).toEqual(CLAIMS);
   });
 
-  it('of another program counts, with a time until which it does', async () => {
+  it('is accepted if it was created externally and has not expired', async () => {
     expect(await read(tokenOf({ fid: 'f-1', exp: NOW + 60 }))).toEqual({
       frameworkId: 'f-1',
       executorId: '',

@@ -1,4 +1,6 @@
-/** How nodes get certificates and keep them: the agent's and the master's end over a real port, with tokens and records of a few lines. */
+/**
+ * Issuing and renewing node certificates between agent and master over a real port, with in-memory tokens and records.
+ */
 
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -37,7 +39,7 @@ import { silentLogger } from '../http/fixture.js';
 
 const DAY_MS = 24 * 3_600_000;
 
-/** Join tokens by their text; each with the uses it has left. */
+/** In-memory join tokens, keyed by their text, each with its remaining uses. */
 class FakeTokens implements Pick<Accounts, 'useJoinToken'> {
   readonly seen: string[] = [];
   readonly #left = new Map<string, { role: NodeRole; uses: number; replacesAgent: string | undefined }>();
@@ -122,7 +124,7 @@ const namesIn = (certificate: string, names: readonly string[]) =>
   names.filter((name) => new X509Certificate(certificate).checkHost(name) !== undefined);
 
 describe('an agent with a join token', () => {
-  it('gets a certificate, which is written down on both sides, and needs no token any more', async () => {
+  it('gets a certificate that both sides persist, and needs no token after a restart', async () => {
     const { ring } = await openAgent(tokens.create(pin(), 'agent', 1), { hostname: 'n1.example' });
     const { certificate, authorities } = ring.identity;
     expect(authorities).toEqual([keys.authority.certificate]);
@@ -130,7 +132,7 @@ describe('an agent with a join token', () => {
     expect(read.checkIP('127.0.0.1')).toBeDefined();
     expect(read.checkHost('n1.example')).toBeDefined();
     expect(nodeRecord(records, idOf(certificate))).toMatchObject({ role: 'AGENT', hostname: 'n1.example' });
-    // An expired token, the same unit file: it starts.
+    // A restart with the same unit file must succeed although the token has expired.
     const again = await openAgent(`mcj_${'x'.repeat(10)}.${'s'.repeat(43)}.${pin()}`);
     expect(again.ring.identity.certificate).toBe(certificate);
     expect(tokens.seen).toHaveLength(1);
@@ -145,7 +147,7 @@ describe('an agent with a join token', () => {
     expect(namesIn(ring.identity.certificate, [...names, 'leader.mesos'])).toEqual(names);
   });
 
-  it('gets no name of a master, however it is written', async () => {
+  it("is not certified for a master's hostname, even in another letter case", async () => {
     await records.change([
       encodeNodeRecord('m1', { role: 'MASTER', key: 'k', hostname: 'n1.example', address: '10.0.0.1' }),
     ]);
@@ -155,7 +157,7 @@ describe('an agent with a join token', () => {
     expect([read.checkIP('127.0.0.1'), read.checkHost('n1.example')]).toEqual(['127.0.0.1', undefined]);
   });
 
-  it('gets no name of the cluster itself but that of its role', async () => {
+  it('gets only the mesoctl.internal name of its own role', async () => {
     resolve = async () => ['127.0.0.1'];
     const { ring } = await openAgent(tokens.create(pin(), 'agent'), { hostname: 'Master.mesoctl.internal' });
     const read = new X509Certificate(ring.identity.certificate);
@@ -163,13 +165,13 @@ describe('an agent with a join token', () => {
     expect(named).toEqual(['agent.mesoctl.internal', undefined]);
   });
 
-  it('shows it to nobody but the masters that it names', async () => {
+  it('does not send the token to a master whose CA does not match its pin', async () => {
     const stranger = pinOf(createCertificateAuthority({ nowMs: Date.now() }).certificate);
     await expect(openAgent(tokens.create(stranger, 'agent'))).rejects.toMatchObject({ code: 'TLS_UNKNOWN_CA' });
     expect(tokens.seen).toEqual([]);
   });
 
-  it('keeps it from a cluster that is open, and does not try again', async () => {
+  it('fails without retrying if the master does not use TLS', async () => {
     const open = createHttpServer({}, (_, response) => void response.end());
     const { port } = await listen(open, { ip: '127.0.0.1', port: 0, backlog: 8 }, () => undefined);
     const joining = openAgent(tokens.create(pin(), 'agent'), { masters: [`127.0.0.1:${port}`] });
@@ -180,7 +182,7 @@ describe('an agent with a join token', () => {
     expect(tokens.seen).toEqual([]);
   });
 
-  it('is told how old an expired one is, and does not try again', async () => {
+  it('reports an expired token without retrying', async () => {
     await expect(openAgent(`mcj_${'x'.repeat(10)}.${'s'.repeat(43)}.${pin()}`)).rejects.toMatchObject({
       code: 'JOIN_REFUSED',
       message: 'the join token expired 3h ago',
@@ -188,7 +190,7 @@ describe('an agent with a join token', () => {
     });
   });
 
-  it.each(['mct_x', 'mcj_short', ''])('refuses %j before it asks anybody', async (token) => {
+  it.each(['mct_x', 'mcj_short', ''])('rejects the malformed token %j locally', async (token) => {
     expect(() => loadJoinToken({ token })).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
   });
 });
@@ -198,20 +200,20 @@ function request(token: string, kind: 'MASTER' | 'AGENT') {
 }
 
 describe('a join token', () => {
-  it('with one use makes one node, however many come at once', async () => {
+  it('with one use admits only one of two concurrent nodes', async () => {
     const token = tokens.create(pin(), 'agent', 1);
     const results = await Promise.allSettled([request(token, 'AGENT'), request(token, 'AGENT')]);
     expect(results.map(({ status }) => status).sort()).toEqual(['fulfilled', 'rejected']);
     expect(nodeRecords(records).size).toBe(1);
   });
 
-  it('for agents makes no master', async () => {
+  it('for agents cannot admit a master', async () => {
     const token = tokens.create(pin(), 'agent');
     await expect(request(token, 'MASTER')).rejects.toMatchObject({ code: 'JOIN_REFUSED' });
     expect(nodeRecords(records).size).toBe(0);
   });
 
-  it('is not looked at when it comes in clear', async () => {
+  it('is rejected unchecked if it is sent in plaintext', async () => {
     const [host = '', port] = master.split(':');
     const body = JSON.stringify({ kind: 'MASTER', token: tokens.create(pin(), 'master') });
     const status = await new Promise((resolve, rejectWith) => {
@@ -222,7 +224,7 @@ describe('a join token', () => {
     expect([status, tokens.seen]).toEqual([403, []]);
   });
 
-  it('for masters hands over the key that signs', async () => {
+  it('for masters also delivers the CA key', async () => {
     const token = { text: tokens.create(pin(), 'master'), pin: pin() };
     const asked = { kind: 'MASTER', member_name: 'm2', raft_address: '10.0.0.2:5060' } as const;
     const joined = await joinCluster({ masters: [master], token, request: asked });
@@ -231,13 +233,16 @@ describe('a join token', () => {
     await expect(request(tokens.create(pin(), 'agent'), 'AGENT')).resolves.toMatchObject({ authority: undefined });
   });
 
-  it('can give an agent that is there to another node', async () => {
+  it('can transfer an existing agent id to a new node', async () => {
     const { certificate } = await request(tokens.create(pin(), 'agent', 1, 'agent-7'), 'AGENT');
     expect(Buffer.from(records.get('agent-owner', 'agent-7') ?? []).toString()).toBe(idOf(certificate));
   });
 });
 
-/** An agent whose certificate ends in `days`, which may be over, and was made `age` days ago. */
+/**
+ * Writes agent keys with a certificate that was issued `age` days ago and expires in `days` (negative if expired).
+ * Returns the node id.
+ */
 async function agentOf(days: number, authority = keys.authority, age = 365, names = ['slave.mesos']): Promise<string> {
   const { key } = createKey();
   const node = { role: 'agent', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' } as const;
@@ -263,7 +268,7 @@ async function until(what: string, holds: () => boolean): Promise<void> {
 }
 
 describe('a certificate', () => {
-  it('that has expired is renewed by itself, and the node stays who it is', async () => {
+  it('is renewed automatically after expiry, with the same node id', async () => {
     const id = await agentOf(-30);
     const before = readKeys(join(folder, 'agent'));
     const { ring } = await openAgent();
@@ -317,13 +322,13 @@ describe('a certificate', () => {
     expect(nodeRecord(records, id)?.revoked_at).toBe(1);
   });
 
-  it('does not wait for names that nobody finds', async () => {
+  it('is issued even if a DNS lookup hangs', async () => {
     resolve = (host) => (host === 'n1.example' ? Promise.resolve(['127.0.0.1']) : new Promise(() => undefined));
     const { ring } = await openAgent(tokens.create(pin(), 'agent'), { hostname: 'n1.example' });
     expect(new X509Certificate(ring.identity.certificate).checkHost('n1.example')).toBeDefined();
   });
 
-  it('of a clock that was ahead is renewed', async () => {
+  it('is renewed if it is not yet valid', async () => {
     const id = await agentOf(400, keys.authority, -35);
     const before = readKeys(join(folder, 'agent'));
     const { ring } = await openAgent();
@@ -331,7 +336,7 @@ describe('a certificate', () => {
     expect(idOf(ring.identity.certificate)).toBe(id);
   });
 
-  it('of an authority that counts no more takes a token, and the node stays who it is', async () => {
+  it('from a retired CA is replaced using a join token, with the same node id', async () => {
     const old = createCertificateAuthority({ nowMs: Date.now() - 365 * DAY_MS });
     const id = await agentOf(200, old);
     const { key = '', certificate = '' } = readKeys(join(folder, 'agent')) ?? {};
@@ -342,7 +347,7 @@ describe('a certificate', () => {
   });
 });
 
-it('the authorities are shown to anybody', async () => {
+it('the CA certificates are served without authentication', async () => {
   const [host = '', port] = master.split(':');
   const text = await new Promise<string>((resolve, rejectWith) => {
     const trust = { role: 'master', pin: pin() } as const;
@@ -355,7 +360,7 @@ it('the authorities are shown to anybody', async () => {
 });
 
 describe('the keys of a master', () => {
-  it('are those of before, and are renewed for a new name', async () => {
+  it('survive a restart, and are renewed for a new hostname', async () => {
     const config = { workDir: join(folder, 'master'), ip: '127.0.0.1' };
     const same = await MasterKeys.open({ config, clock: systemClock });
     expect([same.isNew, same.node.id]).toEqual([false, keys.node.id]);
@@ -395,7 +400,7 @@ describe('the keys of a master', () => {
     expect(ticket.length).toBeLessThan(MAX_TICKET_BYTES * 0.6);
   });
 
-  it('stay as they are followed while they are renewed', async () => {
+  it('keep a revocation that arrives during renewal', async () => {
     let laterMs = 0;
     const clock = { now: () => ({ ...systemClock.now(), unixMs: Date.now() + laterMs }) };
     const config = { workDir: join(folder, 'later'), ip: '127.0.0.1' };
@@ -406,7 +411,7 @@ describe('the keys of a master', () => {
     expect(readKeys(config.workDir)?.certificate).toBe(later.ring.identity.certificate);
   });
 
-  it('are not those of an agent', async () => {
+  it("cannot be loaded from an agent's work directory", async () => {
     await agentOf(200);
     const config = { workDir: join(folder, 'agent'), ip: '127.0.0.1' };
     await expect(MasterKeys.open({ config, clock: systemClock })).rejects.toMatchObject({ code: 'BAD_INPUT' });

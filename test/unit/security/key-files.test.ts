@@ -1,4 +1,4 @@
-/** Keys of nodes on disk, and the file that masters are founded with. */
+/** Node keys on disk, and the security file with which masters bootstrap a cluster. */
 import { chmodSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ afterEach(() => rmSync(workDir, { recursive: true, force: true }));
 const at = (name: string) => join(workDir, 'security', name);
 
 describe('the keys of a node', () => {
-  it('are read as they were written, and are for their owner alone', async () => {
+  it('round-trip through files that only their owner can access', async () => {
     const keys = masterKeys();
     expect(hasKeys(workDir)).toBe(false);
     expect(readKeys(workDir)).toBeUndefined();
@@ -41,14 +41,14 @@ describe('the keys of a node', () => {
     for (const name of readdirSync(join(workDir, 'security'))) expect(statSync(at(name)).mode & 0o777).toBe(0o600);
   });
 
-  it('of an agent have no key that signs', async () => {
+  it('include no CA key on an agent', async () => {
     const { authority: _, ...keys } = masterKeys();
     await writeKeys(workDir, keys);
     expect(readKeys(workDir)).toEqual(keys);
     expect(readdirSync(join(workDir, 'security'))).not.toContain('ca.key');
   });
 
-  it('are refused when others may read one', async () => {
+  it('are rejected if a key file is group-readable', async () => {
     await writeKeys(workDir, masterKeys());
     chmodSync(at('ca.key'), 0o640);
     expect(() => readKeys(workDir)).toThrow(
@@ -61,7 +61,7 @@ describe('the keys of a node', () => {
     ['another ca.key', 'ca.key', createKey().key],
     ['half a certificate', 'node.pem', masterKeys().certificate.slice(0, 100)],
     ['no authority', 'ca.pem', ''],
-  ])('with %s are damaged, and it is said what helps', async (_, name, text) => {
+  ])('are reported as corrupt, with a remedy, for %s', async (_, name, text) => {
     await writeKeys(workDir, masterKeys());
     writeFileSync(at(name), text);
     expect(() => readKeys(workDir)).toThrow(
@@ -70,10 +70,10 @@ describe('the keys of a node', () => {
   });
 });
 
-describe('the file of a cluster', () => {
+describe('the cluster security file', () => {
   const path = () => join(workDir, 'cluster.pem');
 
-  it('is read as it was written, and never written over', () => {
+  it('round-trips and is never overwritten', () => {
     const cluster = { authority, authorities: [other.certificate, authority.certificate] };
     writeSecurityFile(path(), cluster);
     expect(readSecurityFile(path())).toEqual(cluster);
@@ -81,13 +81,13 @@ describe('the file of a cluster', () => {
     expect(() => writeSecurityFile(path(), cluster)).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
   });
 
-  it('may have been through an editor', () => {
+  it('may have a byte-order mark, extra text and CRLF', () => {
     writeSecurityFile(path(), { authority, authorities: [authority.certificate] });
     writeFileSync(path(), `\uFEFFour cluster\n${readFileSync(path(), 'utf8')}`.replaceAll('\n', '\r\n'));
     expect(readSecurityFile(path()).authority).toEqual(authority);
   });
 
-  it('is refused when others may read it, or it has no key', () => {
+  it('is rejected if it is world-readable, missing or has no key', () => {
     writeSecurityFile(path(), { authority, authorities: [authority.certificate] });
     chmodSync(path(), 0o644);
     expect(() => readSecurityFile(path())).toThrow(expect.objectContaining({ code: 'NOT_ALLOWED' }));

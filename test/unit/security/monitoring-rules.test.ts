@@ -1,4 +1,4 @@
-// The rules that agents get for a password of Prometheus: such a principal has no level, so they alone bind it.
+// The agent ACLs for the Prometheus principal. It has no access level, so only these rules restrict it.
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -7,7 +7,7 @@ import { ENDPOINTS_WITH_RULES, isMesosAction, MESOS_ACTIONS } from '../../../src
 import { createApprover } from '../../../src/security/rules/create-approver.js';
 import { projectRoot } from '../../harness/process.mjs';
 
-it('monitoring/agent-acls.json lets Prometheus read metrics and nothing else, and binds nobody else', () => {
+it('monitoring/agent-acls.json limits Prometheus to metrics and restricts no other principal', () => {
   const acls = parseAcls(JSON.parse(readFileSync(`${projectRoot}/monitoring/agent-acls.json`, 'utf8')));
   if (isRejection(acls)) throw new Error(acls.message);
   const approver = createApprover({ acls, hasAccounts: true });

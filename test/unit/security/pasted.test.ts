@@ -1,4 +1,4 @@
-/** Tokens in the hands of people: broken by mails, quoted by files, typed where an address belongs. */
+/** Pasted tokens that were wrapped by email, quoted, or entered in place of an address. */
 import { expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -20,12 +20,12 @@ it.each([
   expect(loadJoinToken({ token: write(JOIN) })).toEqual({ text: JOIN, pin: 'p'.repeat(43) });
 });
 
-it.each([ACCESS, JOIN, `"${ACCESS}"`])('a token is no address that anybody looks up: %s', (token) => {
+it.each([ACCESS, JOIN, `"${ACCESS}"`])('a token is rejected as an address: %s', (token) => {
   const refused = parseAddress(token);
   expect(isRejection(refused) && refused.message).toMatch(/^a token stands where an address belongs/);
 });
 
-it('errors name a token by its id alone', () => {
+it('errors redact the secret part of a token', () => {
   const failure = toFailureReport(
     new MesoError('BAD_INPUT', `unexpected argument: ${ACCESS}`, { details: { token: JOIN } }),
   );
@@ -42,6 +42,6 @@ it.each([
   ['unexpected arguments: zk //ann pass@zk1 2181/mesos', 'unexpected arguments: zk //***@zk1 2181/mesos'],
   ['--zk takes zk://[USER:PASSWORD@]HOST:PORT/PATH', '--zk takes zk://[USER:PASSWORD@]HOST:PORT/PATH'],
   ['{"value":"zk://zk1","pid":"master@m1"}', '{"value":"zk://zk1","pid":"master@m1"}'],
-])('errors show no password for ZooKeeper: %s', (text, shown) => {
+])('errors redact ZooKeeper passwords: %s', (text, shown) => {
   expect(withoutSecrets(text)).toBe(shown);
 });

@@ -1,4 +1,4 @@
-/** One authority follows another: what each master does by the records alone, and who is let in meanwhile. */
+/** CA rotation: how each master follows the registry records, and which certificates are trusted meanwhile. */
 import { X509Certificate } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -57,14 +57,14 @@ async function master(name: string, securityFile = join(folder, 'cluster.pem')) 
 
 type Master = Awaited<ReturnType<typeof master>>;
 
-/** Whether `client` believes what `server` shows. */
+/** Returns whether `client` trusts the certificate of `server`. */
 function believes(client: Master, server: Master): boolean {
   const { authorities } = client.keys.ring.identity;
   const shown = new X509Certificate(server.keys.ring.identity.certificate);
   return !isRejection(verifyNode(shown, { authorities, nowMs: Date.now() }));
 }
 
-it('every master follows, and whoever was away is let in until the end of it', async () => {
+it('all masters follow a CA rotation, including one that was offline at its start', async () => {
   const [m1, m2] = [await master('m1'), await master('m2')];
   const [old] = m1.keys.ring.identity.authorities;
   expect(await m1.keeper.rotate()).toBeUndefined();
@@ -74,7 +74,7 @@ it('every master follows, and whoever was away is let in until the end of it', a
     expect(keys.authority.certificate).toBe(old);
   }
   expect(m2.keys.authorityOfAgents).toEqual(m1.keys.authorityOfAgents);
-  // It knows the first authority only, as it has not heard of anything.
+  // This master starts with only the first CA, because it missed the start of the rotation.
   const away = await master('m3');
   expect([believes(away, m1), believes(m1, away)]).toEqual([true, true]);
 
@@ -86,7 +86,7 @@ it('every master follows, and whoever was away is let in until the end of it', a
   }
 });
 
-it('older authorities vouch for newer ones to clients, on every master, until one of them is not to be trusted', async () => {
+it('old CAs cross-sign new ones on every master, until a rotation distrusts them', async () => {
   const [m1, m2] = [await master('m1'), await master('m2')];
   const [first = ''] = m1.keys.ring.identity.authorities;
   const isLed = ({ keys }: Master, authority: string) => {
@@ -113,11 +113,11 @@ it('older authorities vouch for newer ones to clients, on every master, until on
   for (const each of [m1, m2])
     expect([first, second, third].map((one) => isLed(each, one))).toEqual([true, true, true]);
   expect(m1.keeper.former).toEqual([second, first]);
-  // Of a start, before the log is read.
+  // They are also on disk, for use at startup before the log is read.
   expect(readKeys(join(folder, 'm1'))?.vouchers).toHaveLength(2);
 
   const fourth = await rotate({ distrust: true });
-  // Clients have until the end of it to hear of the new one.
+  // Clients have until the rotation finishes to learn the new CA.
   for (const each of [m1, m2])
     expect([first, third, fourth].map((one) => isLed(each, one))).toEqual([true, true, false]);
   await finish();
@@ -126,7 +126,7 @@ it('older authorities vouch for newer ones to clients, on every master, until on
   expect(m1.keeper.former).toEqual([]);
 });
 
-it('a master that starts again in the middle goes on where it was', async () => {
+it('a master that restarts during a CA rotation resumes it', async () => {
   const m1 = await master('m1');
   await m1.keeper.rotate();
   for (const end of ends.splice(0)) end();
@@ -134,12 +134,12 @@ it('a master that starts again in the middle goes on where it was', async () => 
   expect(again.keys.node).toEqual(m1.keys.node);
   expect(again.keys.authorityOfAgents).toEqual(m1.keys.authorityOfAgents);
   for (const end of ends.splice(0)) end();
-  // What it hears of only now: the end of that rotation.
+  // The rotation finishes while the master is not watching, so it learns of that at its next start.
   await again.keeper.finish();
   expect((await master('m1')).keys.ring.identity.authorities).toEqual([m1.keys.authorityOfAgents.certificate]);
 });
 
-it('there is one at a time, and it does not end while a master would be left out', async () => {
+it('only one CA rotation runs at a time, and it cannot finish while a master is absent', async () => {
   const { keeper } = await master('m1');
   expect(await keeper.finish()).toMatchObject({ message: 'No rotation is under way' });
   await keeper.rotate();
@@ -148,7 +148,7 @@ it('there is one at a time, and it does not end while a master would be left out
   expect(await keeper.finish()).toMatchObject({ message: expect.stringContaining('m2 would be left out') });
 });
 
-it('it does not end while a connected agent has a certificate of the old one', async () => {
+it('a CA rotation cannot finish while a connected agent has a certificate from the old CA', async () => {
   const { keeper, keys } = await master('m1');
   const authority = fingerprintOfPem(keys.authority.certificate);
   const agent = { role: 'AGENT', key: 'k', hostname: 'n1' } as const;
@@ -170,7 +170,7 @@ it('it does not end while a connected agent has a certificate of the old one', a
   expect(await finish()).toMatchObject({ nodes: { authorities: [{ fingerprint: next }] } });
 });
 
-it('the newest is the one that was made last, also by a clock that was set back', async () => {
+it('CAs stay in creation order even if the clock is set back', async () => {
   const { keeper, keys } = await master('m1');
   aheadMs = 3_600_000;
   await keeper.rotate();
@@ -183,7 +183,7 @@ it('the newest is the one that was made last, also by a clock that was set back'
   expect(keys.ring.identity.authorities).not.toContain(before);
 });
 
-it('a restored cluster with an authority of its own begins a new line', async () => {
+it('a cluster restored with a different CA discards the old CA records', async () => {
   const before = await master('m1');
   await before.keeper.rotate();
   await before.keeper.finish();
@@ -196,7 +196,7 @@ it('a restored cluster with an authority of its own begins a new line', async ()
   expect(await restored.keeper.rotate()).toBeUndefined();
 });
 
-it('whoever is revoked counts nowhere', async () => {
+it('a revocation reaches other masters, and fails for an unknown node', async () => {
   const [m1, m2] = [await master('m1'), await master('m2')];
   await records.change([encodeNodeRecord('n1', { role: 'AGENT', key: 'k' })]);
   expect(await m1.keeper.revoke('n2')).toMatchObject({ code: 'not-found' });
@@ -205,7 +205,7 @@ it('whoever is revoked counts nowhere', async () => {
   expect(m2.keys.ring.identity.revoked).toEqual(new Set(['n1']));
 });
 
-it('the key of the next authority is for whoever has that of the last one', () => {
+it('a sealed CA key opens only with the previous key, and only if it is intact', () => {
   const [key, under, other] = [createKey().key, createKey().key, createKey().key];
   const sealed = sealKey(key, under);
   expect(unsealKey(sealed, under)).toBe(key);
@@ -215,14 +215,14 @@ it('the key of the next authority is for whoever has that of the last one', () =
   expect(unsealKey(sealed.subarray(0, 10), under)).toBeUndefined();
 });
 
-it('of nodes it follows what is revoked, not each certificate', async () => {
+it('CaManager reacts to revocation changes but not to other node records', async () => {
   const { keeper, keys } = await master('m1');
   const followed = keeper.settled;
   await records.change([encodeNodeRecord('n1', { role: 'AGENT', key: 'k' })]);
   expect(keeper.settled).toBe(followed);
   expect(await keeper.revoke('n1')).toBeUndefined();
   expect(keys.ring.identity.revoked).toEqual(new Set(['n1']));
-  // As in a snapshot of an earlier time.
+  // Undo the revocation, as an older snapshot would.
   await records.change([encodeNodeRecord('n1', { role: 'AGENT', key: 'k' })]);
   await keeper.settled;
   expect(keys.ring.identity.revoked).toBeUndefined();

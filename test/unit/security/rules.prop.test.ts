@@ -1,5 +1,5 @@
-// The rules of --acls against a model that goes the way of Mesos' local authorizer: rules split at patterns of roles, requests as entities,
-// two matrices.
+// Checks --acls against a model of Mesos' local authorizer, which splits rules at role patterns, treats requests as
+// entities, and uses a match matrix and an allow matrix.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -65,7 +65,7 @@ const entity = (values: readonly string[]) =>
 const rule = fc.record<WrittenRule>({ principals: entity(NAMES), roles: entity(ROLES) });
 const asked = ROLES.filter((role) => !role.endsWith('%'));
 
-it('rules decide as those of Mesos do, for every principal and role, known or not', () => {
+it('ACL decisions match the Mesos model for known and unknown principals and roles', () => {
   fc.assert(
     fc.property(fc.array(rule, { maxLength: 5 }), fc.boolean(), (rules, permissive) => {
       const acls = parseAcls({ permissive, reserve_resources: rules });
@@ -85,7 +85,7 @@ it('rules decide as those of Mesos do, for every principal and role, known or no
   );
 });
 
-it('whoever may do something whatever it is done to may do it to anything', () => {
+it('approvesAll implies approves for every object', () => {
   const name = fc.option(fc.constantFrom('web', 'web/a', 'db', 'www', 'root', 'me', ''), { nil: undefined });
   const names = fc.option(fc.subarray(['web', 'web/%', 'www', 'root']), { nil: undefined });
   const caller = fc.record<Caller>({

@@ -1,4 +1,4 @@
-/** When a daemon asks others who they are, and what contradicts itself. */
+/** How a daemon selects its security mode, and which flag combinations conflict. */
 import { expect, it } from 'vitest';
 import type { MesoError } from '../../../src/base/error.js';
 import { chooseSecurity, type SecurityModeInput } from '../../../src/daemon/security/security-mode.js';
@@ -27,14 +27,16 @@ it.each([
   ['secured already, on this machine', { hasKeys: true }, 'required'],
   ['while it changes', { asked: 'optional', hasKeys: true, insecure: true, ip: OUTSIDE }, 'optional'],
   ['secured on purpose', { asked: 'required' }, 'required'],
-] as const)('a master %s', (_, question, mode) => expect(choose(question)).toBe(mode));
+] as const)('selects the security mode for a master %s', (_, question, mode) => expect(choose(question)).toBe(mode));
 
 it.each([
   ['on this machine', {}, 'off'],
   ['that others reach, on purpose open', { ip: OUTSIDE, insecure: true }, 'off'],
   ['with a token', { enters: '--token', ip: OUTSIDE }, 'required'],
   ['that has joined', { hasKeys: true }, 'required'],
-] as const)('an agent %s', (_, question, mode) => expect(choose({ ...question, daemon: 'agent' })).toBe(mode));
+] as const)('selects the security mode for an agent %s', (_, question, mode) =>
+  expect(choose({ ...question, daemon: 'agent' })).toBe(mode),
+);
 
 it.each([
   [{ hasKeys: true, insecure: true }, 'BAD_INPUT /w belongs to a secured cluster: leave out --insecure'],

@@ -1,4 +1,4 @@
-/** Tickets: signed by one master, believed by whoever knows the authority. */
+/** Tickets are signed by a master and can be verified by any node that trusts the CA. */
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { SignJWT } from 'jose';
 import { expect, test } from 'vitest';
@@ -52,14 +52,14 @@ function read(ticket: string, more: Partial<Parameters<typeof verifyTicket>[1]> 
 const refused = (why: RegExp) =>
   expect.objectContaining({ code: 'unauthenticated', message: expect.stringMatching(why) as unknown }) as unknown;
 
-test('whoever shows one is who the master says', async () => {
+test('a ticket authenticates its bearer as the caller it was issued for', async () => {
   const { ticket, expiresAtMs } = await issued();
   expect(expiresAtMs).toBe(NOW + TICKET_LIFE_MS);
   expect(ticket.length).toBeLessThan(MAX_TICKET_BYTES / 2);
   expect(await read(ticket)).toEqual({ ...ann, proof: 'ticket', expiresAtMs });
 });
 
-test('who has no account and is bound to nothing stays so', async () => {
+test('a ticket adds no level or restrictions for a caller without an account', async () => {
   const caller = { proof: 'credentials', principal: 'old' } as const;
   expect(await read((await issued(master, caller)).ticket)).toEqual({
     ...caller,
@@ -68,7 +68,7 @@ test('who has no account and is bound to nothing stays so', async () => {
   });
 });
 
-test('a ticket for another agent is refused, and one from five minutes ago', async () => {
+test('a ticket is rejected by another agent, and after five minutes', async () => {
   const { ticket } = await issued();
   expect(await read(ticket, { audience: 'agent-B' })).toEqual(refused(/for somebody else/));
   expect(await read(ticket, { nowMs: NOW + TICKET_LIFE_MS - 1 })).not.toBeInstanceOf(Rejection);
@@ -77,7 +77,7 @@ test('a ticket for another agent is refused, and one from five minutes ago', asy
   );
 });
 
-test('a ticket that an agent signed is refused, one of another cluster, and one of a master that was revoked', async () => {
+test('a ticket is rejected if signed by an agent, another cluster or a revoked master', async () => {
   expect(await read((await issued(identityOf('agent'))).ticket)).toEqual(refused(/no master has signed it/));
   const other = identityOf('master', createCertificateAuthority({ nowMs: NOW }));
   expect(await read((await issued(other)).ticket)).toEqual(refused(/another authority/));
@@ -85,24 +85,24 @@ test('a ticket that an agent signed is refused, one of another cluster, and one 
   expect(await read(ticket, { revoked: new Set([ID]) })).toEqual(refused(/is revoked/));
 });
 
-test('a certificate of a master is no signature of it', async () => {
+test("a ticket with a master's certificate but another key's signature is rejected", async () => {
   const ticket = await issued({ certificate: master.certificate, key: createKey().key });
   expect(await read(ticket.ticket)).toEqual(refused(/signature is wrong/));
 });
 
-test('other algorithms, and none, are refused', async () => {
+test('a ticket with the algorithm HS256 or "none" is rejected', async () => {
   const x5c = [new X509Certificate(master.certificate).raw.toString('base64')];
   const encode = (part: object) => Buffer.from(JSON.stringify(part)).toString('base64url');
   const claims = { sub: 'ann', aud: 'agent-A', exp: NOW / 1000 + 60, level: 'admin' };
   expect(await read(`${encode({ alg: 'none', x5c })}.${encode(claims)}.`)).toEqual(refused(/cannot be read/));
-  // The public certificate taken for a shared secret.
+  // Algorithm confusion: the public certificate is used as an HMAC secret.
   const symmetric = await new SignJWT(claims)
     .setProtectedHeader({ alg: 'HS256', x5c })
     .sign(new TextEncoder().encode(master.certificate));
   expect(await read(symmetric)).toEqual(refused(/cannot be read/));
 });
 
-test('without an end, or with a level of a later version, it does not count', async () => {
+test('a ticket without an expiry or with an unknown level is rejected', async () => {
   const x5c = [new X509Certificate(master.certificate).raw.toString('base64')];
   const sign = (claims: Record<string, unknown>) =>
     new SignJWT({ aud: 'agent-A', ...claims })
@@ -113,7 +113,7 @@ test('without an end, or with a level of a later version, it does not count', as
 });
 
 test.each(['', 'x', 'a.b.c', '....', `${'a'.repeat(MAX_TICKET_BYTES)}.b.c`, '\u0000'])(
-  '%j is no ticket',
+  '%j is rejected as a ticket',
   async (text) => {
     expect(await read(text)).toEqual(refused(/./));
   },

@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { DeadlineTimer } from '../../../src/base/system/deadline-timer.js';
 
-describe('the timer of a core', () => {
+describe('DeadlineTimer', () => {
   let nowMs = 1000;
   let fired: number[] = [];
   const clock = { now: () => ({ monotonicMs: nowMs, unixMs: 0 }) };
@@ -22,7 +22,7 @@ describe('the timer of a core', () => {
     vi.useRealTimers();
   });
 
-  it('fires once at the deadline it follows last', () => {
+  it('fires once, at the most recently set deadline', () => {
     const timer = create();
     timer.follow(1050);
     timer.follow(1020);
@@ -31,7 +31,7 @@ describe('the timer of a core', () => {
     expect(fired).toEqual([1020]);
   });
 
-  it('is armed again for a deadline that a step did not satisfy', () => {
+  it('fires again if the same deadline is set after it fired', () => {
     const timer = create();
     timer.follow(1010);
     pass(10);
@@ -40,7 +40,7 @@ describe('the timer of a core', () => {
     expect(fired).toEqual([1010, 1011]);
   });
 
-  it('keeps silent without a deadline and after stop', () => {
+  it('does not fire after its deadline is cleared or it is stopped', () => {
     const timer = create();
     timer.follow(1010);
     timer.follow(undefined);
@@ -52,7 +52,7 @@ describe('the timer of a core', () => {
     expect(vi.getTimerCount()).toBe(0);
   });
 
-  it('does not take a far deadline for a near one', () => {
+  it('does not fire early for a deadline beyond the setTimeout range', () => {
     const timer = create();
     timer.follow(1000 + 2 ** 32);
     pass(5);

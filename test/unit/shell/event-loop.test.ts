@@ -18,7 +18,7 @@ const TICK: MasterEvent = { kind: 'tick' };
 const closed = (connectionId: number): MasterEvent => ({ kind: 'operator-closed', connectionId });
 const log = (message: string): MasterEffect => ({ type: 'now', kind: 'log', level: 'info', message, fields: {} });
 
-/** A core that answers each batch by script and notes what it was given. */
+/** A fake core that records each batch of events and returns scripted effects. */
 class ScriptedCore implements MasterCore {
   readonly batches: MasterEvent[][] = [];
   readonly view = {} as MasterView;
@@ -49,7 +49,7 @@ function run(core: ScriptedCore, registry: Proposes = new MemoryRegistry(new Mem
   return { loop, performed, failures };
 }
 
-/** Time passes by steps, and by `pass`. */
+/** Creates a loop with a fake clock, which advances by `stepMs` per step and through `pass`. */
 function runTimed(stepMs: number, isAccepting?: () => boolean) {
   let nowMs = 1_000;
   const pass = (ms: number) => {
@@ -69,7 +69,7 @@ function runTimed(stepMs: number, isAccepting?: () => boolean) {
 }
 
 describe('event loop', () => {
-  test('what comes in one turn is one step, in order', async () => {
+  test('events posted in one tick form one step, in order', async () => {
     const core = new ScriptedCore(() => []);
     const { loop } = run(core);
     for (let i = 0; i < 5; i++) loop.post(closed(i));
@@ -101,27 +101,24 @@ describe('event loop', () => {
     { stepMs: BURST_MS, steps: 1 },
     { stepMs: BURST_MS - 1, steps: 2 },
     { stepMs: 1, steps: 3 },
-  ])(
-    'a burst is stepped in lots, in order; others are served after $steps of $stepMs ms',
-    async ({ stepMs, steps }) => {
-      const { core, loop } = runTimed(stepMs);
-      const count = 2 * MAX_STEP_EVENTS + 1;
-      for (let i = 0; i < count; i++) loop.post(closed(i));
-      expect(loop.queueLength).toBe(count);
-      let servedAfter = 0;
-      setImmediate(() => {
-        servedAfter = core.batches.length;
-        loop.post(closed(count));
-      });
-      await until('all of it', () => loop.queueLength === 0);
-      expect(core.batches.map(({ length }) => length)).toEqual([MAX_STEP_EVENTS, MAX_STEP_EVENTS, 1, 1]);
-      expect(core.batches.flat()).toEqual(Array.from({ length: count + 1 }, (_, i) => closed(i)));
-      expect(servedAfter).toBe(steps);
-      loop.stop();
-    },
-  );
+  ])('a burst runs in ordered batches, and yields after $steps steps of $stepMs ms', async ({ stepMs, steps }) => {
+    const { core, loop } = runTimed(stepMs);
+    const count = 2 * MAX_STEP_EVENTS + 1;
+    for (let i = 0; i < count; i++) loop.post(closed(i));
+    expect(loop.queueLength).toBe(count);
+    let servedAfter = 0;
+    setImmediate(() => {
+      servedAfter = core.batches.length;
+      loop.post(closed(count));
+    });
+    await until('all of it', () => loop.queueLength === 0);
+    expect(core.batches.map(({ length }) => length)).toEqual([MAX_STEP_EVENTS, MAX_STEP_EVENTS, 1, 1]);
+    expect(core.batches.flat()).toEqual(Array.from({ length: count + 1 }, (_, i) => closed(i)));
+    expect(servedAfter).toBe(steps);
+    loop.stop();
+  });
 
-  test('nothing of a burst is stepped after the end', async () => {
+  test('the rest of a burst is discarded after stop', async () => {
     const core: ScriptedCore = new ScriptedCore(() => {
       loop.stop();
       return [];
@@ -154,7 +151,7 @@ describe('event loop', () => {
     loop.stop();
   });
 
-  test('all proposals of a step share one transaction and are answered each with its own results', async () => {
+  test('the proposals of a step share one transaction and get separate results', async () => {
     const proposals: number[] = [];
     const store = new MemoryRegistryStore();
     const memory = new MemoryRegistry(store);
@@ -190,7 +187,7 @@ describe('event loop', () => {
     loop.stop();
   });
 
-  test('continue gives other events their turn', async () => {
+  test('a continue effect schedules another step', async () => {
     let left = 3;
     const core = new ScriptedCore(() => (--left > 0 ? [{ type: 'now', kind: 'continue' }] : []));
     const { loop } = run(core);
@@ -253,27 +250,24 @@ describe('event loop', () => {
     expect(failures[0]).toMatchObject({ code: 'DISK' });
   });
 
-  test.each(['NOT_LEADER', 'OUTCOME_UNKNOWN'] as const)(
-    '%s ends the term quietly: nothing is stepped any more',
-    async (code) => {
-      let refused = false;
-      const deposed: Proposes = {
-        propose: () => {
-          refused = true;
-          return Promise.reject(new MesoError(code, 'another master leads'));
-        },
-      };
-      const core = proposing();
-      const { loop, failures } = run(core, deposed);
-      loop.post(TICK);
-      await until('the refusal', () => refused);
-      await new Promise((resolve) => setImmediate(resolve));
-      const steps = core.batches.length;
-      loop.post(TICK);
-      await new Promise((resolve) => setImmediate(resolve));
-      await new Promise((resolve) => setImmediate(resolve));
-      expect(core.batches).toHaveLength(steps);
-      expect(failures).toEqual([]);
-    },
-  );
+  test.each(['NOT_LEADER', 'OUTCOME_UNKNOWN'] as const)('%s stops the loop without a fatal error', async (code) => {
+    let refused = false;
+    const deposed: Proposes = {
+      propose: () => {
+        refused = true;
+        return Promise.reject(new MesoError(code, 'another master leads'));
+      },
+    };
+    const core = proposing();
+    const { loop, failures } = run(core, deposed);
+    loop.post(TICK);
+    await until('the refusal', () => refused);
+    await new Promise((resolve) => setImmediate(resolve));
+    const steps = core.batches.length;
+    loop.post(TICK);
+    await new Promise((resolve) => setImmediate(resolve));
+    await new Promise((resolve) => setImmediate(resolve));
+    expect(core.batches).toHaveLength(steps);
+    expect(failures).toEqual([]);
+  });
 });

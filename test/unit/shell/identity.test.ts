@@ -5,7 +5,7 @@ import { parseWhitelist } from '../../../src/daemon/master/whitelist.js';
 
 const bound = { ip: '127.0.0.1', port: 5050 };
 
-test('a master advertises what it was told to, else where it listens', () => {
+test('a master advertises its configured address, and otherwise its listen address', () => {
   expect(advertisedAddress({}, bound)).toEqual({ ip: '127.0.0.1', port: 5050, hostname: '127.0.0.1' });
   expect(advertisedAddress({ hostname: 'm1', advertiseIp: '10.0.0.1', advertisePort: 80 }, bound)).toEqual({
     ip: '10.0.0.1',
@@ -31,7 +31,7 @@ test('MasterInfo carries the address in every form that clients read', () => {
   expect([six.ip, six.pid]).toEqual([0, 'master@[::1]:1']);
 });
 
-test('a whitelist is one name per line, a single star is everybody', () => {
+test('a whitelist has one name per line, and "*" allows all hosts', () => {
   expect(parseWhitelist(' a \n\nb\n')).toEqual(new Set(['a', 'b']));
   expect(parseWhitelist('*\n')).toBeNull();
   expect(parseWhitelist('')).toEqual(new Set());

@@ -14,7 +14,7 @@ const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-lifecycle-'));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 describe('lifecycle', () => {
-  test('closers run once, in reverse, whatever each of them does', async () => {
+  test('closers run once in reverse order, even if some throw or hang', async () => {
     const lifecycle = new Lifecycle(silentLogger);
     const order: string[] = [];
     lifecycle.defer('first', () => void order.push(`first ${lifecycle.signal.aborted}`));
@@ -32,7 +32,7 @@ describe('lifecycle', () => {
     expect(order.at(-1)).toBe('late');
   });
 
-  test('a ready file is complete or absent', () => {
+  test('a ready file can be replaced and removed without leaving temporary files', () => {
     const path = join(scratch, 'ready.json');
     const ready = { pid: 1, ip: '127.0.0.1', port: 5, url: 'http://127.0.0.1:5', id: 'x' };
     writeReadyFile(path, ready);
@@ -45,7 +45,7 @@ describe('lifecycle', () => {
     expect(() => writeReadyFile(nowhere, ready)).toThrow(expect.objectContaining({ code: 'BAD_INPUT' }));
   });
 
-  test('the limit of open files is known here', () => {
+  test('the open file limit is detected', () => {
     expect(findOpenFileLimit()).toBeGreaterThan(100);
   });
 });
@@ -53,7 +53,7 @@ describe('lifecycle', () => {
 describe('signals', () => {
   const module = pathToFileURL(join(import.meta.dirname, '../../../src/daemon/lifecycle/run-daemon.ts')).href;
 
-  /** `stop`: what stopping does. */
+  /** Spawns a daemon that runs the JavaScript source `stop` when it is asked to shut down. */
   async function daemon(stop: string) {
     const script = `
       const { runDaemon } = await import(${JSON.stringify(module)});
@@ -81,7 +81,7 @@ describe('signals', () => {
     return { child, said };
   }
 
-  test('the first one stops gracefully', async () => {
+  test('the first signal shuts down gracefully', async () => {
     const { child, said } = await daemon('clearInterval(work);');
     child.kill('SIGTERM');
     const [code] = await once(child, 'close');
@@ -89,7 +89,7 @@ describe('signals', () => {
     expect(code).toBe(0);
   });
 
-  test('the second one ends at once', async () => {
+  test('a second signal exits immediately', async () => {
     const { child, said } = await daemon('await new Promise(() => {});');
     child.kill('SIGTERM');
     await said('asked');

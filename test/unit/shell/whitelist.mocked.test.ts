@@ -6,7 +6,7 @@ import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { readWhitelist, type Whitelist, watchWhitelist } from '../../../src/daemon/master/whitelist.js';
 import { silentLogger } from '../http/fixture.js';
 
-/** How often a watch has read its file. */
+/** The number of times that the whitelist file was read. */
 const reads = vi.hoisted(() => ({ count: 0 }));
 vi.mock(import('../../../src/base/system/read-text.js'), async (importOriginal) => {
   const original = await importOriginal();
@@ -32,7 +32,7 @@ afterEach(() => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-/** Everything that the watch has said and logged. */
+/** Starts watching a whitelist file, and collects its changes and warnings. */
 function watched(): { readonly path: string; readonly seen: Whitelist[]; readonly warnings: unknown[] } {
   const path = join(scratch, 'whitelist');
   writeFileSync(path, 'a\n');
@@ -55,7 +55,7 @@ test('the file of the whitelist is read again every five seconds', async () => {
 
 test('a file that has not changed is not read again', async () => {
   const { path, seen } = watched();
-  // The file is older than one tick of its clock.
+  // Advance the clock, so that the file is older than its timestamp granularity.
   vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval', 'Date'], now: Date.now() + 60_000 });
   stop?.();
   stop = watchWhitelist({ path, initial: new Set(), logger: silentLogger, onChange: (next) => seen.push(next) });
@@ -83,7 +83,7 @@ test('a file that cannot be read keeps the last list, and is read again when it 
   await vi.waitFor(() => expect(seen).toEqual([new Set(['b'])]), { timeout: 20_000 });
 });
 
-test('a file that names nobody any more, or cannot be understood, keeps the last list and says so once', async () => {
+test('an empty or undecodable whitelist keeps the last list and warns once', async () => {
   const { path, seen, warnings } = watched();
   for (const [text, count] of [
     ['\n', 1],
@@ -98,7 +98,7 @@ test('a file that names nobody any more, or cannot be understood, keeps the last
   expect(seen).toEqual([]);
 });
 
-test('a name that no host can have is told, at the start and later', async () => {
+test('invalid hostnames in the whitelist cause a warning at startup and on reload', async () => {
   const { path, seen, warnings } = watched();
   expect(warnings).toEqual([]);
   writeFileSync(path, 'a\n::1\nnode-*\nb:5051\n');
@@ -116,7 +116,7 @@ test.each([
   ['commas and another case', 'Node-18, NODE-19'],
   ['quotes', '"node-18","node-19"\n'],
   ['comments', '# rack b2\nnode-18 # the new one\nnode-19'],
-])('names are read whatever the file looks like: %s', (_name, content) => {
+])('a whitelist is parsed with %s', (_name, content) => {
   const path = join(scratch, 'whitelist');
   writeFileSync(path, content);
   expect(readWhitelist(path, silentLogger)).toEqual(new Set(['node-18', 'node-19']));

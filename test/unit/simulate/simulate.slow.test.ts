@@ -1,4 +1,4 @@
-/** `mesoctl simulate` from the scenario to what is printed, in this process. */
+/** `mesoctl simulate` from scenario file to output, run in-process. */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -68,17 +68,17 @@ describe('simulate', () => {
     expect((await run({ file, json: true, seed: 2 })).stdout).not.toBe(first.stdout);
   });
 
-  it('answers as docs/schemas/simulate.json says', async () => {
+  it('prints JSON that matches docs/schemas/simulate.json', async () => {
     const record = await runJson({ file });
     expect(schemaErrors('simulate', record)).toEqual([]);
     expect(record).toMatchObject({ name: 'test', seed: 1, duration_seconds: 600, agents: 5, partitions: null });
     expect(record.frameworks.map(({ name }: { name: string }) => name)).toEqual(['web', 'batch-1', 'batch-2']);
-    // Three tasks and one of each of two frameworks, as recorded.
+    // Each of the two frameworks runs the recorded jobs of three tasks and one task.
     expect(record.roles[1]).toMatchObject({ name: 'batch', frameworks: 2, launched: 8, jobs_done: 4 });
     expect(record.frameworks[1].job_seconds.max).toBeGreaterThanOrEqual(40);
   });
 
-  it('fits any terminal, in ASCII where there is nothing else', async () => {
+  it('fits terminals of 60 to 200 columns, with an ASCII fallback', async () => {
     for (const columns of [60, 80, 120, 200]) {
       const lines = (await run({ file }, columns)).stdout.split('\n');
       expect({ columns, wide: lines.filter((line) => displayWidth(line) > columns) }).toEqual({ columns, wide: [] });
@@ -86,7 +86,7 @@ describe('simulate', () => {
     }
   });
 
-  it('tells what people ask', async () => {
+  it('prints utilization, waiting times and fairness', async () => {
     const { stdout } = await run({ file }, 100);
     for (const text of [
       'test: 5 agents, 3 frameworks, 10m of virtual time, seed 1',
@@ -101,27 +101,27 @@ describe('simulate', () => {
       expect(stdout).toContain(text);
   });
 
-  it('makes a scenario of flags', async () => {
+  it('builds a scenario from flags', async () => {
     const record = await runJson({ agents: 3, frameworks: 2, 'agent-resources': 'cpus:2;mem:4096', duration: '20m' });
     expect(record).toMatchObject({ agents: 3, duration_seconds: 1200 });
     expect(record.frameworks).toHaveLength(2);
     expect(record.resources[0].used_mean).toBeCloseTo(1, 3);
   });
 
-  it('makes as much work as is asked for', async () => {
+  it('generates the utilization given by --load', async () => {
     const record = await runJson({ agents: 20, frameworks: 2, load: 50, duration: '3hrs' });
-    // The first of its mean task lengths the cluster fills up.
+    // The cluster is still filling up during the first mean task length.
     expect(record.resources[0].used_mean).toBeGreaterThan(0.4);
     expect(record.resources[0].used_mean).toBeLessThan(0.6);
   });
 
-  it('changes single fields', async () => {
+  it('overrides fields with --set', async () => {
     const record = await runJson({ file, set: ['agents.0.count=2', 'frameworks.*.start=5m', 'seed=9'] });
     expect(record).toMatchObject({ agents: 2, seed: 9 });
     expect(record.frameworks[0].share[0]).toBe(0);
   });
 
-  it('says what is wrong with aliases and with an empty recording', async () => {
+  it('reports invalid YAML aliases and an empty trace', async () => {
     expect(await complaintAbout('agents: *none\n')).toBe(
       'test.yaml line 1, column 9: nothing before it is called &none',
     );
@@ -169,7 +169,7 @@ describe('a live cluster', () => {
     return JSON.parse(console.stdout);
   }
 
-  it('gives its active agents, its weights and its quotas', async () => {
+  it('supplies its active agents, weights and quotas', async () => {
     const asked: string[] = [];
     const record = await runOn({
       call: ({ type = 'UNKNOWN' }) => {
@@ -189,21 +189,21 @@ describe('a live cluster', () => {
         { name: 'mem', total: 2000 },
       ],
     });
-    // The file's own weight of web stays, and so does its lack of a limit.
+    // The scenario file's settings for web take precedence: its weight, and the absence of a limit.
     expect(record.roles.map(({ weight }: { weight: number }) => weight)).toEqual([2, 5]);
   });
 
-  it('takes no agents of flags', async () => {
+  it('cannot be combined with --agents', async () => {
     const nothing = { call: () => Promise.resolve({}) };
     await expect(runOn(nothing, { agents: 3 })).rejects.toMatchObject({ code: 'BAD_INPUT' });
   });
 
-  it('without agents is no cluster to simulate', async () => {
+  it('is rejected if it has no agents', async () => {
     await expect(runOn({ call: () => Promise.resolve({}) })).rejects.toMatchObject({ code: 'REFUSED' });
   });
 });
 
-describe('what people and spreadsheets write', () => {
+describe('scenario and trace file formats', () => {
   it.each([
     ['UTF-16', Buffer.from(`\uFEFF${SCENARIO}`, 'utf16le')],
     ['CRLF and a mark', `\uFEFF${SCENARIO.replaceAll('\n', '\r\n')}`],
@@ -214,7 +214,7 @@ describe('what people and spreadsheets write', () => {
     expect((await runJson({ file })).frameworks).toEqual(expected.frameworks);
   });
 
-  it('names the encoding that it does not know', async () => {
+  it('names an unsupported encoding', async () => {
     await writeFile(join(directory, 'lengths.csv'), Buffer.from('# M\xFCnchen\nlength\n10s\n20\n', 'latin1'));
     expect(await complaintAbout(SCENARIO)).toMatch(/^cannot read lengths.csv: .*0xFC in line 1.*Windows-1252/);
   });
@@ -231,11 +231,11 @@ describe('what people and spreadsheets write', () => {
     ['a named separator', 'sep=|\nAt|Tasks|Length\n0|1|30\n12.5|2|30s'],
     ['quotes, empty rows and columns', '"at","tasks","length",,\n0,1,30,,\n,,,,\n"12.5",2,"30s",,\n'],
     ['comments', '# of the 3rd\nat,tasks,length\n0,1,30\n#5,1,30\n12.5,2,30s\n'],
-  ])('a trace with %s', (_name, text) => {
+  ])('parses a trace with %s', (_name, text) => {
     expect(parseTrace(text, 'x.csv', ['at'])).toEqual(ROWS);
   });
 
-  it('a cell in quotes holds what separates elsewhere', () => {
+  it('allows separators inside a quoted cell', () => {
     const [row] = parseTrace('at,resources\n0,"cpus:1;mem:512;ports:[1-2,4-5]"\n', 'x.csv', ['at']);
     expect(row?.resources?.toString()).toBe('cpus:1; mem:512; ports:[1-2, 4-5]');
   });
@@ -246,12 +246,12 @@ describe('what people and spreadsheets write', () => {
     ['at,tasks\n0,1,2\n', 'x.csv line 2: 3 values under 2 columns'],
     ['at,tasks\n0\n', 'x.csv line 2: 1 values under 2 columns'],
     ['at,length\n"0\n",3\n\n1,soon\n', 'x.csv line 5: length: "soon" is not a duration'],
-  ])('a trace that is wrong in a line: %j', (text, complaint) => {
+  ])('reports the invalid line of the trace %j', (text, complaint) => {
     expect(() => parseTrace(text, 'x.csv', ['at'])).toThrow(complaint);
   });
 });
 
-describe('what is wrong in a scenario', () => {
+describe('scenario validation', () => {
   it.each([
     ['weight: 2', 'weigth: 2', 'test.yaml line 7: roles.web: there is no field "weigth" here. Did you mean "weight"?'],
     ['length: 30s', 'length: soon', 'test.yaml line 10: frameworks[0].tasks.length: "soon" is not a duration'],
@@ -275,7 +275,7 @@ describe('what is wrong in a scenario', () => {
     ['weight: 2', 'limits: { cpu: 1 }', 'line 7: roles.web.limits.cpu: no resource cpu: did you mean cpus?'],
     ['weight: 2', 'guarantees: { mem: -1 }', 'roles.web.guarantees.mem: '],
     ['duration: 10m', 'policies: { fair_sharing_excluded_resource_names: [gpu] }', 'did you mean gpus?'],
-  ])('%s -> %s', async (from, to, complaint) => {
+  ])('reports an error if %s is replaced by %s', async (from, to, complaint) => {
     expect(SCENARIO).toContain(from);
     expect(await complaintAbout(SCENARIO.replace(from, to))).toContain(complaint);
   });
@@ -292,7 +292,7 @@ describe('what is wrong in a scenario', () => {
     await expect(run({ file })).rejects.toMatchObject({ code: 'NOT_FOUND' });
   });
 
-  it('is told for flags as well', async () => {
+  it('reports invalid flags', async () => {
     await expect(run({ file, agents: 3 })).rejects.toMatchObject({ code: 'BAD_INPUT' });
     await expect(run({ 'task-resources': 'x' })).rejects.toThrow('frameworks[0].tasks.resources');
     await expect(run({ 'task-length': '1,5h' })).rejects.toThrow(

@@ -20,20 +20,20 @@ async function localityAt(delay: string): Promise<number> {
 }
 
 describe('delay scheduling (H3)', () => {
-  it('runs most tasks elsewhere without a delay', { timeout: PATIENCE_MS }, async () => {
+  it('achieves less than 60 % locality without a delay', { timeout: PATIENCE_MS }, async () => {
     expect(await localityAt('0s')).toBeLessThan(0.6);
   });
 
-  it('runs 95 % of the tasks where their input lies with a delay of a second', { timeout: PATIENCE_MS }, async () => {
+  it('achieves 95 % locality with a delay of one second', { timeout: PATIENCE_MS }, async () => {
     expect(await localityAt('1s')).toBeGreaterThanOrEqual(0.95);
   });
 
-  it('runs 98 % of them there with a delay of five seconds', { timeout: PATIENCE_MS }, async () => {
+  it('achieves 98 % locality with a delay of five seconds', { timeout: PATIENCE_MS }, async () => {
     expect(await localityAt('5s')).toBeGreaterThanOrEqual(0.98);
   });
 });
 
-describe('a framework that collects offers', () => {
+describe('a framework that hoards offers', () => {
   async function longestWaitMs(...policies: readonly string[]): Promise<number> {
     const { scenario } = await load('held-offers.yaml', ...policies.map((policy) => `policies.${policy}`));
     const waiting = simulate(scenario).frameworks.find(({ name }) => name === 'waiting');
@@ -41,19 +41,19 @@ describe('a framework that collects offers', () => {
   }
   const SECOND = 1000;
 
-  it('starves another one that waits', { timeout: PATIENCE_MS }, async () => {
+  it('starves a waiting framework', { timeout: PATIENCE_MS }, async () => {
     expect(await longestWaitMs()).toBeGreaterThan(2000 * SECOND);
   });
 
-  it('is not stopped by a fraction of each agent alone', { timeout: PATIENCE_MS }, async () => {
+  it('is not stopped by max_offer_fraction alone', { timeout: PATIENCE_MS }, async () => {
     expect(await longestWaitMs('max_offer_fraction=0.5')).toBeGreaterThan(2000 * SECOND);
   });
 
-  it('gives offers back to who waits', { timeout: PATIENCE_MS }, async () => {
+  it('delays others only until rescind_held_offers_after', { timeout: PATIENCE_MS }, async () => {
     expect(await longestWaitMs('rescind_held_offers_after=30s')).toBeLessThan(31 * SECOND);
   });
 
-  it('leaves what is beyond its bound', { timeout: PATIENCE_MS }, async () => {
+  it('cannot starve others under max_offers_per_framework', { timeout: PATIENCE_MS }, async () => {
     expect(await longestWaitMs('max_offers_per_framework=10')).toBeLessThan(15 * SECOND);
     expect(await longestWaitMs('max_offers_per_framework=10', 'max_offer_fraction=0.5')).toBeLessThan(SECOND);
   });
@@ -86,11 +86,11 @@ describe('sharing against static partitions (H4)', () => {
     }
   });
 
-  it('is within 1 % of ideal DRF one task length after a framework came', { timeout: PATIENCE_MS }, async () => {
+  it('is within 1 % of ideal DRF one task length after a framework joins', { timeout: PATIENCE_MS }, async () => {
     const { scenario } = await load('fair-shares.yaml');
     const { fairness } = simulate(scenario);
     expect(fairness.settledMax).toBeLessThanOrEqual(0.01);
-    // It was unfair in between: the measure sees something.
+    // The metric must detect the temporary unfairness before that.
     expect(fairness.max).toBeGreaterThan(0.1);
   });
 });

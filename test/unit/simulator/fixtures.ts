@@ -1,4 +1,4 @@
-/** Short ways to say clusters and frameworks in the simulator's tests. */
+/** Builders for clusters and frameworks in simulator tests. */
 import type { FrameworkSpec, RolePolicy, Scenario, SchedulerSpec } from '../../../src/simulator/scenario.js';
 import { DEFAULT_OPTIONS, res } from '../offers/fixtures.js';
 

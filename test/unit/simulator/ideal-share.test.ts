@@ -24,20 +24,20 @@ function expectShares(actual: readonly number[], expected: readonly number[]): v
   });
 }
 
-describe('the ideal division', () => {
-  it('is that of the DRF paper: 9 cpus and 18 GB, tasks of (1, 4) and (3, 1), two thirds each', () => {
+describe('IdealShares', () => {
+  it('matches the DRF paper: 9 CPUs and 18 GB, tasks of (1, 4) and (3, 1), two thirds each', () => {
     expectShares(ideal([demand('a', 1, 4), demand('b', 3, 1)], {}, [9, 18]), [2 / 3, 2 / 3]);
   });
 
-  it('gives by weight', () => {
+  it('divides by weight', () => {
     expectShares(ideal([demand('a', 1, 0), demand('b', 1, 0)], { a: policy({ weight: 3 }) }), [0.75, 0.25]);
   });
 
-  it('gives nobody more than it wants, and the rest to the others', () => {
+  it('caps a share at its demand and redistributes the rest', () => {
     expectShares(ideal([demand('a', 1, 0, 10), demand('b', 1, 0), demand('c', 1, 0)]), [0.1, 0.45, 0.45]);
   });
 
-  it('gives each of thousands its part', () => {
+  it('divides evenly among 8,000 roles', () => {
     const shares = ideal(Array.from({ length: 8_000 }, (_, i) => demand(`r${i}`, 0.001, 0)));
     expect(Math.min(...shares)).toBeGreaterThan(0.9 / 8_000);
     expect(Math.max(...shares)).toBeLessThan(1.1 / 8_000);
@@ -62,7 +62,7 @@ describe('the ideal division', () => {
     expectShares(ideal([demand('a', 1, 0), demand('b', 1, 0), demand('c', 1, 0)], roles), [0.7, 0.15, 0.15]);
   });
 
-  it('keeps back what is guaranteed to somebody who does not want it yet', () => {
+  it('holds back an unused guarantee', () => {
     const roles = { a: policy({ guarantees: { cpus: 70 } }) };
     expectShares(ideal([demand('a', 1, 0, 10), demand('b', 1, 0)], roles), [0.1, 0.3]);
   });

@@ -14,7 +14,7 @@ describe('a simulation', () => {
     expect(JSON.stringify(simulate(scenario(two, { seed: 2 })))).not.toBe(first);
   });
 
-  it('does not depend on where it is cut', () => {
+  it('gives the same result when advanced in small steps', () => {
     const one = scenario([backlogOf('a', 'cpus:1;mem:100'), jobsAt('b', [0, 5 * MINUTE], 30)]);
     const simulation = new Simulation(one);
     for (let ms = 0; ms <= one.durationMs; ms += 777) simulation.advance(ms);
@@ -22,7 +22,7 @@ describe('a simulation', () => {
     expect(simulation.result()).toEqual(simulate(one));
   });
 
-  it('launches a job at once where there is room, and ends it after its length', () => {
+  it('launches a job immediately if capacity is free, and finishes it after its length', () => {
     const { frameworks, resources, launched, ended } = simulate(scenario([jobsAt('a', [MINUTE], 20)]));
     expect({ launched, ended }).toEqual({ launched: 20, ended: 20 });
     expect(frameworks[0]?.waits).toMatchObject({ count: 20, max: 0 });
@@ -32,13 +32,13 @@ describe('a simulation', () => {
     expect(resources[0]?.mean).toBeCloseTo(0.5 / 30, 6);
   });
 
-  it('makes tasks wait for room', () => {
+  it('queues tasks until capacity is free', () => {
     const { frameworks } = simulate(scenario([jobsAt('a', [0], 80)]));
     expect(frameworks[0]?.waits).toMatchObject({ count: 80, p50: 0, p90: MINUTE, max: MINUTE });
     expect(frameworks[0]?.jobTimes?.max).toBe(2 * MINUTE);
   });
 
-  it('lets nobody use more than there is', () => {
+  it("never exceeds the cluster's capacity", () => {
     const mixed = [backlogOf('a', 'cpus:3;mem:100'), backlogOf('b', 'cpus:1;mem:1500'), jobsAt('c', [0], 500)];
     const { resources } = simulate(scenario(mixed));
     for (const { max } of resources) expect(max).toBeLessThanOrEqual(1);
@@ -52,28 +52,28 @@ describe('a simulation', () => {
     expect(b).toBeCloseTo(0.25, 1);
   });
 
-  it('holds limits of roles', () => {
+  it('enforces role limits', () => {
     const roles = new Map([['eng', policy({ limits: { cpus: 8 } })]]);
     const one = backlogOf('a', 'cpus:1;mem:100', { role: 'eng/a' });
     const { frameworks } = simulate(scenario([one], { roles }));
     expect(Math.max(...(frameworks[0]?.shares ?? []))).toBe(8 / 40);
   });
 
-  it('runs stages one after the other', () => {
+  it('runs stages sequentially', () => {
     const jobs = { tasks: { kind: 'constant', value: 10 }, stages: 3, parallelism: Number.POSITIVE_INFINITY } as const;
     const { frameworks, launched } = simulate(scenario([jobsAt('a', [0], 10, { jobs })]));
     expect(launched).toBe(30);
     expect(frameworks[0]?.jobTimes?.max).toBeCloseTo(3 * MINUTE, -1);
   });
 
-  it('runs no more tasks of a job than it takes at a time', () => {
+  it("respects a job's parallelism", () => {
     const jobs = { tasks: { kind: 'constant', value: 10 }, stages: 1, parallelism: 5 } as const;
     const { frameworks } = simulate(scenario([jobsAt('a', [0], 10, { jobs })]));
     expect(Math.max(...(frameworks[0]?.shares ?? []))).toBe(5 / 40);
     expect(frameworks[0]?.jobsDone).toBe(1);
   });
 
-  it('takes one job after the other', () => {
+  it('runs back-to-back jobs up to their limit', () => {
     const arrivals = { kind: 'back-to-back', pauseMs: MINUTE, limit: 5 } as const;
     const { frameworks } = simulate(scenario([jobsAt('a', [], 10, { arrivals })]));
     expect(frameworks[0]).toMatchObject({ jobsArrived: 5, jobsDone: 5 });
@@ -87,7 +87,7 @@ describe('a simulation', () => {
     expect(frameworks[0]?.running).toBe(0);
   });
 
-  it('takes recorded jobs as they were', () => {
+  it('replays recorded jobs', () => {
     const jobs = [
       { atMs: 0, tasks: 2, lengthMs: 30 * SECOND, resources: undefined },
       { atMs: MINUTE, tasks: 1, lengthMs: 90 * SECOND, resources: res('cpus:4;mem:100') },
@@ -100,24 +100,24 @@ describe('a simulation', () => {
     const agents = [{ name: 'agent', count: 1, resources: res('cpus(a):2;mem(a):200;cpus:2;mem:200'), attributes: [] }];
     const both = [jobsAt('a', [0], 2), jobsAt('b', [0], 2)];
     const { frameworks } = simulate(scenario(both, { agents }));
-    // The second is offered what the first leaves two milliseconds later, not a minute.
+    // The second framework gets the remainder after 2 ms, instead of waiting a minute.
     expect(frameworks.map(({ waits }) => waits?.max)).toEqual([0, 2]);
   });
 
-  it('keeps offers that it cannot use while it holds them, and launches from them', () => {
+  it('lets a scheduler hold unused offers and launch on them later', () => {
     const scheduler = { ...SCHEDULER, suppresses: false, holdMs: 10 * MINUTE };
     const { frameworks, resources } = simulate(scenario([jobsAt('a', [5 * MINUTE], 40, { scheduler })]));
     expect(frameworks[0]?.waits?.max).toBe(0);
     expect(resources[0]?.meanOffered).toBeGreaterThan(0.5);
   });
 
-  it('waits for the filter of what was declined when nobody revives', () => {
+  it('waits for a decline filter to expire if the scheduler does not revive', () => {
     const scheduler = { ...SCHEDULER, suppresses: false, filterMs: 20 * SECOND };
     const { frameworks } = simulate(scenario([jobsAt('a', [5 * SECOND], 40, { scheduler })]));
     expect(frameworks[0]?.waits?.p50).toBe(15 * SECOND);
   });
 
-  it('answers after its latency', () => {
+  it("delays launches by the scheduler's latency", () => {
     const scheduler = { ...SCHEDULER, latencyMs: 250 };
     const { frameworks } = simulate(scenario([jobsAt('a', [MINUTE], 4, { scheduler })]));
     expect(frameworks[0]?.waits?.max).toBe(250);

@@ -1,4 +1,4 @@
-/** References that lead nowhere are found, whatever their kind, and those that lead somewhere are left alone. */
+/** The reference checker reports broken references of every kind, and accepts valid ones. */
 import { describe, expect, test } from 'vitest';
 import { anchorsOf, findBrokenReferences } from '../../../tools/references.mjs';
 
@@ -29,7 +29,7 @@ test('headings become anchors as GitHub makes them', () => {
   expect([...anchorsOf(DOCUMENT)]).toEqual(['the-rules', 'roles', 'roles-1', 'a_b-cd']);
 });
 
-describe('in comments', () => {
+describe('references in comments', () => {
   test.each([
     'docs/rules.md',
     '(docs/rules.md#roles-1).',
@@ -38,7 +38,7 @@ describe('in comments', () => {
     'https://example.org/none.md',
     "const pages = ['05-none.md']",
     'src/*/DESIGN.md',
-  ])('%s leads somewhere', (words) => {
+  ])('accepts %s', (words) => {
     expect(problemsOf('src/a.ts', `/** ${words} */`)).toEqual([]);
   });
 
@@ -51,12 +51,12 @@ describe('in comments', () => {
     ['Architecture, section 4', 'src/a.ts:2: Architecture, section: this is no page of the repository'],
     ['design/ux, "Ids"', 'src/a.ts:2: design/ux: this is no page of the repository'],
     ['as the spec\n * pages say', 'src/a.ts:2: spec pages: this is no page of the repository'],
-  ])('%s leads nowhere', (words, problem) => {
+  ])('reports %s as broken', (words, problem) => {
     expect(problemsOf('src/a.ts', `/**\n * ${words}\n */`)).toEqual([problem]);
   });
 });
 
-describe('in documents', () => {
+describe('references in documents', () => {
   test.each([
     '[x](rules.md#roles)',
     '[x](#here)',
@@ -64,7 +64,7 @@ describe('in documents', () => {
     '[x](../src/raft)',
     '`docs/rules.md`',
     'rules.md',
-  ])('%s leads somewhere', (words) => {
+  ])('accepts %s', (words) => {
     expect(problemsOf('docs/b.md', `## Here\n${words}`)).toEqual([]);
   });
 
@@ -73,7 +73,7 @@ describe('in documents', () => {
     ['[x](rules.md#none)', 'docs/b.md:2: rules.md#none: there is no such heading'],
     ['[x](#none)', 'docs/b.md:2: #none: there is no such heading'],
     ['[x](schemas/none.json)', 'docs/b.md:2: schemas/none.json: there is no such file'],
-  ])('%s leads nowhere', (words, problem) => {
+  ])('reports %s as broken', (words, problem) => {
     expect(problemsOf('docs/b.md', `## Here\n${words}`)).toEqual([problem]);
   });
 });

@@ -19,7 +19,7 @@ function settings(given: Partial<TopFlags>, env: NodeJS.ProcessEnv, around: Part
   );
 }
 
-describe('settingsOf', () => {
+describe('resolveTopSettings', () => {
   it.each([
     [{}, {}, {}, 'full-screen'],
     [{ once: true }, {}, {}, 'once'],
@@ -31,7 +31,7 @@ describe('settingsOf', () => {
     [{}, { MESOCTL_ACCESSIBLE: '1' }, {}, 'plain'],
     [{}, { INK_SCREEN_READER: 'true' }, {}, 'plain'],
     [{}, { TERM: 'dumb' }, {}, 'plain'],
-  ] as const)('%o with %o on %o: %s', (given, env, around, mode) => {
+  ] as const)('flags %o, environment %o and terminal %o select the mode %s', (given, env, around, mode) => {
     expect(settings(given, env, around).mode).toBe(mode);
   });
 
@@ -41,7 +41,7 @@ describe('settingsOf', () => {
     [{ theme: '16' }, { TERM: 'vt220' }, true, '16'],
     [{ theme: 'light' }, {}, true, 'light'],
     [{ theme: 'dark' }, {}, false, 'none'],
-  ] as const)('%o with %o, colour wanted: %s: %s', (given, env, wantsColor, colors) => {
+  ] as const)('flags %o, environment %o and wantsColor %s select the colours %s', (given, env, wantsColor, colors) => {
     expect(settings(given, env, { wantsColor }).theme.colors).toBe(colors);
   });
 
@@ -52,7 +52,7 @@ describe('settingsOf', () => {
     [{}, { LC_ALL: 'C', LANG: 'de_DE.UTF-8' }, false],
     [{}, { LC_ALL: '', LC_CTYPE: 'C.utf8' }, true],
     [{ ascii: true }, { LANG: 'C.UTF-8' }, false],
-  ] as const)('%o with %o: beyond ASCII %s', (given, env, unicode) => {
+  ] as const)('flags %o and environment %o set unicode to %s', (given, env, unicode) => {
     expect(settings(given, env).theme.unicode).toBe(unicode);
   });
 });

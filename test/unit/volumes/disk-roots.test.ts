@@ -1,4 +1,4 @@
-/** Which disks an agent may be configured with, on the directories and mounts of this machine. */
+/** Validation of an agent's configured disks, against real directories and mounts. */
 import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { isMountPoint, requireDiskRoots } from '../../../src/runtime/volumes/disk-roots.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
-/** Mounted on every Linux. */
+/** A mount point on every Linux system. */
 const MOUNTED = '/proc';
 
 describe('disks of --resources', () => {
@@ -31,13 +31,13 @@ describe('disks of --resources', () => {
   const mount = (root: string) => disk({ type: 'MOUNT', mount: { root } });
   const check = (...resources: mesos.Resource[]) => requireDiskRoots(resources, workDir);
 
-  test('are there: the work directory, a directory, a mount point, and links to them', async () => {
+  test('may be the work directory, a directory or a symlink to a mount point', async () => {
     symlinkSync(MOUNTED, join(scratch, 'link'));
     await check({ name: 'disk', type: 'SCALAR', scalar: { value: 1 } }, path(scratch), mount(join(scratch, 'link')));
     expect([await isMountPoint(join(scratch, 'link')), await isMountPoint(scratch)]).toEqual([true, false]);
   });
 
-  test('of the agent itself are made', async () => {
+  test('are created inside the work directory if their root is relative', async () => {
     await check(path('roots/a'), path('roots/b/'));
     expect([existsSync(join(workDir, 'roots/a')), existsSync(join(workDir, 'roots/b'))]).toEqual([true, true]);
   });

@@ -30,7 +30,7 @@ describe('a host volume below volumes/roles', () => {
     expect(await find('db/data/base', user)).toBe(join(roles, 'db/data/base'));
   });
 
-  it('is left to the file modes while the directory is open', async () => {
+  it('is governed only by file modes if volumes/roles is world-readable', async () => {
     chmodSync(roles, 0o755);
     expect(await find('db', other)).toBe(join(roles, 'db'));
   });

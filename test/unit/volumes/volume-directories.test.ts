@@ -46,7 +46,7 @@ describe('directories of volumes', () => {
     return { kind, root };
   };
 
-  test('lie below the work directory, below the root of a PATH disk, or are the mount point', async () => {
+  test('are under the work directory or a PATH disk, or are the mount point itself', async () => {
     const [path, mount] = [disk('path'), disk('mount', 'disk2')];
     await create(volume(), volume('v', path), volume('v', mount));
     expect(directories.path(volume())).toBe(`${workDir}/volumes/roles/eng web/v`);
@@ -59,7 +59,7 @@ describe('directories of volumes', () => {
     expect(existsSync(directories.path(volume('v', path)))).toBe(true);
   });
 
-  test('are made and destroyed again with the same result, as after a crash', async () => {
+  test('are created and destroyed idempotently', async () => {
     await create(volume());
     await create(volume());
     writeFileSync(join(directories.path(volume()), 'data'), 'x');
@@ -69,7 +69,7 @@ describe('directories of volumes', () => {
     expect(readdirSync(`${workDir}/volumes/destroyed`)).toEqual([]);
   });
 
-  test('are not made of a directory that holds something', async () => {
+  test('are not created over a non-empty directory', async () => {
     mkdirSync(directories.path(volume('old')), { recursive: true });
     writeFileSync(join(directories.path(volume('old')), 'data'), 'of somebody else');
     await expect(create(volume('new'), volume('old'))).rejects.toMatchObject({
@@ -80,7 +80,7 @@ describe('directories of volumes', () => {
     expect(readFileSync(join(directories.path(volume('old')), 'data'), 'utf8')).toBe('of somebody else');
   });
 
-  test('do not stay when making the others fails, not even those of an earlier try', async () => {
+  test('are rolled back if one creation fails, including those of an earlier attempt', async () => {
     await create(volume('a'), volume('b'));
     writeFileSync(join(directories.path(volume('b')), 'data'), 'x');
     await expect(create(volume('a'), volume('b'))).rejects.toMatchObject({ code: 'DISK' });
@@ -90,7 +90,7 @@ describe('directories of volumes', () => {
     ]);
   });
 
-  test('are not made of a link, nor on a disk that is not there', async () => {
+  test('are not created over a symlink or on a missing disk', async () => {
     mkdirSync(`${workDir}/volumes/roles/eng web`, { recursive: true });
     symlinkSync(scratch, directories.path(volume()));
     await expect(create(volume())).rejects.toMatchObject({ code: 'DISK' });
@@ -101,7 +101,7 @@ describe('directories of volumes', () => {
     expect(existsSync(join(scratch, 'nothing'))).toBe(false);
   });
 
-  test('are neither made, used nor destroyed where nothing is mounted any more', async () => {
+  test('are not created, used or destroyed on an unmounted MOUNT disk', async () => {
     const bare = volume('v', disk('mount', 'bare'));
     writeFileSync(join(scratch, 'bare/data'), 'of another disk');
     const nothing = { code: 'DISK', message: expect.stringContaining(`nothing is mounted on ${scratch}/bare`) };
@@ -124,23 +124,23 @@ describe('directories of volumes', () => {
     expect(readdirSync(outside)).toEqual(['precious']);
   });
 
-  test('that are mount points are emptied and stay, and so does lost+found', async () => {
+  test('are emptied on a MOUNT disk, keeping the mount point and lost+found', async () => {
     const mount = disk('mount');
     const path = directories.path(volume('v', mount));
     mkdirSync(join(path, 'lost+found'));
     await create(volume('v', mount));
     writeFileSync(join(path, 'data'), 'x');
-    // A name that is no text, as old archives have them.
+    // A name that is not UTF-8, as found in old archives.
     writeFileSync(Buffer.from(join(path, 'caf\xe9'), 'latin1'), 'x');
     writeFileSync(join(path, 'lost+found/hidden'), 'x');
     await destroy(volume('v', mount));
     expect([readdirSync(path), readdirSync(join(path, 'lost+found'))]).toEqual([['lost+found'], []]);
   });
 
-  test('are all there still when one of them cannot be destroyed', async () => {
+  test('are all preserved if one of them cannot be destroyed', async () => {
     await create(volume('a'), volume('b'));
     writeFileSync(join(directories.path(volume('a')), 'data'), 'kept');
-    // Where the second is to be moved there is something that cannot be replaced.
+    // Block the rename target of the second volume with a non-empty directory.
     mkdirSync(`${workDir}/volumes/destroyed/op-1/full`, { recursive: true });
     await expect(destroy(volume('a'), volume('b'))).rejects.toMatchObject({
       code: 'DISK',
@@ -150,7 +150,7 @@ describe('directories of volumes', () => {
     expect(readdirSync(directories.path(volume('b')))).toEqual([]);
   });
 
-  test('that were destroyed and not yet deleted go at the next start, those of interrupted operations excepted', async () => {
+  test('left over from a destroy are deleted at startup, unless that operation is pending', async () => {
     for (const name of ['old-0', 'old-1', 'again-0'])
       mkdirSync(`${workDir}/volumes/destroyed/${name}/data`, { recursive: true });
     const places: VolumeDisk[] = [{ kind: 'root' }, disk('path'), disk('mount')];
@@ -158,7 +158,7 @@ describe('directories of volumes', () => {
     expect(readdirSync(`${workDir}/volumes/destroyed`)).toEqual(['again-0']);
   });
 
-  test('are not made up when a task needs one that is gone', async () => {
+  test('are not recreated when a task needs a missing one', async () => {
     await expect(directories.give(volume(), undefined)).rejects.toMatchObject({
       message: expect.stringContaining("volume 'v' of role 'eng/web' cannot be used"),
     });

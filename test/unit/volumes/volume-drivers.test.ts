@@ -1,4 +1,4 @@
-/** Volumes of drivers as an agent uses them, against a driver of the test's own. */
+/** Docker volume drivers as the agent uses them, tested against a fake plugin. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,7 +13,7 @@ const ONE = '00000000-0000-4000-8000-000000000001';
 const OTHER = '00000000-0000-4000-8000-000000000002';
 const QUICK = { shortMs: 300, longMs: 300, absenceMs: 0 };
 
-describe('volumes of drivers', () => {
+describe('driver volumes', () => {
   let dir: string;
   let plugin: VolumePlugin;
   let drivers: VolumeDrivers;
@@ -31,7 +31,7 @@ describe('volumes of drivers', () => {
     rmSync(dir, { recursive: true, force: true });
   });
 
-  /** The next agent on the same disk. */
+  /** Creates a new instance on the same state directory, as after an agent restart. */
   function open(patience = QUICK): VolumeDrivers {
     const log = (fields: object, message: string) => void logged.push(`${message} ${JSON.stringify(fields)}`);
     const logger = { debug: log, info: log, warn: log, error: log, child: () => logger };
@@ -54,7 +54,7 @@ describe('volumes of drivers', () => {
       names.map((name) => wanted(name)),
     );
 
-  it('are made with their options, mounted, and given back', async () => {
+  it('are created with their options, mounted and unmounted', async () => {
     const directories = await drivers.provide(ONE, [wanted('data', { size: '1G' }), wanted('more')]);
     expect(directories).toEqual([join(dir, 'data/data'), join(dir, 'data/more')]);
     expect(plugin.volumes.get('data')?.options).toEqual({ size: '1G' });
@@ -68,19 +68,19 @@ describe('volumes of drivers', () => {
     expect(plugin.changes.filter((change) => change.startsWith('Create data'))).toHaveLength(1);
   });
 
-  it('are mounted once for all who use them at a time', async () => {
+  it('are mounted once for all concurrent users', async () => {
     await Promise.all([provide(ONE, 'data'), provide(OTHER, 'data')]);
     await drivers.giveBack(ONE);
     expect(plugin.changes).toEqual(['Create data', 'Mount data']);
     expect(kept()).toEqual([OTHER]);
-    // Whoever comes while the last one leaves gets it after that.
+    // A request that races with the last release must end up with a mounted volume.
     await Promise.all([drivers.giveBack(OTHER), provide(ONE, 'data')]);
     expect(plugin.volumes.get('data')?.mounts.size).toBe(1);
     await drivers.giveBack(ONE);
     expect(plugin.volumes.get('data')?.mounts.size).toBe(0);
   });
 
-  it('are known to the next agent: used by who lives, taken back from who does not', async () => {
+  it('keep track of their users across an agent restart', async () => {
     await provide(ONE, 'data');
     await provide(OTHER, 'data', 'own');
     drivers = open();
@@ -93,7 +93,7 @@ describe('volumes of drivers', () => {
     expect(plugin.volumes.get('data')?.mounts.size).toBe(0);
   });
 
-  it('are taken back by the next agent if this one dies while they are mounted', async () => {
+  it('are unmounted by the next agent after a crash during Mount', async () => {
     plugin.misbehave = ({ name }) => name === 'Mount';
     const mounting = provide(ONE, 'data').catch((error: Error) => error.message);
     while (plugin.calls.at(-1)?.name !== 'Mount') await delay(1);
@@ -107,7 +107,7 @@ describe('volumes of drivers', () => {
     next.close();
   });
 
-  it('are not unmounted for who never had them', async () => {
+  it('are not unmounted if the driver rejected the mount', async () => {
     plugin.misbehave = ({ name }, response) => {
       if (name !== 'Mount') return false;
       response.end(JSON.stringify({ Err: 'the disk is attached to another machine' }));
@@ -119,7 +119,7 @@ describe('volumes of drivers', () => {
     expect(kept()).toEqual([]);
   });
 
-  it('are offered back until their driver takes them, or somebody uses them again', async () => {
+  it('have a failed unmount retried until it succeeds or they are used again', async () => {
     await provide(ONE, 'data');
     plugin.misbehave = ({ name }, response) => {
       if (name !== 'Unmount') return false;
@@ -139,14 +139,14 @@ describe('volumes of drivers', () => {
     expect(plugin.volumes.get('data')?.mounts.size).toBe(0);
   });
 
-  it('are refused twice in one container', async () => {
+  it('are rejected if a container lists one twice', async () => {
     await expect(provide(ONE, 'data', 'data')).rejects.toThrow(
       "the volume 'data' of the driver 'disks' is asked for twice",
     );
     expect(plugin.calls).toEqual([]);
   });
 
-  it('come from drivers with a socket, or a file that says where they are', async () => {
+  it('find their driver by a socket, a .spec file or a .json file', async () => {
     const specs = join(dir, 'specs');
     mkdirSync(specs);
     const remote = new VolumePlugin(join(dir, 'remote'));
@@ -179,7 +179,7 @@ describe('volumes of drivers', () => {
     expect(await complaint('remote')).toBe(`it cannot be reached at 127.0.0.1:${port}: connection refused`);
   });
 
-  it('wait a little for a driver that is being started again', async () => {
+  it('wait briefly for a restarting driver', async () => {
     drivers = open({ ...QUICK, absenceMs: 5000 });
     const providing = drivers.provide(ONE, [wanted('data', {}, 'later')]);
     await delay(20);
@@ -190,7 +190,7 @@ describe('volumes of drivers', () => {
     await later.close();
   });
 
-  it('say what is wrong with a driver', async () => {
+  it('report invalid driver responses', async () => {
     const complaint = async (answer: string, call: string) => {
       plugin.misbehave = ({ name }, response) => name === call && response.end(answer) !== undefined;
       const said = await provide(ONE, 'data').then(String, (error: Error) => error.message.split('had: ')[1]);
@@ -207,7 +207,7 @@ describe('volumes of drivers', () => {
     expect(await complaint('{"Mountpoint":"data"}', 'Mount')).toBe(join(dir, 'data/data'));
   });
 
-  it('count as given back when the driver knows nothing of them, as after a reboot', async () => {
+  it('are treated as unmounted if the driver has no such mount, as after a reboot', async () => {
     await provide(ONE, 'data');
     plugin.volumes.get('data')?.mounts.clear();
     await drivers.giveBack(ONE);

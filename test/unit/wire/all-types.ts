@@ -1,4 +1,4 @@
-// Every message and enum table that the generator has written, found by what the modules export.
+// All generated message and enum tables, collected from the module exports.
 import * as agent from '../../../src/wire/gen/agent.js';
 import * as allocator from '../../../src/wire/gen/allocator.js';
 import * as executor from '../../../src/wire/gen/executor.js';

@@ -65,7 +65,7 @@ describe('any message', () => {
   });
 });
 
-/** The bytes of one field: what is left of the encoding when required fields cannot be dropped, found by position. */
+/** Encodes a single field, using a copy of the type without the other, possibly required, fields. */
 function fieldBytes(type: (typeof MESSAGE_TYPES)[number], message: Record<string, unknown>, name: string): Uint8Array {
   const relaxed = {
     fullName: type.fullName,
@@ -79,7 +79,7 @@ function fieldBytes(type: (typeof MESSAGE_TYPES)[number], message: Record<string
 describe('a RecordIO stream', () => {
   const payloads = fc.array(fc.uint8Array({ minLength: 1, maxLength: 200 }), { maxLength: 8 });
 
-  it('decodes the same however it is cut', () => {
+  it('decodes the same for any chunking', () => {
     fc.assert(
       fc.property(payloads, fc.array(fc.integer({ min: 1, max: 70 }), { minLength: 1 }), (records, sizes) => {
         const stream = Buffer.concat(records.map((record) => encodeRecord(record)));
@@ -97,7 +97,7 @@ describe('a RecordIO stream', () => {
     );
   });
 
-  it('decodes the same when cut at any one place', () => {
+  it('decodes the same when split at any offset', () => {
     const stream = Buffer.concat([encodeRecord('{"a":1}'), encodeRecord('é'), encodeRecord('x'.repeat(120))]);
     for (let cut = 0; cut <= stream.length; cut += 1) {
       const decoder = new RecordDecoder({ maxRecordBytes: 1000 });

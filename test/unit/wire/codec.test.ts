@@ -1,4 +1,4 @@
-// The rules of proto2 that properties over valid messages do not reach.
+// proto2 rules that the property tests on valid messages do not cover.
 import { describe, expect, it } from 'vitest';
 import { isRejection, type Rejection } from '../../../src/base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
@@ -40,13 +40,13 @@ describe('encodeProtobuf', () => {
     expect([...encodeProtobuf(mesos.Filters, {})]).toEqual([]);
   });
 
-  it('leaves one result alone when it makes the next', () => {
+  it('does not overwrite an earlier result', () => {
     const first = encodeProtobuf(mesos.TaskID, { value: 'first' });
     encodeProtobuf(mesos.TaskID, { value: 'XXXXXXXXXXX' });
     expect(decodeProtobuf(mesos.TaskID, first)).toEqual({ value: 'first' });
   });
 
-  it('asserts what a type forbids, and works again afterwards', () => {
+  it('throws for a missing required field or unknown enum, and stays usable', () => {
     expect(() => encodeProtobuf(mesos.TaskID, {} as mesos.TaskID)).toThrow(
       'mesos.v1.TaskID: required field value is not set',
     );
@@ -100,7 +100,7 @@ describe('decodeProtobuf', () => {
     );
   });
 
-  it('reads what an enum that grows does not have yet as its UNKNOWN', () => {
+  it('decodes an unknown value of an extensible enum as UNKNOWN', () => {
     const unknownType = bytes(0x08, 0x63, 0x11, 0, 0, 0, 0, 0, 0, 0, 0);
     expect(decodeProtobuf(extension.Event, unknownType)).toEqual({ type: 'UNKNOWN', time: 0 });
     expect(decodeProtobuf(extension.Call_Subscribe, bytes(0x08, 1, 0x08, 0x63))).toEqual({
@@ -126,7 +126,7 @@ describe('decodeProtobuf', () => {
     expect(decodeProtobuf(type, bytes(0x12, 1, 0x61, 0x08, 99))).toEqual({ attribute_name: 'a' });
   });
 
-  it('reads map entries in any order, with defaults for what is left out, the last of a key', () => {
+  it("reads a map entry's key and value in any order, and defaults a missing key", () => {
     const type = agent.Call_LaunchContainer;
     const limits = (...content: number[]): Uint8Array =>
       bytes(0x0a, 3, 0x0a, 1, 0x63, 0x2a, content.length, ...content);
@@ -144,7 +144,7 @@ describe('decodeProtobuf', () => {
     );
   });
 
-  it('gives keys such as __proto__ no power', () => {
+  it('treats __proto__ as an ordinary map key', () => {
     const message = { container_id: { value: 'c' }, limits: Object.fromEntries([['__proto__', { value: 1 }]]) };
     const decoded = decodeProtobuf(
       agent.Call_LaunchContainer,
@@ -168,7 +168,7 @@ describe('decodeProtobuf', () => {
     expect(message.split(',').length).toBe(20);
   });
 
-  it('refuses broken input, saying where', () => {
+  it('rejects malformed input and reports the field path', () => {
     const refused: readonly (readonly [string, Uint8Array, string])[] = [
       ['truncated length', bytes(0x0a, 5, 0x61), 'truncated'],
       ['truncated fixed64', bytes(0x09, 1, 2), 'truncated'],

@@ -41,7 +41,7 @@ function judged(value: unknown, reencode: () => void): Outcome {
   return { accepted: false };
 }
 
-/** Cuts, flips, repeats, inserts: one to four times. */
+/** Applies one to four random truncations, byte changes, repetitions, insertions or deletions. */
 function mutate(bytes: Uint8Array, dice: Dice): Uint8Array {
   let mutated = Buffer.from(bytes);
   for (let times = dice.roll(4); times >= 0 && mutated.length > 0; times -= 1) {
@@ -161,7 +161,7 @@ function recordCase(dice: Dice): Outcome {
   return { accepted: true };
 }
 
-/** Valid messages with arbitrary contents through every validation. */
+/** Runs well-formed messages with random contents through every validator. */
 function validationCase(dice: Dice): Outcome {
   const complaints = [
     validateSchedulerCall(randomMessage(scheduler.Call as unknown as AnyMessageType, dice)),
@@ -260,7 +260,7 @@ describe('the wire layer under fuzz', () => {
     ['continuation bytes', () => decodeProtobuf(scheduler.Call, Buffer.alloc(megabyte, 0xff))],
     ['zeros', () => decodeProtobuf(scheduler.Call, Buffer.alloc(megabyte))],
   ];
-  it.each(OVERSIZED)('answers %s without excessive CPU time', (_what, run) => {
+  it.each(OVERSIZED)('handles %s without excessive CPU time', (_what, run) => {
     const start = cpuTimeMs();
     const value = run();
     expect(cpuTimeMs() - start).toBeLessThan(MAX_CASE_CPU_MS);

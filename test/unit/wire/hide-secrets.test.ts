@@ -5,7 +5,7 @@ import { redactExecutorSecrets, redactHealthCheckSecrets } from '../../../src/wi
 const secret: mesos.Secret = { type: 'VALUE', value: { data: Buffer.from('xyzzy') } };
 const told = { type: 'VALUE', value: undefined };
 
-describe('secrets in what others may see', () => {
+describe('secret redaction', () => {
   const command: mesos.CommandInfo = {
     value: 'run',
     environment: {
@@ -17,7 +17,7 @@ describe('secrets in what others may see', () => {
   };
   const image: mesos.Image = { type: 'DOCKER', docker: { name: 'x', config: secret } };
 
-  it('lose their bytes, wherever they are', () => {
+  it('removes secret values from variables, images, volumes and health checks', () => {
     const container: mesos.ContainerInfo = {
       type: 'MESOS',
       mesos: { image },
@@ -42,7 +42,7 @@ describe('secrets in what others may see', () => {
     expect(container.volumes?.[0]?.source?.secret).toBe(secret);
   });
 
-  it('cost nothing where there are none', () => {
+  it('returns the same object if it has no secrets', () => {
     const executor: mesos.ExecutorInfo = {
       executor_id: { value: 'e' },
       command: { value: 'run', environment: { variables: [{ name: 'A', value: 'a' }] } },

@@ -122,7 +122,7 @@ describe('encodeJson', () => {
     expect(actual).toBe(expected);
   });
 
-  it('asserts what a type forbids', () => {
+  it('throws for a missing required field or an unknown enum value', () => {
     expect(() => encodeJson(mesos.TaskID, {} as mesos.TaskID)).toThrow('required field value is not set');
     expect(() => encodeJson(mesos.Volume, { container_path: 'x', mode: 'WO' as 'RW' })).toThrow(
       'mesos.v1.Volume.Mode has no value WO',
@@ -151,7 +151,7 @@ describe('formatDouble', () => {
 });
 
 describe('quoteJson', () => {
-  it('is JSON, in ASCII', () => {
+  it('produces valid ASCII-only JSON', () => {
     for (const text of ['', 'a', '"', '\\', '\u007f', '\ud800', 'é', '\r\n']) {
       expect(quoteJson(text)).toMatch(/^[\x20-\x7e]*$/);
       expect(JSON.parse(quoteJson(text))).toBe(text);
@@ -197,7 +197,7 @@ describe('decodeJson accepts', () => {
     expect(decoded(mesos.TimeInfo, '{"nanoseconds":1e18}')).toEqual({ nanoseconds: 10n ** 18n });
   });
 
-  it('fractions of integers, cut towards zero', () => {
+  it('fractional values for integers, truncating towards zero', () => {
     expect(range('{"begin":5.9,"end":"7.2"}')).toEqual({ begin: 5, end: 7 });
     expect(decoded(mesos.TimeInfo, '{"nanoseconds":-0.5}')).toEqual({ nanoseconds: 0 });
   });
@@ -226,21 +226,21 @@ describe('decodeJson accepts', () => {
     ).toEqual({ value: 't' });
   });
 
-  it('unknown enum names of optional and repeated fields, without them', () => {
+  it('unknown enum names in optional and repeated fields, and drops them', () => {
     expect(decoded(mesos.FrameworkInfo_Capability, '{"type":"TIME_TRAVEL"}')).toEqual({});
     expect(decoded(mesos.CapabilityInfo, '{"capabilities":["CHOWN","ODD","KILL"]}')).toEqual({
       capabilities: ['CHOWN', 'KILL'],
     });
   });
 
-  it('names that an enum that grows does not have yet, as its UNKNOWN', () => {
+  it('unknown names of an extensible enum as UNKNOWN', () => {
     expect(decoded(extension.Event, '{"type":"FUTURE","time":1}')).toEqual({ type: 'UNKNOWN', time: 1 });
     expect(decoded(extension.Call_Subscribe, '{"kinds":["TASKS","PODS"]}')).toEqual({
       kinds: ['TASKS', 'UNKNOWN_KIND'],
     });
   });
 
-  it('pretty-printed text with odd blanks', () => {
+  it('arbitrary whitespace', () => {
     expect(decoded(mesos.TaskID, ' \r\n\t{ \n "value" :\t"t"\n}\n ')).toEqual({ value: 't' });
     expect(decoded(mesos.TimeInfo, ' {\n "nanoseconds" :\t1700000000123456789 } \n')).toEqual({
       nanoseconds: 1700000000123456789n,
@@ -311,7 +311,7 @@ describe('decodeJson accepts', () => {
   });
 });
 
-describe('decodeJson gives keys such as __proto__ no power', () => {
+describe('decodeJson prevents prototype pollution', () => {
   it.each([
     '{"limits":{"__proto__":{"value":1}},"container_id":{"value":"c"}}',
     '{"limits":{"__proto__":{"value":1}},"container_id":{"value":"c"},"x":1234567890123456789}',
@@ -472,7 +472,7 @@ describe('decodeJson refuses', () => {
 });
 
 describe('parseJsonText and decodeJsonValue', () => {
-  it('serve bodies that are no single message', () => {
+  it('decode a body that is not a single message', () => {
     const values = parseJsonText('[{"value":"a"},{"value":"b"}]') as unknown[];
     expect(values.map((value) => decodeJsonValue(mesos.TaskID, value))).toEqual([{ value: 'a' }, { value: 'b' }]);
     expect(complaint(parseJsonText('[1,'))).toContain('Failed to parse JSON');

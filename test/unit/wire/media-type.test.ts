@@ -67,7 +67,7 @@ describe('parseAgentContentType', () => {
     expect(parse(RECORDIO, JSON_TYPE)).toEqual({ format: 'json', isStream: true });
   });
 
-  it('refuses what does not fit together', () => {
+  it('rejects missing, unsupported or inconsistent content types', () => {
     expect(parse()).toBe('malformed');
     expect(parse(RECORDIO)).toBe('malformed');
     expect(parse(RECORDIO, RECORDIO)).toBe('unsupported-media-type');
@@ -95,20 +95,20 @@ describe('negotiateAgentResponse', () => {
     });
   });
 
-  it('takes the two Accept headers of mesos-go for a stream', () => {
+  it('treats the two Accept headers of mesos-go as a request for a stream', () => {
     const stream = { format: 'json', contentType: RECORDIO, messageContentType: JSON_TYPE };
     expect(negotiate(`${JSON_TYPE}, ${RECORDIO}`, JSON_TYPE)).toEqual(stream);
     expect(negotiate('*/*', JSON_TYPE)).toBe('not-acceptable');
   });
 
-  it('refuses what does not fit together', () => {
+  it('rejects unsupported or inconsistent Accept headers', () => {
     expect(negotiate('text/plain')).toBe('not-acceptable');
     expect(negotiate(RECORDIO, 'text/plain')).toBe('not-acceptable');
     expect(negotiate(JSON_TYPE, JSON_TYPE)).toBe('not-acceptable');
   });
 });
 
-describe('answers', () => {
+describe('response media types', () => {
   it('carry no parameters', () => {
     expect(CONTENT_TYPE_OF).toEqual({ json: 'application/json', protobuf: 'application/x-protobuf' });
   });

@@ -4,7 +4,7 @@ import * as mesos from '../../../src/wire/gen/mesos.js';
 import { decodeMessage, encodeMessage } from '../../../src/wire/message-body.js';
 
 describe('a message body', () => {
-  it.each(['json', 'protobuf'] as const)('in %s comes back', (format) => {
+  it.each(['json', 'protobuf'] as const)('round-trips in %s', (format) => {
     const message = { value: 'grüße' };
     expect(decodeMessage(format, mesos.TaskID, Buffer.from(encodeMessage(format, mesos.TaskID, message)))).toEqual(
       message,

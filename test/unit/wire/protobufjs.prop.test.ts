@@ -24,11 +24,11 @@ function loadProtos(): protobuf.Root {
 }
 
 const root = loadProtos();
-// protobufjs drops the key __proto__ and lets inherited names through as it likes: no matter of the wire format.
+// These keys avoid `__proto__` and inherited names, which protobufjs mishandles regardless of the wire format.
 const keys = ['cpus', 'eng/web', '', 'ключ'];
 const TO_OBJECT = { longs: String, enums: String, bytes: Array };
 
-/** Our plain object in the words of protobufjs' toObject. */
+/** Converts a message to the form that protobufjs' `toObject` returns. */
 function theirWords(value: unknown): unknown {
   if (value instanceof Uint8Array) return [...value];
   if (Array.isArray(value)) return value.map(theirWords);
@@ -68,7 +68,7 @@ describe('the protobuf codec and protobufjs', () => {
   const seeds = fc.integer({ min: 0, max: 0xffff_ffff });
   const cases = fc.tuple(fc.constantFrom(...MESSAGE_TYPES.filter((type) => !holdsProto3(type))), seeds);
 
-  it('agree on what we encode', () => {
+  it('agree on messages that mesoctl encodes', () => {
     fc.assert(
       fc.property(cases, ([type, seed]) => {
         const message = randomMessage(type, new Dice(seed), { keys });
@@ -80,7 +80,7 @@ describe('the protobuf codec and protobufjs', () => {
     );
   });
 
-  it('agree on what it encodes', () => {
+  it('agree on messages that protobufjs encodes', () => {
     fc.assert(
       fc.property(cases, ([type, seed]) => {
         const message = randomMessage(type, new Dice(seed), { keys });

@@ -4,7 +4,7 @@ import { canonicalInt64 } from '../../../src/wire/int64.js';
 import type { Field, ScalarName } from '../../../src/wire/schema.js';
 import type { AnyMessageType } from './all-types.js';
 
-/** A small generator of its own (mulberry32), so that a seed means the same everywhere. */
+/** A self-contained PRNG (mulberry32), so that a seed gives the same values everywhere. */
 export class Dice {
   #state: number;
 

@@ -26,7 +26,7 @@ describe('RecordDecoder', () => {
     expect(texts(open().push(Buffer.from('1\na3\nbcd2\nef')))).toEqual(['a', 'bcd', 'ef']);
   });
 
-  it('knows how much it holds', () => {
+  it('reports its pending bytes', () => {
     const decoder = open();
     expect(decoder.push(Buffer.from('12\nabc'))).toEqual([]);
     expect(decoder.pendingBytes).toBe(6);
@@ -34,7 +34,7 @@ describe('RecordDecoder', () => {
     expect(decoder.pendingBytes).toBe(0);
   });
 
-  it('takes plain arrays of bytes and empty chunks', () => {
+  it('accepts Uint8Array and empty chunks', () => {
     const decoder = open();
     expect(decoder.push(new Uint8Array(0))).toEqual([]);
     expect(texts(decoder.push(new TextEncoder().encode('1\nx')))).toEqual(['x']);
@@ -57,7 +57,7 @@ describe('RecordDecoder', () => {
     expect(rejection.message).toContain(expected);
   });
 
-  it('refuses records above its limit before they arrive, and takes those at the limit', () => {
+  it('rejects an oversized record by its length line, and accepts one at the limit', () => {
     const rejection = complaint(open(10).push(Buffer.from('11\n')));
     expect(rejection.code).toBe('too-large');
     expect(rejection.message).toContain('11 bytes exceeds the limit of 10');
@@ -65,20 +65,20 @@ describe('RecordDecoder', () => {
     expect(texts(open(10).push(Buffer.from('10\n0123456789')))).toEqual(['0123456789']);
   });
 
-  it('stays refused', () => {
+  it('keeps returning its first rejection', () => {
     const decoder = open();
     const rejection = decoder.push(Buffer.from('x'));
     expect(decoder.push(Buffer.from('1\na'))).toBe(rejection);
   });
 
-  it('does not allocate what a length line only promises', () => {
+  it('does not preallocate the announced length', () => {
     const decoders = Array.from({ length: 200 }, () => open(1e9));
     const before = process.memoryUsage().arrayBuffers;
     for (const decoder of decoders) decoder.push(Buffer.from('900000000\nab'));
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(20e6);
   });
 
-  it('takes a large record byte by byte in linear time', () => {
+  it('decodes a 2 MB record that arrives byte by byte', () => {
     const decoder = open(3_000_000);
     const record = encodeRecord(Buffer.alloc(2_000_000, 7));
     let count = 0;

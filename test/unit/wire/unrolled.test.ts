@@ -1,4 +1,4 @@
-// The loops that the generator writes out against those over the tables: the same bytes, messages and complaints.
+// The generated, unrolled codecs must produce the same bytes, messages and errors as the table-driven codec.
 import { deepStrictEqual } from 'node:assert';
 import { describe, expect, it } from 'vitest';
 import { decodeProtobuf, encodeProtobuf, encodeProtobufRecord } from '../../../src/wire/codec.js';
@@ -15,7 +15,7 @@ describe.each(UNROLLED.map((type) => [type.fullName, type] as const))('%s, unrol
   const dice = new Dice(Number(process.env.MESOCTL_SEED));
   const messages = Array.from({ length: ROUNDS }, () => randomMessage(type, dice));
 
-  it('writes what its table does, also as a record', () => {
+  it('encodes like the table-driven codec, also as a RecordIO record', () => {
     for (const message of messages) {
       const bytes = encodeProtobuf(table, message);
       expect(Buffer.compare(encodeProtobuf(type, message), bytes)).toBe(0);
@@ -23,13 +23,13 @@ describe.each(UNROLLED.map((type) => [type.fullName, type] as const))('%s, unrol
     }
   });
 
-  it('reads what its table does: whole, two in a row, cut, and with a wrong byte', () => {
+  it('decodes valid, concatenated, truncated and corrupted input like the table-driven codec', () => {
     let before: Uint8Array = new Uint8Array(0);
     for (const message of messages) {
       const whole = encodeProtobuf(table, message);
       const at = dice.roll(whole.length + 1);
       const wrong = whole.map((byte, index) => (index === at ? dice.roll(256) : byte));
-      // Node's: that of the runner takes a map's key `constructor` for its type.
+      // Use Node's assertion, because Vitest mistakes a map key named `constructor` for the object's type.
       for (const bytes of [whole, Buffer.concat([before, whole]), whole.subarray(0, at), wrong])
         deepStrictEqual(decodeProtobuf(type, bytes), decodeProtobuf(table, bytes));
       before = whole;

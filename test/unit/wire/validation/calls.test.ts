@@ -78,7 +78,7 @@ describe('validateSchedulerCall', () => {
     'MESSAGE',
     'REQUEST',
     'UPDATE_FRAMEWORK',
-  ] as const)('wants the payload of %s', (type) => {
+  ] as const)('requires the payload of %s', (type) => {
     expect(validateSchedulerCall({ type, framework_id })?.message).toBe(
       `Failed to validate scheduler::Call: Expecting '${type.toLowerCase()}' to be present`,
     );
@@ -260,7 +260,7 @@ describe('validateAgentCall', () => {
     expect(validateAgentCall(call)?.message).toContain(message);
   });
 
-  it('does not follow parents for ever', () => {
+  it('limits container nesting to 32 levels', () => {
     let id: mesos.ContainerID = { value: 'c' };
     for (let level = 0; level < 90; level += 1) id = { value: 'c', parent: id };
     expect(validateAgentCall({ type: 'WAIT_CONTAINER', wait_container: { container_id: id } })?.message).toContain(
@@ -419,7 +419,7 @@ describe('validateExtensionCall', () => {
     { type: 'SET_USER', set_user: { name: 'ann', password: '', roles: {} } },
     { type: 'CREATE_TOKEN', create_token: {} },
     { type: 'CREATE_TOKEN', create_token: { join: 'AGENT', uses: 0, ttl_seconds: 0, replaces_agent: 'S1' } },
-  ])('takes %j', (call) => {
+  ])('accepts %j', (call) => {
     expect(validateExtensionCall(call)).toBeUndefined();
   });
 });

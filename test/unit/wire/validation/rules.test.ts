@@ -111,7 +111,7 @@ describe('validateFrameworkInfo', () => {
     role_constraints: { [role]: { groups: [{ attribute_constraints: [rack] }] } },
   });
 
-  it('holds subscriptions to the roles of the framework', () => {
+  it("restricts suppressed roles and offer constraints to the framework's roles", () => {
     const subscribed = { ...multi, roles: ['a', 'b'] };
     expect(
       validateSubscription({ info: subscribed, suppressedRoles: ['b'], offerConstraints: constraints('a') }),
@@ -162,7 +162,7 @@ describe('validateOfferConstraints', () => {
     expect(validateOfferConstraints(constraints)?.message).toContain(message);
   });
 
-  it('takes limits', () => {
+  it('accepts custom limits for regular expressions', () => {
     expect(validateOfferConstraints(regex('a{200}'), { maxTextBytes: 100, maxProgramSize: 1000 })).toBeUndefined();
     expect(validateOfferConstraints(regex('a{200}'))?.message).toContain('at most 100');
   });

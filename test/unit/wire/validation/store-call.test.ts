@@ -54,7 +54,7 @@ test.each<extension.Call>([
   expect(validateExtensionCall(call)).toBeUndefined();
 });
 
-test('the header of a lease', () => {
+test('parseLease accepts only NAMESPACE/NAME/TOKEN with a positive token', () => {
   expect(parseLease('services/scheduler/12')).toEqual({ namespace: 'services', name: 'scheduler', token: 12 });
   for (const text of ['', 'services/scheduler', 'services/scheduler/0', 'services/scheduler/-1', 'a/b/c/1', '/b/1'])
     expect(parseLease(text)).toBeUndefined();
