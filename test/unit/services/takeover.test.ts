@@ -17,7 +17,7 @@ const APP = { id: '/web', cmd: 'true', instances: 0 };
 const RUNS = '/mesoctl/v1/jobs/pay/runs';
 const KEY = { 'Idempotency-Key': 'k1' };
 
-/** Its masters list no roles and accept no framework, so nothing is ever launched. */
+/** Starts a scheduler whose masters list no roles and accept no framework, so it never launches a task. */
 async function startScheduler(store: MemoryStore) {
   const master = await FakeMaster.start(({ path }, response) => {
     response.writeHead(path === '/api/v1' ? 200 : 503).end();
@@ -41,7 +41,7 @@ async function startScheduler(store: MemoryStore) {
     reads += 1;
     return whenDurable();
   };
-  // It keeps answering after its term, as the requests that are already in its handlers do.
+  // The port keeps serving after the term ends, like requests that are already being handled.
   const port = await startPort({ services: () => services });
   return { ...port, loseLease, services, heldReplies: () => reads };
 }
@@ -125,7 +125,7 @@ describe('a change whose write is not confirmed', () => {
 });
 
 describe('an idempotency key', () => {
-  test('applies concurrent repetitions once, and belongs to one request', async () => {
+  test('applies concurrent retries once, and cannot be reused for a different request', async () => {
     const { ask, services } = await startScheduler(new MemoryStore());
     await ask('POST', '/v1/jobs', JOB);
     const answers = await Promise.all([1, 2, 3].map(() => ask('POST', RUNS, {}, KEY)));

@@ -61,7 +61,7 @@ describe('a step that needs several writes', () => {
   ]);
   const keysOf = (changes: KeyChanges) => [...changes].flatMap(([key, value]) => (value ? key : [])).sort();
 
-  test.each([0, 1])('is all or nothing wherever it stops, also if a successor stops after %i writes', async (more) => {
+  test.each([0, 1])('is atomic wherever it is interrupted, even if a successor stops after %i writes', async (more) => {
     const outcomes: string[] = [];
     for (let writes = 0, isDone = false; !isDone; writes++) {
       const store = new MemoryStore();
@@ -87,7 +87,7 @@ describe('a step that needs several writes', () => {
 describe('receipts', () => {
   const receipt = (key: string, body = '{}') => ({ key, fingerprint: 'f', status: 200, body });
 
-  test('expire after ten minutes, and the oldest make way when the budget is used up', () => {
+  test('expire after ten minutes, and the oldest are evicted when the budget is exceeded', () => {
     const receipts = new Receipts([], 0);
     for (let at = 0; at < 100; at++) receipts.add(receipt(`k${at}`), 2_000, at);
     expect([receipts.find('k0'), receipts.find('k99')]).toEqual([undefined, receipt('k99')]);

@@ -24,7 +24,7 @@ const NAMED: ReadonlySet<string> = new Set([
   'shift-tab',
 ]);
 
-/** `enter`, `ctrl-c`, `space`, `paste:text`, or a character. */
+/** Converts a key name to a `Key`. Examples: `enter`, `ctrl-c`, `space`, `paste:text`, or a character. */
 export function keyOf(name: string): Key {
   if (NAMED.has(name)) return { kind: 'named', name: name as Key extends { name: infer Name } ? Name : never };
   if (name.startsWith('ctrl-')) return { kind: 'ctrl', letter: name.slice('ctrl-'.length) };
@@ -52,7 +52,7 @@ export class Driver {
     this.frame();
   }
 
-  /** Keys by name, separated by blanks; a frame is drawn after each, as the shell does. */
+  /** Presses the space-separated keys and draws a frame after each, as the real event loop does. */
   press(keys: string): this {
     for (const name of keys.split(' ').filter((part) => part !== '')) {
       this.wishes.push(...this.ui.handleKey(keyOf(name), this.nowMs));
@@ -76,19 +76,19 @@ export class Driver {
     return this.ui.frame(this.nowMs).map(withoutColors);
   }
 
-  /** The frame as one text, lines without blanks at their ends. */
+  /** Returns the frame as one string, without trailing spaces. */
   text(): string {
     return `${this.frame()
       .map((line) => line.trimEnd())
       .join('\n')}\n`;
   }
 
-  /** The last line but one. */
+  /** The status line, which is the second to last line. */
   get status(): string {
     return this.frame().at(-2)?.trimEnd() ?? '';
   }
 
-  /** The line that stands for what is selected. */
+  /** The line of the selected row. */
   get selected(): string {
     return this.frame().find((line) => /^.[>+]/.test(line)) ?? '';
   }

@@ -1,4 +1,4 @@
-/** What each key of `top` does: on lists, in details, in the log, in prompts and questions. */
+/** Tests the key bindings of `top` in lists, detail pages, the log, prompts and confirmations. */
 import { describe, expect, it } from 'vitest';
 import { createClusterModel } from '../../../src/views/model/cluster-model.js';
 import type { UiCommand } from '../../../src/views/tui/ui.js';
@@ -102,13 +102,13 @@ describe('navigation', () => {
     expect(new Driver(mockupModel()).press(keys).frame()[0]).toContain(crumbs);
   });
 
-  it('never guesses between several that fit', () => {
+  it('stays on the screen and offers completion when several entities match', () => {
     const driver = new Driver(mockupModel()).press(':').type('task web.9').press('enter');
     expect(driver.status).toMatch(/fit as well: Tab chooses/);
     expect(driver.frame()[1]).toContain('[1]Overview');
   });
 
-  it('says that nothing fits', () => {
+  it('reports that nothing matches', () => {
     expect(new Driver(mockupModel()).press(':').type('task zebra').press('enter').status).toContain(
       'Nothing fits "task zebra"',
     );
@@ -130,11 +130,11 @@ describe('quitting', () => {
     expect(new Driver(mockupModel()).press(keys).wishes.at(-1)).toEqual({ kind: 'quit' });
   });
 
-  it.each([['5 / q'], [': q'], ['paste:q'], ['5 paste:q']])('%s does not', (keys) => {
+  it.each([['5 / q'], [': q'], ['paste:q'], ['5 paste:q']])('%s does not quit', (keys) => {
     expect(new Driver(mockupModel()).press(keys).wishes).toEqual([]);
   });
 
-  it('suspends from anywhere', () => {
+  it('Ctrl-Z suspends even inside a prompt', () => {
     expect(new Driver(mockupModel()).press('5 / ctrl-z').wishes).toEqual([{ kind: 'suspend' }]);
   });
 });
@@ -154,11 +154,11 @@ describe('lists', () => {
     ['G home', 't.99'],
     ['k', 't.99'],
     ['G j', 't.0'],
-  ])('%s selects', (keys, id) => {
+  ])('the keys "%s" select the expected row', (keys, id) => {
     expect(selectedId(new Driver(tasksModel(100)).press(`5 ${keys}`))).toBe(id);
   });
 
-  it('keeps the selected row on its line while others come and go', () => {
+  it('keeps the selected row on its line while rows are added', () => {
     const driver = new Driver(tasksModel(100)).press('5 j j j page-down');
     const line = driver.frame().indexOf(driver.selected);
     const id = selectedId(driver);
@@ -169,7 +169,7 @@ describe('lists', () => {
     expect(driver.frame().indexOf(driver.selected)).toBe(line);
   });
 
-  it('lets nothing move for two seconds after a key', () => {
+  it('freezes the row order for two seconds after a key press', () => {
     const driver = new Driver(tasksModel(30)).press('5 j');
     const before = shownIds(driver);
     update(driver, taskOf(77, { state: 'TASK_FAILED', since: NOW }));
@@ -180,13 +180,13 @@ describe('lists', () => {
     expect(selectedId(driver)).toBe('t.28');
   });
 
-  it('shows what comes first as long as nothing was selected', () => {
+  it('keeps the first row selected until the user moves the selection', () => {
     const driver = new Driver(tasksModel(30)).press('5');
     update(driver, taskOf(77, { state: 'TASK_FAILED', since: NOW }));
     expect(selectedId(driver)).toBe('t.77');
   });
 
-  it('keeps the place of a row that is no more, and says so', () => {
+  it('keeps a removed selected row in place and marks it as ended', () => {
     const driver = new Driver(tasksModel(100)).press('5 j j').wait(3000);
     remove(driver, 97);
     expect(driver.selected).toMatch(/t\.97.*ended/);
@@ -196,7 +196,7 @@ describe('lists', () => {
     expect(selectedId(driver.press('j'))).toBe('t.96');
   });
 
-  it('keeps the selection when the list is sorted and when the cluster is told anew', () => {
+  it('keeps the selection across sorting and a new snapshot', () => {
     const driver = new Driver(tasksModel(100)).press('5 j j j');
     driver.press('S').wait(3000);
     expect(selectedId(driver)).toBe('t.96');
@@ -217,12 +217,12 @@ describe('lists', () => {
     expect(selectedId(driver)).toBe(id);
   });
 
-  it('comes back to a screen as it was left', () => {
+  it('restores the selection when the user returns to a screen', () => {
     const driver = new Driver(tasksModel(100)).press('5 page-down 2 5');
     expect(selectedId(driver)).toBe('t.83');
   });
 
-  it('sorts by the menu, turns round by the same column again', () => {
+  it('sorts from the menu and reverses the order when the same column is chosen again', () => {
     const driver = new Driver(tasksModel(10)).press('5 s').press('down '.repeat(4)).press('enter').wait(3000);
     expect(driver.status).toContain('sort: cpu down');
     expect(shownIds(driver)[0]).toBe('t.7');
@@ -232,7 +232,7 @@ describe('lists', () => {
     expect(driver.press('S').status).toContain('sort: cpu down');
   });
 
-  it('filters as one types; Enter keeps, Esc clears', () => {
+  it('filters while typing; Enter keeps the filter and Esc clears it', () => {
     const driver = new Driver(tasksModel(100)).press('5 /').type('t.5');
     expect(shownIds(driver)).toHaveLength(11);
     expect(driver.press('backspace').status).toContain('filter: t.');
@@ -245,17 +245,17 @@ describe('lists', () => {
     expect(driver.press('/').type('zebra').press('escape').status).toContain('filter: -');
   });
 
-  it('takes a paste into the filter as text', () => {
+  it('treats a paste into the filter as text', () => {
     const driver = new Driver(tasksModel(100)).press('5 / paste:t.1x\nq');
     expect(driver.status).toBe('filter: t.1x q');
     expect(driver.wishes).toEqual([]);
   });
 
-  it('says what is wrong with a filter', () => {
+  it('shows the error of an invalid filter', () => {
     expect(new Driver(tasksModel(3)).press('5 /').type('cpu>many').status).toContain('cpu> needs a number');
   });
 
-  it('stands still while paused, and goes on', () => {
+  it('freezes while paused and updates on resume', () => {
     const driver = new Driver(tasksModel(30)).press('5 p');
     const before = shownIds(driver);
     update(driver, taskOf(77, { state: 'TASK_FAILED', since: NOW }));
@@ -266,8 +266,8 @@ describe('lists', () => {
   });
 });
 
-describe('what belongs to a thing', () => {
-  it('lists the tasks of one agent, not of those whose id begins the same', () => {
+describe('related lists on a detail page', () => {
+  it('lists the tasks of one agent, not of agents whose id has the same prefix', () => {
     const driver = new Driver(mockupModel()).press(':').type('agent S20').press('enter tab');
     expect(driver.text()).toContain('node-20');
     expect(driver.frame().some((line) => /node-(2\d\d|20\d)/.test(line))).toBe(false);
@@ -290,7 +290,7 @@ describe('a shell', () => {
     expect(page.status).toBe('Opening a shell in t.2.');
   });
 
-  it('is refused, saying why, for a task that is over, while stale, and where there is no task', () => {
+  it('is refused with a reason for a terminated task, stale data or no selected task', () => {
     const driver = new Driver(tasksModel(3)).press('5 j');
     update(driver, taskOf(1, { state: 'TASK_FINISHED', place: 'COMPLETED' }));
     expect(driver.press('e').status).toBe('t.1 has ended already: FINISHED.');
@@ -304,7 +304,7 @@ describe('a shell', () => {
 describe('killing', () => {
   const kill = (id: string): UiCommand => ({ kind: 'kill-task', frameworkId: 'F', taskId: id });
 
-  it('asks, and names cluster and task', () => {
+  it('asks for confirmation, naming the task and the cluster', () => {
     const driver = new Driver(tasksModel(3)).press('5 x');
     expect(driver.wishes).toEqual([]);
     expect(driver.text()).toContain('Kill t.2 on lab?');
@@ -313,11 +313,11 @@ describe('killing', () => {
     expect(driver.status).toBe('t.2 is being killed');
   });
 
-  it.each(['n', 'N', 'enter', 'escape', 'paste:y', 'yy', 'space', 'j'])('does nothing by %s', (key) => {
+  it.each(['n', 'N', 'enter', 'escape', 'paste:y', 'yy', 'space', 'j'])('is not confirmed by %s', (key) => {
     expect(new Driver(tasksModel(3)).press(`5 x ${key}`).wishes).toEqual([]);
   });
 
-  it('kills what is marked, after its list', () => {
+  it('lists the marked tasks and kills them after confirmation', () => {
     const driver = new Driver(tasksModel(30)).press(`5 ${'space j '.repeat(12)}x`);
     expect(driver.text()).toContain('Kill 12 tasks on lab?');
     expect(driver.text()).toContain('and 2 more');
@@ -325,20 +325,20 @@ describe('killing', () => {
     expect(driver.text()).not.toContain('marked');
   });
 
-  it('leaves out what has ended since it was marked', () => {
+  it('skips marked tasks that have terminated since', () => {
     const driver = new Driver(tasksModel(5)).press('5 space j space');
     update(driver, taskOf(4, { state: 'TASK_FINISHED', place: 'COMPLETED' }));
     expect(driver.press('x').text()).toContain('1 of the marked has ended already.');
     expect(driver.press('y').wishes).toEqual([kill('t.3')]);
   });
 
-  it('tears a framework down after naming what that hits', () => {
+  it('tears down a framework after confirming its task count', () => {
     const driver = new Driver(mockupModel()).press('3 x');
     expect(driver.text()).toContain('Tear down jobs with 618 tasks on prod?');
     expect(driver.press('y').wishes).toEqual([{ kind: 'teardown-framework', frameworkId: frameworkId(7) }]);
   });
 
-  it('does nothing while stale, and says why; also if that begins while it asks', () => {
+  it('is refused while the data is stale, even if the prompt is already open', () => {
     const lose = (driver: Driver) =>
       driver.model.disconnected({ reason: 'm2 refused', retryAtUnixMs: NOW_MS + 4000 }, driver.nowMs);
     const before = new Driver(tasksModel(3)).press('5');
@@ -352,17 +352,17 @@ describe('killing', () => {
     expect(during.status).toContain('Not while stale');
   });
 
-  it('says why it may not be done at all', () => {
+  it('is refused with the reason in a read-only context', () => {
     const driver = new Driver(tasksModel(3), { readonlyReason: 'The context is read-only.' }).press('5 x');
     expect(driver.status).toBe('! The context is read-only.');
     expect(driver.frame().at(-1)).not.toContain('x kill');
   });
 });
 
-describe('in a context', () => {
+describe('top with a named context', () => {
   const context = { contextFlag: 'prod', confirmName: 'prod', barColor: 'red' } as const;
 
-  it('has its colour over all of the first line, at any size, and in reverse without colours', () => {
+  it("fills the first line with the context's colour, or reverse video without colours", () => {
     for (const [columns, rows] of [
       [80, 24],
       [30, 5],
@@ -375,7 +375,7 @@ describe('in a context', () => {
     expect(new Driver(mockupModel(), context).ui.frame(NOW_MS)[0]).toMatch(/^.\[7mprod/);
   });
 
-  it('takes its name for an answer, and no y', () => {
+  it('requires the context name instead of y as confirmation', () => {
     const driver = new Driver(tasksModel(3), context).press('5 x');
     expect(driver.text()).toContain('type prod to do it:');
     expect(driver.press('y enter').takeWishes()).toEqual([]);
@@ -386,23 +386,23 @@ describe('in a context', () => {
     ]);
   });
 
-  it('copies commands that name it', () => {
+  it('adds the context flag to copied commands', () => {
     const driver = new Driver(mockupModel(), context).press('5 y');
     expect(driver.wishes.at(-1)).toEqual({ kind: 'copy', text: 'mesoctl task show web.11d0 -c prod' });
   });
 });
 
-describe('a task', () => {
+describe('the task page', () => {
   const follow = (file: 'stdout' | 'stderr'): UiCommand => ({ kind: 'follow-log', taskKey: FAILED_KEY, file });
 
-  it('asks for its facts and for the end of its log, and lets go when it is left', () => {
+  it('fetches the details, follows the log, and stops following when it is closed', () => {
     const driver = new Driver(mockupModel()).press('5 enter');
     expect(driver.takeWishes()).toEqual([{ kind: 'fetch-detail', table: 'tasks', key: FAILED_KEY }, follow('stderr')]);
     expect(driver.press('s').takeWishes()).toEqual([follow('stdout')]);
     expect(driver.press('escape').takeWishes()).toEqual([{ kind: 'stop-log' }]);
   });
 
-  it('follows the log, stands still when scrolled up, counts what came', () => {
+  it('follows the log, pauses when scrolled up and counts new lines', () => {
     const driver = new Driver(mockupModel()).press('5 l');
     const lines = Array.from({ length: 100 }, (_, index) => `line ${index + 1}`);
     driver.ui.onLog(logOf(FAILED_KEY, lines));
@@ -418,7 +418,7 @@ describe('a task', () => {
     expect(driver.press('g').text()).toContain('\nline 1\n');
   });
 
-  it('keeps its place when the ring forgets', () => {
+  it('keeps the scroll position when the ring buffer drops old lines', () => {
     const driver = new Driver(mockupModel()).press('5 l');
     const lines = Array.from({ length: 100 }, (_, index) => `line ${index + 1}`);
     driver.ui.onLog(logOf(FAILED_KEY, lines));
@@ -429,7 +429,7 @@ describe('a task', () => {
     expect(driver.text()).toContain('new a\nnew b');
   });
 
-  it('filters, marks instead, and finds the next', () => {
+  it('filters log lines, or highlights them and jumps to a match', () => {
     const driver = new Driver(mockupModel()).press('5 l');
     const lines = Array.from({ length: 100 }, (_, index) => (index % 30 === 0 ? `WARN ${index}` : `info ${index}`));
     driver.ui.onLog(logOf(FAILED_KEY, lines));
@@ -440,7 +440,7 @@ describe('a task', () => {
     expect(driver.press('escape').text()).not.toContain('find:');
   });
 
-  it('wraps visible lines, moves aside by half a screen', () => {
+  it('wraps long lines, or scrolls sideways by half a screen', () => {
     const driver = new Driver(mockupModel()).press('5 l');
     driver.ui.onLog(logOf(FAILED_KEY, [`${'a'.repeat(79)}b${'Z'.repeat(40)}`]));
     expect(driver.text()).not.toContain('Z');
@@ -449,7 +449,7 @@ describe('a task', () => {
     expect(driver.press('left').text()).toContain('a'.repeat(79));
   });
 
-  it('saves what is here', () => {
+  it('saves the buffered log lines', () => {
     const driver = new Driver(mockupModel()).press('5 l');
     expect(driver.press('o').status).toBe('There is nothing to save.');
     driver.takeWishes();
@@ -457,7 +457,7 @@ describe('a task', () => {
     expect(driver.press('o').takeWishes()).toEqual([{ kind: 'save-log', taskKey: FAILED_KEY, lines: ['one', 'two'] }]);
   });
 
-  it('tells why an answer failed', () => {
+  it('shows why the details could not be fetched', () => {
     const driver = new Driver(mockupModel()).press('5 enter');
     driver.ui.onDetail('tasks', FAILED_KEY, { kind: 'failed', reason: 'no master answers' });
     expect(driver.status).toBe('! details: no master answers');
@@ -480,7 +480,7 @@ describe('other keys', () => {
     expect(driver.status).toBe(`Copied: ${text}`);
   });
 
-  it('copies commands that ask the same masters as the screen', () => {
+  it('adds the --master flag to copied commands', () => {
     const driver = new Driver(mockupModel(), { masterFlag: 'm1:5050,m2:5050' }).press('5 y');
     expect(driver.wishes.at(-1)).toEqual({
       kind: 'copy',
@@ -488,7 +488,7 @@ describe('other keys', () => {
     });
   });
 
-  it('asks why, shows the answer, ignores one that is about something else', () => {
+  it('shows the result of why and ignores a result for another entity', () => {
     const driver = new Driver(mockupModel()).press('6 w');
     expect(driver.wishes).toEqual([{ kind: 'fetch-why', table: 'roles', key: 'web' }]);
     driver.ui.onWhy('roles', 'dev', ['about another']);
@@ -501,14 +501,14 @@ describe('other keys', () => {
     expect(new Driver(mockupModel()).press('5 i').text()).toContain(`framework  ${frameworkId(1)}`);
   });
 
-  it('helps with the keys of this screen', () => {
+  it('shows help for the keys of the current screen', () => {
     const text = new Driver(mockupModel(), { rows: 50 }).press('5 ?').text();
     expect(text).toContain('Space         mark');
     expect(text).toContain('q Ctrl-C      quit');
     expect(new Driver(mockupModel(), { rows: 50 }).press('2 ?').text()).not.toContain('Space         mark');
   });
 
-  it('has a message for eight seconds, or until the next key', () => {
+  it('shows a status message for eight seconds or until the next key', () => {
     const driver = new Driver(mockupModel()).press('5 y');
     expect(driver.wait(7000).status).toContain('Copied');
     expect(driver.wait(2000).status).toContain('sort:');
@@ -522,7 +522,7 @@ describe('other keys', () => {
     ]);
   });
 
-  it('is dirty after a change, a key or an answer, and clean after a frame', () => {
+  it('needs a redraw after a model change or an action result, but not after a frame', () => {
     const driver = new Driver(tasksModel(3));
     expect(driver.ui.isDirty).toBe(false);
     update(driver, taskOf(9));

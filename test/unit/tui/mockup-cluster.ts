@@ -1,7 +1,8 @@
 /**
- * The cluster of docs/top.md, as the events that a master of it would write: "prod", 1,000 agents with 6,400 cpus, 14 frameworks,
- * 6 roles; one agent unreachable, one role starved, one framework gone, a task that ran out of memory. Always the same, and what
- * agents, frameworks and roles use is the sum of the tasks and offers there are.
+ * The example cluster of docs/top.md, as the events that its master would send: "prod", with 1,000 agents, 6,400 CPUs,
+ * 14 frameworks and 6 roles. One agent is unreachable, one role is starved, one framework is disconnected and one task
+ * ran out of memory. The data is deterministic, and the usage of agents, frameworks and roles is the sum of the tasks
+ * and offers.
  */
 import { type ClusterModel, createClusterModel } from '../../../src/views/model/cluster-model.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
@@ -10,7 +11,7 @@ import type * as mesos from '../../../src/wire/gen/mesos.js';
 /** 2026-11-22 14:02:31 UTC */
 export const NOW_MS = Date.UTC(2026, 10, 22, 14, 2, 31);
 const NOW = NOW_MS / 1000;
-/** The snapshot is this old. */
+/** Age of the snapshot, in seconds. */
 const WATCHED_S = 305;
 const PREFIX = '9d4b1c2e-77aa-4f10-8b3d-6a5e0c11f0ca';
 const AGENTS = 1000;
@@ -27,7 +28,7 @@ export function frameworkId(number: number): string {
   return `${PREFIX}-${String(number).padStart(4, '0')}`;
 }
 
-/** The model after the snapshot and five minutes of life, live. */
+/** Returns a connected model after the snapshot and five minutes of events. */
 export function mockupModel(): ClusterModel {
   const model = createClusterModel();
   for (const event of mockupEvents()) {
@@ -84,7 +85,7 @@ function snapshotEvents({ tasks, offers }: Load): readonly api.Event[] {
   ];
 }
 
-/** What happened in the last five minutes, a count each second. */
+/** Returns the events of the last five minutes, including one COUNTED event per second. */
 function lifeEvents({ tasks, offers }: Load): readonly api.Event[] {
   const books = bookkeeping(tasks, offers);
   const lost = { ...agentOf(9, books), state: 'UNREACHABLE', since: NOW - 4 * MINUTE } as const;
@@ -174,7 +175,10 @@ function add(sums: Sums, amounts: api.Amounts | undefined): void {
   for (const name of ['cpus', 'gpus', 'mem_mb', 'disk_mb'] as const) sums[name] += amounts?.[name] ?? 0;
 }
 
-/** One in five is large; of these, some have GPUs. Together 6,400 cpus, 25 TB of memory, 220 TB of disk. */
+/**
+ * Returns an agent's resources. Every fifth agent is large, and some of those have GPUs. The cluster totals 6,400 CPUs,
+ * 25 TB of memory and 220 TB of disk.
+ */
 function totalOf(number: number): Sums {
   const isLarge = number % 5 === 0;
   return {
@@ -329,12 +333,12 @@ const KINDS: readonly Kind[] = [
 ];
 
 interface Load {
-  /** As they were when the snapshot was taken: all of them run, or are about to. */
+  /** The tasks at the time of the snapshot. None has terminated yet. */
   readonly tasks: readonly api.Task[];
   readonly offers: readonly api.Offer[];
 }
 
-/** The largest first, as they are the hardest to place. */
+/** Places the tasks and offers, starting with the largest tasks because they are the hardest to fit. */
 function loadOf(): Load {
   const placer = new Placer();
   const odd = oddTasks(placer);
@@ -370,7 +374,7 @@ function runningTask({ name, framework, resources }: Kind, index: number, agent:
   });
 }
 
-/** Puts things on agents that have room, one agent after the other. */
+/** Assigns resources round-robin to agents with free capacity. */
 class Placer {
   private readonly free = new Map<number, Sums>();
   private last = 19;
@@ -393,7 +397,7 @@ class Placer {
   }
 }
 
-/** Those of node-09, as they are since it is silent. */
+/** Returns the tasks of node-09 after it became unreachable. */
 function unreachableTasks(): api.Task[] {
   return Array.from({ length: 31 }, (_, index) =>
     task(`web.${(0x90b1 + 3 * index).toString(16)}`, 1, 9, 'TASK_UNREACHABLE', {

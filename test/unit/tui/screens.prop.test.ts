@@ -1,6 +1,6 @@
 /**
- * Whatever is typed, whatever the cluster does, at any size and with any name: a frame has exactly as many lines as the terminal, none
- * is wider, nothing but our own colours gets through, and nothing is ever thrown.
+ * For any input, cluster event, terminal size and name: a frame has exactly as many lines as the terminal, no line is
+ * wider than it, the only escape sequences are our own colours, and nothing throws.
  */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
@@ -254,7 +254,7 @@ function expectWhole(ui: Ui, columns: number, rows: number, nowMs: number): void
   }
 }
 
-/** What the world outside would answer. */
+/** Simulates the response to a UI command. */
 function answer(ui: Ui, wish: UiCommand, text: string, nowMs: number): void {
   if (wish.kind === 'fetch-why') ui.onWhy(wish.table, wish.key, [text, text]);
   if (wish.kind === 'fetch-detail') ui.onDetail(wish.table, wish.key, { kind: 'failed', reason: text });
@@ -265,7 +265,7 @@ function answer(ui: Ui, wish: UiCommand, text: string, nowMs: number): void {
 }
 
 describe('top', () => {
-  it('draws whole frames, whatever happens', () => {
+  it('draws well-formed frames for any keys, events and terminal sizes', () => {
     fc.assert(
       fc.property(
         fc.record({ columns: fc.integer({ min: 1, max: 220 }), rows: fc.integer({ min: 1, max: 70 }) }),
@@ -305,7 +305,7 @@ describe('top', () => {
     );
   });
 
-  it('draws whole frames of apps and jobs, whatever they are called and say', () => {
+  it('draws well-formed frames for apps and jobs with arbitrary names and messages', () => {
     const ofServices = fc.constantFrom(...'8 8 a a enter enter enter escape x d s b w i f l j tab 3 y'.split(' '));
     const steps = fc.array(
       fc.oneof(
@@ -333,7 +333,7 @@ describe('top', () => {
     );
   });
 
-  it('never asks for a change that was not confirmed by a key of its own', () => {
+  it('never kills or tears down without a separate confirming key press', () => {
     fc.assert(
       fc.property(
         fc.array(

@@ -39,7 +39,7 @@ test('top lists an app that is down before the problems of the cluster, explains
   expect(announceChanges(model, heard, NOW_MS).lines[0]).toMatch(/ app \/db is down$/);
 });
 
-test('a scheduler that does not answer is one problem, and a refusal is none', async () => {
+test('an unreachable scheduler is listed as one problem, and denied access as none', async () => {
   const fetchWith = (error: MesoError, before = serviceProblemList(REPORT)) => {
     const reach = async () => ({ problems: () => Promise.reject(error) });
     return fetchServiceProblems({ reach, clock }, new AbortController().signal, before);

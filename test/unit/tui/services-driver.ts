@@ -1,4 +1,4 @@
-/** Drives `top` on a cluster with apps and jobs: what it wishes to follow is answered at once. */
+/** Drives `top` on a cluster with apps and jobs, and answers its subscriptions immediately. */
 import { vi } from 'vitest';
 import type { AppReport, JobReport } from '../../../src/services/http/reports.js';
 import {
@@ -21,9 +21,9 @@ export const FRAMEWORK = 'F-services';
 export class ServicesDriver extends Driver {
   readonly apps = new Map<string, AppReport>();
   readonly jobs = new Map<string, JobReport>();
-  /** What is told in the place of answers. */
+  /** If set, this update is delivered instead of the data. */
   trouble: ServicesUpdate | undefined;
-  /** What is followed now. */
+  /** The topic that the UI currently follows. */
   topic: ServicesTopic | undefined;
 
   constructor(options: Partial<UiOptions> = {}) {
@@ -54,7 +54,7 @@ export class ServicesDriver extends Driver {
     return this;
   }
 
-  /** How it is now. */
+  /** Sends the current state of the followed topic to the UI. */
   tell(): this {
     if (this.topic !== undefined) this.ui.onServices(this.trouble ?? this.#newsOf(this.topic));
     this.frame();
@@ -67,7 +67,7 @@ export class ServicesDriver extends Driver {
     );
   }
 
-  /** In every place where text is somebody else's. */
+  /** Inserts `text` into every field that users or agents control. */
   sayEverywhere(text: string): this {
     for (const app of [...this.apps.values()]) {
       const id = `${app.id}${text}`;

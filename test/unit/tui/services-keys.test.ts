@@ -1,4 +1,4 @@
-/** What each key does on the screens of apps and jobs, and what they ask of services. */
+/** Tests the key bindings of the app and job screens and the requests that they send to the services. */
 import { describe, expect, it } from 'vitest';
 import { compareApps } from '../../../src/services/client/app-order.js';
 import type { AppReport, JobReport } from '../../../src/services/http/reports.js';
@@ -29,8 +29,8 @@ function changeJob(driver: ServicesDriver, change: (job: JobReport) => Partial<J
   return driver.tell();
 }
 
-describe('what is asked', () => {
-  it('is what the screen shows, and nothing on other screens', () => {
+describe('the followed services topic', () => {
+  it('matches the current screen and is unset on other screens', () => {
     const driver = new ServicesDriver();
     const topics = ['5', '8', 'j', 'enter', 'enter', 'escape', 'escape', '8', 'enter', '1'].map(
       (key) => driver.press(key).topic,
@@ -51,14 +51,14 @@ describe('what is asked', () => {
     ]);
   });
 
-  it('is asked once whatever keys move, and again with r', () => {
+  it('is requested once while navigating, and again with r', () => {
     const driver = new ServicesDriver();
     const follow = { kind: 'follow-services', topic: { kind: 'apps' } };
     expect(driver.press('8 j k ? escape s escape').takeWishes()).toEqual([follow]);
     expect(driver.press('r').takeWishes()).toEqual([follow]);
   });
 
-  it('is asked from the start where that is the first screen', () => {
+  it('is requested at startup if the first screen needs it', () => {
     expect(new ServicesDriver().ui.begin('jobs')).toEqual([{ kind: 'follow-services', topic: { kind: 'jobs' } }]);
     expect(new ServicesDriver().ui.begin('tasks')).toEqual([]);
   });
@@ -91,7 +91,7 @@ describe('the list of apps', () => {
     expect(names(driver)).toEqual(['/shop/web', '/shop/search', '/auth/login', '/pay/ledger', '/mail']);
   });
 
-  it('keeps the selection on its app, and does nothing to the one that took the place of a deleted one', () => {
+  it('keeps the selection on its app, and does not act on another app after that one is deleted', () => {
     const driver = new ServicesDriver().press(SEARCH).wait(3000);
     changeApp(driver, '/shop/search', () => ({ state: 'running' }));
     expect(driver.selected).toMatch(/\/shop\/search +RUNNING/);
@@ -100,7 +100,7 @@ describe('the list of apps', () => {
     expect(driver.text()).toContain('Apps 4');
   });
 
-  it('shows a screen of 10,000, with one that has changed on top', () => {
+  it('handles 10,000 apps and moves a failing one to the top', () => {
     const driver = new ServicesDriver();
     const app = driver.apps.get('/auth/login') as AppReport;
     driver.apps.clear();
@@ -114,7 +114,7 @@ describe('the list of apps', () => {
   });
 });
 
-describe('from apps and jobs to tasks', () => {
+describe('navigation from apps and jobs to tasks', () => {
   it.each([
     [`${WEB} enter enter`, 'shop_web.instance-00000007._app.1', '[Facts]'],
     [`${WEB} enter l`, 'shop_web.instance-00000007._app.1', '[Log]'],
@@ -130,12 +130,12 @@ describe('from apps and jobs to tasks', () => {
     );
   });
 
-  it('says so where there is none', () => {
+  it('reports when there is no task to open', () => {
     expect(new ServicesDriver().press(`${MAIL} enter l`).status).toBe('What is selected has no task.');
     expect(new ServicesDriver().press(`${WEB} l`).status).toContain('No task of /shop/web has failed');
   });
 
-  it('opens a shell in an instance, and kills its task after a question', () => {
+  it('opens a shell in an instance, and kills its task after confirmation', () => {
     const task = { frameworkId: FRAMEWORK, taskId: 'shop_search.instance-00000000._app.1' };
     const driver = new ServicesDriver().press(`${SEARCH} enter e`);
     expect(driver.takeWishes()).toContainEqual({ kind: 'open-shell', ...task });
@@ -153,7 +153,7 @@ describe('from apps and jobs to tasks', () => {
   });
 });
 
-describe('changes', () => {
+describe('changes to apps and jobs', () => {
   const older = new Date(NOW_MS - 26 * 3_600_000).toISOString();
   const current = new Date(NOW_MS - 3_600_000).toISOString();
 
@@ -166,7 +166,7 @@ describe('changes', () => {
     [`${WEB} enter a j enter`, '/shop/web', { action: 'abort' }],
     [`${MAIL} a b j enter`, '/mail', { action: 'rollback', version: older, from: current, force: false }],
     [`${MAIL} enter a b j enter`, '/mail', { action: 'rollback', version: older, from: current, force: false }],
-  ])('%s asks, and y changes %s: %j', (keys, app, change) => {
+  ])('%s prompts, and y then sends for %s the change %j', (keys, app, change) => {
     expect(new ServicesDriver().press(`${keys} enter`).takeChanges()).toEqual([]);
     const driver = new ServicesDriver().press(keys);
     expect(driver.text()).toContain(`${app} on prod?`);
@@ -178,7 +178,7 @@ describe('changes', () => {
   it.each([
     ['awaiting', 'g', 'promote'],
     ['paused', 'u', 'resume'],
-  ] as const)('a rollout that is %s has %s to %s it', (state, key, action) => {
+  ] as const)('a rollout that is %s offers the key %s to %s it', (state, key, action) => {
     const driver = new ServicesDriver().press(`${WEB} a ${key}`);
     expect(driver.text()).not.toContain('[y/N]');
     changeApp(driver.press('escape'), '/shop/web', ({ rollout }) => ({ rollout: rollout && { ...rollout, state } }));
@@ -187,12 +187,12 @@ describe('changes', () => {
     ]);
   });
 
-  it.each(['', 'x', '-1', '1.5', '100001'])('"%s" is no number of instances', (text) => {
+  it.each(['', 'x', '-1', '1.5', '100001'])('"%s" is rejected as an instance count', (text) => {
     const driver = new ServicesDriver().press(`${MAIL} a s`).type(text).press('enter');
     expect(driver.status).toContain('a number from 0 to 100000');
   });
 
-  it('does not bring back the version of now', () => {
+  it('a rollback to the current version is rejected', () => {
     expect(new ServicesDriver().press(`${MAIL} a b enter`).status).toContain('choose an older one');
   });
 
@@ -226,20 +226,20 @@ describe('changes', () => {
     );
   });
 
-  it('are not confirmed by characters that came at once', () => {
+  it('are not confirmed by characters that arrive in one chunk', () => {
     const driver = new ServicesDriver().press(MAIL);
     expect(driver.ui.handleKey(keyOf('ary'), NOW_MS)).toEqual([]);
     expect(driver.text()).toContain('[y/N]');
   });
 
-  it('want the name of the cluster where its context does', () => {
+  it('require the cluster name if the context demands it', () => {
     const driver = new ServicesDriver({ confirmName: 'prod' }).press(`${MAIL} x`).type('mail').press('enter');
     expect(driver.takeChanges()).toEqual([]);
     expect(driver.press('x').type('prod').press('enter').takeChanges()).toHaveLength(1);
   });
 
   it.each([`${MAIL} a`, `${MAIL} x`, `${WEB} enter a`, `${WEB} enter x`, `${WEB} enter [ j enter`, `${REPORT} a`])(
-    '%s says why not in a context that only reads',
+    '%s is refused with the reason in a read-only context',
     (keys) => {
       const driver = new ServicesDriver({ readonlyReason: 'prod is read-only' }).press(keys);
       expect(driver.status).toBe('! prod is read-only');
@@ -247,7 +247,7 @@ describe('changes', () => {
     },
   );
 
-  it('wait while services do not answer, and are there again when they do', () => {
+  it('are disabled while the services are unreachable and enabled when they respond', () => {
     const driver = new ServicesDriver().press(`${WEB} enter`);
     driver.ui.onServices({ kind: 'slow' });
     expect(driver.text()).toMatch(/~ The services take long to answer.*a actions/s);
@@ -257,7 +257,7 @@ describe('changes', () => {
     expect(driver.tell().press('a').text()).toContain('Restart');
   });
 
-  it('are none for an app that is no more, whose last picture stays', () => {
+  it('are refused for a deleted app, whose last state stays on screen', () => {
     const driver = new ServicesDriver().press(`${WEB} enter`);
     driver.apps.clear();
     expect(driver.tell().press('a').status).toBe('! /shop/web is no more.');

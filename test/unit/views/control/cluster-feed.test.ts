@@ -13,7 +13,7 @@ type Said = api.Event | Disconnected | readonly api.Event[] | MesoError;
 const event = (type: api.Event_Type): api.Event => ({ type, time: 1 });
 const lost = (text: string) => new MesoError('CONNECTION_LOST', text);
 
-/** Subscriptions that go as told; the last one stays open. */
+/** Runs a feed over scripted subscriptions. The last subscription stays open. */
 function open(subscriptions: readonly (readonly Said[])[]) {
   const log: string[] = [];
   const waits: number[] = [];
@@ -55,7 +55,7 @@ function open(subscriptions: readonly (readonly Said[])[]) {
 }
 
 describe('ClusterFeed', () => {
-  it('applies events, tells the model of a loss and comes back, at once when asked to', async () => {
+  it('applies events, reports a disconnect and resubscribes at once on retryNow', async () => {
     const session = open([
       [event('SUBSCRIBED'), event('SNAPSHOT_END'), { type: 'DISCONNECTED', error: lost('m1 closed'), retryInMs: 5 }],
       [event('SUBSCRIBED')],
@@ -69,7 +69,7 @@ describe('ClusterFeed', () => {
     await session.stop();
   });
 
-  it('applies a batch in its order and says once that the model changed', async () => {
+  it('applies a batch in order and reports the number of changes', async () => {
     const session = open([[[event('SUBSCRIBED'), event('SNAPSHOT'), event('SNAPSHOT_END')], lost('m1 closed')]]);
     await session.logged(5);
     expect(session.log).toEqual(['subscribe', 'SUBSCRIBED', 'SNAPSHOT', 'SNAPSHOT_END', 'lost: m1 closed']);
@@ -77,7 +77,7 @@ describe('ClusterFeed', () => {
     await session.stop();
   });
 
-  it('ends with what whoever asks is refused with, and asks nothing more', async () => {
+  it('stops with the error when authentication fails', async () => {
     const refusal = new MesoError('NOT_AUTHENTICATED', 'the token is deleted');
     const session = open([[event('SUBSCRIBED'), lost('m1 closed')], [refusal], []]);
     await session.logged(3);
@@ -86,7 +86,7 @@ describe('ClusterFeed', () => {
     expect(session.log).toEqual(['subscribe', 'SUBSCRIBED', 'lost: m1 closed', 'subscribe']);
   });
 
-  it('goes on for ever without a master, waiting longer each time, 30 s at most', async () => {
+  it('keeps retrying without a master, with a backoff of at most 30 s', async () => {
     const session = open([...Array.from({ length: 12 }, () => [lost('refused')]), [event('SUBSCRIBED')]]);
     for (let i = 1; i <= 12; i++) {
       await session.logged(2 * i);
@@ -100,14 +100,14 @@ describe('ClusterFeed', () => {
     expect(session.waits.at(-1)).toBeGreaterThanOrEqual(15_000);
   });
 
-  it('takes an end of the stream for a loss', async () => {
+  it('treats the end of the stream as a disconnect', async () => {
     const session = open([[event('SUBSCRIBED')], []]);
     await session.logged(3);
     expect(session.log[2]).toBe('lost: the event stream ended');
     await session.stop();
   });
 
-  it('passes on what is a fault of the program', async () => {
+  it('rethrows programming errors', async () => {
     const feed = new ClusterFeed({
       watch: () => {
         throw new TypeError('a fault');
@@ -120,7 +120,7 @@ describe('ClusterFeed', () => {
     await expect(feed.run(new AbortController().signal)).rejects.toThrow('a fault');
   });
 
-  it('says in few words who does not answer', () => {
+  it('formats a short disconnect reason', () => {
     const tried = [
       { address: 'm1:5050', reason: 'refused' },
       { address: 'm2:5050', reason: 'timeout' },

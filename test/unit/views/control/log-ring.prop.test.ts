@@ -14,7 +14,7 @@ function pushAll(ring: LogRing, bytes: Buffer, cuts: readonly number[]): void {
 }
 
 describe('LogRing', () => {
-  it('gives the lines of a text, however it was cut, the unfinished last one included', () => {
+  it('returns the same lines for any chunking, including an unterminated last line', () => {
     const text = fc.array(fc.oneof(fc.stringMatching(/^[ -~]{0,30}$/), fc.constantFrom('äöü', '日本', '')), {
       maxLength: 40,
     });
@@ -30,7 +30,7 @@ describe('LogRing', () => {
     );
   });
 
-  it('keeps the newest lines and knows their numbers', () => {
+  it('keeps the newest lines and their line numbers', () => {
     const ring = new LogRing();
     for (let i = 1; i <= 12_000; i++) ring.push([Buffer.from(`line ${i}\n`)]);
     const { lines, firstLine } = ring.snapshot();
@@ -39,7 +39,7 @@ describe('LogRing', () => {
     expect(lines[0]).toBe(`line ${firstLine}`);
   });
 
-  it('counts what it passes over instead of falling behind', () => {
+  it('skips and counts lines of a large batch instead of falling behind', () => {
     const ring = new LogRing();
     const batch = Buffer.from(Array.from({ length: 100_000 }, (_, i) => `line ${i + 1}\n`).join(''));
     ring.push([batch]);
@@ -51,7 +51,7 @@ describe('LogRing', () => {
     else expect(Number(lines[next]?.slice(5))).toBeGreaterThan(skipped);
   });
 
-  it('bounds size and length of lines, with a mark', () => {
+  it('limits the total size and truncates long lines with a marker', () => {
     const ring = new LogRing();
     for (let i = 0; i < 3000; i++) ring.push([Buffer.from(`${'x'.repeat(10_000)}\n`)]);
     const { lines } = ring.snapshot();
@@ -61,13 +61,13 @@ describe('LogRing', () => {
     expect(ring.snapshot().lines.at(-1)?.length).toBeLessThan(5000);
   });
 
-  it('shows control characters harmless and drops colours', () => {
+  it('replaces control characters and strips colours', () => {
     const ring = new LogRing();
     ring.push([Buffer.from('\u001b[31mred\u001b[0m\u001b[2J \u0007bell\ttab \u202eevil\r\n\u001b]0;title\u0007ok\n')]);
     expect(ring.snapshot().lines).toEqual(['red ?bell tab ?evil', 'ok']);
   });
 
-  it('drops the rest of a line that it does not know the beginning of', () => {
+  it('drops a partial line whose beginning was skipped', () => {
     const ring = new LogRing();
     ring.dropFirstLine();
     ring.push([Buffer.from('ginning\nwhole\n')]);

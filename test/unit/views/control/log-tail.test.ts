@@ -6,7 +6,7 @@ import type { LogState } from '../../../../src/views/control/ui-commands.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { until } from '../../../harness/process.mjs';
 
-/** Files of a sandbox in memory, 64 KB a read as agents give. */
+/** In-memory sandbox files. Like an agent, it returns at most 64 KB per read. */
 class Files {
   readonly files: { bytes: Buffer; mtime: number }[] = [{ bytes: Buffer.alloc(0), mtime: 1 }];
   failure: MesoError | undefined;
@@ -70,7 +70,7 @@ function follow(files: Files, hasEnded = () => false) {
 }
 
 describe('LogTail', () => {
-  it('begins with the last 64 KB, follows, and ends with the task', async () => {
+  it('starts with the last 64 KB, follows rotations and stops when the task terminates', async () => {
     const files = new Files();
     files.write(Array.from({ length: 20_000 }, (_, i) => `line ${i + 1}\n`).join(''));
     let ended = false;
@@ -90,7 +90,7 @@ describe('LogTail', () => {
     expect(states.at(-1)?.lines.at(-1)).toBe('last words');
   });
 
-  it('survives an agent that is away for a while, and says who it is', async () => {
+  it('names an unreachable agent and resumes when it returns', async () => {
     const files = new Files();
     files.write('one\n');
     const { state } = follow(files);
@@ -104,7 +104,7 @@ describe('LogTail', () => {
     await state('the next line', ({ lines, status }) => lines.at(-1) === 'two' && status === 'following');
   });
 
-  it('passes over what comes faster than it can read, and counts', async () => {
+  it('skips and counts lines that arrive faster than it can read', async () => {
     const files = new Files();
     let line = 0;
     const burst = (count: number) => {
@@ -115,7 +115,7 @@ describe('LogTail', () => {
     burst(100);
     const { state } = follow(files);
     await state('the first lines', ({ lines }) => lines.length === 100);
-    // Each read finds more new lines than it takes.
+    // More lines are written during each read than the read returns.
     let left = 120;
     files.onRead = () => {
       if (left-- > 0) burst(1000);
@@ -130,7 +130,7 @@ describe('LogTail', () => {
     expect(last.totalBytes).toBeGreaterThan(10_000_000);
   });
 
-  it('says when there is no sandbox yet and when it is gone', async () => {
+  it('reports a sandbox that does not exist yet or has been removed', async () => {
     const files = new Files();
     files.failure = new MesoError('NOT_FOUND', 'no such file');
     let ended = false;

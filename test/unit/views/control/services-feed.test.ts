@@ -1,4 +1,7 @@
-/** When services are asked for what: by their events, seldom without, and not at all afterwards. Time is the test's. */
+/**
+ * Tests with fake timers when the feed queries the services: after events, occasionally without events, and never after
+ * it stops.
+ */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { pause } from '../../../../src/client/back-off.js';
@@ -40,7 +43,7 @@ class Scheduler {
     return this;
   }
 
-  /** What is asked in that time. */
+  /** Advances the time by `ms` and returns the requests made since the previous call. */
   async askedIn(ms: number): Promise<readonly string[]> {
     await vi.advanceTimersByTimeAsync(ms);
     return this.asked.splice(0);
@@ -98,7 +101,7 @@ class Scheduler {
   }
 }
 
-test('the stream is opened first, and a quiet list is asked for each five seconds', async () => {
+test('opens the event stream first, and polls an idle list every five seconds', async () => {
   const scheduler = await new Scheduler().follow({ kind: 'apps' });
   expect(await scheduler.askedIn(4_900)).toEqual(['events', 'apps']);
   expect(scheduler.news).toMatchObject([{ kind: 'apps', rows: [{ key: '/a' }, { key: '/b' }], gone: 'others' }]);
@@ -110,7 +113,7 @@ test.each([
   { runSpecId: '/b' },
   { appDefinition: { id: '/b' } },
   { plan: { steps: [{ actions: [{ app: '/b' }] }] } },
-])('after %j only that app is asked for', async (body) => {
+])('fetches only the affected app after the event %j', async (body) => {
   const scheduler = await new Scheduler().follow({ kind: 'apps' });
   await scheduler.askedIn(0);
   scheduler.ids.delete('/b');
@@ -119,13 +122,13 @@ test.each([
   expect(scheduler.news.at(-1)).toEqual({ kind: 'apps', rows: [], gone: ['/b'] });
 });
 
-test('the list of jobs hears of runs only', async () => {
+test('the job list ignores app events', async () => {
   const scheduler = await new Scheduler().follow({ kind: 'jobs' });
   scheduler.tell({ appId: '/a' }, { jobId: 'report' });
   expect(await scheduler.askedIn(1_000)).toEqual(['events', 'jobs', 'report']);
 });
 
-test('an opened app is asked for four times a second in a flood of its events, and not for those of others', async () => {
+test('fetches an open app at most four times a second, and ignores events of other apps', async () => {
   const scheduler = await new Scheduler().follow({ kind: 'app', id: '/a' });
   scheduler.tell({ appId: '/b' });
   expect(await scheduler.askedIn(1_000)).toEqual(['events', '/a']);
@@ -136,7 +139,7 @@ test('an opened app is asked for four times a second in a flood of its events, a
   expect(await scheduler.askedIn(0)).toHaveLength(4);
 });
 
-test('10,000 apps that take half a second are asked for seldom: one by one, and all only when very many have changed', async () => {
+test('with 10,000 apps, fetches changed apps singly and the slow full list only after mass changes', async () => {
   const scheduler = new Scheduler();
   for (let index = 0; index < 10_000; index++) scheduler.ids.add(`/${index}`);
   scheduler.listTakesMs = 500;
@@ -151,7 +154,7 @@ test('10,000 apps that take half a second are asked for seldom: one by one, and 
   expect(await scheduler.askedIn(45_000)).toEqual([]);
 });
 
-test('an account that gets no events is served by asking each two seconds, and tries for them once', async () => {
+test('polls every two seconds, without retrying the stream, if the account may not read events', async () => {
   const scheduler = new Scheduler();
   scheduler.streamFailure = new MesoError('NOT_ALLOWED', 'Events are of all apps', { details: { status: 403 } });
   await scheduler.follow({ kind: 'apps' });
@@ -159,14 +162,14 @@ test('an account that gets no events is served by asking each two seconds, and t
   expect(scheduler.news.map(({ kind }) => kind)).toEqual(['apps', 'apps', 'apps']);
 });
 
-test('a stream that ends is opened again, and all is asked for: nobody tells what happened meanwhile', async () => {
+test('reopens a closed stream and refetches the list, because events may have been missed', async () => {
   const scheduler = await new Scheduler().follow({ kind: 'apps' });
   await scheduler.askedIn(3_000);
   scheduler.tell('end');
   expect(await scheduler.askedIn(0)).toEqual(['events', 'apps']);
 });
 
-test('it tells that there are none, that they refuse, that they take long, and goes on by itself', async () => {
+test('reports absent, forbidden and slow services, and then recovers', async () => {
   const scheduler = new Scheduler();
   scheduler.isThere = false;
   await scheduler.follow({ kind: 'apps' });
@@ -185,7 +188,7 @@ test('it tells that there are none, that they refuse, that they take long, and g
   expect(scheduler.openStreams).toBe(1);
 });
 
-test('afterwards nothing is asked, told, open or waiting', async () => {
+test('leaves no requests, updates, streams or timers after it is aborted', async () => {
   const scheduler = new Scheduler();
   scheduler.listTakesMs = 3_000;
   await scheduler.follow({ kind: 'apps' });

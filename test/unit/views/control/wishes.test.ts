@@ -25,7 +25,7 @@ afterEach(() => {
   for (const close of closers.splice(0)) close();
 });
 
-/** An agent that answers as told. */
+/** Starts a fake agent that responds with `answer`, or with 404 if that returns undefined. */
 async function startAgent(answer: (call: agent.Call) => agent.Response | undefined): Promise<number> {
   const server = createServer((request, response) => {
     const chunks: Buffer[] = [];
@@ -135,8 +135,8 @@ const task = {
 } as const;
 const KEY = `${FRAMEWORK}/web.1`;
 
-describe('Wishes', () => {
-  it('kills a task and says where, or that the agent is away, or why it cannot', async () => {
+describe('CommandDispatcher', () => {
+  it('kills a task and reports its agent, a disconnected agent or the rejection', async () => {
     const asked: api.Call_KillTask[] = [];
     const answers: (api.Response_KillTask | MesoError)[] = [
       { task },
@@ -169,7 +169,7 @@ describe('Wishes', () => {
     expect(told.actions[0]).toEqual({ ok: true, text: 'framework shop is torn down, its tasks are being killed' });
   });
 
-  it('asks the master why, and what to do first', async () => {
+  it('fetches an explanation and the suggested first step', async () => {
     const asked: api.Call_Why[] = [];
     const { wishes, told } = open(modelOf(1), {
       why: (request) => {
@@ -196,7 +196,7 @@ describe('Wishes', () => {
     expect(told.why[2]).toEqual(['It is not there any more.']);
   });
 
-  it('fetches a detail, and measures use by two samples of the agent', async () => {
+  it('fetches task details and computes CPU usage from two agent samples', async () => {
     let samples = 0;
     const port = await startAgent(({ type }) => {
       if (type !== 'GET_CONTAINERS') return undefined;
@@ -253,7 +253,7 @@ describe('Wishes', () => {
     expect(told.details[1]).toMatchObject({ usage: { memMb: 16 } });
   });
 
-  it('has the facts of a task although its agent does not answer, and says what is not known any more', async () => {
+  it('returns details despite an unreachable agent, and reports an unknown entity', async () => {
     const { wishes, told } = open(modelOf(1), {
       find: ({ reference }) =>
         Promise.resolve(reference === 'web.1' ? { total: 1, matches: [{ task }] } : { total: 0 }),
@@ -304,7 +304,7 @@ describe('Wishes', () => {
     expect(failed.note).toContain('refused');
   });
 
-  it('saves a log where nothing is written over', async () => {
+  it('saves a log under a safe name and never overwrites a file', async () => {
     const { wishes, told, directory } = open(modelOf(1));
     for (let i = 0; i < 2; i++) {
       wishes.carryOut({ kind: 'save-log', taskKey: 'f-1/../odd task', lines: ['one', `two ${i}`] });

@@ -1,4 +1,4 @@
-/** Apps and jobs as pages show them: problems first, why they wait, what may be done to a change. */
+/** Tests the display rows of apps and jobs: their order, the reasons for waiting and the available rollout actions. */
 import { expect, test } from 'vitest';
 import { compareApps } from '../../../../src/services/client/app-order.js';
 import type { AppReport, JobReport } from '../../../../src/services/http/reports.js';
@@ -37,7 +37,7 @@ test('apps with problems come first, then those that wait, then by name', () => 
   expect(reports.sort(compareApps).map(({ id }) => id)).toEqual(['/b', '/c', '/a', '/d']);
 });
 
-test('an app that waits says for what', () => {
+test('the note of a waiting app gives the reason', () => {
   const wait = { count: 2, since: 0, delayLeftMs: 0, offers: OFFERS };
   expect(noteOfApp(reportOf({}, { wait }))).toBe(
     '2 instances wait for an agent. Of 3 offers 2 have too little memory.',
@@ -48,7 +48,7 @@ test('an app that waits says for what', () => {
   expect(noteOfApp(reportOf({}))).toBe('');
 });
 
-test('of a change it is told how far it is, and what may be done to it now', () => {
+test('a rollout shows its progress and the available actions', () => {
   const instances = [
     instanceOf('/web', 0),
     instanceOf('/web', 1, { phase: 'starting', isReady: false }),
@@ -83,7 +83,7 @@ test('instances with problems come first, with their cause; a waiting one has no
   ]);
 });
 
-test('the last failure is told with its place', () => {
+test('the last failure includes its host', () => {
   const lastFailure = {
     appId: '/web',
     taskId: 't1',
@@ -96,12 +96,12 @@ test('the last failure is told with its place', () => {
   expect(appRow(reportOf({}, { lastFailure })).failure).toEqual({ at: 5, text: 'failed on node-1', taskId: 't1' });
 });
 
-test('what runs is a line for a shell, or an image', () => {
+test('the command of an app is formatted as a shell line', () => {
   expect(formatSpecCommand(specOf({ cmd: 'sleep 5' }))).toBe('sleep 5');
   expect(formatSpecCommand(specOf({ cmd: undefined, args: ['echo', 'a b'] }))).toBe("echo 'a b'");
 });
 
-test('a run says its exit status, or why it never ran', () => {
+test('a run shows its exit status or the reason why it never started', () => {
   const run = {
     id: 'r1',
     jobId: 'r',

@@ -45,7 +45,7 @@ function lineWidth(fitted: readonly FittedColumn<Row>[]): number {
 }
 
 describe('fitColumns', () => {
-  it('never is wider than it may be, and drops the least important first', () => {
+  it('never exceeds the available width and drops the least important columns first', () => {
     fc.assert(
       fc.property(
         columns,
@@ -70,14 +70,14 @@ describe('fitColumns', () => {
     );
   });
 
-  it('cuts nothing in a pipe', () => {
+  it('truncates nothing in a pipe', () => {
     const natural = new Map(columnsOf('tasks').map(({ key }) => [key, 300]));
     const fitted = fitColumns(columnsOf('tasks'), { natural, available: Number.POSITIVE_INFINITY, withWide: true });
     expect(fitted).toHaveLength(columnsOf('tasks').length);
     expect(fitted.every(({ width }) => width === 300)).toBe(true);
   });
 
-  it("cuts a framework's long name before the task's", () => {
+  it('truncates a long framework name before the task name', () => {
     const natural = new Map([
       ['task', 15],
       ['framework', 20],

@@ -32,11 +32,11 @@ describe('assessTaskHealth', () => {
     ['TASK_FINISHED', 'normal', ''],
     ['TASK_KILLED', 'normal', ''],
     ['TASK_STAGING', 'normal', ''],
-  ] as const)('%s is %s', (state, severity, note) => {
+  ] as const)('rates %s as %s', (state, severity, note) => {
     expect(assessTaskHealth(task(state), NOW)).toEqual({ severity, note, dueAt: undefined });
   });
 
-  it('lets a task start for 60 s, counted from its launch', () => {
+  it('flags a task that has not started 60 s after its launch', () => {
     const starting = task('TASK_STARTING', { launched_at: NOW - 59, since: NOW - 1 });
     expect(assessTaskHealth(starting, NOW)).toEqual({ severity: 'normal', note: '', dueAt: NOW + 1 });
     expect(assessTaskHealth(starting, NOW + 1)).toEqual({ severity: 'waiting', note: 'not started', dueAt: undefined });
@@ -44,7 +44,7 @@ describe('assessTaskHealth', () => {
     expect(assessTaskHealth(pulling, NOW).note).toBe('image');
   });
 
-  it('calls a running task that fails its checks unhealthy', () => {
+  it('marks a running task that fails its health check as unhealthy', () => {
     expect(assessTaskHealth(task('TASK_RUNNING', { healthy: false }), NOW)).toMatchObject({
       severity: 'bad',
       note: 'unhealthy',
@@ -53,15 +53,15 @@ describe('assessTaskHealth', () => {
   });
 });
 
-describe('a task that was killed for its health', () => {
-  it('has ended badly, one that somebody killed has not', () => {
+describe('a killed task', () => {
+  it('is a problem only if it was unhealthy', () => {
     const killed = task('TASK_KILLED', { healthy: false, message: 'Command terminated with signal Killed' });
     expect(assessTaskHealth(killed, NOW)).toMatchObject({ severity: 'bad', note: 'unhealthy' });
     expect(assessTaskHealth({ ...killed, healthy: undefined }, NOW)).toMatchObject({ severity: 'normal', note: '' });
   });
 });
 
-describe('causeOf', () => {
+describe('taskCauseLabel', () => {
   const failed = (reason: mesos.TaskStatus_Reason | undefined, message?: string) =>
     taskCauseLabel(task('TASK_FAILED', { reason, message }));
 
@@ -79,13 +79,13 @@ describe('causeOf', () => {
     ['REASON_TASK_INVALID', undefined, 'invalid'],
     ['REASON_RECONCILIATION', undefined, 'failed'],
     [undefined, undefined, 'failed'],
-  ] as const)('%s, %j: %s', (reason, message, cause) => {
+  ] as const)('labels %s with the message %j as %s', (reason, message, cause) => {
     expect(failed(reason, message)).toBe(cause);
   });
 });
 
 describe('assessAgentHealth and assessFrameworkHealth', () => {
-  it('mark what is not as it should be', () => {
+  it('assign a severity to each abnormal state', () => {
     const agent = (state: api.Agent_State) => assessAgentHealth({ agent_id: { value: 'a' }, state }).severity;
     expect(agent('ACTIVE')).toBe('normal');
     expect(agent('UNREACHABLE')).toBe('unknown');
@@ -98,18 +98,18 @@ describe('assessAgentHealth and assessFrameworkHealth', () => {
     expect(framework('DISCONNECTED').severity).toBe('bad');
   });
 
-  it('miss nobody where task launch was told to leave', () => {
+  it('treat the disconnected framework of a detached task launch as normal', () => {
     const left = (state: api.Framework_State, detached: boolean) =>
       assessFrameworkHealth({ framework_id: { value: 'f' }, state, detached });
     expect(left('DISCONNECTED', true)).toEqual({ severity: 'normal', note: '' });
     expect(left('DISCONNECTED', false).severity).toBe('bad');
-    // The next leader knows it from its agents.
+    // A new leader recovers the framework from its agents.
     expect(left('RECOVERED', true)).toEqual({ severity: 'normal', note: '' });
     expect(left('RECOVERED', false).severity).toBe('waiting');
   });
 });
 
-describe('judgeOffer', () => {
+describe('assessOfferHealth', () => {
   const offer = (timeout: number | undefined): api.Offer => ({
     offer_id: { value: 'o' },
     framework_id: { value: 'f' },
@@ -124,7 +124,7 @@ describe('judgeOffer', () => {
     [600, 60],
     [80, 40],
     [10, 30],
-  ])('of a timeout of %s s is held for long after %d s', (timeout, held) => {
+  ])('flags an offer with a timeout of %s s as held after %d s', (timeout, held) => {
     expect(assessOfferHealth(offer(timeout), NOW + held - 1)).toEqual({
       severity: 'normal',
       note: '',
@@ -137,18 +137,18 @@ describe('judgeOffer', () => {
 describe('assessRoleHealth', () => {
   const role = (more: Partial<api.Role>): api.Role => ({ name: 'web', frameworks: 1, fair_share: 0.5, ...more });
 
-  it('is below its guarantee when it wants more and does not even hold offers for it', () => {
+  it('a role is below its guarantee if it has demand and its allocation plus offers fall short', () => {
     const guarantee = { cpus: 10 };
     expect(isBelowGuarantee(role({ guarantee, allocated: { cpus: 9 } }))).toBe(true);
     expect(isBelowGuarantee(role({ guarantee, allocated: { cpus: 9 }, offered: { cpus: 1 } }))).toBe(false);
     expect(isBelowGuarantee(role({ guarantee, allocated: { cpus: 9 }, fair_share: 0 }))).toBe(false);
     expect(isBelowGuarantee(role({ guarantee, fair_share: undefined }))).toBe(false);
-    // Only roles below it have frameworks.
+    // Only its child roles have frameworks.
     expect(isBelowGuarantee(role({ guarantee, frameworks: 0 }))).toBe(true);
     expect(isBelowGuarantee(role({}))).toBe(false);
   });
 
-  it('starves after 60 s below its guarantee', () => {
+  it('a role is starved after 60 s below its guarantee', () => {
     expect(assessRoleHealth(role({}), NOW - 59, NOW)).toEqual({
       severity: 'waiting',
       note: 'below guarantee',
@@ -157,7 +157,7 @@ describe('assessRoleHealth', () => {
     expect(assessRoleHealth(role({}), NOW - 60, NOW)).toEqual({ severity: 'bad', note: 'starved', dueAt: undefined });
   });
 
-  it('is told that its limit is near, or passed', () => {
+  it('a role is flagged when it is near or over its limit', () => {
     const limit = { cpus: 100, mem_mb: 1000 };
     const note = (allocated: api.Amounts) => assessRoleHealth(role({ limit, allocated }), undefined, NOW).note;
     expect(note({ cpus: 84 })).toBe('');

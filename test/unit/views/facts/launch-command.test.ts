@@ -1,4 +1,4 @@
-/** The command that launches a task again is read by the command line as the very task that it was made of. */
+/** The generated relaunch command must parse to the task from which it was generated. */
 import { Parser } from '@oclif/core';
 import { describe, expect, test } from 'vitest';
 import { containerOf } from '../../../../src/cli/launch/container-request.js';
@@ -18,7 +18,7 @@ async function requestOf(words: readonly string[]): Promise<TaskRequest> {
   return parseTaskRequest({ ...input, role: given.role }, { userName: 'ann', env: {} });
 }
 
-/** As the master tells it. */
+/** Builds the task as the master reports it. */
 function taskOf({ amounts, healthCheck, killPolicy, name, onLoan, user, ...request }: TaskRequest): mesos.Task {
   const revocable = onLoan === true ? { revocable: {} } : {};
   const resources = Object.entries(amounts).map(([of, value]): mesos.Resource => {
@@ -40,14 +40,14 @@ function taskOf({ amounts, healthCheck, killPolicy, name, onLoan, user, ...reque
   };
 }
 
-/** What a POSIX shell makes of it, for what `shellCommand` writes. */
+/** Splits the output of `shellCommand` into words as a POSIX shell does. */
 function wordsOf(text: string): readonly string[] {
   return Array.from(text.matchAll(/(?:'[^']*'|\\'|[^\s'\\])+/g), ([word]) =>
     word.replaceAll(/'([^']*)'|\\'/g, (all, inner?: string) => inner ?? all.slice(1)),
   );
 }
 
-describe('the command that launches it again', () => {
+describe('the relaunch command of a task', () => {
   test.each([
     ['-- echo hello'],
     ['--cpus 2 --mem 1536 --disk 100 --name train -- "python3 train.py | tee log"'],
@@ -67,24 +67,24 @@ describe('the command that launches it again', () => {
     ],
     ['--health-cmd "test -e up" --health-timeout 90secs --health-start-period 2mins -- run'],
     ['--health-tcp 8000 --name "my task" -- "--odd name"'],
-  ])('%s', async (line) => {
+  ])('round-trips %s', async (line) => {
     const asked = await requestOf(Array.from(line.matchAll(/"([^"]*)"|\S+/g), ([word, quoted]) => quoted ?? word));
     const { lacks, text } = launchCommand(taskOf(asked), asked.command, asked.role);
     const [, , , ...words] = wordsOf(text);
     const again = await requestOf(words);
     expect(text).toMatch(/^mesoctl task launch --detach /);
-    // That of the framework may come with the command as well: it is the same user.
+    // The command may name the framework's user explicitly, which is equivalent.
     const command = { ...again.command, user: asked.command.user };
     expect({ ...again, command, network: { ...again.network, ports: asked.network.ports } }).toEqual(asked);
     expect(lacks).toEqual([]);
   });
 
-  test.each(['lxc', 'docker'])('says what a task of %s runs', async (runtime) => {
+  test.each(['lxc', 'docker'])('shows the program of a task with runtime %s', async (runtime) => {
     const asked = await requestOf(['--runtime', runtime, '--image', 'debian', '--', 'ls', '-l', '/']);
     expect(launchCommand(taskOf(asked), asked.command, '*').program).toBe('ls -l /');
   });
 
-  test('says what is not in it', async () => {
+  test('lists the secrets and labels that it cannot reproduce', async () => {
     const task = taskOf(await requestOf(['--', 'run', 'it']));
     const secret: mesos.Environment_Variable = { name: 'TOKEN', type: 'SECRET', secret: { type: 'VALUE' } };
     const command: mesos.CommandInfo = { value: 'run', environment: { variables: [secret] } };

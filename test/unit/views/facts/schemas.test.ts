@@ -1,4 +1,7 @@
-/** docs/schemas says of the five tables what `views/facts` writes; `UPDATE_GOLDEN=1` writes it anew. */
+/**
+ * The schemas of the five tables in docs/schemas must match the JSON field definitions. `UPDATE_GOLDEN=1` regenerates
+ * them.
+ */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
@@ -95,8 +98,11 @@ const DOCUMENTS = TABLES.flatMap(([noun, fields, detail]) => [
     : [[`${noun}-show`, documentOf(`${noun} show --json`, objectOf([...fields, ...detail]))] as const]),
 ]);
 
-it.each([...DOCUMENTS, ['framework-calls', CALLS] as const])('%s is published as it is written', (name, document) => {
-  const path = join(projectRoot, `docs/schemas/${name}.json`);
-  if (process.env.UPDATE_GOLDEN === '1') writeFileSync(path, `${JSON.stringify(document, null, 2)}\n`);
-  expect(JSON.parse(readFileSync(path, 'utf8'))).toEqual(document);
-});
+it.each([...DOCUMENTS, ['framework-calls', CALLS] as const])(
+  'the published schema %s matches the field definitions',
+  (name, document) => {
+    const path = join(projectRoot, `docs/schemas/${name}.json`);
+    if (process.env.UPDATE_GOLDEN === '1') writeFileSync(path, `${JSON.stringify(document, null, 2)}\n`);
+    expect(JSON.parse(readFileSync(path, 'utf8'))).toEqual(document);
+  },
+);

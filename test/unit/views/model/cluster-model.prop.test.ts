@@ -1,4 +1,7 @@
-/** The model against one that is made anew, by walking everything, after each event: rows, totals, and every view's whole order. */
+/**
+ * Compares the incremental model with a reference that is recomputed after each event: rows, totals and the full order
+ * of every view.
+ */
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { searchTextOf } from '../../../../src/views/fields/field.js';
@@ -91,7 +94,7 @@ const step = fc.oneof(
 );
 type Step = typeof step extends fc.Arbitrary<infer S> ? S : never;
 
-/** What the master knows, and what a model that was told all of it must show. */
+/** Reference implementation: the master's state, and the rows that a fully synchronized model must show. */
 class Naive {
   now = START;
   readonly agents = new Map<string, { agent: api.Agent; usage: api.AgentUsage }>();
@@ -103,7 +106,7 @@ class Naive {
   readonly #hosts = new Map<string, string>();
   readonly #names = new Map<string, string>();
 
-  /** Whoever is neither there nor referred to is forgotten by name. */
+  /** Updates the cached names, and evicts those of agents and frameworks that neither exist nor are referenced. */
   settle(): void {
     for (const { agent } of this.agents.values())
       if (agent.hostname) this.#hosts.set(agent.agent_id.value, agent.hostname);
@@ -195,7 +198,7 @@ function viewOptions(
   return { order: { column, descending: which % 2 === 1 }, filter: FILTERS[filter % FILTERS.length] ?? '' };
 }
 
-/** The whole view, by sorting and filtering everything with the plainest means. */
+/** Computes the expected view by naively filtering and sorting all rows. */
 function expectedView<Name extends TableName>(
   table: Name,
   rows: readonly RowOf[Name][],
@@ -229,7 +232,7 @@ interface OpenView {
   readonly view: SortedView<RowOf[TableName]>;
 }
 
-/** A model, the truth beside it, and views open on the model. */
+/** One test run: a model, its reference implementation and the views that are open on the model. */
 class Trial {
   readonly model: ClusterModel = createClusterModel();
   readonly naive = new Naive();
@@ -251,7 +254,7 @@ class Trial {
   }
 
   send(event: Omit<api.Event, 'time'>): void {
-    // What nobody was told changes no names either.
+    // An event that the disconnected model misses must not update the cached names either.
     if (!this.#isConnected) return;
     this.model.apply({ ...event, time: this.naive.now }, this.naive.now * 1000);
     this.naive.settle();
@@ -501,7 +504,7 @@ function countBy(kinds: readonly string[]): ReadonlyMap<string, number> {
 }
 
 describe('ClusterModel', () => {
-  it('is what walking everything would make of the stream', () => {
+  it('matches a naive recomputation after any sequence of events', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const trial = new Trial();
@@ -528,7 +531,7 @@ describe('ClusterModel', () => {
             const after = view.window(0, 1000);
             const isSame = after.length === rows.length && after.every((row, index) => row === rows[index]);
             if (!isSame) expect(view.version).toBeGreaterThan(version);
-            // What is told again and put in its place again changes nothing.
+            // An update that repeats the same data must not change the version.
             if (isSame && one.kind !== 'view') expect(view.version).toBe(version);
             if (!isSame && one.kind !== 'view') expect(trial.model.version).toBeGreaterThan(versionBefore);
           }

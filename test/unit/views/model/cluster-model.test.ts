@@ -8,7 +8,7 @@ import { info } from './fixtures.js';
 
 const START = 1_790_000_000;
 
-/** A model and what it is told, second by second. */
+/** Drives a model with events and a manual clock. */
 class Told {
   readonly model: ClusterModel = createClusterModel();
   now = START;
@@ -80,8 +80,8 @@ function offer(id: string, more: Partial<api.Offer> = {}): api.Offer {
   };
 }
 
-describe('names', () => {
-  it('of frameworks and agents reach the rows of tasks and offers when they become known', () => {
+describe('agent and framework names', () => {
+  it('appear in task and offer rows once they are known', () => {
     const told = new Told()
       .sync()
       .tasks(task('t1', 'TASK_RUNNING'))
@@ -94,7 +94,7 @@ describe('names', () => {
     expect(told.model.totals.oldestOffer).toEqual({ madeAt: START, frameworkName: 'name-f1' });
   });
 
-  it('touch no other rows when they change', () => {
+  it('leave unrelated rows untouched when they change', () => {
     const tasks = [task('t1', 'TASK_RUNNING'), task('t2', 'TASK_RUNNING', { agent_id: { value: 'a2' } })];
     const told = new Told().sync({ agents: [agent('a1'), agent('a2')], tasks });
     const untouched = told.model.tables.tasks.get('f1/t2');
@@ -103,7 +103,7 @@ describe('names', () => {
     expect(told.model.tables.tasks.get('f1/t2')).toBe(untouched);
   });
 
-  it('stay when their agent is gone, as long as a task tells of it', () => {
+  it('are kept for a removed agent while a task refers to it', () => {
     const told = new Told().sync({ agents: [agent('a1')], tasks: [task('t1', 'TASK_RUNNING')] });
     told.send({ type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: 'a1' }, reason: 'GONE' } });
     told.tasks(task('t1', 'TASK_GONE_BY_OPERATOR', { place: 'COMPLETED' }));
@@ -111,7 +111,7 @@ describe('names', () => {
   });
 });
 
-describe('the name of an agent that is gone', () => {
+describe('the name of a removed agent', () => {
   it('stays when the only row that shows it becomes a problem', () => {
     const told = new Told().sync({ agents: [agent('a1')], offers: [offer('o1')], tasks: [] });
     told.send({ type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: 'a1' }, reason: 'GONE' } });
@@ -119,8 +119,8 @@ describe('the name of an agent that is gone', () => {
   });
 });
 
-describe('a lost and a new connection', () => {
-  it('leave the picture as it is until the new snapshot has ended', () => {
+describe('a reconnection', () => {
+  it('keeps the old rows until the new snapshot is complete', () => {
     const told = new Told().sync({
       agents: [agent('a1')],
       tasks: [task('t1', 'TASK_RUNNING'), task('t2', 'TASK_RUNNING')],
@@ -158,7 +158,7 @@ describe('a lost and a new connection', () => {
     ]);
   });
 
-  it('give in the end what a fresh subscription gives', () => {
+  it('converges to the same state as a fresh subscription', () => {
     const cluster = new ClusterStream({
       seed: 7,
       agents: 60,
@@ -196,7 +196,7 @@ describe('a lost and a new connection', () => {
 });
 
 describe('totals of the generated cluster', () => {
-  it('are the sums of its tasks and offers once usage was told', () => {
+  it('equal the sums of its tasks and offers once usage is reported', () => {
     const cluster = new ClusterStream({
       seed: 3,
       agents: 200,
@@ -224,8 +224,8 @@ describe('totals of the generated cluster', () => {
   });
 });
 
-describe('bounds', () => {
-  it('keep the newest 10,000 completed tasks, 1,000 events and 120 points', () => {
+describe('retention limits', () => {
+  it('keep the newest 10,000 completed tasks, 1,000 events and 120 history points', () => {
     const told = new Told().sync();
     for (let i = 0; i < 10_050; i++) told.tasks(task(`t${i}`, 'TASK_FAILED', { place: 'COMPLETED', since: START + i }));
     expect(told.model.tables.tasks.size).toBe(10_000);
@@ -240,14 +240,14 @@ describe('bounds', () => {
     expect(told.model.history.launchesPerSecond.length).toBe(120);
   });
 
-  it('do not let routine lines wash away that an agent was lost', () => {
+  it('do not let routine events evict the event of a lost agent', () => {
     const told = new Told().sync({ agents: [agent('a1', { usage: { agent_id: { value: 'a1' }, tasks: 31 } })] });
     told.agent('UNREACHABLE', agent('a1', { state: 'UNREACHABLE' }));
     for (let i = 0; i < 3000; i++) told.tasks(task(`t${i}`, 'TASK_RUNNING'));
     expect(told.log()).toContain('agent host-a1 UNREACHABLE, 31 tasks');
   });
 
-  it('keep routine lines only while they are few enough to read', () => {
+  it('drop routine events that arrive too fast to read', () => {
     const told = new Told().sync();
     const routine = () => told.log().filter((text) => text.startsWith('task ')).length;
     for (let i = 0; i < 500; i++) told.tasks(task(`t${i}`, 'TASK_RUNNING'));
@@ -260,7 +260,7 @@ describe('bounds', () => {
 });
 
 describe('history', () => {
-  it('is made of differences of counts, and starts again with a new master', () => {
+  it('derives rates from counter differences and resets for a new leader', () => {
     const told = new Told().sync({ counts: { tasks_launched: 1000, offers_sent: 50, tasks_failed: 5 } });
     for (let i = 1; i <= 10; i++)
       told.after(1).send({
@@ -287,7 +287,7 @@ describe('history', () => {
     expect(told.model.history.last5Minutes).toMatchObject({ failed: 0, seconds: 0 });
   });
 
-  it('forgets what is older than 5 minutes, and shows no rate when nothing is counted', () => {
+  it('drops counts older than 5 minutes and shows a rate of 0 without new counts', () => {
     const told = new Told().sync({ counts: { tasks_finished: 0, tasks_launched: 0 } });
     told.after(1).send({ type: 'COUNTED', counted: { tasks_finished: 7, tasks_launched: 7 } });
     expect(told.model.history.last5Minutes.finished).toBe(7);
@@ -298,7 +298,7 @@ describe('history', () => {
     expect(told.model.history.last5Minutes).toMatchObject({ finished: 1, seconds: 300 });
   });
 
-  it('stands still while the connection is lost', () => {
+  it('adds no points while disconnected', () => {
     const told = new Told().sync().after(5).after(5);
     const points = told.model.history.cpus.length;
     told.model.disconnected({ reason: 'gone', retryAtUnixMs: 0 }, told.now * 1000);
@@ -308,7 +308,7 @@ describe('history', () => {
 });
 
 describe('problems', () => {
-  it('are none in a healthy cluster', () => {
+  it('are empty for a healthy cluster', () => {
     const told = new Told().sync({
       agents: [agent('a1'), agent('a2', { state: 'DRAINING' })],
       frameworks: [framework('f1')],
@@ -323,7 +323,7 @@ describe('problems', () => {
     expect(told.after(10).model.problems(5)).toEqual({ total: 0, first: [] });
   });
 
-  it('tell of agents that are not to be reached, with their tasks, until they return', () => {
+  it('include unreachable and disconnected agents with their task counts until they return', () => {
     const told = new Told().sync({ agents: [agent('a1'), agent('a2')], tasks: [task('t1', 'TASK_RUNNING')] });
     told.agent('UNREACHABLE', agent('a1', { state: 'UNREACHABLE', since: START + 1 }));
     told.agent('DISCONNECTED', agent('a2', { state: 'DISCONNECTED', since: START + 2 }));
@@ -336,14 +336,14 @@ describe('problems', () => {
     expect(told.problems()).toEqual([]);
   });
 
-  it('tell of a lost agent before any number of tasks that failed since', () => {
+  it('list a lost agent before more recent task failures', () => {
     const told = new Told().sync({ agents: [agent('a1')], frameworks: [framework('f1')] });
     told.agent('UNREACHABLE', agent('a1', { state: 'UNREACHABLE', since: START + 1 }));
     told.tasks(task('t1', 'TASK_FAILED', { place: 'COMPLETED', since: START + 2, reason: 'REASON_TASK_INVALID' }));
     expect(told.problems()).toEqual(['host-a1 unreachable (0 tasks)', 'task t1 failed, invalid']);
   });
 
-  it('tell when a disconnected framework will be removed', () => {
+  it('show when a disconnected framework will be removed', () => {
     const told = new Told().sync({ frameworks: [framework('f1')], tasks: [task('t1', 'TASK_RUNNING')] });
     told.framework('DISCONNECTED', framework('f1', { state: 'DISCONNECTED', failover_deadline: START + 540 }));
     expect(told.problems()).toEqual(['framework name-f1 disconnected (1 task), removed in 9m']);
@@ -367,14 +367,14 @@ describe('problems', () => {
     expect(told.after(30).problems()).toEqual([]);
   });
 
-  it('do not count failures again that a new snapshot repeats, nor old ones', () => {
+  it('ignore old failures and count a failure once across snapshots', () => {
     const old = task('t0', 'TASK_FAILED', { place: 'COMPLETED', since: START - 400 });
     const snapshot = { tasks: [old, task('t1', 'TASK_FAILED', { place: 'COMPLETED' })] };
     const told = new Told().sync(snapshot).sync(snapshot);
     expect(told.problems()).toEqual(['task t1 failed, failed']);
   });
 
-  it('tell of tasks that do not start for 60 s, found by time alone', () => {
+  it('include tasks that have not started after 60 s, without a further event', () => {
     const told = new Told().sync({ frameworks: [framework('f1')] });
     told.tasks(
       task('t1', 'TASK_STAGING'),
@@ -392,7 +392,7 @@ describe('problems', () => {
     expect(told.problems()).toEqual([]);
   });
 
-  it('tell of offers that are held for long', () => {
+  it('include offers that are held too long', () => {
     const told = new Told().sync({
       frameworks: [framework('f1')],
       offers: [offer('o1'), offer('o2', { made_at: START + 30 })],
@@ -407,7 +407,7 @@ describe('problems', () => {
     expect(told.model.tables.frameworks.get('f1')?.oldestOfferAt).toBe(START + 30);
   });
 
-  it('tell of roles that starve for 60 s, and move their tree up', () => {
+  it('include roles starved for 60 s, whose subtree is sorted first', () => {
     const told = new Told().sync({ roles: [{ name: 'dev' }, { name: 'web' }, { name: 'web/front' }] });
     const view = told.model.tables.roles.open();
     expect(view.window(0, 9).map(({ key }) => key)).toEqual(['dev', 'web', 'web/front']);
@@ -426,7 +426,7 @@ describe('problems', () => {
     expect(told.problems()).toEqual([]);
   });
 
-  it('never carry what would repaint the terminal', () => {
+  it('contain no terminal control characters', () => {
     const told = new Told().sync({ agents: [agent('a1', { hostname: 'evil\u001b[2J' })] });
     told.agent('UNREACHABLE', agent('a1', { hostname: 'evil\u001b[2J', state: 'UNREACHABLE' }));
     told.tasks(task('t\u202e1', 'TASK_FAILED'));
@@ -435,14 +435,14 @@ describe('problems', () => {
 });
 
 describe("the master's clock", () => {
-  it('is followed whatever this machine says, and not turned back by a late event', () => {
+  it('is tracked regardless of the local clock and is not set back by a late event', () => {
     const model = createClusterModel();
     const event = (time: number): api.Event => ({ type: 'HEARTBEAT', time });
     model.apply(event(START), 5_000_000);
     expect(model.masterTime(5_001_000)).toBe(START + 1);
     model.apply(event(START + 1), 5_003_000);
     expect(model.masterTime(5_003_000)).toBe(START + 3);
-    // Somebody set one of the clocks.
+    // One of the clocks was stepped.
     model.apply(event(START - 100), 5_004_000);
     expect(model.masterTime(5_004_000)).toBe(START - 100);
   });

@@ -49,7 +49,7 @@ const roleEvent = (more: Partial<api.Role>) =>
   });
 
 describe('formatEventLines', () => {
-  it('tells of agents', () => {
+  it('formats agent events', () => {
     expect(agentEvent('REGISTERED', 'ACTIVE')).toEqual([['normal', 'agent node-09 registered (S9)', 'main']]);
     expect(agentEvent('REREGISTERED', 'ACTIVE')).toEqual([['normal', 'agent node-09 re-registered', 'main']]);
     expect(agentEvent('DISCONNECTED', 'DISCONNECTED')).toEqual([
@@ -65,7 +65,7 @@ describe('formatEventLines', () => {
     ]);
   });
 
-  it('tells of frameworks', () => {
+  it('formats framework events', () => {
     expect(frameworkEvent('SUBSCRIBED', {})).toEqual([['normal', 'framework jobs subscribed (0003)', 'main']]);
     expect(frameworkEvent('RESUBSCRIBED', {})).toEqual([['normal', 'framework jobs re-subscribed', 'main']]);
     expect(frameworkEvent('DISCONNECTED', { state: 'DISCONNECTED', failover_deadline: NOW + 600 })).toEqual([
@@ -83,7 +83,7 @@ describe('formatEventLines', () => {
     expect(removed('FAILOVER_TIMEOUT')).toEqual([['bad', 'framework jobs removed, did not return in time', 'main']]);
   });
 
-  it('tells of tasks what changed, with cause and host', () => {
+  it('formats task changes with their cause and host', () => {
     expect(
       taskEvent({
         state: 'TASK_FAILED',
@@ -101,7 +101,7 @@ describe('formatEventLines', () => {
     expect(taskEvent({ ip: '10.0.0.1' })).toEqual([]);
   });
 
-  it('tells of offers to whoever wants them', () => {
+  it('formats offer events as detail lines', () => {
     const offer: api.Offer = { ...OFFER, role: 'web', made_at: NOW, resources: { cpus: 8, mem_mb: 30 * 1024 } };
     expect(words({ type: 'OFFERS_MADE', offers_made: [offer] })).toEqual([
       ['normal', 'offer O118 to jobs: 8 cpus, 30G  node-09', 'detail'],
@@ -114,7 +114,7 @@ describe('formatEventLines', () => {
     expect(ended('EXPIRED')).toEqual([['waiting', 'offer O118 expired with jobs  node-09', 'detail']]);
   });
 
-  it('tells of quotas that change and roles that come below theirs', () => {
+  it('formats quota changes and roles that fall below their guarantee', () => {
     expect(roleEvent({ limit: { cpus: 300 }, allocated: { cpus: 10 } })).toEqual([
       ['normal', 'role dev limit: cpus 250 -> 300', 'main'],
     ]);
@@ -125,14 +125,14 @@ describe('formatEventLines', () => {
     expect(roleEvent({ limit: { cpus: 250 }, allocated: { cpus: 90 } })).toEqual([]);
   });
 
-  it('tells who leads', () => {
+  it('distinguishes a new leader from a reconnection', () => {
     const leads = (term: number) =>
       words({ type: 'SUBSCRIBED', subscribed: { info: { ...info, term }, heartbeat_interval_seconds: 1 } });
     expect(leads(14)).toEqual([['normal', 'connected to leader m2:5050, term 14', 'main']]);
     expect(leads(15)).toEqual([['waiting', 'new leader m2:5050, term 15', 'main']]);
   });
 
-  it('passes over what says nothing by itself', () => {
+  it('ignores heartbeats, counters and unknown events', () => {
     expect(words({ type: 'HEARTBEAT' })).toEqual([]);
     expect(words({ type: 'COUNTED', counted: { offers_sent: 1 } })).toEqual([]);
     expect(words({ type: 'UNKNOWN' })).toEqual([]);

@@ -82,7 +82,7 @@ describe('parseFilter', () => {
     "state='failed' name='web front'",
     'state!=running,staging',
     '"web front" mem > 512\u00A0MB',
-  ])('%j fits', (filter) => {
+  ])('%j matches the row', (filter) => {
     expect(fits(filter)).toBe(true);
   });
 
@@ -93,7 +93,7 @@ describe('parseFilter', () => {
     '!web',
     'state=running',
     'framework_id==f task=web',
-    // What only programs ask for is not looked at for words.
+    // Free-text search ignores fields that are meant for scripts, such as the framework id.
     'f1',
     '!state=failed',
     'state!=failed',
@@ -112,10 +112,10 @@ describe('parseFilter', () => {
     'age>5m',
     'age<290',
     '!age<5m',
-    // Nothing to compare with: it has no address, and was never launched.
+    // The task has no address and no launch time to compare.
     'address=10',
     'launched<1h',
-  ])('%j does not fit', (filter) => {
+  ])('%j does not match the row', (filter) => {
     expect(fits(filter)).toBe(false);
   });
 
@@ -134,7 +134,7 @@ describe('parseFilter', () => {
     ['state>x', 'state is text'],
     ['name~web.*', 'there are no patterns: name= finds a part of it'],
     ['name>x', 'name is text: use name= or name!='],
-  ])('%j says what is wrong and leaves it out', (filter, error) => {
+  ])('reports and ignores the invalid term %j', (filter, error) => {
     const parsed = parseFilter(`${filter} state=failed`, columns);
     expect(parsed.error).toContain(error);
     expect(parsed.matches(row, () => '', NOW)).toBe(true);
@@ -157,7 +157,7 @@ describe('parseFilter', () => {
     expect(parseFilter('share>12', fieldsOf('frameworks')).matches(frameworkRow, () => '', NOW)).toBe(false);
   });
 
-  it('knows when time alone turns its answer, and has turned it then', () => {
+  it('predicts when an age filter changes its result', () => {
     const younger = parseFilter('age<5m', columns);
     expect(younger.isTimed).toBe(true);
     expect(younger.turnsAt(row, NOW)).toBe(NOW + 1);

@@ -1,6 +1,6 @@
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 
-/** A master as SUBSCRIBED introduces it. */
+/** The master info of a SUBSCRIBED event. */
 export const info: api.Response_Info = {
   cluster_id: '9d4b1c2e-0000-4000-8000-000000000001',
   term: 14,

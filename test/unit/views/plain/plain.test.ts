@@ -28,7 +28,7 @@ function open() {
 }
 
 describe('overviewLines', () => {
-  it('says every total that the model has, in 80 columns', () => {
+  it('prints the cluster totals within 80 columns', () => {
     const { model } = open();
     const lines = overviewLines(model, NOW_MS);
     for (const line of lines) expect(displayWidth(line)).toBeLessThanOrEqual(80);
@@ -39,11 +39,11 @@ describe('overviewLines', () => {
     expect(text).toMatch(/^CPU +[\d.,]+ +\d+% +[\d.,]+ +\d+% +[\d.,]+ +\d+% +384$/m);
     expect(text).toMatch(/^and 4 more$/m);
     expect(text).toContain('no problems');
-    // A snapshot has watched nothing: a rate of 0 would be a lie.
+    // A single snapshot has no history, so a rate of 0 would be misleading.
     expect(text).not.toMatch(/LAST|sent\/s|launches\/s/);
   });
 
-  it('names problems, and cuts foreign names of any kind', () => {
+  it('lists problems, and truncates and sanitizes untrusted names', () => {
     const { stream, model } = open();
     model.apply(
       {
@@ -73,7 +73,7 @@ describe('overviewLines', () => {
     }
   });
 
-  it('says so when there is nothing', () => {
+  it('prints placeholders for an empty cluster', () => {
     const model = createClusterModel();
     const text = overviewLines(model, NOW_MS).join('\n');
     for (const words of ['no problems', 'no roles', 'no frameworks']) expect(text).toContain(words);
@@ -81,7 +81,7 @@ describe('overviewLines', () => {
 });
 
 describe('announceTotals', () => {
-  it('has one fact a line, as label and value', () => {
+  it('prints one "label: value" pair per line', () => {
     const lines = announceTotals(open().model, NOW_MS);
     for (const line of lines) expect(line).toMatch(/^[a-z0-9 ]+: \S/);
     expect(lines).toContain('agents: 12, active 12');
@@ -91,7 +91,7 @@ describe('announceTotals', () => {
 });
 
 describe('announceChanges', () => {
-  it('says what is worth knowing once, problems first, and counts the rest', () => {
+  it('announces notable changes once in a few lines and omits routine ones', () => {
     const { stream, model } = open();
     const before = currentAnnouncementCursor(model);
     expect(announceChanges(model, before, NOW_MS).lines).toEqual([]);
@@ -103,7 +103,7 @@ describe('announceChanges', () => {
     expect(announceChanges(model, heard, NOW_MS + 120_000).lines).toEqual([]);
   });
 
-  it('says when the connection is lost and when it is back', () => {
+  it('announces a live and a lost connection', () => {
     const { model } = open();
     const { lines: live, heard } = announceChanges(model, { ...INITIAL_ANNOUNCEMENT_CURSOR, sequence: 1e9 }, NOW_MS);
     expect(live[0]).toMatch(/live, the leader is m2:5050$/);

@@ -1,4 +1,7 @@
-/** What a tab is told of apps: that there are no services, what those say, and that they are lost; and how changes reach them. */
+/**
+ * Tests the app data that a browser client receives while the services are absent, running or lost, and how its changes
+ * reach them.
+ */
 import { afterEach, expect, test, vi } from 'vitest';
 import { pause } from '../../../../src/client/back-off.js';
 import { createSubscription } from '../../../../src/views/web-backend/create-subscription.js';
@@ -24,12 +27,12 @@ async function startWorld() {
       return { lease: cluster.value === undefined ? undefined : { value: cluster.value } };
     },
   };
-  // Time is short: whatever is asked again is asked at once.
+  // Shorten every pause to 10 ms, so that polls repeat almost immediately.
   const clock = { unixMs: () => 0, pause: (_: number, signal: AbortSignal) => pause(10, signal) };
   return { services, cluster, world: { client, clock, access: undefined } as unknown as BrowserClientContext };
 }
 
-test('apps are shown as soon as there are services, and stay when those are lost', async () => {
+test('apps appear once the services start and stay listed when the services are lost', async () => {
   const { cluster, services, world } = await startWorld();
   const part = createSubscription(world, { part: 'apps', text: '', count: 2 });
   ending.push(() => part.close());
@@ -48,7 +51,7 @@ test('apps are shown as soon as there are services, and stay when those are lost
   expect(part.value()).toMatchObject({ total: 5, rows: [{ key: '/mail' }, { key: '/shop/search' }] });
 });
 
-test('nobody is asked once no tab shows apps', async () => {
+test('polling stops when the last app subscription is closed', async () => {
   const { cluster, world } = await startWorld();
   const part = createSubscription(world, { part: 'apps', text: '', count: 2 });
   await vi.waitFor(() => expect(part.value()).toBeDefined(), SOON);
@@ -58,7 +61,7 @@ test('nobody is asked once no tab shows apps', async () => {
   expect(cluster.asked).toBe(asked);
 });
 
-test('one app has its instances, with the keys of their tasks', async () => {
+test('an app subscription lists the instances with their task keys', async () => {
   const { cluster, services, world } = await startWorld();
   cluster.value = services.address;
   const part = createSubscription(world, { part: 'app', app: '/shop/web' });
@@ -68,7 +71,7 @@ test('one app has its instances, with the keys of their tasks', async () => {
   expect(first).toMatchObject({ state: 'Starting', task: 'F-services/shop_web.instance-00000007._app.1' });
 });
 
-test('a change that another one is in the way of is refused by the name of the app', async () => {
+test('a change that a deployment blocks fails with an error that names the app', async () => {
   const { cluster, services, world } = await startWorld();
   const restart = { ask: 'changeApp', app: '/shop/web', change: { action: 'restart', force: false } } as const;
   const { signal } = new AbortController();

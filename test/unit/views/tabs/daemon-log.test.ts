@@ -1,4 +1,4 @@
-/** The log of a daemon: its end, what comes, and why there is none. */
+/** Tests following a daemon's log, and the errors when it is unavailable. */
 import { expect, test } from 'vitest';
 import { MesoError } from '../../../../src/base/error.js';
 import { pause } from '../../../../src/client/back-off.js';
@@ -6,7 +6,7 @@ import { createClusterModel } from '../../../../src/views/model/cluster-model.js
 import { subscribeToDaemonLog } from '../../../../src/views/web-backend/daemon-log.js';
 import type { BrowserClientContext } from '../../../../src/views/web-backend/subscription.js';
 
-/** `read`: the log of the leader as it is now. */
+/** Builds a client context in which `read` returns the current content of the leader's log. */
 function worldOf(read: () => string): BrowserClientContext {
   const client = {
     async call({ read_file }: { readonly read_file: { readonly path: string; readonly offset: number } }) {
@@ -35,14 +35,14 @@ function missing(): never {
   throw new MesoError('NOT_FOUND', 'no such file');
 }
 
-test('a daemon without a file says where its log is', async () => {
+test('a missing log file is reported with a hint about --external-log-file', async () => {
   const part = subscribeToDaemonLog(worldOf(missing), { part: 'daemonLog' });
   await expect.poll(() => part.value()).toMatchObject({ status: 'failed' });
   expect(part.value()?.note).toMatch(/the leader was started without --external-log-file/);
   part.close();
 });
 
-test('an agent whose address is not known says so', async () => {
+test('following the log of an agent with an unknown address fails with a note', async () => {
   const part = subscribeToDaemonLog(worldOf(missing), { part: 'daemonLog', agent: 'S1' });
   await expect.poll(() => part.value()).toMatchObject({ status: 'failed', note: 'its address is not known' });
   part.close();

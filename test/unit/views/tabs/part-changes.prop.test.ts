@@ -1,4 +1,4 @@
-/** What a tab has after any changes is what the master has. */
+/** After any sequence of patches, a browser client has the same value as the master. */
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { applySubscriptionPatch } from '../../../../src/views/web/live/apply-patch.js';
@@ -13,7 +13,7 @@ const items = Array.from({ length: 12 }, (_, key) => ({ key }));
 const rows = fc.oneof(fc.array(fc.constantFrom(...items), { maxLength: 15 }), fc.array(fc.constantFrom('a', 'b', 'c')));
 const part = fc.record({ rows, size: fc.nat(2), order: fc.record({ column: fc.constantFrom('a', 'b') }) });
 
-test('changes, sent as text and merged, make the same part', () => {
+test('patches sent as JSON reproduce the subscription value', () => {
   fc.assert(
     fc.property(fc.array(part, { minLength: 1 }), (states) => {
       let told: SubscriptionValue | undefined;
@@ -28,7 +28,7 @@ test('changes, sent as text and merged, make the same part', () => {
   );
 });
 
-test('what says the same again is no change, and rows that stay are the same objects', () => {
+test('an equal value yields no patch, and unchanged rows survive a patch', () => {
   fc.assert(
     fc.property(part, part, (before, after) => {
       expect(
@@ -43,14 +43,14 @@ test('what says the same again is no change, and rows that stay are the same obj
   );
 });
 
-test('equal items keep their place in memory', () => {
+test('reuseEqualItems keeps the identity of equal items', () => {
   const before = [{ text: 'a' }, { text: 'b' }];
   const after = reuseEqualItems(before, [{ text: 'b' }, { text: 'c' }]);
   expect(after[0]).toBe(before[1]);
   expect(after).toEqual([{ text: 'b' }, { text: 'c' }]);
 });
 
-test('a text read in parts of any size is the text', () => {
+test('UTF-8 text is decoded correctly from chunks of any size', () => {
   fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.integer({ min: 4, max: 9 }), (text, size) => {
       const bytes = Buffer.from(text);

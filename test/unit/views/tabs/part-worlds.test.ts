@@ -1,13 +1,13 @@
-// Who shares a picture, in whose name it is asked for, and when it goes.
+// Tests which clients share a restricted cluster view, whose identity it subscribes with, and when it is closed.
 import { expect, it } from 'vitest';
 import { RestrictedContextPool } from '../../../../src/views/web-backend/restricted-context-pool.js';
 import type { BrowserClientContext } from '../../../../src/views/web-backend/subscription.js';
 
-it('those who see the same share one, asked for in the name of whoever is there, until the last has left', () => {
+it('clients with equal visibility share one context, which acts for one of them until all have left', () => {
   const log: string[] = [];
   const askers: (() => number | undefined)[] = [];
   const worlds = new RestrictedContextPool((askFor) => {
-    // A subscription begins at once, and needs somebody.
+    // The subscription starts immediately, so a client must already be registered.
     log.push(`open for ${askFor()}`);
     askers.push(askFor);
     return { world: {} as BrowserClientContext, retry: () => undefined, end: () => log.push('end') };

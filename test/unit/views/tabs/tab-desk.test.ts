@@ -1,4 +1,6 @@
-/** Tabs over a model that is fed by hand: when they are told, and what stands still while it is held. */
+/**
+ * Tests browser clients over a manually fed model: when they get updates, and what is frozen while a window is held.
+ */
 import { beforeEach, describe, expect, it } from 'vitest';
 import { createClusterModel } from '../../../../src/views/model/cluster-model.js';
 import { applySubscriptionPatch } from '../../../../src/views/web/live/apply-patch.js';
@@ -69,7 +71,7 @@ class World {
     this.say({ type: 'open', id, part });
   }
 
-  /** The tab has read everything. */
+  /** Simulates that the browser has received all pending messages. */
   async leave(): Promise<void> {
     for (const resolve of this.#leave.splice(0)) resolve();
     await Promise.resolve();
@@ -106,8 +108,8 @@ const byHost: SubscriptionRequest = {
   order: { column: 'host', descending: false },
 };
 
-describe('when a tab is told', () => {
-  it('at once of what it opens, then each second at least', async () => {
+describe('updates to a browser client', () => {
+  it('are sent immediately for a new subscription, then at least once a second', async () => {
     expect(world.sent).toEqual([{ type: 'hello', protocol: 1, version: '1' }]);
     world.open({ part: 'totals' });
     expect(world.parts.get('1')).toMatchObject({ agentCount: 0, taskCount: 0 });
@@ -119,7 +121,7 @@ describe('when a tab is told', () => {
     expect(world.sent.slice(before)).toEqual([{ type: 'update', now: START + 1, heard: START }]);
   });
 
-  it('that there is nothing, only when the first snapshot has said so', async () => {
+  it('report an empty cluster only after the first snapshot is complete', async () => {
     world = new World({ hasSnapshot: false });
     world.open({ part: 'totals' }, 1);
     world.open(byHost, 2);
@@ -130,7 +132,7 @@ describe('when a tab is told', () => {
     expect([...world.parts.values()]).toMatchObject([{ agentCount: 0 }, { total: 0 }]);
   });
 
-  it('of what the first snapshot has brought so far', async () => {
+  it('include the rows received so far during the first snapshot', async () => {
     world = new World({ hasSnapshot: false });
     world.agents('a');
     world.open({ part: 'totals' }, 1);
@@ -139,7 +141,7 @@ describe('when a tab is told', () => {
     expect([...world.parts.values()]).toMatchObject([{ agentCount: 1 }, { total: 1 }]);
   });
 
-  it('not before it has taken what it was told; then of everything since, once', async () => {
+  it('wait until the previous message is delivered, then combine all changes', async () => {
     world.open(byHost);
     await world.leave();
     world.agents('a');
@@ -155,7 +157,7 @@ describe('when a tab is told', () => {
     expect(hostsOf(world.parts.get('1'))).toEqual(['a', 'b', 'c']);
   });
 
-  it('nothing of what it closed', async () => {
+  it('stop for a closed subscription', async () => {
     world.open(byHost);
     await world.leave();
     world.say({ type: 'close', id: 1 });
@@ -165,7 +167,7 @@ describe('when a tab is told', () => {
   });
 });
 
-it('agents stand together by their rack, or by what most of them have', async () => {
+it('the agent map groups by rack, or else by the most common attribute', async () => {
   const agentIn = (id: string, ...names: readonly string[]): api.Agent => ({
     agent_id: { value: id },
     state: 'ACTIVE',
@@ -184,11 +186,11 @@ it('agents stand together by their rack, or by what most of them have', async ()
   expect(world.parts.get('1')).toMatchObject({ by: 'os' });
 });
 
-it('a tab that cannot be served is closed, the others go on', async () => {
+it('an error while serving one browser client closes only that client', async () => {
   world.desk.open(2);
   world.open({ part: 'map' });
   await world.leave();
-  // What no master says.
+  // A malformed agent, which no real master sends.
   world.apply({ type: 'AGENTS_UPDATED', agents_updated: { reason: 'CHANGED', agents: [badAgent] } });
   await world.turn(2_000);
   expect(world.faults).toEqual([1]);
@@ -196,7 +198,7 @@ it('a tab that cannot be served is closed, the others go on', async () => {
 });
 
 describe('a window', () => {
-  it('moves, is held, and is let go', async () => {
+  it('of a table can be scrolled, frozen and released', async () => {
     world.agents('b', 'd', 'f', 'h');
     world.open(byHost);
     expect(hostsOf(world.parts.get('1'))).toEqual(['b', 'd', 'f']);
@@ -215,7 +217,7 @@ describe('a window', () => {
     expect(hostsOf(world.parts.get('1'))).toEqual(['d', 'f', 'h']);
   });
 
-  it('of events keeps new ones back while it is held', async () => {
+  it('of events holds back new events while it is frozen', async () => {
     world.agents('a');
     world.open({ part: 'events', count: 10, hold: true });
     world.agents('b');
@@ -228,8 +230,8 @@ describe('a window', () => {
   });
 });
 
-describe('what a tab says', () => {
-  it('is passed over if it is not understood, and answered if it was a question', () => {
+describe('an invalid browser message', () => {
+  it('is ignored, or gets BAD_INPUT if it is a request', () => {
     for (const text of ['', '{', '[]', '{"type":"open","id":-1}', '{"type":"open","id":1,"part":{"part":"x"}}'])
       world.desk.take(1, text);
     expect(world.sent).toHaveLength(1);

@@ -1,4 +1,4 @@
-/** Folded or not, rows of tasks add up to the same, whichever window is looked at. */
+/** Grouped and ungrouped task rows have the same totals in every window. */
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { TaskRow } from '../../../../src/views/fields/rows.js';
@@ -30,8 +30,8 @@ function viewOf(rows: readonly TaskRow[]) {
   return { size: rows.length, version: 1, window: (from: number, count: number) => rows.slice(from, from + count) };
 }
 
-describe('folds', () => {
-  test('stand for all tasks, once each, with their sums', () => {
+describe('task row groups', () => {
+  test('cover every task once and sum their resources', () => {
     fc.assert(
       fc.property(cluster, (rows) => {
         const folds = new GroupedTaskView(viewOf(rows));
@@ -47,7 +47,7 @@ describe('folds', () => {
     );
   });
 
-  test('that are open have their tasks below them, and any window is a part of the whole', () => {
+  test('list their tasks when expanded, and any window is a slice of the full list', () => {
     fc.assert(
       fc.property(cluster, fc.nat(40), fc.nat(40), (rows, from, count) => {
         const closed = new GroupedTaskView(viewOf(rows));
@@ -72,5 +72,5 @@ describe('folds', () => {
     ['9f3a-b1', '*'],
     ['nightly', 'nightly'],
     ['a/b:c_1', 'a/b:c_*'],
-  ])('%s is one of %s', (id, kind) => expect(taskIdPattern(id)).toBe(kind));
+  ])('map the id %s to the pattern %s', (id, kind) => expect(taskIdPattern(id)).toBe(kind));
 });

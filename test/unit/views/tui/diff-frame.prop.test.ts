@@ -25,7 +25,7 @@ const step = fc.oneof(
   },
 );
 
-/** What a terminal of that size shows of a frame: each line written by itself, what does not fit is cut. */
+/** Returns the cells of a fresh terminal after each line is written separately. Overflow is clipped. */
 async function freshPaint(lines: readonly string[], columns: number, rows: number): Promise<string[]> {
   const emulator = new Emulator(columns, rows);
   for (let row = 0; row < Math.min(rows, lines.length); row++)
@@ -34,7 +34,7 @@ async function freshPaint(lines: readonly string[], columns: number, rows: numbe
 }
 
 describe('diffFrame', () => {
-  it('makes any frame of any other, through resizes', async () => {
+  it('transforms any frame into any other, including across resizes', async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
         let [columns, rows] = [20, 10];
@@ -65,7 +65,7 @@ describe('diffFrame', () => {
     expect(diffFrame(before, after).length).toBeLessThan(60);
   });
 
-  it('never erases the scrollback and never moves lines up', async () => {
+  it('never erases the scrollback and never scrolls', async () => {
     const emulator = new Emulator(20, 4);
     await emulator.write('one\r\ntwo\r\nthree\r\nfour\r\nfive');
     const before = emulator.terminal.buffer.active.length;

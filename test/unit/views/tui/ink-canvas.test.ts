@@ -22,7 +22,7 @@ const STYLED = [
 ];
 
 describe('createInkCanvas', () => {
-  it('hands on exactly the lines it was given: the same cells in the same style', async () => {
+  it('passes lines through with the same cells and styles', async () => {
     const { canvas, frames } = open();
     canvas.draw(STYLED);
     canvas.close();
@@ -33,7 +33,7 @@ describe('createInkCanvas', () => {
     expect(through.cells()).toEqual(direct.cells());
   });
 
-  it('gives one frame for each draw, as tall as the lines', () => {
+  it('emits one frame per draw, with one row per line', () => {
     const { canvas, frames } = open();
     const lines = (rows: number, text: string) => Array.from({ length: rows }, (_, row) => `${text} ${row}`);
     canvas.draw(lines(24, 'a'));
@@ -47,7 +47,7 @@ describe('createInkCanvas', () => {
     canvas.close();
   });
 
-  it('draws the same whatever it drew before: kept lines move, change their neighbours and come back', async () => {
+  it('draws each frame correctly when cached lines move or reappear', async () => {
     const { canvas, frames } = open();
     const sequence = [
       STYLED.slice(0, 4),
@@ -68,7 +68,7 @@ describe('createInkCanvas', () => {
     }
   });
 
-  it('writes nothing but frames: no cursor, no erasing', () => {
+  it('emits no cursor or erase sequences', () => {
     const { canvas, frames } = open();
     canvas.draw(['one', 'two', 'three']);
     canvas.close();

@@ -7,18 +7,18 @@ const typed = (text: string): Key[] => Array.from(text, (letter) => ({ kind: 'te
 const named = (name: 'down' | 'up', count: number): Key[] =>
   Array.from({ length: count }, () => ({ kind: 'named', name }));
 
-describe('condensed', () => {
-  it('leaves alone what a person types', () => {
+describe('condenseKeyRuns', () => {
+  it('leaves normal typing unchanged', () => {
     const keys = [...typed('jjjk'), ...named('down', 5)];
     expect(condenseKeyRuns(keys)).toBe(keys);
   });
 
-  it('takes much text at once for a paste that was not announced', () => {
+  it('treats a long burst of text as an unbracketed paste', () => {
     const text = 'mesoctl task kill web.1 --yes; '.repeat(100);
     expect(condenseKeyRuns(typed(text))).toEqual([{ kind: 'text', text, pasted: true }]);
   });
 
-  it('bounds a key that is held down, and keeps the order', () => {
+  it('limits the repeats of a held key and keeps the order', () => {
     const kept = condenseKeyRuns([...named('down', 5_000), ...named('up', 3), ...typed('q')]);
     expect(kept.slice(-4)).toEqual([...named('up', 3), ...typed('q')]);
     expect(kept).toHaveLength(36);

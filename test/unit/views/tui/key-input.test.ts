@@ -11,7 +11,7 @@ function open() {
 }
 
 describe('KeyInput', () => {
-  it('waits a little to tell Escape from the beginning of a sequence', () => {
+  it('waits briefly to distinguish Escape from an escape sequence', () => {
     const { schedule, presses, type } = open();
     type('\u001b');
     schedule.advance(20);
@@ -23,7 +23,7 @@ describe('KeyInput', () => {
     expect(presses.at(-1)?.key).toEqual({ kind: 'named', name: 'escape' });
   });
 
-  it('works again when the end of a paste never comes', () => {
+  it('recovers when the end marker of a paste never arrives', () => {
     const { schedule, presses, type } = open();
     type('\u001b[200~rm -rf');
     schedule.advance(500);
@@ -36,7 +36,7 @@ describe('KeyInput', () => {
     ]);
   });
 
-  it('tells a key that is held from keys that are pressed', () => {
+  it('distinguishes key repeat from separate presses', () => {
     const { schedule, presses, type } = open();
     for (let i = 0; i < 3; i++) {
       type('j');
@@ -62,11 +62,11 @@ describe('repaintAt', () => {
     ['change', flood, Number.POSITIVE_INFINITY],
     ['change', slow, Number.POSITIVE_INFINITY],
     ['repeat', calm, 990 + 1000 / 15],
-  ] as const)('%s under %o', (reason, load, at) => {
+  ] as const)('schedules the repaint for a %s under the load %o', (reason, load, at) => {
     expect(repaintAt(reason, 990, 1000, load)).toBe(at);
   });
 
-  it('never plans for the past', () => {
+  it('never returns a time in the past', () => {
     expect(repaintAt('change', 0, 5000, calm)).toBe(5000);
   });
 });

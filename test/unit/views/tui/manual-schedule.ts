@@ -1,4 +1,4 @@
-/** Time that moves when the test says so. */
+/** Timers on a clock that the test advances. */
 import type { TuiTimers } from '../../../../src/views/tui/timers.js';
 
 export class ManualSchedule implements TuiTimers {
@@ -17,7 +17,7 @@ export class ManualSchedule implements TuiTimers {
     };
   }
 
-  /** Runs what comes due, in order. */
+  /** Advances the clock and runs the due timers in order. */
   advance(ms: number): void {
     const endMs = this.#nowMs + ms;
     for (;;) {

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Painter } from '../../../../src/views/tui/painter.js';
 import { ManualSchedule } from './manual-schedule.js';
 
-/** A terminal that takes what it gets when the test lets it. */
+/** Fake terminal whose backpressure the test controls. */
 class SlowTarget {
   isSlow = false;
   readonly written: string[] = [];
@@ -33,7 +33,7 @@ function open() {
 }
 
 describe('Painter', () => {
-  it('paints the first frame whole and at once, then differences, at most one in 33 ms', () => {
+  it('paints the first frame in full immediately, then at most one diff per 33 ms', () => {
     const { schedule, target, painter } = open();
     painter.show(['a', 'b']);
     expect(target.written).toHaveLength(1);
@@ -49,7 +49,7 @@ describe('Painter', () => {
     expect(target.written[1]).not.toContain('\u001b[1;1H');
   });
 
-  it('paints at once when the last paint is long ago', () => {
+  it('paints immediately after an idle period', () => {
     const { schedule, target, painter } = open();
     painter.show(['a']);
     schedule.advance(1000);
@@ -57,7 +57,7 @@ describe('Painter', () => {
     expect(target.written).toHaveLength(2);
   });
 
-  it('does not let the answer to a key wait', () => {
+  it('skips the throttle for the response to a key', () => {
     const { schedule, target, painter } = open();
     painter.show(['a']);
     schedule.advance(3);
@@ -85,7 +85,7 @@ describe('Painter', () => {
     expect(target.written[1]).toContain('frame 99');
   });
 
-  it('paints whole after it was told to forget, and not at all while it is paused', () => {
+  it('paints nothing while paused and repaints in full on resume', () => {
     const { schedule, target, painter } = open();
     painter.show(['a', 'b']);
     schedule.advance(100);

@@ -67,7 +67,7 @@ describe('parseKeys', () => {
     expect(parseKeys(NO_PENDING_KEYS, Buffer.from(text)).keys).toEqual(keys);
   });
 
-  it('reads the same keys however the bytes were cut', () => {
+  it('parses the same keys for any chunking of the bytes', () => {
     fc.assert(
       fc.property(fc.array(fc.constantFrom(...samples)), fc.array(fc.nat(500), { maxLength: 40 }), (parts, cuts) => {
         const bytes = Buffer.from(parts.map(([text]) => text).join(''));
@@ -77,7 +77,7 @@ describe('parseKeys', () => {
     );
   });
 
-  it('takes any bytes, cut anywhere, to the same keys, and holds little back', () => {
+  it('parses arbitrary bytes independently of chunking, with a small pending buffer', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 300 }), fc.array(fc.nat(300), { maxLength: 30 }), (bytes, cuts) => {
         const whole = parseKeys(NO_PENDING_KEYS, bytes);
@@ -101,7 +101,7 @@ describe('parseKeys', () => {
     );
   });
 
-  it('takes a lone Escape for one only when nothing follows', () => {
+  it('reports a lone Escape only when the input is flushed', () => {
     const { keys, pending } = parseKeys(NO_PENDING_KEYS, Buffer.from('\u001b'));
     expect(keys).toEqual([]);
     expect(flushKeys(pending)).toEqual({ keys: [named('escape')], pending: NO_PENDING_KEYS });
@@ -112,7 +112,7 @@ describe('parseKeys', () => {
     expect(flushKeys(parseKeys(NO_PENDING_KEYS, Buffer.from('\u001b[1;')).pending).keys).toEqual([]);
   });
 
-  it('bounds a paste and gives the keys back when its end is lost', () => {
+  it('limits the size of a paste and resumes key parsing if its end marker is lost', () => {
     let pending = NO_PENDING_KEYS;
     pending = parseKeys(pending, Buffer.from('\u001b[200~')).pending;
     for (let i = 0; i < 40; i++) pending = parseKeys(pending, Buffer.alloc(4096, 'x')).pending;

@@ -7,6 +7,6 @@ it.each([
   ['three small racks', [2, 2, 1], 3, 6],
   ['many small racks', [4, 4, 4, 4, 4, 4, 4], 4, 4],
   ['racks of forty', [40, 40], 1, 26],
-])('the map of %s has squares, not slivers or slabs', (_, sizes, across, squares) => {
+])('the agent map keeps its cells square for %s', (_, sizes, across, squares) => {
   expect(layoutAgentMap(sizes)).toEqual({ across, squares });
 });

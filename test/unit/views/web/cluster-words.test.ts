@@ -7,7 +7,7 @@ const totals = (agents: Readonly<Record<string, number>>, running: number) => ({
   tasks: { TASK_RUNNING: running },
 });
 
-it('a cluster is well only if its agents are there', () => {
+it('the cluster headline reflects connected agents, running tasks and problems', () => {
   expect(describeCluster({ name: 'prod', sight: '' }, totals({}, 0), 0)).toEqual({ title: 'prod has no agents yet' });
   expect(describeCluster({ name: 'prod', sight: '' }, totals({ ACTIVE: 40 }, 1), 0)).toEqual({
     title: 'All is well on prod',
@@ -24,7 +24,7 @@ it('a cluster is well only if its agents are there', () => {
   });
 });
 
-it('after a change of leader nothing is said of agents that have not come to it', () => {
+it('the cluster headline counts the agents that have not reregistered with a new leader', () => {
   expect(describeCluster({ name: 'prod', sight: '' }, totals({ ACTIVE: 1, RECOVERED: 39 }, 2), 0)).toEqual({
     title: 'prod has a new leader',
     lead: '1 of 40 agents answer, 2 tasks run. 39 agents have not come to the new leader yet. What runs there goes on, and is not listed.',

@@ -15,7 +15,7 @@ const status = (
 });
 const at = (second: number) => new Date(1000 * second).toISOString();
 
-test('a life begins with the launch, and a check makes no step', () => {
+test('a task timeline starts at the launch, and a health update adds no step', () => {
   const facts = { state: 'TASK_RUNNING', since: at(12), launched_at: at(10), healthy: true } as const;
   const statuses = [status('TASK_STARTING', 11), status('TASK_RUNNING', 12), status('TASK_RUNNING', 20, true)];
   expect(taskTimelineSteps(facts, statuses)).toEqual([
@@ -25,7 +25,7 @@ test('a life begins with the launch, and a check makes no step', () => {
   ]);
 });
 
-test('a state that no status has told yet stands at the end', () => {
+test('a task timeline ends with the current state even if no status reports it yet', () => {
   const facts = { state: 'TASK_FAILED', since: at(30), launched_at: null, healthy: null } as const;
   expect(taskTimelineSteps(facts, [status('TASK_RUNNING', 12)]).map(({ state }) => state)).toEqual([
     'TASK_RUNNING',

@@ -4,12 +4,12 @@ import { scheduleRender } from '../../../../src/views/web/live/render-throttle.j
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
 
-test('what takes long is drawn seldom, and never lost', async () => {
+test('scheduleRender delays the next render after a slow one but does not drop it', async () => {
   const drawnAt: number[] = [];
   const started = performance.now();
   const draw = () => {
     drawnAt.push(performance.now() - started);
-    // As if the machine was busy.
+    // Simulate a render that takes 100 ms.
     vi.advanceTimersByTime(100);
   };
   scheduleRender(draw);

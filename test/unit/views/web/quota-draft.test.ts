@@ -9,8 +9,8 @@ import {
 
 const BEFORE: Quota = { guarantees: { cpus: 400 }, limits: { cpus: 500, mem: 8192 } };
 
-describe('a draft of a quota', () => {
-  it('keeps what is not touched, takes away what is emptied, and reads sizes', () => {
+describe('the quota form', () => {
+  it('keeps untouched amounts, removes cleared ones and parses sizes', () => {
     expect(applyQuotaInput(BEFORE, EMPTY_QUOTA_INPUT)).toEqual(BEFORE);
     expect(applyQuotaInput(BEFORE, { guarantees: { cpus: '420', mem: '1T' }, limits: { cpus: ' ' } })).toEqual({
       guarantees: { cpus: 420, mem: 1024 ** 2 },
@@ -21,7 +21,7 @@ describe('a draft of a quota', () => {
     });
   });
 
-  it('is the command that does the same', () => {
+  it('shows the equivalent command', () => {
     const set = (wanted: Quota) => quotaCommand('web', BEFORE, wanted);
     expect(set(BEFORE)).toBe('');
     expect(set({ guarantees: { cpus: 420, mem: 1024 }, limits: { mem: 8192 } })).toBe(
@@ -30,11 +30,11 @@ describe('a draft of a quota', () => {
     expect(set({ guarantees: {}, limits: {} })).toBe('mesoctl quota remove web');
   });
 
-  it('names the role as a shell takes it', () => {
+  it('shell-quotes the role in the command', () => {
     expect(quotaCommand('*', BEFORE, { guarantees: {}, limits: {} })).toBe("mesoctl quota remove '*'");
   });
 
-  it('says what is lacking, and what all guarantees come to', () => {
+  it('describes the shortfall and the sum of all guarantees', () => {
     const wanted: Quota = { guarantees: { cpus: 420 }, limits: {} };
     const effects = describeQuotaEffects({
       role: 'web',
@@ -42,7 +42,7 @@ describe('a draft of a quota', () => {
       wanted,
       has: { cpus: 264 },
       total: { cpus: 640 },
-      // A part of the guarantee of web, and one beside it.
+      // web/front is part of web's guarantee, and web-2 is a sibling.
       configs: [
         { role: 'web', guarantees: { cpus: { value: 400 } } },
         { role: 'web/front', guarantees: { cpus: { value: 100 } } },

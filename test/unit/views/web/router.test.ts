@@ -2,13 +2,13 @@ import { expect, test } from 'vitest';
 import { entityPath } from '../../../../src/views/web/components/entity-link.js';
 import { detailPath, matchPath, pathOfMesosUiLink } from '../../../../src/views/web/shell/router.js';
 
-test('ids may hold any character, and come back as they were', () => {
+test('ids with special characters round-trip through a path', () => {
   const path = detailPath('tasks', 'f-1', 'a/b c%?#');
   expect(matchPath('/tasks/:framework/:task', path)).toEqual({ framework: 'f-1', task: 'a/b c%?#' });
   expect(entityPath('tasks', 'f-1/a/b c%?#')).toBe(path);
 });
 
-test('a path fits its own page only', () => {
+test('a path matches only its own route', () => {
   expect(matchPath('/', '/')).toEqual({});
   expect(matchPath('/tasks', '/tasks/')).toEqual({});
   expect(matchPath('/tasks', '/tasks/f-1')).toBeUndefined();
@@ -26,4 +26,4 @@ test.each([
   ['#/', undefined],
   ['#main', undefined],
   ['', undefined],
-])("a link of Mesos' pages, %s, leads to %s", (hash, path) => expect(pathOfMesosUiLink(hash)).toBe(path));
+])('the Mesos UI link %s maps to %s', (hash, path) => expect(pathOfMesosUiLink(hash)).toBe(path));

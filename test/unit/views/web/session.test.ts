@@ -1,4 +1,4 @@
-/** Who is signed in, where answers come late. */
+/** Tests the sign-in state when responses arrive late. */
 import { afterEach, expect, it, vi } from 'vitest';
 import { deferred } from '../../../../src/runtime/util/deferred.js';
 import {
@@ -11,7 +11,7 @@ import {
 
 afterEach(() => vi.unstubAllGlobals());
 
-it('a refusal of the session before does not end the new one', async () => {
+it('a late 401 from the previous session does not end the new session', async () => {
   let refuse: (answer: Response) => void = () => undefined;
   const late = new Promise<Response>((resolve) => {
     refuse = resolve;
@@ -28,7 +28,7 @@ it('a refusal of the session before does not end the new one', async () => {
   expect([currentSession()?.user, currentAccessState().kind]).toEqual(['vic', 'open']);
 });
 
-it('a pass for who has signed out meanwhile does not take the form away', async () => {
+it('a one-time token that arrives after sign-out is discarded', async () => {
   const late = deferred<Response>();
   vi.stubGlobal('fetch', (path: string) =>
     path.endsWith('/pass') ? late.promise : Promise.resolve(Response.json({ key: 'k', user: 'vic' })),
