@@ -35,7 +35,7 @@ function runOn(master: FakeMaster, options: Partial<TaskRunOptions> & Pick<TaskR
   return { run, said };
 }
 
-/** Of one ACCEPT, or KILL. */
+/** Returns the task ids in an ACCEPT or KILL call. */
 function tasksOf({ accept, kill }: scheduler.Call): readonly string[] {
   const infos = (accept?.operations ?? []).flatMap(({ launch, launch_group }) => [
     ...(launch?.task_infos ?? []),
