@@ -1,4 +1,6 @@
-/** The fetcher with its real processes, and a server that breaks off, stalls and changes its mind. */
+/**
+ * The fetcher with its real worker processes, against a server that drops connections, stalls and changes its content.
+ */
 
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
@@ -70,7 +72,7 @@ function createFetcher(options: Partial<FetcherOptions> = {}, cacheBytes = 1 << 
 
 const confine = () => Promise.resolve(undefined);
 
-/** Returns the sandbox. */
+/** Fetches the URIs into a new sandbox and returns its path. */
 async function fetchInto(
   fetcher: Fetcher,
   uris: readonly mesos.CommandInfo_URI[],
@@ -87,8 +89,8 @@ async function fetchInto(
   return sandboxDir;
 }
 
-describe('files are fetched', () => {
-  test('from servers, this machine, frameworks-home and commands, each in its way', async () => {
+describe('the fetcher', () => {
+  test('fetches from HTTP servers, local files, frameworks-home and scheme commands', async () => {
     answers['/app.tgz'] = body(tar([{ path: 'app/run', data: 'run', mode: 0o755 }]));
     answers['/tool?x=1'] = body('tool');
     answers['/moved'] = (_request, response) => response.writeHead(302, { location: '/tool?x=1' }).end();
@@ -119,14 +121,14 @@ describe('files are fetched', () => {
     expect(fetcher.counts).toMatchObject({ succeeded: 1, failed: 0 });
   });
 
-  test('from an FTP server', async () => {
+  test('fetches from an FTP server', async () => {
     const host = await serveFtp('content');
     const sandbox = await fetchInto(createFetcher(), [{ value: `ftp://me:secret@${host}/file[1]` }]);
     expect(readFileSync(join(sandbox, 'file[1]'), 'utf8')).toBe('content');
     await expect(fetchInto(createFetcher(), [{ value: `ftp://${host}/a\nb` }])).rejects.toThrow('whitespace');
   });
 
-  test('and unpacked from zip entries that use bzip2, LZMA, zstd and xz', async () => {
+  test('extracts zip entries that use bzip2, LZMA, zstd and xz', async () => {
     const data = 'content'.repeat(100);
     const compress = (program: string, ...args: string[]) => execFileSync(program, args, { input: data });
     const lzma = compress('xz', '-0', '--format=lzma');
@@ -143,7 +145,7 @@ describe('files are fetched', () => {
     for (const { method } of methods) expect(readFileSync(join(sandbox, `${method}`), 'utf8')).toBe(data);
   });
 
-  test('from servers whose certificate this machine trusts', async () => {
+  test('fetches over HTTPS only if the host trusts the certificate', async () => {
     const ca = newAuthority();
     const caFile = join(scratch, 'ca.pem');
     writeFileSync(caFile, ca.certificate);
@@ -165,7 +167,7 @@ describe('files are fetched', () => {
     }
   });
 
-  test('go on where a connection broke off', async () => {
+  test('resumes a download after a dropped connection', async () => {
     const data = Buffer.alloc(600_000, 'abcdefg');
     const ranges: (string | undefined)[] = [];
     answers['/large'] = ({ headers }, response) => {
@@ -183,7 +185,7 @@ describe('files are fetched', () => {
     expect(ranges).toEqual([undefined, 'bytes=200000-', 'bytes=400000-']);
   });
 
-  test('with little memory, however large they are', async () => {
+  test('downloads 150 MB with little extra memory', async () => {
     const piece = Buffer.alloc(1 << 20);
     answers['/large'] = async (_request, response) => {
       for (let i = 0; i < 150; i++) if (!response.write(piece)) await once(response, 'drain');
@@ -206,8 +208,8 @@ describe('files are fetched', () => {
   });
 });
 
-describe('the cache', () => {
-  test('has a file once, also for tasks that come together, and lets the oldest go', async () => {
+describe('the fetcher cache', () => {
+  test('downloads a file once for concurrent tasks, and evicts the least recently used file', async () => {
     for (const name of ['a', 'b', 'c']) answers[`/${name}`] = body(Buffer.alloc(400_000, name));
     answers['/d.tar'] = body(tar([{ path: 'd', data: 'd' }]));
     const fetcher = createFetcher();
@@ -227,7 +229,7 @@ describe('the cache', () => {
     expect(asked).toHaveLength(5);
   });
 
-  test('is shared by URIs of one task, also where it does not have the file yet', async () => {
+  test('downloads a file once when one task lists it several times', async () => {
     answers['/d.tar'] = body(tar([{ path: 'd', data: 'd' }]));
     const fetcher = createFetcher();
     const uris = ['one/x', 'two.tar', 'three/x'].map((output_file) => ({
@@ -243,7 +245,7 @@ describe('the cache', () => {
     expect(asked).toEqual(['/d.tar']);
   });
 
-  test('leaves archives that Mesos would not unpack to their task, also packed where a program is missing', async () => {
+  test('keeps archives that Mesos would not extract, and skips extraction if the decompressor is missing', async () => {
     answers['/D.TAR'] = body(tar([{ path: 'd', data: 'd' }]));
     answers['/x.tar.BZ2'] = body('BZh91AY&SY');
     const fetcher = createFetcher();
@@ -263,7 +265,7 @@ describe('the cache', () => {
     expect(notes).toMatchObject([{ note }, { note }]);
   });
 
-  test('has nothing for a task that wants another content', async () => {
+  test('is not used when a task requests a different checksum', async () => {
     const sumOf = (text: string) => createHash('sha256').update(text).digest('hex');
     const fetcher = createFetcher();
     for (const content of ['old', 'new']) {
@@ -273,7 +275,7 @@ describe('the cache', () => {
     }
   });
 
-  test('is no condition: a file that is too large, or that another task did not get, comes directly', async () => {
+  test('is bypassed for a file that is too large, or whose download failed for another task', async () => {
     answers['/large'] = body(Buffer.alloc(100_000));
     let requests = 0;
     answers['/once'] = (_request, response) => {
@@ -291,7 +293,7 @@ describe('the cache', () => {
   });
 });
 
-describe('a fetch that fails says what, why and after what time, and leaves nothing:', () => {
+describe('a failed fetch', () => {
   const wrong = '0'.repeat(64);
   const cases: readonly (readonly [string, () => mesos.CommandInfo_URI, RegExp])[] = [
     [
@@ -329,7 +331,7 @@ describe('a fetch that fails says what, why and after what time, and leaves noth
     ],
     ['no name', () => ({ value: `${url}` }), /does not end with the name of a file/],
   ];
-  test.each(cases)('%s', async (what, uri, message) => {
+  test.each(cases)('reports the cause and removes the sandbox: %s', async (what, uri, message) => {
     answers['/file'] = body('x');
     answers['/x.tgz'] = body('x'.repeat(1000));
     answers['/away'] = (_request, response) => response.writeHead(302, { location: `file://${scratch}/own` }).end();
@@ -346,7 +348,7 @@ describe('a fetch that fails says what, why and after what time, and leaves noth
     await expect.poll(() => existsSync(join(scratch, `sandbox-${made}`))).toBe(false);
   });
 
-  test('one that is given up, at once', async () => {
+  test('rejects when it is aborted, and leaves nothing in the cache', async () => {
     answers['/slow'] = (_request, response) => response.writeHead(200, { 'content-length': 10 }).write('x');
     const fetcher = createFetcher({ commands: { wait: 'sleep 1000' } });
     for (const uri of [`${url}/slow`, 'wait://x/y']) {

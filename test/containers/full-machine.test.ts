@@ -1,6 +1,6 @@
 /**
- * Machines that run out of something, with a real agent on small disks: it goes on with its tasks, writes down how they end, takes
- * nothing new, says so, and recovers by itself.
+ * A real agent on small disks or with few file descriptors. When it runs out, it keeps its tasks running, checkpoints
+ * their exits, accepts no new tasks, reports the condition, and recovers automatically.
  */
 import { readdirSync, statfsSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -39,7 +39,7 @@ describe.skipIf(missing !== undefined)('an agent on a full machine (needs loop d
   const isFull = () => until('it is full', async () => (await agentState()).active === false, DEADLINE);
   const hasRoom = () => until('it has room', async () => (await agentState()).active === true, DEADLINE);
 
-  it('lives on when a task fills the disk, also through a restart, and tells how its tasks end', async () => {
+  it('survives a full disk and a restart on it, and reports how its tasks exit', async () => {
     const workDir = disks.ext4('work', 64);
     await start({ workDir });
     const stop = join(cluster.scratchDir, 'stop');
@@ -63,7 +63,7 @@ describe.skipIf(missing !== undefined)('an agent on a full machine (needs loop d
     expect((await framework.run('true')).end.state).toBe('TASK_FINISHED');
   });
 
-  it('reports all exits, shows FULL and recovers by itself after a task has filled a 40 MB tmpfs and exited', async () => {
+  it('reports all exits, shows FULL and recovers after a task has filled a 40 MB tmpfs and exited', async () => {
     const workDir = disks.tmpfs('filled', 40);
     await start({ workDir });
     const [stop, exit] = ['stop', 'exit'].map((name) => join(cluster.scratchDir, name)) as [string, string];
@@ -86,7 +86,7 @@ describe.skipIf(missing !== undefined)('an agent on a full machine (needs loop d
     expect((await framework.run('true')).end.state).toBe('TASK_FINISHED');
   });
 
-  it('shows FULL and recovers by itself when even the reserve of its checkpoint is exhausted', async () => {
+  it('shows FULL and recovers when even the reserve of its checkpoint is exhausted', async () => {
     const workDir = disks.tmpfs('small', 4);
     await start({ workDir });
     // An exit rewrites the task's record, which is larger than the reserve on this disk.
@@ -103,7 +103,7 @@ describe.skipIf(missing !== undefined)('an agent on a full machine (needs loop d
     expect((await framework.run('true')).end.state).toBe('TASK_FINISHED');
   });
 
-  it('fails a task whose files the disk has no room for, and goes on with the others', async () => {
+  it('fails a task whose download does not fit on the disk, and keeps other tasks running', async () => {
     await start({ workDir: disks.ext4('files', 64) });
     const server = createServer((_request, response) => response.end(Buffer.alloc(100 * 1024 * 1024)));
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -122,7 +122,7 @@ describe.skipIf(missing !== undefined)('an agent on a full machine (needs loop d
     }
   });
 
-  it('gives up files of the cache and old sandboxes for those of the next task', async () => {
+  it("evicts cached files and old sandboxes to fit the next task's download", async () => {
     await start({ workDir: disks.ext4('cached', 160) });
     const server = createServer((_request, response) => response.end(Buffer.alloc(25 * 1024 * 1024)));
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
@@ -152,7 +152,7 @@ describe.skipIf(missing !== undefined)('an agent on a full machine (needs loop d
     expect(readdirSync(workDir)).toContain('slaves');
   });
 
-  it('launches tasks while others hold more connections than it may have open files', async () => {
+  it('launches tasks while clients open more connections than its open file limit', async () => {
     const launcher = ['sh', '-c', 'ulimit -n 256; exec "$@"', 'sh'];
     await start({ launcher });
     const agent = agentOf(cluster);

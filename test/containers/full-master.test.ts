@@ -1,4 +1,4 @@
-/** A master whose disk is full ends, says what to do, and has everything that was acknowledged when it is started again. */
+/** A master exits when its disk is full and logs the fix. After a restart it still has every acknowledged write. */
 import { appendFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -29,7 +29,7 @@ describe.skipIf(missing !== undefined)('a master on a full disk (needs loop devi
       update_weights: { weight_infos: [{ role: `r${weight}-${'x'.repeat(200)}`, weight }] },
     });
 
-  it('ends with what to do, and goes on when there is room', async () => {
+  it('exits with advice, and restarts with all acknowledged writes once space is freed', async () => {
     const filler = join(disks.directory, 'work/filler');
     const fill = () =>
       expect(() => {
@@ -45,7 +45,7 @@ describe.skipIf(missing !== undefined)('a master on a full disk (needs loop devi
     expect(await master.exited).toMatchObject({ code: 1, signal: null });
     const advice = /no room left for [\s\S]*make room on its file system and start the master again/;
     expect(master.log()).toMatch(advice);
-    // What it gave back when it ended.
+    // Also fill the space that the master released when it exited.
     fill();
     const before = master.log().length;
     await expect(master.restart()).rejects.toThrow();

@@ -14,7 +14,7 @@ describe('a persistent volume of an executor', () => {
   });
   afterAll(() => cluster?.stop());
 
-  it('is one directory for all tasks that ask for it, and belongs to the user of the framework', async () => {
+  it("is shared by the tasks that mount it, and belongs to the framework's user", async () => {
     const kept = volume('of-group', 64);
     const place = kept.disk.volume.container_path;
     const user = await VolumeFramework.subscribe(cluster, { user: 'nobody' });
@@ -46,7 +46,7 @@ describe('a persistent volume of an executor', () => {
     await user.framework.tearDown();
   });
 
-  it('is also that of a client which looks into a task', async () => {
+  it('can be mounted by a nested container that a client launches in a task', async () => {
     const kept = volume('of-task', 64);
     const user = await VolumeFramework.subscribe(cluster);
     const offer = await user.takeOffer([], { cpus: 1, mem: 256 });

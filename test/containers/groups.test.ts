@@ -1,6 +1,6 @@
 /**
- * Task groups on a real agent, by a scheduler on the SDK: each task in a container of its own, all of them under the built-in executor. See
- * docs/protocol.md#task-groups.
+ * Task groups on a real agent, with a scheduler on the SDK. Each task has its own container under the default executor.
+ * See docs/protocol.md#task-groups.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ import { until } from '../harness/process.mjs';
 import { frameworksDir } from '../harness/work-dir.js';
 
 class Scheduler extends SdkScheduler {
-  /** Commands by the ids of their tasks. */
+  /** Launches a task group. `commands` maps task ids to shell commands. */
   async launchGroup(executor: string, commands: Readonly<Record<string, string>>, more: Partial<mesos.TaskInfo> = {}) {
     const offer = await this.takeOffer();
     const take = (wanted: Record<string, number>) => present(takeScalars(offer.resources ?? [], wanted));
@@ -54,19 +54,19 @@ describe('a task group', () => {
     await cluster?.stop();
   });
 
-  /** In the sandbox of a task, found by the link with its name. */
+  /** Returns the path of a file in a task's sandbox, through the symlink that is named after the task. */
   function fileOf(executor: string, task: string, name: string): string {
     const framework = `${frameworksDir(agentOf(cluster).workDir)}/${scheduler.client.frameworkId?.value}`;
     return join(framework, `executors/${executor}/runs/latest/tasks/${task}`, name);
   }
 
-  /** What the master counts as used on its one agent. */
+  /** Returns the CPUs that the master reports as used on its only agent. */
   async function used(): Promise<number> {
     const state: Json = await (await fetch(`${cluster.master.url}/state`)).json();
     return state.slaves[0].used_resources.cpus;
   }
 
-  it('runs in containers of its own and ends as a whole', async () => {
+  it('runs each task in a nested container, and kills the others when one fails', async () => {
     const show = 'echo $MESOS_TASK_ID in $MESOS_SANDBOX';
     await scheduler.launchGroup('pod', {
       web: `${show}; sleep 1000`,
@@ -106,7 +106,7 @@ describe('a task group', () => {
       const found = body.get_containers.containers.find(({ executor_id }: Json) => executor_id.value === 'sharing');
       return found.resource_statistics.mem_soft_limit_bytes / 1024 ** 2;
     };
-    // Its own and those of its three tasks.
+    // The executor's memory plus that of its three tasks.
     expect(await promised()).toBe(32 + 3 * 32);
     const resize = (mem: string) =>
       new CliRun(['task', 'resize', 'reader', '--mem', mem], { MESOCTL_MASTER: cluster.master.address }).done;
@@ -119,7 +119,7 @@ describe('a task group', () => {
     await scheduler.failure('sharing');
   });
 
-  it('outlives its agent, with tasks that run and tasks that end meanwhile', async () => {
+  it('survives an agent restart, and reports tasks that exited during the downtime', async () => {
     const agent = agentOf(cluster);
     const wait = 'while [ ! -e stop ]; do sleep 0.05; done';
     await scheduler.launchGroup('lasting', { first: wait, second: wait });
@@ -136,7 +136,7 @@ describe('a task group', () => {
     await scheduler.failure('lasting');
   });
 
-  it('lets people into each of its tasks', async () => {
+  it('supports task exec and task logs for its tasks', async () => {
     await scheduler.launchGroup('open', { one: 'echo to one; sleep 1000', two: 'sleep 1000' });
     const { container_status } = await scheduler.reaches('one', 'TASK_RUNNING');
     const { body } = await callAgent(agentOf(cluster), {
@@ -153,7 +153,7 @@ describe('a task group', () => {
     await scheduler.reaches('two', 'TASK_KILLED');
   });
 
-  it('leaves its files where they are when its executor begins anew', async () => {
+  it('keeps its logs readable after its executor id is reused', async () => {
     await scheduler.launchGroup('anew', { earlier: 'echo from earlier' });
     await scheduler.failure('anew');
     await scheduler.launchGroup('anew', { later: 'echo from later' });
@@ -164,8 +164,8 @@ describe('a task group', () => {
       });
   });
 
-  it('has the persistent volume of one of its tasks', async () => {
-    // What it holds is offered to others then.
+  it('mounts the persistent volume of one of its tasks', async () => {
+    // Release this scheduler's offers for the next framework.
     await scheduler.client.teardown();
     const kept = volume('of-group', 64);
     const user = await VolumeFramework.subscribe(cluster);

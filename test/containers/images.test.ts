@@ -1,7 +1,4 @@
-/**
- * Tasks in images, with a real agent and Debian's docker-registry: from the pull to the output, over a restart of the agent, to an end that
- * leaves nothing behind.
- */
+/** Tasks with images, on a real agent with Debian's docker-registry: pull, output, agent restart and cleanup. */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';
@@ -21,7 +18,7 @@ const commands = new CommandHost();
 const mesoctl = commands.run;
 afterAll(commands.stop);
 
-/** A root file system with a shell, and above it a layer that changes and removes a file. */
+/** A base layer with a shell, and a top layer that changes one file and deletes another. */
 const LAYERS = () => [
   tar([
     { path: 'bin/busybox', data: readFileSync('/bin/busybox'), mode: 0o755 },
@@ -85,7 +82,7 @@ describe('images', () => {
     await registry?.stop();
   });
 
-  /** It would keep the offers that the next test waits for. */
+  /** The framework would otherwise hold the offers that the next test needs. */
   afterEach(async () => {
     await framework?.tearDown();
     framework = undefined;
@@ -94,7 +91,7 @@ describe('images', () => {
   const launch = (...args: readonly string[]) =>
     mesoctl(['task', 'launch', '--master', cluster.master.address, '--image', image, ...args]);
 
-  it('run a command, or what they say themselves', async () => {
+  it('run the given command, or else their ENTRYPOINT and CMD', async () => {
     const own = await launch();
     expect(own, own.stderr).toMatchObject({ stdout: 'hello from srv\n', status: 0 });
     const command = 'cat /etc/release; ls /etc; echo $COLOR $HOME; echo kept > $MESOS_SANDBOX/file; cat $HOME/file';
@@ -106,7 +103,7 @@ describe('images', () => {
     expect((await launch('--', 'echo $COLOR $HOME')).stdout).toBe('green /\n');
   });
 
-  it('may be what a volume shows, of a task that sees the machine', async () => {
+  it('can be mounted as a volume by a task without a root image', async () => {
     framework = await Framework.subscribe(cluster);
     const volume = { mode: 'RO', image: { type: 'DOCKER', docker: { name: image } } };
     const container = { type: 'MESOS', volumes: [{ ...volume, container_path: 'web' }] };
@@ -116,7 +113,7 @@ describe('images', () => {
     await until('nothing is left of it', () => readdirSync(join(workDir, 'images/uses')).length === 0);
   });
 
-  it('are the same for checks and shells, and over a restart of the agent', async () => {
+  it('also apply to health checks and exec, across an agent restart', async () => {
     framework = await Framework.subscribe(cluster);
     const container = { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name: image } } } };
     const check = {
@@ -149,7 +146,7 @@ describe('images', () => {
     expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(workDir);
   });
 
-  it('are for members of a group, executors and containers of clients, too', async () => {
+  it('work for group tasks, custom executors and standalone containers', async () => {
     const container = { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name: image } } } };
     const agent = agentOf(cluster);
     const launch_container = { container_id: { value: 'job' }, command: { shell: false }, container };
@@ -171,7 +168,7 @@ describe('images', () => {
     expect(await member.ended()).toMatchObject({ state: 'TASK_FINISHED' });
     const program = { executor_id: { value: 'own' }, command: { shell: false }, container, resources };
     const info = { command: undefined, executor: program, resources };
-    // The program ends without a word about the task.
+    // The executor exits without sending a status update for the task.
     const task = await framework.start('', { id: 'of-own', cpus: 0.2, mem: 64, info });
     expect((await task.ended()).state).not.toBe('TASK_FINISHED');
     const printed = readdirSync(join(agent.workDir, 'slaves'), { recursive: true })
@@ -182,7 +179,7 @@ describe('images', () => {
     await until('nothing is left of them', () => readdirSync(join(agent.workDir, 'images/uses')).length === 0);
   });
 
-  it('are pulled again by the next agent, and given up with their task', async () => {
+  it('are pulled again after an agent restart, and the pull stops when the task is killed', async () => {
     const slow = await FakeRegistry.start();
     const held: ServerResponse[] = [];
     slow.guard = (request, response) => {
@@ -215,7 +212,7 @@ describe('images', () => {
     }
   });
 
-  it('say why they cannot be had', async () => {
+  it('report a missing tag and suggest the existing one', async () => {
     const missing = await mesoctl(['task', 'launch', '--master', cluster.master.address, '--image', `${image}1`]);
     expect(missing.status).toBe(125);
     expect(missing.stderr).toContain(`image ${image}1 not found (404) in ${registry.name}`);

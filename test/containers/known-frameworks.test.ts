@@ -1,6 +1,7 @@
 /**
- * Marathon, Chronos, Aurora, Spark and Singularity: what they send (test/e2e/frameworks) goes to one master and agent, beside the built-in
- * services, and is answered as they need it. None of the programs runs here. docs/migration.md says the same to their users.
+ * Replays the calls of Marathon, Chronos, Aurora, Spark and Singularity (test/e2e/frameworks) against one master and
+ * agent, next to the built-in services, and checks the responses that they depend on. The real frameworks do not run
+ * here. docs/migration.md describes the same for their users.
  */
 import { execFileSync } from 'node:child_process';
 import { chmodSync, existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
@@ -21,7 +22,7 @@ import { get, type Json, postJson } from '../harness/api.mjs';
 import { type Cluster, freePorts, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
-/** Any file: nobody loads it. */
+/** Any existing file works, because the library is never loaded. */
 const LIBRARY = process.execPath;
 const RUNNING = { state: 'TASK_RUNNING' } as const;
 const FINISHED = { state: 'TASK_FINISHED' } as const;
@@ -55,7 +56,10 @@ async function frameworkOf({ id }: ReplayedScheduler): Promise<Json> {
   return frameworks.find((one: Json) => one.id === id.value);
 }
 
-/** As Singularity finds the sandbox of a task, unless it is to be in other `lists`. */
+/**
+ * Finds a task's executor in the agent state, as Singularity does to locate a sandbox. `lists` names the task lists to
+ * search.
+ */
 function executorOf({ task_id }: mesos.TaskInfo, lists = ['tasks', 'completed_tasks']): Promise<Json> {
   return until(`the executor of ${task_id.value}`, async () => {
     const { frameworks, completed_frameworks } = await read(`${agentOf(cluster).url}/slave(1)/state`);
@@ -98,7 +102,7 @@ describe('frameworks that were written for Mesos', () => {
   });
   afterEach(async () => {
     for (const scheduler of started.splice(0)) {
-      // First, or it would hear of its removal, which is an error.
+      // Close first, or the scheduler would receive its removal as an error.
       scheduler.close();
       await postJson(`${cluster.master.url}/api/v1`, { type: 'TEARDOWN', teardown: { framework_id: scheduler.id } });
     }
@@ -106,7 +110,7 @@ describe('frameworks that were written for Mesos', () => {
   afterAll(() => cluster?.stop());
 
   describe('Marathon', () => {
-    it('takes the version, gets its pulse answered, and runs an app that is healthy again after a failover', async () => {
+    it('accepts the master version, gets heartbeat responses, and reconciles a healthy app after a failover', async () => {
       const first = await start(marathon.INFO);
       expect(marathon.takesVersion(first.subscribed.master_info?.version)).toBe(true);
       await first.call(marathon.wantOffers(first.id, false));
@@ -124,7 +128,7 @@ describe('frameworks that were written for Mesos', () => {
       await first.accept(offer, [launch(task)]);
       const { container_status } = await first.status(task, { ...RUNNING, healthy: true });
       expect(container_status?.network_infos?.[0]?.ip_addresses?.[0]?.ip_address).toBe('127.0.0.1');
-      // Where mesos-dns and the like find it.
+      // Mesos-DNS and similar tools read these fields.
       expect((await frameworkOf(first)).tasks).toMatchObject([
         { name: 'web.shop', discovery: { ports: { ports: [{ number: firstPort(offer) }] } } },
       ]);
@@ -136,7 +140,7 @@ describe('frameworks that were written for Mesos', () => {
       expect(await second.status(task, RECONCILED)).toMatchObject({ ...RUNNING, healthy: true, container_status });
       await second.kill(task);
       await second.status(task, KILLED);
-      // It has not asked to hear of that.
+      // Marathon does not declare the TASK_KILLING_STATE capability.
       expect(second.statuses(task).map(({ state }) => state)).not.toContain('TASK_KILLING');
     });
 
@@ -152,7 +156,7 @@ describe('frameworks that were written for Mesos', () => {
         await scheduler.status({ task_id: { value: marathon.memberId(name) } }, FINISHED);
     });
 
-    it('keeps a volume beside the built-in services, which have the same name, role and labels', async () => {
+    it('keeps its volume next to the built-in services, which have the same name, role and labels', async () => {
       const scheduler = await start(marathon.INFO);
       await scheduler.accept(await scheduler.offer(), marathon.reserve(scheduler.id));
       const isWhole = (offer: mesos.Offer) => marathon.reservedIn(offer).length === 3;
@@ -164,7 +168,7 @@ describe('frameworks that were written for Mesos', () => {
       };
       await use(scheduler, 1, 'echo rows >data/table');
 
-      // All that is free goes to the others now, the volume too.
+      // All unused resources, including the volume, are now offered to other frameworks.
       scheduler.close();
       const api = await apiBeside(cluster.master);
       const volumes = [{ containerPath: 'data', mode: 'RW', persistent: { size: 10 } }];
@@ -190,7 +194,7 @@ describe('frameworks that were written for Mesos', () => {
     });
   });
 
-  it('Chronos: jobs whose ids have colons and blanks end as their commands do', async () => {
+  it('Chronos: jobs whose ids contain colons and spaces report the exit status of their commands', async () => {
     const scheduler = await start(chronos.INFO);
     await scheduler.call({ type: 'REVIVE' });
     const offer = await scheduler.offer();
@@ -205,10 +209,10 @@ describe('frameworks that were written for Mesos', () => {
     expect(failed).toMatchObject({ agent_id: offer.agent_id, message: expect.stringContaining('status 1') });
   });
 
-  it('Spark: the dispatcher starts an application, which starts an executor, and outlasts its own end', async () => {
+  it('Spark: the dispatcher starts an application with an executor, and its driver survives a failover', async () => {
     const folder = 'spark-3.5.1-bin-hadoop3';
     writeScript(`${folder}/bin/spark-submit`, 'echo $MESOS_NATIVE_JAVA_LIBRARY $LIBPROCESS_PORT', 'exec sleep 1000');
-    // It puts its shuffle files into the sandbox.
+    // Spark writes its shuffle files to the sandbox.
     writeScript(`${folder}/bin/spark-class`, 'touch $MESOS_SANDBOX/blockmgr && echo $3', 'exec sleep 1000');
     execFileSync('tar', ['czf', `${folder}.tgz`, folder], { cwd: cluster.scratchDir });
     const archive = join(cluster.scratchDir, `${folder}.tgz`);
@@ -225,7 +229,7 @@ describe('frameworks that were written for Mesos', () => {
     const application = await start(info);
     expect(application.id).toEqual(info.id);
     const executor = await run(application, (offer) => spark.executor(offer, archive));
-    // It looks every update up by its agent.
+    // Spark looks up every update by its agent id.
     expect(await application.status(executor, RUNNING)).toMatchObject({ agent_id: executor.agent_id });
     expect(await stdoutOf(executor)).toBe('0\n');
     await application.call({ type: 'TEARDOWN' });
@@ -257,7 +261,7 @@ describe('frameworks that were written for Mesos', () => {
     await executor.update(task, 'TASK_STARTING');
     await executor.update(task, 'TASK_RUNNING');
     await scheduler.status(task, RUNNING);
-    // `aurora task ssh` goes there.
+    // `aurora task ssh` uses this path.
     expect(realpathSync(join(directory, '../latest'))).toBe(realpathSync(directory));
     expect(await read(`${agentOf(cluster).url}/containers`)).toContainEqual(
       expect.objectContaining({ executor_id: task.executor?.executor_id.value, source: aurora.SOURCE }),
@@ -265,7 +269,7 @@ describe('frameworks that were written for Mesos', () => {
 
     await scheduler.reconcile({ task_id: task.task_id, agent_id: task.agent_id });
     expect(await scheduler.status(task, RECONCILED)).toMatchObject(RUNNING);
-    // It has not asked for the states of partitions.
+    // Aurora is not PARTITION_AWARE.
     const forgotten = { task_id: { value: 'forgotten' }, agent_id: task.agent_id };
     await scheduler.reconcile(forgotten);
     expect(await scheduler.status(forgotten, RECONCILED)).toMatchObject({ state: 'TASK_LOST' });
@@ -273,11 +277,11 @@ describe('frameworks that were written for Mesos', () => {
     await scheduler.kill(task);
     await executor.obeyKill(task);
     await scheduler.status(task, KILLED);
-    // Any other counts as a lost executor.
+    // Aurora treats any other exit status as a lost executor.
     expect(await scheduler.exitOf(task)).toBe(0);
   });
 
-  it('Singularity: registers under the id that it is set to, and finds what it reads of master and agent', async () => {
+  it('Singularity: registers under its configured id, and finds the master and agent fields that it reads', async () => {
     const { url } = agentOf(cluster);
     const scheduler = await start(singularity.INFO, byHttp);
     expect(scheduler.id).toEqual(singularity.INFO.id);
@@ -291,7 +295,7 @@ describe('frameworks that were written for Mesos', () => {
     expect(singularity.AGENT_METRICS.filter((name) => typeof metrics[name] !== 'number')).toEqual([]);
 
     const worker = await run(scheduler, (offer) => singularity.commandTask(offer, 'echo $TASK_ID; exec sleep 1000'));
-    // It drops updates without the agent.
+    // Singularity drops updates without an agent id.
     expect(await scheduler.status(worker, RUNNING)).toMatchObject({ agent_id: worker.agent_id });
     const output = await stdoutOf(worker);
     const { container, directory } = await executorOf(worker);
@@ -313,7 +317,7 @@ describe('frameworks that were written for Mesos', () => {
     await executor.update(service, 'TASK_RUNNING');
     expect(await scheduler.status(service, RUNNING)).toMatchObject({ agent_id: service.agent_id });
     expect(await executorOf(service)).toMatchObject({ directory: executor.environment.MESOS_DIRECTORY });
-    // It takes `source` for the id of the task.
+    // Singularity treats `source` as the task id.
     const used: Json[] = await read(`${url}/monitor/statistics`);
     for (const { task_id } of [worker, service])
       expect(used.find(({ source }) => source === task_id.value)).toMatchObject({

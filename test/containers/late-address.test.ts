@@ -1,4 +1,5 @@
-// Daemons on a machine that has no address yet: a network of their own, where the test gives them one.
+// Daemons on a host whose address is not configured yet. Each runs in its own network namespace, where the test adds
+// the address later.
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -27,7 +28,7 @@ function start(...args: readonly string[]): StartedProcess {
 const untilWaiting = (daemon: StartedProcess) =>
   until('it waits', () => daemon.log().includes('waiting for it'), { explain: () => daemon.log() });
 
-describe('an address that the machine has not', () => {
+describe('a listen address that the host does not have', () => {
   beforeEach(() => {
     scratch = mkdtempSync(join(tmpdir(), 'mesoctl-late-'));
   });
@@ -39,7 +40,7 @@ describe('an address that the machine has not', () => {
     [[...MASTER, '--raft-ip', IP], 2, /--raft-ip takes[\s\S]*ADDRESS_NOT_ALLOWED/],
     [[...MASTER, '--ip', IP, '--ip-wait', '300ms'], 1, /not after 300ms either[\s\S]*ADDRESS_MISSING/],
     [['agent', 'join', '127.0.0.1:1', '--insecure', '--ip', IP, '--ip-wait', '0secs'], 1, /ADDRESS_MISSING/],
-  ])('%j ends with %i before anything is written', async (args, code, words) => {
+  ])('makes %j exit with %i before it creates the work directory', async (args, code, words) => {
     const daemon = start(...args);
     expect(await daemon.exited).toMatchObject({ code });
     expect(daemon.log()).toMatch(words);
@@ -58,13 +59,13 @@ describe('an address that the machine has not', () => {
     expect(await daemon.end()).toMatchObject({ code: 0 });
   });
 
-  test('is not awaited by who has a name and may have IPv6 alone', async () => {
+  test('is not awaited with --ip :: and --hostname', async () => {
     const daemon = start(...MASTER, '--insecure', '--ip', '::', '--hostname', 'm1.example', '--ip-wait', '0secs');
     await readReadyFile(daemon, join(scratch, 'ready'), 60_000);
     expect(await daemon.end()).toMatchObject({ code: 0 });
   });
 
-  test('is not awaited after SIGTERM', async () => {
+  test('is no longer awaited after SIGTERM', async () => {
     const daemon = start('agent', 'join', '127.0.0.1:1', '--insecure', '--ip', IP, '--ip-wait', '10mins');
     await untilWaiting(daemon);
     expect(await daemon.end()).toMatchObject({ code: 0 });

@@ -1,4 +1,4 @@
-/** An agent that lends more than it has, seen by a framework that takes it, by operators, and by the task that has to give it back. */
+/** Oversubscription, as seen by a framework that uses revocable resources, by operators, and by a preempted task. */
 import { afterEach, expect, it } from 'vitest';
 import { Framework, processesOf } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
@@ -10,7 +10,7 @@ const LENDING = [
   '--resource-estimator=org_apache_mesos_FixedResourceEstimator',
   '--oversubscribed-resources=cpus:4;mem:512',
 ];
-/** No machine that runs this test is below it. */
+/** A load threshold of 0, which every machine that runs this test exceeds. */
 const NO_LOAD = ['--qos-controller=org_apache_mesos_LoadQoSController', '--qos-load15-threshold=0'];
 const LENT = [
   { name: 'cpus', type: 'SCALAR', scalar: { value: 3 }, revocable: {} },
@@ -22,7 +22,7 @@ afterEach(() => cluster?.stop());
 
 const read = async (url: string): Promise<Json> => JSON.parse((await get(url)).text);
 
-it('lends, counts and takes back', async () => {
+it('an agent offers revocable resources, reports them in metrics, and preempts their task under load', async () => {
   const resources = 'cpus:1;mem:512';
   cluster = await startCluster({ agents: 1, agent: { resources, args: LENDING } });
   const [before] = cluster.agents;

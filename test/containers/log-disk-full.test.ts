@@ -1,4 +1,4 @@
-/** A disk that is full ends a member cleanly: nothing that was acknowledged is lost, and it opens again when there is room. */
+/** A full disk stops a Raft member cleanly: no acknowledged entry is lost, and the log reopens once space is freed. */
 import { execFileSync } from 'node:child_process';
 import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -11,7 +11,7 @@ import { runLogWorker } from '../../src/raft/sqlite/log-worker.js';
 import type { LogReply } from '../../src/raft/sqlite/protocol.js';
 import { applyAll, batch, data, failureOf, LogFixture, stateOf } from '../unit/raft/log-fixture.js';
 
-describe('a full disk', () => {
+describe('the Raft log on a full disk', () => {
   let fixture: LogFixture;
   let dir: string;
   let filler: string;
@@ -40,7 +40,7 @@ describe('a full disk', () => {
     }).toThrow(/ENOSPC/);
   }
 
-  /** Persists until it fails; returns what was acknowledged last, and why no more. */
+  /** Appends entries until a write fails. Returns the last acknowledged index and the error. */
   function persistUntilFull(store: LogStore): { readonly acknowledged: number; readonly error: MesoError } {
     let acknowledged = store.lastIndex;
     const error = failureOf(() => {
@@ -62,7 +62,7 @@ describe('a full disk', () => {
     return store;
   }
 
-  it('refuses what it cannot write, says so, and goes on when there is room', () => {
+  it('fails writes with a DISK error, and works again once space is freed', () => {
     const store = fixture.openMember({ file: file() });
     fill();
     const { acknowledged, error } = persistUntilFull(store);
@@ -76,7 +76,7 @@ describe('a full disk', () => {
     again.commit();
   });
 
-  it('that fills up under the log itself loses nothing either', () => {
+  it('loses no acknowledged entry when the log itself fills the disk', () => {
     const { acknowledged, error } = persistUntilFull(fixture.openMember({ file: file() }));
     expect(acknowledged).toBeGreaterThan(100);
     expect(error.code).toBe('DISK');
@@ -84,7 +84,7 @@ describe('a full disk', () => {
     expectEverything(acknowledged);
   });
 
-  it('while what was applied is not committed yet', () => {
+  it('rolls back applied state that it cannot commit, and applies it again after reopening', () => {
     const store = fixture.openMember({ file: file() });
     const entries = Array.from({ length: 300 }, (_, i) => data(i + 1, 1, `k${i} ${'x'.repeat(900)}`));
     store.persist(batch(entries));
@@ -103,7 +103,7 @@ describe('a full disk', () => {
     expect(Object.keys(stateOf(again))).toHaveLength(300);
   });
 
-  it('is the end of the worker, without a confirmation too many', async () => {
+  it('stops its worker without acknowledging an unwritten entry', async () => {
     const { port1, port2 } = new MessageChannel();
     runLogWorker({ port: port2, open: () => fixture.openMember({ file: file() }) });
     const replies: LogReply[] = [];
@@ -123,7 +123,7 @@ describe('a full disk', () => {
     expectEverything(acknowledged);
   });
 
-  it('costs a snapshot, not the member', async () => {
+  it('fails a snapshot but stays usable', async () => {
     const store = fixture.openMember({ file: file() });
     store.persist(batch(Array.from({ length: 200 }, (_, i) => data(i + 1, 1, `k${i} ${'x'.repeat(900)}`))));
     store.commit();

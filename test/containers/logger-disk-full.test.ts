@@ -1,4 +1,4 @@
-/** The log of a daemon on a disk that is full: it neither ends the daemon nor loses its lines. */
+/** A full disk must neither crash a daemon's logger nor make it lose lines. */
 import { execFileSync } from 'node:child_process';
 import { closeSync, ftruncateSync, mkdtempSync, openSync, readFileSync, rmSync, writeSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { createLogger } from '../../src/base/system/logger.js';
 
-describe('a log on a full disk', () => {
-  it('waits for room, and goes on with what it could not write', () => {
+describe('a logger on a full disk', () => {
+  it('buffers lines and writes them once space is freed', () => {
     const dir = mkdtempSync(join(tmpdir(), 'mesoctl-logger-'));
     execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=64k', 'none', dir]);
     const [log, filler] = ['log', 'filler'].map((name) => openSync(join(dir, name), 'a')) as [number, number];

@@ -1,4 +1,4 @@
-/** Tasks in containers of LXC, with a real agent and Debian's lxc: from the command line, and as a framework asks for them. */
+/** Tasks in LXC containers, with a real agent and Debian's lxc, launched from the CLI and by a framework. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -8,7 +8,7 @@ import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { BOOTED, HALTED, makeSystemRoot } from '../harness/system-root.js';
 
-describe('tasks in containers of LXC', () => {
+describe('tasks in LXC containers', () => {
   let cluster: Cluster;
   let image: string;
 
@@ -19,7 +19,7 @@ describe('tasks in containers of LXC', () => {
   });
   afterAll(() => cluster?.stop());
 
-  it('run a command in a system that lies in a directory, which stays as it is', async () => {
+  it('run a command in a directory image without modifying the directory', async () => {
     const words = [
       'task',
       'launch',
@@ -41,7 +41,7 @@ describe('tasks in containers of LXC', () => {
     expect(readdirSync(join(image, 'etc'))).toEqual(['inittab', 'service']);
   });
 
-  it('leave their files where task get finds them', async () => {
+  it('write sandbox files that task get can read', async () => {
     const env = { MESOCTL_MASTER: cluster.master.address };
     const words = ['task', 'launch', '--runtime', 'lxc', '--image', image, '--name', 'writes', '--'];
     expect((await mesoctl([...words, 'echo hello > word'], env)).status).toBe(0);
@@ -49,7 +49,7 @@ describe('tasks in containers of LXC', () => {
     expect(await mesoctl(['task', 'get', 'writes', path, '-o', '-'], env)).toMatchObject({ stdout: 'hello\n' });
   });
 
-  it('are whole systems without one: checked, entered, found by the next agent, and shut down', async () => {
+  it('boot a system if they have no command, with health checks, exec, recovery and clean shutdown', async () => {
     const framework = await Framework.subscribe(cluster);
     const docker = { image, parameters: [{ key: 'runtime', value: 'lxc' }] };
     const health_check = {

@@ -1,4 +1,4 @@
-/** A master that is not root, and what root does in its work directory. */
+/** A master that runs as an ordinary user, with files that root creates in its work directory. */
 import { spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, lstatSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -29,7 +29,7 @@ describe.skipIf(!canRun)('the work directory of another user (needs a checkout t
     rmSync(scratch, { recursive: true });
   });
 
-  /** Resolves when it is ready, or has ended. */
+  /** Starts the master as the directory's owner, and resolves when it is ready or has exited. */
   async function startAsOwner(): Promise<CliRun> {
     const flags = ['--port', '0', '--raft-port', '0', '--name', 'm1', '--work-dir', workDir];
     const run = new CliRun(['master', 'start', ...flags], {}, UID);
@@ -39,7 +39,7 @@ describe.skipIf(!canRun)('the work directory of another user (needs a checkout t
     return run;
   }
 
-  /** Of a cluster with an app, in a file for root alone. */
+  /** Saves a snapshot of a cluster with one app to a file that only root can read. */
   async function saveSnapshot(): Promise<string> {
     const file = join(scratch, 'snapshot');
     const cluster = await startServicesCluster({ agents: 0 });
@@ -54,7 +54,7 @@ describe.skipIf(!canRun)('the work directory of another user (needs a checkout t
     return file;
   }
 
-  it('has what root restores into it, and its master starts', async () => {
+  it('keeps its owner when root restores a snapshot into it, and the master starts', async () => {
     const flags = ['--work-dir', workDir, '--name', 'm1', '--confirm', 'm1'];
     const restored = await mesoctl(['master', 'snapshot', 'restore', await saveSnapshot(), ...flags]);
     expect(restored.status, restored.stderr).toBe(0);
@@ -69,7 +69,10 @@ describe.skipIf(!canRun)('the work directory of another user (needs a checkout t
     expect((await startAsOwner()).stderr).toContain(READY);
   });
 
-  /** For root alone, in a directory of the master; a name that ends with a slash is a directory. */
+  /**
+   * Creates an entry that only root can access, in a directory that the master owns. A trailing slash creates a
+   * directory.
+   */
   function leaveAsRoot(name: string): string {
     const path = join(workDir, name.replace(/\/$/, ''));
     mkdirSync(dirname(path), { recursive: true });
@@ -80,7 +83,7 @@ describe.skipIf(!canRun)('the work directory of another user (needs a checkout t
   }
 
   it.each(['registry/', 'registry/owner.lock', 'security/', 'security/node.key'])(
-    'with %s of root: its master says whose that is, and what to do',
+    'makes the master name the owner and suggest chown when %s belongs to root',
     async (name) => {
       const path = leaveAsRoot(name);
       const run = await startAsOwner();
@@ -92,14 +95,14 @@ describe.skipIf(!canRun)('the work directory of another user (needs a checkout t
     },
   );
 
-  it('taken by root as a whole: its master says so, too', async () => {
+  it('makes the master name the owner and suggest chown when it belongs to root entirely', async () => {
     chownSync(workDir, 0, 0);
     const { stderr } = await startAsOwner();
     expect(stderr).toContain(`${workDir} belongs to user root, and this master runs as ${UID}`);
     expect(stderr).toContain(`if nothing else is kept there: chown -R ${UID} ${workDir}`);
   });
 
-  it('may hold files of root that its master does not need', async () => {
+  it('may contain root-owned files that the master does not need', async () => {
     leaveAsRoot('registry/registry.sqlite.copy');
     expect((await startAsOwner()).stderr).toContain(READY);
   });

@@ -1,4 +1,4 @@
-/** An agent that comes back from another address while somebody reads the output of its tasks. */
+/** An agent restarts on another address while clients follow the output of its task. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -6,7 +6,7 @@ import { agentOf, startAgentCluster } from '../e2e/agent-fixture.js';
 import { CliRun } from '../e2e/cli-process.js';
 import type { Cluster } from '../harness/cluster.mjs';
 
-describe('an agent that comes back from another address', () => {
+describe('an agent that restarts on another address', () => {
   let cluster: Cluster;
 
   beforeAll(async () => {
@@ -14,7 +14,7 @@ describe('an agent that comes back from another address', () => {
   });
   afterAll(() => cluster?.stop());
 
-  it('goes on handing out the output of its tasks', async () => {
+  it('keeps serving task output to clients that were following it', async () => {
     const end = join(cluster.scratchDir, 'end');
     const line = 'echo begun; while [ ! -e "$0" ]; do sleep 0.05; done; echo ended';
     const masters = ['--master', cluster.master.address];

@@ -1,5 +1,7 @@
-// Runs in the network of master and agent, where the test itself is not: a task with a network of its own connects to this program, which asks
-// the kernel whose connection that is. Prints [the task's container, the container found]. Usage: network-caller.ts MASTER_URL AGENT_URL
+// Runs in the network namespace of the master and agent, which the test itself is not in. A task with its own network
+// connects to this program, which queries the kernel for the connection's container. Prints [the task's container, the
+// container found].
+// Usage: network-caller.ts MASTER_URL AGENT_URL
 import { createServer, type Socket } from 'node:net';
 import { ContainerCallers } from '../../src/runtime/callers/container-callers.js';
 import { type Json, postJson, scalars, TestScheduler } from '../harness/api.mjs';

@@ -1,13 +1,13 @@
-/** Health checks of tasks that have a network of their own: master, agent and commands live in one that no test shares with this machine. */
+/** Health checks of tasks that have their own network. The master, agent and CLI run in a private network namespace. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { FakeHost } from '../harness/fake-host.js';
 import { mesoctlPath, until } from '../harness/process.mjs';
 
-/** For nobody outside: it listens at its own loopback address only. */
+/** A server that listens only on the container's loopback address, so it is unreachable from outside. */
 const SERVER = `${process.execPath} -e "require('http').createServer((_, a) => a.end()).listen(80, '127.0.0.1')"`;
 
-describe('the health check of a task with a network of its own', () => {
+describe('the health check of a task with its own network', () => {
   let host: FakeHost;
   let cluster: Cluster;
 
@@ -29,7 +29,7 @@ describe('the health check of a task with a network of its own', () => {
   it.each([
     ['HTTP', '--health-http'],
     ['TCP', '--health-tcp'],
-  ])('looks at its own port, by %s', async (_, flag) => {
+  ])("connects inside the task's network namespace, by %s", async (_, flag) => {
     const health = [flag, '80', '--health-interval', '100ms', '--health-start-period', '30s'];
     const launch = (command: string) => task('launch', '-d', '--network', 'bridge', ...health, '--', command).trim();
     const [good, bad] = [launch(SERVER), launch('sleep 600')];

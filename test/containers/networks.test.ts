@@ -1,6 +1,5 @@
 /**
- * Networks of tasks from the command line to an agent and back, as a new user meets them: master, agent and commands live in a network of
- * their own, which no test shares with this machine.
+ * Task networks end to end, from the CLI to the agent. The master, agent and CLI run in a private network namespace.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,10 +11,10 @@ import { projectRoot, until } from '../harness/process.mjs';
 import { makeSystemRoot } from '../harness/system-root.js';
 
 const PLUGINS_DIR = '/usr/lib/cni';
-/** The network that the documentation shows, word for word. */
+/** The CNI configuration from docs/containers.md, verbatim. */
 const WEB = /^\{"cniVersion"[^`]+/m.exec(readFileSync(join(projectRoot, 'docs/containers.md'), 'utf8'))?.[0] ?? '';
 
-describe('a task with a network of its own', () => {
+describe('a task with its own network', () => {
   let host: FakeHost;
   let cluster: Cluster;
   let commands: CommandHost;
@@ -55,7 +54,7 @@ describe('a task with a network of its own', () => {
     return JSON.parse(stdout);
   }
 
-  it('has an address, and its published port leads to it', async () => {
+  it('is reachable at its address, its hostname and its published port', async () => {
     const server = 'echo hello > index.html; exec python3 -m http.server 80';
     const { status, stderr, stdout } = await launch(
       '-d',
@@ -89,7 +88,7 @@ describe('a task with a network of its own', () => {
     expect((await mesoctl('task', 'kill', id)).status).toBe(0);
   });
 
-  it('tells where it is from its first status on, also by the APIs of Mesos, and after a restart of the agent', async () => {
+  it('reports its address from its first status on, also after an agent restart', async () => {
     const id = (await launch('-d', '--network', 'bridge', '--', 'sleep', '600')).stdout.trim();
     const { ip } = await shown(id);
     const read = (path: string) => JSON.parse(host.run('curl', ['-s', `${cluster.master.url}${path}`]));
@@ -106,7 +105,7 @@ describe('a task with a network of its own', () => {
     expect(task().statuses.at(-1).container_status.network_infos).toMatchObject([{ ip_addresses: [address] }]);
   });
 
-  it('may be in networks of plugins, which come while the agent runs', async () => {
+  it('can join CNI networks that are configured while the agent runs', async () => {
     const config = join(configDir, 'web.conflist');
     expect(await launch('--network', 'web', '--', 'true')).toMatchObject({
       status: 125,
@@ -135,7 +134,7 @@ describe('a task with a network of its own', () => {
     rmSync(join(configDir, 'broken.conf'));
   });
 
-  it('may be a whole system, whose services are published', async () => {
+  it('can be an LXC system with a published port', async () => {
     const image = join(cluster.scratchDir, 'system');
     makeSystemRoot(image, 'exec /bin/busybox httpd -f -p 80 -h /etc');
     const { stdout } = await launch('-d', '--runtime', 'lxc', '--image', image, '--publish', '80');
@@ -146,7 +145,7 @@ describe('a task with a network of its own', () => {
     expect((await mesoctl('task', 'kill', stdout.trim())).status).toBe(0);
   });
 
-  it('may share it with its group', async () => {
+  it('shares the network with the other tasks of its group', async () => {
     // The server runs until the client has requested /done.
     const server =
       'echo together > index.html; python3 -m http.server 80 2>log & until grep -qs /done log; do sleep 0.1; done; kill $!';
@@ -188,14 +187,14 @@ describe('a task with a network of its own', () => {
     },
   );
 
-  it('says what it cannot have', async () => {
+  it('gets a clear error for an unavailable host port or an unknown network', async () => {
     const port = await launch('--publish', '8080:80', '--timeout', '6s', '--', 'true');
     expect(port).toMatchObject({ status: 7, stderr: expect.stringContaining('there are 31000-31099') });
     const unknown = await launch('--network', 'nowhere', '--', 'true');
     expect(unknown).toMatchObject({ status: 125, stderr: expect.stringContaining('nowhere') });
   });
 
-  it('goes to an agent that has the network', async () => {
+  it('is placed on an agent that has the network', async () => {
     writeFileSync(join(configDir, 'web.conflist'), WEB);
     const { launcher } = host;
     for (const _ of [1, 2]) await cluster.addAgent({ launcher, resources: 'cpus:8;mem:4096' });
@@ -204,7 +203,7 @@ describe('a task with a network of its own', () => {
     expect(ran.map(({ stderr }) => stderr)).toEqual(['', '', '']);
   });
 
-  it('leaves nothing behind', async () => {
+  it('leaves no veth interface behind', async () => {
     const links = () => host.run('ip', ['-o', 'link']).match(/veth\w+/g) ?? [];
     await until('their interfaces are gone', () => links().length === 0, { explain: () => links().join() });
   });

@@ -1,6 +1,6 @@
 /**
- * An executor on the old driver (old-executor.mjs) in a real container: of a scheduler on the v1 API, at a secured agent that is killed under it, and
- * of a scheduler on the old driver.
+ * A v0 driver executor (old-executor.mjs) in a real container. It runs with a v1 scheduler on a secured agent that is
+ * killed and restarted, and with a v0 scheduler.
  */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -19,7 +19,7 @@ import { frameworksDir } from '../harness/work-dir.js';
 const PROGRAM = join(import.meta.dirname, '../e2e/old-executor.mjs');
 const COMMAND = { value: `exec ${process.execPath} ${basename(PROGRAM)}`, uris: [{ value: PROGRAM }] };
 
-describe('an executor on the old driver', () => {
+describe('a v0 driver executor', () => {
   let cluster: SecuredCluster;
   let agent: Daemon;
   let scheduler: SdkScheduler;
@@ -35,7 +35,7 @@ describe('an executor on the old driver', () => {
     await cluster?.stop();
   });
 
-  /** Until the task runs. */
+  /** Launches a task and waits until it is running. */
   async function launch(executorId: string, name: string, command: string): Promise<mesos.TaskStatus> {
     const offer = await scheduler.takeOffer();
     const executor = {
@@ -56,17 +56,17 @@ describe('an executor on the old driver', () => {
 
   const hasPrinted = (executorId: string, text: string) =>
     until(text, () => readFileSync(inSandbox(executorId, 'stdout'), 'utf8').includes(text));
-  /** A resend that overtakes its acknowledgement is the same update. */
+  /** Returns the states of a task's updates, without duplicates that were resent before their acknowledgement. */
   const statesOf = (task: string) => [
     ...new Map(scheduler.statuses(task).map(({ state, uuid }) => [String(uuid), state])).values(),
   ];
 
-  it('row 48: runs tasks, and leads a process group of its own', async () => {
+  it('runs tasks and leads its own process group', async () => {
     await launch('e', 'first', 'read pid name state parent group rest < /proc/$PPID/stat; test "$group" = $PPID');
     await scheduler.reaches('first', 'TASK_FINISHED');
   });
 
-  it('rows 52 and 54: outlives an agent that is killed, and only what is new is told', async () => {
+  it('survives an agent kill without repeating old updates', async () => {
     await launch('e', 'lasting', 'exec sleep 1000');
     await launch('e', 'ending', 'while [ ! -e stop ]; do sleep 0.05; done');
     const runsOfFirst = () => scheduler.statuses('first').filter(({ state }) => state === 'TASK_RUNNING').length;
@@ -84,7 +84,7 @@ describe('an executor on the old driver', () => {
     expect(runsOfFirst()).toBe(before);
   });
 
-  it('row 55: is destroyed when it does not heed its shutdown, and the agent lives', async () => {
+  it('is destroyed when it ignores a shutdown, and the agent keeps running', async () => {
     const { agent_id } = await launch('e', 'last', 'exec sleep 1000');
     await scheduler.client.shutdownExecutor({ value: 'e' }, present(agent_id));
     expect(await scheduler.failure('e')).toMatchObject({ status: 9 });
@@ -92,7 +92,7 @@ describe('an executor on the old driver', () => {
     expect(agent.running).toBe(true);
   });
 
-  it('row 53: is destroyed when it is frozen while its agent returns', async () => {
+  it('is destroyed when it does not reregister after an agent restart', async () => {
     await launch('f', 'frozen', 'while [ ! -e stop ]; do sleep 0.05; done; kill -STOP $PPID; echo is frozen');
     writeFileSync(inSandbox('f', 'stop'), '');
     await hasPrinted('f', 'is frozen');
@@ -105,7 +105,7 @@ describe('an executor on the old driver', () => {
   });
 });
 
-describe('an executor and its scheduler, both on the old driver', () => {
+describe('a v0 driver executor with a v0 scheduler', () => {
   const OPEN_FILES = 400;
   const executor_id = { value: 'e' };
   let cluster: Cluster;
@@ -126,7 +126,7 @@ describe('an executor and its scheduler, both on the old driver', () => {
     await cluster?.stop();
   });
 
-  it('rows 56 and 57: exchange messages by way of the master', async () => {
+  it('exchanges framework messages through the master', async () => {
     const { offers: [offer] = [], pids: [pid = ''] = [] } = await driver.peer.next(internal.ResourceOffersMessage);
     const ids = { framework_id: driver.id, executor_id, slave_id: present(offer).agent_id };
     driver.peer.send(pid, internal.FrameworkToExecutorMessage, { ...ids, data: Buffer.from('hello') });
@@ -136,12 +136,12 @@ describe('an executor and its scheduler, both on the old driver', () => {
     expect(senders).toMatchObject([{ from: `master@${cluster.master.address}` }]);
   });
 
-  it('row 50: the executor keeps its idle connection when the agent has too many', async () => {
+  it('keeps its idle connection when the agent reaches its connection limit', async () => {
     const agent = agentOf(cluster);
     const others = Array.from({ length: OPEN_FILES }, () => connect(agent.port, agent.ip).on('error', () => undefined));
     await until('the agent makes room', () => agent.log().includes('more connections than this process may hold'));
     for (const socket of others) socket.destroy();
-    // It dials no second one.
+    // The executor never opens a second connection.
     driver.kill('t');
     await driver.update('t', 'TASK_KILLED');
   });

@@ -1,6 +1,6 @@
 /**
- * Drain, quota and maintenance with real processes: a task is killed in its grace, what operators want survives kill -9 of the agent
- * and of the master, and an agent that goes down for maintenance ends with its tasks.
+ * Drain, quota and maintenance with real daemons. A drain kills tasks within the grace period, operator settings
+ * survive kill -9 of the agent and the master, and an agent that goes down for maintenance exits with its tasks.
  */
 import { afterEach, describe, expect, it } from 'vitest';
 import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
@@ -8,7 +8,7 @@ import { get, type Json, postJson } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
-describe('what operators want of real agents', () => {
+describe('operator calls on real agents', () => {
   let cluster: Cluster;
 
   afterEach(() => cluster?.stop());
@@ -21,10 +21,10 @@ describe('what operators want of real agents', () => {
     const reply = await call('DRAIN_AGENT', { drain_agent: { agent_id, ...more } });
     expect([reply.status, reply.text]).toEqual([200, '']);
   };
-  /** Of the one agent, or '' while there is none. */
+  /** Returns the drain state of the only agent, or '' if there is none. */
   const drainState = async (): Promise<string> => (await slave())?.drain_info?.state ?? '';
 
-  it('a drain kills tasks within the grace, is over when they have ended, and ends with REACTIVATE_AGENT', async () => {
+  it('a drain kills tasks gracefully, reaches DRAINED, and is undone by REACTIVATE_AGENT', async () => {
     cluster = await startAgentCluster();
     const framework = await Framework.subscribe(cluster);
     const task = await framework.start("trap 'echo got TERM; exit 0' TERM; echo ready; while :; do sleep 0.05; done");
@@ -40,10 +40,10 @@ describe('what operators want of real agents', () => {
     expect(await slave()).toMatchObject({ deactivated: false, active: true });
   });
 
-  it('goes on after kill -9 of the agent, and of the master', async () => {
+  it('a drain continues after kill -9 of the agent and of the master', async () => {
     cluster = await startAgentCluster();
     const framework = await Framework.subscribe(cluster, { failover_timeout: 60 });
-    // It does not end by itself: what is asked before it has, is asked while it drains.
+    // The task ignores SIGTERM, so the agent stays in DRAINING during the following steps.
     const task = await framework.start("trap 'echo no' TERM; echo ready; while :; do sleep 0.05; done");
     await task.prints('ready');
     await drain({ max_grace_period: { seconds: 3600 } });
@@ -55,7 +55,7 @@ describe('what operators want of real agents', () => {
     await cluster.master.restart();
     await until('the agent is back', async () => (await slave())?.deactivated === true);
     expect(await drainState()).toBe('DRAINING');
-    // The time was too long: now it is short. The end counts when the framework has heard of it.
+    // Shorten the grace period. The drain completes once the framework has acknowledged the terminal update.
     const returned = await Framework.subscribe(cluster, { id: framework.scheduler.frameworkId, failover_timeout: 60 });
     await drain({ max_grace_period: { seconds: 0 }, mark_gone: true });
     const isGone = async () => {
@@ -67,7 +67,7 @@ describe('what operators want of real agents', () => {
     expect(end?.update.status.task_id.value).toBe(task.id);
   });
 
-  it('a machine that goes down takes its agent and tasks with it; its quota and schedule survive kill -9', async () => {
+  it('maintenance shuts down the agent and its tasks, and quota and machine state survive a master kill', async () => {
     cluster = await startAgentCluster();
     const framework = await Framework.subscribe(cluster);
     const task = await framework.start('echo ready; sleep 100');

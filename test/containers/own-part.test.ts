@@ -1,4 +1,5 @@
-// A team with an account that is bound to its role: what it sees and may do by `top`, by streams and by the web UI, at a real master and agent.
+// What an account that is bound to a role can see and do through `top`, event streams and the web UI, with a real
+// master and agent.
 
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
@@ -27,12 +28,12 @@ let secured: SecuredCluster;
 let master: Daemon;
 let agent: Daemon;
 let admin: Env;
-/** Ids of a task of role web and of one of role db, as `FRAMEWORK/TASK`. */
+/** The ids, as `FRAMEWORK/TASK`, of a task in role web (`ours`) and one in role db (`theirs`). */
 let ours = '';
 let theirs = '';
 let agentId = '';
 
-/** What somebody comes with. */
+/** Returns the environment that authenticates the CLI as the named user. */
 function as(name: string): Env {
   return {
     XDG_CONFIG_HOME: join(home, name),
@@ -94,8 +95,8 @@ function startTop(name: string): PtyProgram {
   return new PtyProgram({ command: process.execPath, args, env: as(name), columns: 120 });
 }
 
-describe('whoever is bound to a role', () => {
-  it('has in top what adds up, a log and a shell in its own tasks', async () => {
+describe('an account that is bound to a role', () => {
+  it('sees consistent totals and only its own tasks in top, with their logs and a shell', async () => {
     expect(await must(['top', '--once'], as('ann'))).toMatch(/^CPU +0\.5 +13% +0 +0% +0\.5 +13% +3 +75% +4$/m);
     const top = startTop('ann');
     const tasks = await top.waitForText(idOf(ours));
@@ -116,7 +117,7 @@ describe('whoever is bound to a role', () => {
     expect(await must(['task', 'exec', idOf(ours), '--', 'echo', 'inside'], as('ann'))).toBe('inside');
   });
 
-  it('is told in top what its level does not let it do', async () => {
+  it('gets a permission error in top for an action above its level', async () => {
     const top = startTop('vic');
     await top.waitForText(idOf(ours));
     top.type('e');
@@ -125,7 +126,7 @@ describe('whoever is bound to a role', () => {
     await top.exited;
   });
 
-  it('is told by --watch and events of its tasks, and of no others', async () => {
+  it('receives only its own tasks from --watch and events', async () => {
     const watch = new CliRun(['task', 'list', '--watch'], as('vic'));
     const events = new CliRun(['events'], as('vic'));
     await watch.shows('stdout', idOf(ours));
@@ -142,7 +143,7 @@ describe('whoever is bound to a role', () => {
     }
   });
 
-  it('has pages of its part, with the files of its tasks only', async () => {
+  it('can list and download only the files of its own tasks in the web UI', async () => {
     const tab = await openTab('ann');
     const files = (task: string) => tab.ask({ ask: 'files', task, path: '' });
     expect(await files(ours)).toMatchObject({ type: 'answer' });
@@ -157,7 +158,7 @@ describe('whoever is bound to a role', () => {
     expect((await download('vic', ours))[0]).not.toBe(200);
   });
 
-  it('is held to it by agents as well, which ask no master', async () => {
+  it('is restricted to its own tasks by the agent API as well', async () => {
     const [own, whole] = [reach('ann'), reach('all')];
     const containers = await whole.agent.getContainers();
     const containerOf = (key: string) =>
@@ -209,7 +210,7 @@ function ask(name: string, path: string, options: { method?: string; headers?: E
   const { body, headers, method = 'GET' } = options;
   const authorization = `Bearer ${readFileSync(join(home, `${name}.token`), 'utf8')}`;
   return new Promise<IncomingMessage>((resolve, reject) => {
-    // Certificates of nodes have no names that a browser would look at.
+    // Node certificates have no host names that a browser could verify.
     const url = `https://${master.address}${path}`;
     const sent = request(url, { method, headers: { ...headers, authorization }, rejectUnauthorized: false }, resolve);
     sent.once('error', reject).end(body);
@@ -222,7 +223,7 @@ async function textOf(response: IncomingMessage): Promise<readonly [number | und
   return [response.statusCode, text];
 }
 
-/** A page without a WebSocket. */
+/** Opens a web UI connection over HTTP streaming instead of a WebSocket. */
 async function openTab(name: string) {
   const response = await ask(name, '/ui/stream');
   const lines = createInterface({ input: response })[Symbol.asyncIterator]();

@@ -1,4 +1,7 @@
-/** A pod with a persistent volume on a real agent: its containers share the data, which outlasts them and goes with the pod. */
+/**
+ * A pod with a persistent volume on a real agent. Its containers share the data, which survives their restart and is
+ * deleted with the pod.
+ */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -15,7 +18,7 @@ const containerOf = (name: string, shell: string) => ({
 });
 const DB = {
   id: '/db',
-  // Not the user of the framework.
+  // This differs from the framework's user.
   user: 'nobody',
   volumes: [{ name: 'data', persistent: { size: 10 } }],
   containers: [
@@ -41,13 +44,13 @@ afterAll(async () => {
   await cluster?.stop();
 });
 
-test('containers share a volume that outlasts them, until a wipe or the end of the pod', async () => {
+test("a pod's containers share a persistent volume until it is wiped or the pod is deleted", async () => {
   cluster = await startServicesCluster();
   const { agents, apis, logs: explain, master } = cluster;
   operator = new OperatorClient({ masters: [{ host: master.ip, port: master.port }] });
   const api = present(apis[0], 'there is a master');
   const volumes = join(present(agents[0], 'there is an agent').workDir, 'volumes/roles/marathon');
-  /** Of the instance, when its reader has seen what so many writers wrote. */
+  /** Waits until the reader has seen `count` lines, and returns the instance id, the volume id and the lines. */
   const read = (count: number) =>
     until(
       `${count} lines are read`,

@@ -1,4 +1,4 @@
-/** A pod on a real agent, from its file to its end: by the commands of apps, and as clients of Marathon see it. */
+/** The lifecycle of a pod on a real agent, through the `app` commands and the Marathon API. */
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +9,9 @@ import { ask, type ServicesCluster, startServicesCluster } from '../e2e/services
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 
-/** `fill` writes the page and is done; `side` fails when a file with the name of its task appears. */
+/**
+ * Returns the pod definition. `fill` writes the page and exits; `side` fails when a file named after its task appears.
+ */
 const podOf = (orders: string) => `id: site
 volumes: [{name: pages}, {name: orders, host: ${orders}}]
 environment: {GREETING: hello}
@@ -54,12 +56,12 @@ afterAll(async () => {
   rmSync(directory, { recursive: true, force: true });
 });
 
-test('a pod shares files, starts again as a whole, and goes', async () => {
+test('a pod shares files, restarts as a whole when a container fails, and can be deleted', async () => {
   cluster = await startServicesCluster();
   const { apis, logs, master } = cluster;
   const api = present(apis[0], 'there is a master');
   const app = (...args: string[]) => mesoctl(['app', ...args], { MESOCTL_MASTER: master.address });
-  /** With tasks of that incarnation, of which the first has finished. */
+  /** Waits until the given incarnation is stable and its `fill` container has finished. */
   const stable = (incarnation: number) =>
     until(
       `task ${incarnation} of the pod is stable`,

@@ -1,4 +1,7 @@
-/** What tasks may do, as flags of the agent and the framework say it: also for a shell in them, and after the agent was killed. */
+/**
+ * Task privileges as set by agent flags and by the framework. They also apply to exec processes, and after an agent
+ * restart.
+ */
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -17,7 +20,7 @@ const PROFILE = {
 const SHOW = 'mkdir d 2>&1 | grep -o "not permitted"; grep -E "^(CapPrm|NoNewPrivs)" /proc/self/status';
 const HELD = 'not permitted\nCapPrm:\t0000000000002000\nNoNewPrivs:\t1\n';
 
-describe('what tasks may do', () => {
+describe('task privileges', () => {
   let profiles: string;
   let cluster: Cluster;
   let framework: Framework;
@@ -43,7 +46,7 @@ describe('what tasks may do', () => {
     info: { container: { type: 'MESOS', linux_info: { effective_capabilities: { capabilities } } } },
   });
 
-  it('is what they ask for and the agent allows', async () => {
+  it("are granted within the agent's limits, and apply to exec across an agent restart", async () => {
     const task = await framework.start({ value: `${SHOW}; sleep 1000`, user: 'nobody' }, asking('NET_RAW'));
     await task.prints('NoNewPrivs:\t1\n');
     expect(task.stdout).toBe(HELD);
@@ -55,7 +58,7 @@ describe('what tasks may do', () => {
     await task.kill();
   });
 
-  it('is nothing else', async () => {
+  it("beyond the agent's bounding set fail the task", async () => {
     const task = await framework.start({ value: 'true' }, asking('SYS_ADMIN'));
     expect(await task.ended()).toMatchObject({
       state: 'TASK_FAILED',

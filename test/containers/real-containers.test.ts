@@ -1,4 +1,4 @@
-// Containers that clients launch by the agent's API, as real processes that outlive the agent.
+// Containers that clients launch through the agent API, as real processes that outlive the agent.
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -18,7 +18,7 @@ const ISOLATION = [
   ...['pid', 'mnt', 'ipc', 'uts', 'cgroup'].map((name) => `namespaces/${name}`),
 ];
 
-describe('containers of clients on this machine', () => {
+describe('real containers launched through the agent API', () => {
   let fixture: AgentFixture;
   let running: AgentHandle;
   const start = async (): Promise<void> => {
@@ -64,14 +64,14 @@ describe('containers of clients on this machine', () => {
     expect(await output('job')).toBe(`${fixture.workDir}/containers/job\nnobody\n`);
   });
 
-  test('say why they cannot run', async () => {
+  test('are rejected with 400 for a missing program or an unknown user', async () => {
     const missing = await launch('job', { value: '/no/such/program', shell: false });
     expect(missing).toMatchObject({ status: 400, text: expect.stringContaining('/no/such/program') });
     const noUser = await launch('job', { value: 'true', user: 'nobody-at-all' });
     expect(noUser).toMatchObject({ status: 400, text: expect.stringContaining('nobody-at-all') });
   });
 
-  test('outlive the agent, and end by a kill', async () => {
+  test('survive an agent restart, and can be killed afterwards', async () => {
     const mark = `5${process.pid}.25`;
     await launch('long', { value: `sleep ${mark}; true` });
     await launch('short', { value: 'sleep 0.3; exit 5' });
@@ -87,14 +87,14 @@ describe('containers of clients on this machine', () => {
     expect(findProcesses(mark)).toEqual([]);
   });
 
-  test('go with an agent that leaves for good', async () => {
+  test('are killed when the agent unregisters', async () => {
     const mark = `6${process.pid}.25`;
     await launch('long', { value: `sleep ${mark}; true` });
     await running.unregister();
     expect(findProcesses(mark)).toEqual([]);
   });
 
-  describe('in that of a task', () => {
+  describe("nested in a task's container", () => {
     const LAUNCHED = { status: 200, text: '' };
     const beginTask = async (command: string): Promise<mesos.ContainerID> => {
       fixture.master.run('t1', command, { command: { value: command, user: 'nobody' } });
@@ -104,7 +104,7 @@ describe('containers of clients on this machine', () => {
     };
     const sandboxOf = () => join(frameworksDir(fixture.workDir), `${FRAMEWORK_ID}/executors/t1/runs/latest/containers`);
 
-    test('they have its user, a sandbox of their own and others in them', async () => {
+    test("inherit the task's user, have their own sandbox, and can be nested further", async () => {
       const task = await beginTask('sleep 1000');
       const outer = { value: 'outer', parent: task };
       const inner = { value: 'inner', parent: outer };
@@ -120,7 +120,7 @@ describe('containers of clients on this machine', () => {
       expect(readdirSync(join(sandboxOf(), 'outer/containers'))).toEqual([]);
     });
 
-    test('people get into them, and see what they write', async () => {
+    test('support sessions and attaching to their output', async () => {
       const outer = { value: 'outer', parent: await beginTask('sleep 1000') };
       const environment = { variables: [{ name: 'GREETING', value: 'hello' }] };
       const waiting = 'while [ ! -e go ]; do sleep 0.05; done; stty size; exit 2';
@@ -142,7 +142,7 @@ describe('containers of clients on this machine', () => {
       expect(await wait(outer)).toEqual({ exit_status: 2 << 8 });
     });
 
-    test('they outlive the agent and end with the task', async () => {
+    test('survive an agent restart, and are killed when the task exits', async () => {
       const mark = `7${process.pid}.25`;
       const task = await beginTask('while [ ! -e go ]; do sleep 0.05; done');
       const [long, short] = [

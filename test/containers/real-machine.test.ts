@@ -1,4 +1,4 @@
-// A whole agent with the real containerizer: real processes in real namespaces. The master is still a few lines.
+// A complete agent with the real containerizer, real processes and real namespaces. The master is a minimal fake.
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
@@ -14,7 +14,7 @@ const ISOLATION = [
   ...['pid', 'mnt', 'ipc', 'uts', 'cgroup'].map((name) => `namespaces/${name}`),
 ];
 
-describe('an agent on this machine', () => {
+describe('an agent with the real containerizer', () => {
   let fixture: AgentFixture;
   const start = (): Promise<AgentHandle> =>
     fixture.start({}, { isolation: ISOLATION, cgroupsRoot: `mesoctl-test-agent-${process.pid}`, switchUser: true });
@@ -33,7 +33,7 @@ describe('an agent on this machine', () => {
     await fixture.close();
   });
 
-  test('runs a task in its sandbox, with its environment, as its user, and reports its true status', async () => {
+  test('runs a task in its sandbox with its environment and user, and reports its exit status', async () => {
     const agent = await start();
     const script =
       'pwd; id -un; echo "$GREETING from $MESOS_TASK_ID"; ls /proc | grep -c "^[0-9]"; echo oops >&2; exit 7';
@@ -53,7 +53,7 @@ describe('an agent on this machine', () => {
     expect(await output(agent, 't1', 'stderr')).toBe('oops\n');
   });
 
-  test('does not show a task what the agent remembers', async () => {
+  test('hides its checkpoint from tasks', async () => {
     const agent = await start();
     expect(existsSync(join(fixture.workDir, 'checkpoint/agent.sqlite'))).toBe(true);
     fixture.master.run(
@@ -65,7 +65,7 @@ describe('an agent on this machine', () => {
     expect(existsSync(join(fixture.workDir, 'checkpoint/x'))).toBe(false);
   });
 
-  test('a kill leaves no process, however it was forked', async () => {
+  test('kills all processes of a task, including daemonized ones', async () => {
     await start();
     const mark = `4${process.pid}.125`;
     fixture.master.run('t1', `trap "" TERM; (setsid sh -c 'trap "" TERM; sleep ${mark} & wait' &) ; sleep ${mark}`);
@@ -83,7 +83,7 @@ describe('an agent on this machine', () => {
     expect(fixture.master.findStatus('t1', 'TASK_KILLED')?.message).toBe('Command terminated with signal Killed');
   });
 
-  test('tasks outlive it; the next agent knows how they ended', async () => {
+  test('keeps tasks running across a restart, and reports their exit statuses', async () => {
     const first = await start();
     fixture.master.run('short', 'sleep 0.5; exit 9');
     fixture.master.run('long', 'while [ ! -e go ]; do sleep 0.05; done; exit 0');
@@ -105,7 +105,7 @@ describe('an agent on this machine', () => {
     expect(fixture.master.states('long')).toEqual(['TASK_STARTING', 'TASK_RUNNING', 'TASK_FINISHED']);
   });
 
-  test('a program that does not exist is a failed task that says so', async () => {
+  test('fails a task whose program does not exist, and names the program', async () => {
     await start();
     fixture.master.run('t1', '', { command: { shell: false, value: '/no/such/program' } });
     await fixture.master.waitFor('t1', 'TASK_FAILED');

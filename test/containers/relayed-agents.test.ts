@@ -1,4 +1,7 @@
-/** Agents of a secured cluster keep their connections to the masters that they have reached: three real masters, two agents, a task on each. */
+/**
+ * Agents of a secured cluster stay connected to the standby masters that relay their links. The cluster has three real
+ * masters and two agents with one task each.
+ */
 import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { bearer, type OperatorClient, takeScalars } from '../../src/client/index.js';
@@ -11,7 +14,7 @@ import { SecuredCluster } from '../harness/secured-cluster.js';
 const TASKS = ['one', 'two'];
 const ESTABLISHED = '01';
 
-/** The TCP connections that a process has with a master, by their inodes (proc(5)). */
+/** Returns the socket inodes of a process's established TCP connections to a master (see proc(5)). */
 function connectionsOf({ pid }: Daemon, master: Daemon): string[] {
   const own = readdirSync(`/proc/${pid}/fd`).map((fd) => {
     try {
@@ -30,11 +33,11 @@ function connectionsOf({ pid }: Daemon, master: Daemon): string[] {
 
 const returnsOf = (agent: Daemon) => agent.log().split('reregistered').length - 1;
 
-describe('agents that standbys carry', () => {
+describe('agents whose links are relayed by standby masters', () => {
   let cluster: SecuredCluster;
   let operator: OperatorClient;
   let scheduler: SdkScheduler;
-  /** It leads at first; the agents were told of the others only. */
+  /** The initial leader. The agents know only the addresses of the other masters. */
   let first: Daemon;
   let others: readonly Daemon[];
   const agents: Daemon[] = [];
@@ -49,7 +52,7 @@ describe('agents that standbys carry', () => {
     return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);
   }
 
-  /** Returns when `first` leads, and standbys carry all agents to it. */
+  /** Waits until `first` leads and the standbys relay all agent links to it. */
   async function carryAllToFirst(): Promise<void> {
     const transfer = { type: 'TRANSFER_LEADERSHIP', transfer_leadership: { name: first.name } } as const;
     await until(`all are carried to ${first.name}`, async () => {
@@ -71,7 +74,10 @@ describe('agents that standbys carry', () => {
     });
   }
 
-  /** When it has just one connection with the others: a watch that it may have had is over. */
+  /**
+   * Waits until the agent has exactly one connection to the standbys, so any watch connection has closed, and returns
+   * it.
+   */
   function linkOf(agent: Daemon): Promise<{ readonly master: Daemon; readonly inode: string }> {
     return until(`${agent.name} has one connection`, () => {
       const all = others.flatMap((master) => connectionsOf(agent, master).map((inode) => ({ master, inode })));
@@ -80,7 +86,7 @@ describe('agents that standbys carry', () => {
   }
 
   beforeAll(async () => {
-    // Standbys wait for a leader for a tenth of these ten minutes: no election takes so long.
+    // Standbys wait for a leader for a tenth of this ten-minute agent timeout, which is longer than any election.
     cluster = await SecuredCluster.start({ masters: 3, agents: 0, masterArgs: ['--max-agent-ping-timeouts', '40'] });
     const { masters, scratchDir } = cluster.daemons;
     [first, others] = [present(masters[0]), masters.slice(1)];
@@ -121,7 +127,7 @@ describe('agents that standbys carry', () => {
   }, 180_000);
 
   it.each(['kill', 'stop'] as const)(
-    'go to another master after a %s of theirs',
+    'move to another master and keep their tasks after a %s of their relay',
     async (end) => {
       await carryAllToFirst();
       const agent = present(agents[0]);

@@ -1,4 +1,6 @@
-/** A real task of a real framework is resized by an operator: master, agent and framework say the same, whoever of them dies. */
+/**
+ * An operator resizes a real task. The master, the agent and the framework must agree on its size, also after restarts.
+ */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { agentOf, Framework, startAgentCluster, type Task } from '../e2e/agent-fixture.js';
 import { CliRun } from '../e2e/cli-process.js';
@@ -45,7 +47,7 @@ describe('a resized task', () => {
   const resize = (...args: string[]) =>
     new CliRun(['task', 'resize', task.id, ...args], { MESOCTL_MASTER: cluster.master.address }).done;
 
-  /** Of master and agent. */
+  /** Waits until both the master and the agent report this size. */
   const has = (size: string) =>
     until(
       `both say ${size}`,
@@ -57,7 +59,7 @@ describe('a resized task', () => {
       { deadlineMs: 60_000, explain: () => cluster.logs() },
     );
 
-  it('has it at once, and its framework hears of it', async () => {
+  it('has the new size on the master and the agent, and its framework gets an update', async () => {
     expect(await resize('--cpus', '2', '--mem', '512M')).toMatchObject({
       status: 0,
       stdout: `${task.id}: cpus 1 to 2, mem 256M to 512M\n`,
@@ -70,13 +72,13 @@ describe('a resized task', () => {
     expect(new Set(task.states())).toEqual(new Set(['TASK_STARTING', 'TASK_RUNNING']));
   });
 
-  it('is refused more than its agent has', async () => {
+  it("cannot grow beyond the agent's free resources", async () => {
     const { status, stderr } = await resize('--cpus', '9');
     expect([status, stderr]).toEqual([6, expect.stringContaining('7 more cpus are needed, and 6 are there')]);
     await has('2 512');
   });
 
-  it('keeps its size when the agent dies, and when the master does', async () => {
+  it('keeps its size across restarts of the agent and the master', async () => {
     const agent = agentOf(cluster);
     await agent.kill();
     await agent.restart();

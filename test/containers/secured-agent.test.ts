@@ -1,5 +1,6 @@
 /**
- * An agent of a secured cluster. Programs of executors that were written for Mesos, and know neither TLS nor tokens, run there as they are.
+ * An agent of a secured cluster. Executors written for Mesos, which support neither TLS nor tokens, run there
+ * unchanged.
  */
 import { spawnSync } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
@@ -46,7 +47,10 @@ describe('on a secured agent', () => {
     await scheduler.reaches('command', 'TASK_FINISHED');
   });
 
-  /** As after a year in which it was off. Its token has ended as well: a unit file may name it for ever. */
+  /**
+   * Expires the agent's certificate, as after more than a year of downtime. Its join token has expired too, because a
+   * unit file may keep the old one indefinitely.
+   */
   async function letCertificateEnd({ workDir }: Daemon): Promise<void> {
     const keys = present(readKeys(workDir));
     const node = present(unverifiedNodeName(new X509Certificate(keys.certificate)));
@@ -66,7 +70,7 @@ describe('on a secured agent', () => {
     writeFileSync(cluster.tokenFile, present(created_token).secret);
   }
 
-  it('an executor runs its tasks, and finds its agent again, which was off until its certificate had ended', async () => {
+  it('an executor reconnects to its agent after the agent has renewed an expired certificate', async () => {
     const executor = {
       executor_id: { value: 'many' },
       command: { value: `exec ${process.execPath} ${basename(PROGRAM)}`, uris: [{ value: PROGRAM }] },
@@ -82,7 +86,7 @@ describe('on a secured agent', () => {
     const { validTo } = new X509Certificate(present(readKeys(agent.workDir)).certificate);
     expect(Date.parse(validTo)).toBeGreaterThan(Date.now());
     await scheduler.reaches('second', 'TASK_FINISHED');
-    // Repeated, if its acknowledgement was on its way.
+    // The update is repeated if its acknowledgement was still in flight.
     expect(new Set(scheduler.statuses('first').map(({ state }) => state))).toEqual(new Set(['TASK_RUNNING']));
   });
 
@@ -107,19 +111,19 @@ describe('on a secured agent', () => {
       agentId = present(scheduler.statuses('first')[0]?.agent_id).value;
     });
 
-    it('reads a sandbox by the level of who got it', async () => {
+    it('grants sandbox access according to the level of its holder', async () => {
       expect(await read(await cluster.ticket(vic, agentId))).toMatchObject({ status: 403, text: '403 Forbidden.' });
       expect(await read(await cluster.ticket(ann, agentId))).toMatchObject({ status: 200 });
     });
 
-    it('is named in the audit log, which an agent keeps by itself', async () => {
+    it("has its principal recorded in the agent's audit log", async () => {
       const { workDir } = present(cluster.daemons.agents[0]);
       await expect
         .poll(() => readFileSync(join(workDir, 'audit.log'), 'utf8'), { timeout: 20_000 })
         .toMatch(/"principal":"vic".*"outcome":"denied"(?:.|\n)*"principal":"ann".*"outcome":"ok"/);
     });
 
-    it('for another agent, of five minutes ago, or signed by an agent, is refused', async () => {
+    it('is rejected if it is for another agent, five minutes old, or signed by an agent', async () => {
       const over = Date.now() - 301_000;
       const byAgent = cluster.ticket(ann, agentId, { signer: present(cluster.daemons.agents[0]) });
       const tickets = [cluster.ticket(ann, 'another'), cluster.ticket(ann, agentId, { nowMs: over }), byAgent];
@@ -130,7 +134,7 @@ describe('on a secured agent', () => {
     });
   });
 
-  it('nobody but executors is heard without TLS, and nobody without saying who they are', async () => {
+  it('plaintext requests from outside containers get 400, and anonymous ones get 401', async () => {
     const agent = present(cluster.daemons.agents[0]);
     const subscribe = { type: 'SUBSCRIBE', framework_id: { value: 'f' }, executor_id: { value: 'e' }, subscribe: {} };
     for (const body of [undefined, subscribe]) {
@@ -151,7 +155,7 @@ describe('on a secured agent', () => {
     };
 
     beforeAll(async () => {
-      // It has taken all offers.
+      // This scheduler holds all offers.
       await scheduler.client.teardown();
       const { authorization } = await cluster.accessOf({ name: 'ops', level: 'OPERATE' });
       const tokenFile = join(cluster.daemons.scratchDir, 'ops.token');
@@ -167,7 +171,7 @@ describe('on a secured agent', () => {
       expect(mesoctl('task', 'files', 'greeter').stdout).toContain('stdout');
     });
 
-    it('ask agents for what they alone know', () => {
+    it('query the agent directly in image list and agent show', () => {
       expect(mesoctl('image', 'list')).toMatchObject({ status: 0 });
       const [agent] = JSON.parse(mesoctl('agent', 'list', '--json').stdout);
       expect(mesoctl('agent', 'show', '--json', agent.id)).toMatchObject({ status: 0 });

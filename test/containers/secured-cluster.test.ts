@@ -1,6 +1,6 @@
 /**
- * A secured cluster as its operators make it: masters and agents at addresses that others reach, in a network of their own, by nothing but the command
- * line.
+ * A secured cluster, set up only through the CLI as an operator would. Masters and agents listen on non-loopback
+ * addresses in a private network namespace.
  *
  * @duration 45s
  */
@@ -17,7 +17,7 @@ const START_MS = 90_000;
 const CLI_POLL = { pollMs: 200 };
 
 let folder: string;
-/** Holds the network. */
+/** The process that keeps the network namespace alive. */
 let network: ReturnType<typeof spawn>;
 let inNetwork: readonly string[];
 let commands: CommandHost;
@@ -26,7 +26,7 @@ const daemons = new Map<string, StartedProcess>();
 const masterDir = (name: string) => join(folder, name);
 const socketOf = (name: string) => join(masterDir(name), 'security/admin.sock');
 
-/** `admin`: by the socket of that master; null: as somebody who has nothing. */
+/** Runs a command through the admin socket of the master named `admin`, or without an admin socket if it is null. */
 function mesoctl(
   args: readonly string[],
   admin: string | null = 'm1',
@@ -70,7 +70,7 @@ interface Listed {
   readonly state: string;
 }
 
-/** How often its link has ended. */
+/** Returns how often the agent has lost its link to the master. */
 function lossesOf(agent: string): number {
   return (daemons.get(agent)?.log() ?? '').split('lost the master').length - 1;
 }
@@ -79,12 +79,12 @@ async function agents(admin?: string): Promise<readonly Listed[]> {
   return JSON.parse(await expectWell(['agent', 'list', '--json'], admin)) as readonly Listed[];
 }
 
-/** SHA-256, newest first. */
+/** Returns the SHA-256 fingerprints of the cluster's CAs, newest first. */
 async function shownAuthorities(): Promise<readonly string[]> {
   return (await expectWell(['security', 'show', '-o', 'name'])).split('\n');
 }
 
-/** A machine that was given a token and the authority of today, and hears of nothing more. */
+/** Creates a client that has a token and a copy of the current CA, and never learns of later CAs. */
 async function jobOf(user: string) {
   const [ca, tokenFile] = [join(folder, `${user}.pem`), join(folder, `${user}.token`)];
   copyFileSync(join(masterDir('m1'), 'security/ca.pem'), ca);
@@ -93,7 +93,7 @@ async function jobOf(user: string) {
   const run = (args: readonly string[]) => mesoctl(args, null, own);
   return {
     run,
-    /** What a task writes comes from its agent. */
+    /** Runs a task. Its output comes from the agent, so this also checks the connection to the agent. */
     async expectWell(): Promise<void> {
       const result = await run(['task', 'launch', '--', 'echo', 'hello']);
       expect(result, result.stderr).toMatchObject({ status: 0, stdout: expect.stringContaining('hello') });
@@ -107,7 +107,7 @@ async function jobOf(user: string) {
   };
 }
 
-describe('a cluster at addresses that others reach', () => {
+describe('a cluster on non-loopback addresses', () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'mesoctl-secured-'));
     const script = `ip link set lo up && ${[1, 2, 3]
@@ -126,7 +126,7 @@ describe('a cluster at addresses that others reach', () => {
     await sweep(folder);
   });
 
-  it('is secured without a word, and an agent that joins with a token runs a task', async () => {
+  it('is secured by default, and an agent that joins with a token runs a task', async () => {
     const { url } = await start('m1', ['master', 'start', '--ip', '10.99.0.1', '--name', 'm1']);
     expect(url).toBe('https://10.99.0.1:5050');
     expect(daemons.get('m1')?.log()).toMatch(/MESOCTL_ADMIN_SOCKET=\S+\/admin\.sock mesoctl token create --join agent/);
@@ -141,7 +141,7 @@ describe('a cluster at addresses that others reach', () => {
     expect(await expectWell(['task', 'launch', '--', 'echo', 'hello'])).toContain('hello');
   });
 
-  it('is open where that is asked for, but keeps its directory from being opened by mistake', async () => {
+  it('is open with --insecure, which is rejected for a secured work directory', async () => {
     await stop('m1');
     const args = ['master', 'start', '--ip', '10.99.0.1', '--insecure', '--work-dir', masterDir('m1')];
     const { status, stderr } = spawnSync('nsenter', [...inNetwork, process.execPath, mesoctlPath, ...args], {
@@ -163,7 +163,7 @@ describe('a cluster at addresses that others reach', () => {
     await until('its agent is back', async () => (await agents()).some(({ state }) => state === 'ACTIVE'), CLI_POLL);
   });
 
-  it('gets more masters by tokens, and another authority while all go on', async () => {
+  it('adds masters with join tokens, and rotates its CA without interrupting agents or clients', async () => {
     for (const [name, ip] of [
       ['m2', '10.99.0.2'],
       ['m3', '10.99.0.3'],
@@ -191,7 +191,7 @@ describe('a cluster at addresses that others reach', () => {
     const both = await shownAuthorities();
     expect(both.slice(1)).toEqual(old);
     await job.expectWell();
-    // By any of the two a machine logs in, and after the end by the old one still.
+    // A client can log in with either CA, and still with the old one after the rotation has finished.
     for (const ca of both) await job.logIn(ca);
     await expectWell(['security', 'rotate', '--finish']);
     await job.expectWell();
@@ -202,7 +202,7 @@ describe('a cluster at addresses that others reach', () => {
     expect(authorities).toHaveLength(1);
     expect(lossesOf('a1')).toBe(losses);
     expect(await agents()).toMatchObject([{ id: before?.id, state: 'ACTIVE' }]);
-    // Connections that begin now are of the new authority, on all sides.
+    // New connections now use the new CA on all sides.
     await stop('a1');
     await start('a1', ['agent', 'join', '10.99.0.1:5050,10.99.0.2:5050', ...ISOLATION]);
     await until('the agent is back', async () => (await agents()).some(({ state }) => state === 'ACTIVE'), CLI_POLL);
@@ -210,7 +210,7 @@ describe('a cluster at addresses that others reach', () => {
     await start('m3', ['master', 'start', '--ip', '10.99.0.3', '--name', 'm3', '--join', '10.99.0.1:5060']);
   }, 300_000);
 
-  it('refuses whoever knows only an authority that is not to be trusted', async () => {
+  it('is no longer trusted by clients that have only the old CA after rotate --distrust', async () => {
     const job = await jobOf('later');
     await expectWell(['security', 'rotate', '--wait', '--distrust', '--timeout', '60s']);
     expect(await job.run(['agent', 'list'])).toMatchObject({ status: 0 });
@@ -221,7 +221,7 @@ describe('a cluster at addresses that others reach', () => {
     });
   });
 
-  it('takes its accounts along in a snapshot', async () => {
+  it('restores its accounts from a snapshot', async () => {
     const token = await expectWell(['user', 'create', 'ann', '--level', 'operate']);
     const snapshot = join(folder, 'registry.snapshot');
     await expectWell(['master', 'snapshot', 'save', snapshot]);
@@ -239,7 +239,7 @@ describe('a cluster at addresses that others reach', () => {
     expect(whoami).toMatchObject({ status: 0, stdout: expect.stringContaining('ann') });
   });
 
-  it('shuts out an agent that is revoked', async () => {
+  it('disconnects a revoked agent', async () => {
     const token = await expectWell(['token', 'create', '--join', 'agent'], 'r1');
     await start('a2', ['agent', 'join', '10.99.0.1:5050', '--token', token, '--port', '0', ...ISOLATION]);
     await until(

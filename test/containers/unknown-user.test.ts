@@ -1,4 +1,7 @@
-/** As containers are often run: a user that is only a number, with no home, started by the file that PATH leads to. */
+/**
+ * Runs mesoctl as containers often do: with a numeric uid that has no passwd entry and no home, through the executable
+ * that is installed on PATH.
+ */
 import { spawnSync } from 'node:child_process';
 import { chownSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,11 +31,11 @@ function mesoctl(...args: readonly string[]) {
 const canRun = mesoctl('--version').status === 0;
 
 describe.skipIf(!canRun)('a user without an entry in /etc/passwd (needs a checkout that other users can read)', () => {
-  it('runs a task in a cluster of its own', () => {
+  it('runs a task with mesoctl dev', () => {
     expect(mesoctl('dev', '--', 'id', '-u')).toMatchObject({ status: 0, stdout: `${UID}\n` });
   });
 
-  it('gives a task the variables of a file: Node does not take the flag for itself', () => {
+  it('passes --env-file to the task without Node intercepting the flag', () => {
     const file = join(dir, 'web.env');
     writeFileSync(file, 'MODE=fast\r\n', { mode: 0o644 });
     expect(mesoctl('dev', '--env-file', file, '--', 'sh', '-c', 'echo $MODE').stdout).toBe('fast\n');
@@ -40,7 +43,7 @@ describe.skipIf(!canRun)('a user without an entry in /etc/passwd (needs a checko
     expect([status, stderr]).toEqual([2, expect.stringMatching(/^Error: --env-file .*none: ENOENT/)]);
   });
 
-  it('is told where a daemon may keep its data', () => {
+  it('is advised to pass --work-dir when starting a master', () => {
     const { status, stderr } = mesoctl('master', 'start', '--port', '0');
     expect([status, stderr]).toEqual([2, expect.stringContaining('Try: --work-dir DIR    BAD_INPUT 2')]);
   });

@@ -1,4 +1,7 @@
-/** Root that is nobody on the machine, with a real agent: what the agent makes for a task is the task's, and what the task makes can be read by the agent. */
+/**
+ * A real agent whose root tasks are unprivileged on the host. Files that the agent creates for a task belong to the
+ * task, and the agent can read the files that the task creates.
+ */
 import { chmodSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -17,7 +20,7 @@ describe('an agent with namespaces/user', () => {
   beforeAll(async () => {
     const args = [`--user-namespace-first-id=${FIRST_ID}`];
     cluster = await startCluster({ agents: 1, agent: { resources: 'cpus:8;mem:4096', isolation: ISOLATION, args } });
-    // As scratch directories are made.
+    // Scratch directories are created with mode 700, which the agent reports in its log.
     expect(agentOf(cluster).log()).toContain(
       `"path":"${cluster.scratchDir}","msg":"tasks of root get to their sandboxes`,
     );
@@ -29,7 +32,7 @@ describe('an agent with namespaces/user', () => {
   const exec = (id: string, command: string) =>
     mesoctl(['task', 'exec', '--master', cluster.master.address, id, '--', 'sh', '-c', command]);
 
-  it('gives root of a task its files, and nothing that is for root alone', async () => {
+  it('lets a root task use its own files, but not root-only files of the host', async () => {
     const shared = join(cluster.scratchDir, 'shared');
     mkdirSync(shared);
     writeFileSync(join(shared, 'open'), 'for all\n');
@@ -54,7 +57,7 @@ describe('an agent with namespaces/user', () => {
     await task.kill();
   });
 
-  it('does not let a task fetch what is for root alone', async () => {
+  it('does not fetch root-only files for a task', async () => {
     const task = await framework.start({
       value: 'true',
       uris: [{ value: `file://${cluster.scratchDir}/shared/closed` }],

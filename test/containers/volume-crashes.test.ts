@@ -1,6 +1,6 @@
 /**
- * kill -9 of agent and master while the agent makes or removes the directories of a volume: a frozen file system holds it
- * there as long as a test wants. See docs/protocol.md#operation-feedback.
+ * kill -9 of the agent or the master while the agent creates or removes a volume's directories. A frozen file system
+ * blocks the agent at that point for as long as the test needs. See docs/protocol.md#operation-feedback.
  */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -50,7 +50,7 @@ describe.skipIf(missing !== undefined)('an operation on a volume (needs loop dev
     agentId = await until('the agent is registered', () => operator.agentId());
   });
   afterAll(async () => {
-    // A frozen disk would hold the agent for ever.
+    // A frozen disk would block the agent indefinitely.
     disks?.thawAll();
     await cluster?.stop();
     disks?.close();
@@ -69,14 +69,14 @@ describe.skipIf(missing !== undefined)('an operation on a volume (needs loop dev
   const volumeOn = (kind: 'path' | 'mount', role?: string) =>
     volume('v', 16, { source: placeOf(kind), ...(role === undefined ? {} : { role }) });
 
-  /** What the agent itself says of an operation. */
+  /** Returns the state of an operation as the agent reports it. */
   async function stateOnAgent(id: string): Promise<string | undefined> {
     const { body } = await callAgent(agentOf(cluster), { type: 'GET_OPERATIONS' });
     const found = body?.get_operations?.operations?.find(({ info }: Json) => info.id?.value === id);
     return found?.latest_status.state;
   }
 
-  /** Reserves and creates on an offer; nothing waits any more. */
+  /** Reserves the disk, creates the volume and writes a file to it. No operation is pending afterwards. */
   async function made(kind: 'path' | 'mount'): Promise<void> {
     const offer = await user.takeOffer([freeDisk(16, placeOf(kind))]);
     const { task, launch } = user.task(offer, 'echo kept > data/file', volumeOn(kind));
@@ -87,8 +87,9 @@ describe.skipIf(missing !== undefined)('an operation on a volume (needs loop dev
   }
 
   /**
-   * The agent is in the middle of the operation and dies there; what it was doing is done by the kernel all the same. One
-   * that died before its intent was durable answers OPERATION_DROPPED: then once more. Returns the operation's id.
+   * Kills the agent in the middle of an operation, restarts it, and returns the operation's id. The kernel still
+   * completes the blocked system call. An agent that died before its intent was durable reports OPERATION_DROPPED; the
+   * function then tries again.
    */
   async function killedInside(
     kind: 'path' | 'mount',
@@ -124,12 +125,12 @@ describe.skipIf(missing !== undefined)('an operation on a volume (needs loop dev
   }
 
   describe.each(['path', 'mount'] as const)('on a %s disk', (kind) => {
-    it('is finished by the next agent when it dies in a CREATE, and told until it is acknowledged', async () => {
+    it('completes a CREATE despite an agent kill, and resends the status until it is acknowledged', async () => {
       const reserved = disk(16, { source: placeOf(kind) });
       await user.accept(await user.takeOffer([freeDisk(16, placeOf(kind))]), reserve(named('r'), reserved));
       await user.finished(named('r'));
       const begin = async (id: string) => user.accept(await user.takeOffer([reserved]), create(id, volumeOn(kind)));
-      // On a whole disk a CREATE only looks: nothing stops it.
+      // On a MOUNT disk, CREATE only reads, so freezing the disk does not block it.
       const id = kind === 'path' ? await killedInside(kind, 'c', begin) : named('c');
       if (kind === 'mount') await begin(id);
       expect(await user.outcomeOf(id)).toMatchObject({ state: 'OPERATION_FINISHED' });
@@ -148,7 +149,7 @@ describe.skipIf(missing !== undefined)('an operation on a volume (needs loop dev
       await backToNothing(kind);
     });
 
-    it('is finished by the next agent when it dies in a DESTROY: no data is left for anybody', async () => {
+    it('completes a DESTROY despite an agent kill, and leaves no data for the next framework', async () => {
       await made(kind);
       const precious = join(directoryOf(kind), 'file');
       expect(readFileSync(precious, 'utf8')).toBe('kept\n');
@@ -180,7 +181,7 @@ describe.skipIf(missing !== undefined)('an operation on a volume (needs loop dev
     });
   });
 
-  it('is heard of by the next master when one dies before the agent answers', async () => {
+  it('is known to a restarted master while it is still pending on the agent', async () => {
     const reserved = disk(16, { source: path(pathRoot) });
     await user.accept(await user.takeOffer([freeDisk(16, path(pathRoot))]), reserve(named('r'), reserved));
     await user.finished(named('r'));

@@ -1,7 +1,7 @@
 /**
- * A reservation and a persistent volume through their whole life with real processes: made by a scheduler, used by tasks,
- * kept through kill -9 of agent and master and through a drain, refused what is wrong, and given back by an operator.
- * See docs/protocol.md#persistent-volumes.
+ * The lifecycle of a reservation and a persistent volume with real daemons: creation by a scheduler, use by tasks, kill
+ * -9 of the agent and the master, a drain, invalid operations, and removal by an operator. See
+ * docs/protocol.md#persistent-volumes.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -31,7 +31,7 @@ describe('a persistent volume', () => {
   const directory = () => join(agentOf(cluster).workDir, 'volumes/roles/eng db/v1');
   const data = () => readFileSync(join(directory(), 'file'), 'utf8');
 
-  it('is reserved, created and used in one ACCEPT, and the scheduler hears of it', async () => {
+  it('is reserved, created and used in one ACCEPT, with operation feedback', async () => {
     const offer = await user.takeOffer();
     const { task, launch } = user.task(offer, 'echo one > data/file', VOLUME);
     await user.accept(offer, reserve('r1', disk(100)), create('c1', VOLUME), launch);
@@ -46,7 +46,7 @@ describe('a persistent volume', () => {
     expect(state.reserved_resources).toMatchObject({ [ROLE]: { disk: 100 } });
   });
 
-  it('outlives kill -9 of agent and master, and so does the unacknowledged outcome', async () => {
+  it('keeps its unacknowledged operation status across kill -9 of the agent and the master', async () => {
     await agentOf(cluster).kill();
     await cluster.master.kill();
     await cluster.master.restart();
@@ -67,7 +67,7 @@ describe('a persistent volume', () => {
     });
   });
 
-  it('keeps its data when the agent is killed with a task in it', async () => {
+  it('keeps its data when the agent is killed while a task uses it', async () => {
     const agent = agentOf(cluster);
     const command = 'echo two >> data/file; while [ ! -e data/stop ]; do sleep 0.05; done; cat data/file';
     const task = await user.start(command, VOLUME);
@@ -101,7 +101,7 @@ describe('a persistent volume', () => {
     });
   });
 
-  it('is refused what is wrong, with nothing changed', async () => {
+  it('is unchanged by invalid operator calls, which are rejected', async () => {
     const before = JSON.stringify(await operator.total());
     const wrong: readonly [call: Json, status: number, text: RegExp][] = [
       [
@@ -136,7 +136,7 @@ describe('a persistent volume', () => {
     expect(JSON.stringify(await operator.total())).toBe(before);
   });
 
-  it('is left alone by a drain, which kill -9 of the agent does not stop', async () => {
+  it('keeps its data through a drain that continues after kill -9 of the agent', async () => {
     const agent = agentOf(cluster);
     const task = await user.start('trap "" TERM; echo kept > data/file; while :; do sleep 0.05; done', VOLUME);
     await task.reaches('TASK_RUNNING');
@@ -151,7 +151,7 @@ describe('a persistent volume', () => {
     expect(data()).toBe('kept\n');
   });
 
-  it('goes with its directory when an operator destroys it, and the reservation after it', async () => {
+  it('is deleted from disk when an operator destroys it, and can then be unreserved', async () => {
     const destroyVolumes = { agent_id: agentId, volumes: [VOLUME] };
     expect((await operator.call({ type: 'DESTROY_VOLUMES', destroy_volumes: destroyVolumes })).status).toBe(202);
     await until('the directory is gone', () => !existsSync(directory()));
@@ -163,7 +163,7 @@ describe('a persistent volume', () => {
     expect(total.find(({ name }) => name === 'disk')?.scalar.value).toBe(1024);
   });
 
-  it('does not come back with the agent', async () => {
+  it('stays destroyed after an agent restart', async () => {
     const agent = agentOf(cluster);
     await agent.kill();
     await agent.restart();

@@ -1,4 +1,4 @@
-/** Tasks that take more than they asked for of what an agent looks at from time to time: the disk, and ports. */
+/** Tasks that exceed their allocation of the resources that the agent polls: disk space and ports. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { agentOf, Framework } from '../e2e/agent-fixture.js';
 import { get, type Json, scalars } from '../harness/api.mjs';
@@ -9,7 +9,7 @@ const ISOLATION = 'posix/cpu,posix/mem,namespaces/pid,namespaces/mnt,namespaces/
 const FILL = 'head -c 3000000 /dev/zero >x; exec sleep 1000';
 const LISTEN = `exec ${process.execPath} -e 'require("node:net").createServer().listen(0, "127.0.0.1")'`;
 
-describe('an agent that looks at its tasks', () => {
+describe('an agent that enforces disk quotas and ports', () => {
   let cluster: Cluster;
   let framework: Framework;
 
@@ -28,7 +28,7 @@ describe('an agent that looks at its tasks', () => {
 
   const asking = (disk: number) => ({ info: { resources: scalars({ cpus: 0.1, mem: 64, disk }) } });
 
-  it('ends those that take too much of the disk, and tells what the others take', async () => {
+  it('kills a task that exceeds its disk quota, and reports the usage of others', async () => {
     const [fitting, greedy] = [await framework.start(FILL, asking(4)), await framework.start(FILL, asking(2))];
     expect(await greedy.ended()).toMatchObject({
       state: 'TASK_FAILED',
@@ -45,7 +45,7 @@ describe('an agent that looks at its tasks', () => {
     await fitting.kill();
   });
 
-  it('ends those that listen on ports that they were not given', async () => {
+  it('kills a task that listens on an unallocated port', async () => {
     const task = await framework.start(LISTEN, asking(1));
     expect(await task.ended()).toMatchObject({
       state: 'TASK_FAILED',

@@ -1,4 +1,7 @@
-/** The web UI's end of a master on a real cluster, always through a master that does not lead: what a laptop sees that reaches one master only. */
+/**
+ * The web UI backend on a real cluster, always accessed through a follower, as by a browser that can reach only one
+ * master.
+ */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 import type { MasterConnection, SubscriptionHandle } from '../../src/views/web/live/master-connection.js';
 import { DOWNLOAD_PATH, type SubscriptionRequest } from '../../src/views/web/protocol.js';
@@ -8,7 +11,7 @@ import { connectTab } from '../harness/tab-link.js';
 
 const soon = { timeout: 60_000, interval: 50 };
 
-describe('a tab of a follower', () => {
+describe('a web UI client of a follower', () => {
   let cluster: Cluster;
   let follower: Daemon;
   let link: MasterConnection;
@@ -56,7 +59,7 @@ describe('a tab of a follower', () => {
     return { leader: part.value?.leader };
   }
 
-  it('reads what the task writes, as it comes and as files', async () => {
+  it("follows a task's log, and lists and reads its files", async () => {
     const log = open({ part: 'log', task, file: 'stdout' });
     await vi.waitFor(() => expect(log.value).toMatchObject({ status: 'following', rows: ['hello'] }), soon);
     log.close();
@@ -75,7 +78,7 @@ describe('a tab of a follower', () => {
     await expect(link.ask({ ask: 'read', task, path: '../x', offset: 0 })).rejects.toMatchObject({ code: 'BAD_INPUT' });
   });
 
-  it('downloads a file, never as a page', async () => {
+  it('downloads a file as a sandboxed attachment', async () => {
     const query = new URLSearchParams({ task, path: 'stdout' });
     const response = await fetch(`${follower.url}${DOWNLOAD_PATH}?${query}`);
     expect(await response.text()).toBe('hello\n');
@@ -85,7 +88,7 @@ describe('a tab of a follower', () => {
     expect(missing.status).toBe(404);
   });
 
-  it('has a shell in the container', async () => {
+  it('opens a shell in the container', async () => {
     let screen = '';
     const onEnd = vi.fn();
     const shell = link.openShell(task, { columns: 90, rows: 30 }, { onOutput: (text) => (screen += text), onEnd });
@@ -95,14 +98,14 @@ describe('a tab of a follower', () => {
     expect(screen).toContain('30 90');
   });
 
-  it('sees what the container uses', async () => {
+  it("receives the container's resource usage", async () => {
     const usage = open({ part: 'usage', task });
     await vi.waitFor(() => expect(usage.value).toBeDefined(), soon);
     expect(usage.value?.note).toBe('');
     usage.close();
   });
 
-  it('tells masters and maintenance', async () => {
+  it('receives the list of masters and the maintenance schedule', async () => {
     const masters = open({ part: 'masters' });
     const maintenance = open({ part: 'maintenance' });
     await vi.waitFor(() => expect(masters.value?.rows).toHaveLength(3), soon);
@@ -117,7 +120,7 @@ describe('a tab of a follower', () => {
       type: 'UPDATE_MAINTENANCE_SCHEDULE',
       update_maintenance_schedule: { schedule: { windows: [window] } },
     };
-    // A browser has doubles only.
+    // A browser sends only floating-point numbers.
     await link.ask(
       JSON.parse(
         JSON.stringify({ ask: 'mesos', call }, (_, value) => (typeof value === 'bigint' ? Number(value) : value)),
@@ -128,7 +131,7 @@ describe('a tab of a follower', () => {
     maintenance.close();
   });
 
-  it('stays where it is while another master is elected, and acts through that', async () => {
+  it('stays connected during a leader change, and kills a task through the new leader', async () => {
     const seen = open({ part: 'cluster' });
     const thing = open({ part: 'thing', table: 'tasks', key: task });
     await vi.waitFor(() => expect(thing.value?.state).toBe('here'), soon);

@@ -1,4 +1,4 @@
-/** Docker takes what tasks ask for, as the agent says it, and does it. */
+/** Docker Engine accepts and applies the container configuration that the agent builds for a task. */
 import { chownSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { request } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -15,7 +15,7 @@ const OPTIONS = { runtimeDir: '/run/agent', enableCfs: true, pidsLimit: 100 };
 const SIZE = { requests: { cpus: 0.5, memMb: 64, diskMb: 0 }, limits: {} };
 const never = new AbortController().signal;
 
-describe('Docker', () => {
+describe('the container configuration on Docker Engine', () => {
   let engine: Awaited<ReturnType<typeof startDocker>>;
   let directory: string;
   let count = 0;
@@ -54,7 +54,7 @@ describe('Docker', () => {
     return name;
   }
 
-  /** What it prints. */
+  /** Runs the container to completion and returns its output lines. */
   async function run(spec: ContainerSpec): Promise<readonly string[]> {
     const name = await start(spec);
     await engine.client.waitForEnd(name, never);
@@ -80,7 +80,7 @@ describe('Docker', () => {
     expect(await run(spec)).toEqual(['7']);
   });
 
-  test('shows a task its sandbox and volumes', async () => {
+  test('mounts the sandbox and volumes', async () => {
     const made = join(directory, 'made/by/engine');
     const file = join(directory, 'file');
     writeFileSync(file, 'of the machine\n');
@@ -100,7 +100,7 @@ describe('Docker', () => {
     expect(await run(specOf('cat /kept/x', { volumes: volumes.slice(2) }))).toEqual(['2']);
   });
 
-  test('follows the flags of docker run', async () => {
+  test('applies docker run parameters', async () => {
     const flags = `add-host=db:10.0.0.9 cap-add=NET_ADMIN cap-drop=CHOWN domainname=lan env=A=1 expose=80-81 group-add=7
       health-cmd=true health-interval=1m init=true ipc=private label=a=b log-opt=max-size=1m mount=type=tmpfs,target=/t,tmpfs-size=1m
       dns=10.0.0.1 dns-search=lan dns-option=ndots:2 hostname=shop network=none oom-score-adj=5 pids-limit=50 read-only=true rm=true
@@ -124,7 +124,7 @@ describe('Docker', () => {
     ]);
   });
 
-  test('connects a task by name and by port', async () => {
+  test('makes a task reachable by name and by published port', async () => {
     await post('/networks/create', { Name: 'web' });
     const network: mesos.ContainerInfo_DockerInfo_Network = 'USER';
     const docker = { image: engine.image, network, port_mappings: [{ host_port: 31005, container_port: 80 }] };
@@ -138,7 +138,7 @@ describe('Docker', () => {
     expect(published).toBe('hello\n');
   });
 
-  test('changes what it may use', async () => {
+  test('accepts a resource update for a running container', async () => {
     const name = await start(specOf('sleep 1000', {}));
     const larger = { requests: { cpus: 1, memMb: 256, diskMb: 0 }, limits: {} };
     const { Memory } = (await engine.client.findContainer(name))?.HostConfig ?? { Memory: 0 };

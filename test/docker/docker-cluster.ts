@@ -1,4 +1,4 @@
-/** A cluster beside Docker itself: engine, daemons and commands live in a network of their own, which no test shares with this machine. */
+/** A cluster with a real Docker Engine. Docker, the daemons and the CLI run in a private network namespace. */
 import { startDocker } from '../contract/docker/engines.js';
 import { type CliResult, CommandHost } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
@@ -23,7 +23,7 @@ export class DockerCluster {
     this.#commands = new CommandHost({ node: [...host.launcher, process.execPath] });
   }
 
-  /** It has no agent yet. `args`: for dockerd. */
+  /** Starts Docker and a master, but no agent. `args` are passed to dockerd. */
   static async start(...args: readonly string[]): Promise<DockerCluster> {
     const docker = await startDocker(...args);
     try {
@@ -35,13 +35,13 @@ export class DockerCluster {
     }
   }
 
-  /** One that finds the engine. */
+  /** Adds an agent that is connected to this Docker Engine. */
   async addAgent(containerizers: string, resources?: string, flags: readonly string[] = []): Promise<void> {
     const args = ['--containerizers', containerizers, '--docker-socket', this.engine.socketPath, ...flags];
     await this.cluster.addAgent({ launcher: this.host.launcher, args, ...(resources && { resources }) });
   }
 
-  /** For node: a command about this cluster. */
+  /** Returns the Node arguments that run a CLI command against this cluster. */
   words(noun: string, verb: string, ...more: readonly string[]): readonly string[] {
     return [mesoctlPath, noun, verb, '--master', this.cluster.master.address, ...more];
   }

@@ -1,5 +1,6 @@
-// Launches an executor in a Docker container, and a second task for it once the first runs. Prints the statuses, one JSON object a line. It runs in
-// the network of the master, where the test itself is not. Usage: node docker-executor.mjs MASTER_URL IMAGE NETWORK
+// Launches an executor in a Docker container, and a second task for it once the first is running. Prints the statuses
+// as one JSON object per line. It runs in the master's network namespace, which the test itself is not in.
+// Usage: node docker-executor.mjs MASTER_URL IMAGE NETWORK
 import { join } from 'node:path';
 import { scalars, TestScheduler } from '../harness/api.mjs';
 
@@ -10,7 +11,7 @@ const scheduler = await TestScheduler.subscribe(masterUrl, {
   name: 'executors',
   capabilities: [{ type: 'PARTITION_AWARE' }],
 });
-/** Node is none of the image's. */
+/** The image has no Node, so mount the host's. */
 const volumes = ['/usr', '/lib', '/lib64'].map((path) => ({ host_path: path, container_path: path, mode: 'RO' }));
 const executor = {
   executor_id: { value: 'e' },
@@ -42,7 +43,7 @@ async function launch(id) {
   await scheduler.launch([offer], [task], { refuse_seconds: 0 });
 }
 
-/** The next status of a task. */
+/** Waits for the next status of a task, prints it and acknowledges it. */
 async function hear(id) {
   const isNext = ({ update: { status } }) => status.task_id.value === id && !used.has(status.uuid);
   const { status } = (await scheduler.waitFor('UPDATE', isNext)).update;

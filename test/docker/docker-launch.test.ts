@@ -1,10 +1,10 @@
-/** `mesoctl task launch --runtime docker`, as people who know `docker run` type it, on Docker itself. */
+/** `mesoctl task launch --runtime docker` with flags in the style of `docker run`, on a real Docker Engine. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { Ran } from '../harness/fake-host.js';
 import { mesoctlPath } from '../harness/process.mjs';
 import { DockerCluster } from './docker-cluster.js';
 
-describe('a task in a container of Docker', () => {
+describe('a task in a Docker container', () => {
   let docker: DockerCluster;
 
   beforeAll(async () => {
@@ -18,7 +18,7 @@ describe('a task in a container of Docker', () => {
   const launch = (...args: readonly string[]) =>
     task('launch', '--runtime', 'docker', '--image', docker.engine.image, ...args);
 
-  it('shows what it prints, and ends as it does', () => {
+  it('applies launch flags, and returns its output and exit status', () => {
     const flags = ['--env', 'A=1', '--hostname', 'shop', '--user', '7', '--docker-param', 'shm-size=2m'];
     const ran = launch(...flags, '--', 'echo $A $(hostname) $(id -u) $(df -k /dev/shm | tail -1); exit 3');
     expect(ran).toMatchObject({ status: 3, stdout: expect.stringMatching(/^1 shop 7 shm +2048 /) });
@@ -33,18 +33,18 @@ describe('a task in a container of Docker', () => {
     expect(ran.stderr).toContain(ran.stdout);
   });
 
-  it('gives its words to the program of the image', () => {
+  it('passes its arguments to the entrypoint unchanged', () => {
     expect(launch('--', 'echo', 'a b').stdout).toBe('a b\n');
     expect(launch('--docker-param', 'entrypoint=/bin/echo', '--', 'a  b').stdout).toBe('a  b\n');
   });
 
-  it('leaves its files where task get finds them, by the path that it knows, too', () => {
+  it('writes sandbox files that task get can read by their container path', () => {
     expect(launch('--name', 'writes', '--', 'cd $MESOS_SANDBOX; mkdir d; echo hello >d/word').status).toBe(0);
     expect(task('files', 'writes', '-r').stdout).toContain(' d/word\n');
     expect(task('get', 'writes', '/mnt/mesos/sandbox/d/word', '-o', '-').stdout).toBe('hello\n');
   });
 
-  it('is reached by a port of its machine, and keeps its data in a volume', () => {
+  it('is reachable on a published port, and keeps its data in a named volume', () => {
     const server = 'while :; do nc -l -p 80 </data/word; done';
     expect(launch('--volume', 'kept:/data', '--', 'echo hello >/data/word').status).toBe(0);
     const id = launch(
@@ -66,7 +66,7 @@ describe('a task in a container of Docker', () => {
     expect(task('kill', id).status).toBe(0);
   });
 
-  it('runs in a cluster of a moment, which leaves nothing in the engine', async () => {
+  it('runs under mesoctl dev, which leaves no container in Docker', async () => {
     const { engine, host } = docker;
     const left = await engine.client.listContainers('mesoctl.agent');
     const dev = ['dev', '--docker-socket', engine.socketPath, '--runtime', 'docker', '--image', engine.image];
@@ -75,7 +75,7 @@ describe('a task in a container of Docker', () => {
     expect(await engine.client.listContainers('mesoctl.agent')).toEqual(left);
   });
 
-  it('says what cannot be', () => {
+  it('is rejected with an explanation for the restart parameter', () => {
     const ran = launch('--docker-param', 'restart=always');
     expect(ran.status).not.toBe(0);
     expect(ran.stderr).toContain('container.docker.parameters.restart: the framework starts tasks again');

@@ -1,4 +1,7 @@
-/** A task of type DOCKER as Marathon orders it: a network of its own, a port of the offer, parameters, a health check, variables, a volume. */
+/**
+ * A task of type DOCKER as Marathon launches it: bridge network, a port from the offer, parameters, a health check,
+ * environment variables and a volume.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -12,7 +15,7 @@ import { until } from '../harness/process.mjs';
 const HOST_PORT = 31_007;
 const PORT = 8080;
 
-describe('a task of Marathon', () => {
+describe('a Marathon Docker task', () => {
   let data: string;
   let docker: Awaited<ReturnType<typeof startDocker>>;
   let cluster: Cluster;
@@ -31,7 +34,7 @@ describe('a task of Marathon', () => {
     rmSync(data, { recursive: true });
   });
 
-  it('serves at the port that it was given, is healthy, and is killed', async () => {
+  it('serves on its assigned port, becomes healthy, and can be killed', async () => {
     writeFileSync(join(data, 'greeting'), 'hello');
     const script = [
       'echo $MARATHON_APP_ID $PORT0 $(hostname) $(cat /data/greeting) >$MESOS_SANDBOX/index.html',
@@ -56,9 +59,9 @@ describe('a task of Marathon', () => {
     expect(await task.ended()).toMatchObject({ state: 'TASK_KILLED' });
   });
 
-  it('may leave the command to the image', async () => {
+  it("runs the image's default command", async () => {
     const info = { container: { type: 'DOCKER', docker: { image: docker.image, network: 'BRIDGE' } } };
-    // A shell without input.
+    // The default command is a shell, which exits because it has no input.
     expect((await framework.run({ shell: false }, { info })).end).toMatchObject({ state: 'TASK_FINISHED' });
   });
 });

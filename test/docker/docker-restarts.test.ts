@@ -1,4 +1,7 @@
-/** Tasks in containers of Docker itself, while agents and the engine come and go. All of it lives in a network of its own. */
+/**
+ * Tasks in real Docker containers while the agent and Docker Engine restart. Everything runs in a private network
+ * namespace.
+ */
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { CliResult } from '../e2e/cli-process.js';
@@ -6,7 +9,7 @@ import type { Ran } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
 import { DockerCluster } from './docker-cluster.js';
 
-describe('a task in a container of Docker', () => {
+describe('a Docker container', () => {
   let docker: DockerCluster;
 
   beforeAll(async () => {
@@ -22,7 +25,7 @@ describe('a task in a container of Docker', () => {
     return mesoctl('task', 'launch', '--image', docker.engine.image, '--runtime', 'docker', ...args);
   }
 
-  /** Runs on until somebody ends it, and says so. Returns its id. */
+  /** Launches a task that prints consecutive numbers, and `bye` on SIGTERM. Returns its id. */
   async function launchLasting(name: string): Promise<string> {
     const script = 'trap "echo bye; exit 9" TERM; i=0; while :; do echo $i; i=$((i+1)); sleep 0.2; done';
     const { status, stderr, stdout } = await launch('-d', '--name', name, '--', script);
@@ -36,7 +39,7 @@ describe('a task in a container of Docker', () => {
     return JSON.parse(stdout);
   }
 
-  /** What it has written, which has to be all numbers in a row. */
+  /** Checks that the task's log has consecutive numbers without gaps, and returns their count. */
   async function counted(task: string): Promise<number> {
     const lines = (await mesoctl('task', 'logs', task)).stdout.split('\n').filter((line) => /^\d+$/.test(line));
     expect(lines).toEqual(lines.map((_, i) => `${i}`));
@@ -49,11 +52,11 @@ describe('a task in a container of Docker', () => {
     expect((await shown(task)).state).toBe('TASK_RUNNING');
   }
 
-  it('runs and ends', async () => {
+  it('returns its output and exit status', async () => {
     expect(await launch('--', 'echo hello; exit 3')).toMatchObject({ status: 3, stdout: 'hello\n' });
   });
 
-  it('goes on while its agent is away, and is there again', async () => {
+  it('keeps running and logging across agent restarts', async () => {
     const task = await launchLasting('agent');
     const [agent] = docker.cluster.agents;
     await agent?.kill();
@@ -66,7 +69,7 @@ describe('a task in a container of Docker', () => {
     expect((await mesoctl('task', 'logs', task)).stdout).toMatch(/bye\n$/);
   });
 
-  it('goes on while its engine is away, if that lets it', async () => {
+  it('keeps running and logging across Docker Engine restarts with --live-restore', async () => {
     const task = await launchLasting('engine');
     await docker.engine.end();
     expect((await shown(task)).state).toBe('TASK_RUNNING');
@@ -77,7 +80,7 @@ describe('a task in a container of Docker', () => {
     await goesOn(task);
   });
 
-  it('can be killed while its engine is away', async () => {
+  it('can be killed while Docker Engine is down', async () => {
     const task = await launchLasting('away');
     await docker.engine.end('SIGKILL');
     expect(await mesoctl('task', 'kill', task)).toMatchObject({ status: 0 });
@@ -85,7 +88,7 @@ describe('a task in a container of Docker', () => {
     await docker.engine.boot('--live-restore');
   });
 
-  it('has ended when its engine ends it', async () => {
+  it('fails its task when Docker Engine restarts without --live-restore', async () => {
     const task = await launchLasting('end');
     await docker.engine.end('SIGKILL');
     await docker.engine.boot();
@@ -98,7 +101,7 @@ describe('a task in a container of Docker', () => {
     expect(end).toMatchObject({ state: 'TASK_FAILED', message: expect.stringContaining('exited with status 9') });
   });
 
-  it('can be one of many that the executor of a framework has there', () => {
+  it('runs a custom executor with several tasks', () => {
     const script = join(import.meta.dirname, 'docker-executor.mjs');
     const { cluster, engine, host } = docker;
     const { status, stderr, stdout } = host.try(process.execPath, [script, cluster.master.url, engine.image, 'HOST']);
@@ -115,7 +118,7 @@ describe('a task in a container of Docker', () => {
     ]);
   });
 
-  it('can be none: clients of the agent launch containers, too', () => {
+  it('can be launched standalone through the agent API', () => {
     const agent = docker.cluster.agents[0]?.url ?? '';
     const call = (type: string, body: object): Ran =>
       docker.host.try('curl', [
@@ -130,7 +133,7 @@ describe('a task in a container of Docker', () => {
     expect(call('WAIT_CONTAINER', { container_id }).stdout).toContain(`"exit_status":${4 << 8}`);
   });
 
-  it('cannot run on an agent that finds no engine, which says so at its start', async () => {
+  it('needs Docker Engine, whose absence the agent logs at startup', async () => {
     const { launcher } = docker.host;
     const args = ['--containerizers', 'docker', '--docker-socket', `${docker.engine.directory}/none.sock`];
     const agent = await docker.cluster.addAgent({ launcher, args, resources: 'cpus:0.01;mem:32' });
@@ -139,7 +142,7 @@ describe('a task in a container of Docker', () => {
     );
   });
 
-  it('leaves nothing in the engine', async () => {
+  it('is removed from Docker Engine after it has terminated', async () => {
     const { client } = docker.engine;
     await until('no container is left', async () => (await client.listContainers('mesoctl.agent')).length === 0);
   });

@@ -1,11 +1,11 @@
-/** Shells, terminals, input and checks of tasks in containers of Docker itself, through the command line. */
+/** Exec, terminals, stdin and health checks of tasks in real Docker containers, through the CLI. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import type { Ran } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { DockerCluster } from './docker-cluster.js';
 
-describe('a task in a container of Docker', () => {
+describe('a task in a Docker container', () => {
   let docker: DockerCluster;
 
   beforeAll(async () => {
@@ -30,7 +30,7 @@ describe('a task in a container of Docker', () => {
     expect({ status, stderr }).toMatchObject({ status: 0 });
   }
 
-  it('lets people in', async () => {
+  it('supports task exec with stdin, another user and a terminal', async () => {
     start('web', '--env', 'COLOUR=red', '--', 'sleep', '1000');
     const script = 'echo $COLOUR; cat; echo oops >&2; exit 42';
     const ran = task('exec', ['-i', 'web', '--', 'sh', '-c', script], 'piped in\n');
@@ -46,7 +46,7 @@ describe('a task in a container of Docker', () => {
     expect(shell.raw).toContain('24 80');
   });
 
-  it('shows all of its terminal to who launched it', async () => {
+  it('shows its complete terminal output with task launch -it', async () => {
     const launched = inTerminal('launch', ...image(), '-it', '--', 'echo first; read word; echo got $word; exit 4');
     await launched.waitForText('first');
     launched.type('it\r');
@@ -54,7 +54,7 @@ describe('a task in a container of Docker', () => {
     expect(launched.raw).toBe('first\r\nit\r\ngot it\r\n');
   });
 
-  it('has a terminal that others can come back to', async () => {
+  it('has a terminal that can be attached again', async () => {
     start('shell', '-t', '--', 'sh');
     const first = inTerminal('attach', 'shell');
     await first.waitForText('#');
@@ -67,12 +67,12 @@ describe('a task in a container of Docker', () => {
     expect(second.raw).toContain('\r\nremembered\r\n');
   });
 
-  it('gets what is piped in, to its end', () => {
+  it('receives piped stdin up to EOF', () => {
     const ran = task('launch', [...image(), '-i', '--', 'sort'], 'b\na\n');
     expect(ran).toMatchObject({ status: 0, stdout: 'a\nb\n' });
   });
 
-  it('is checked where it listens, at its own loopback address', async () => {
+  it('passes HTTP health checks on its own loopback address, and command health checks', async () => {
     const checks = ['--health-interval', '200ms', '--health-start-period', '20s'];
     const server = 'echo hello >/tmp/index.html; exec httpd -f -p 127.0.0.1:80 -h /tmp';
     start('port', '--network', 'none', ...checks, '--health-http', '80/', '--', server);

@@ -1,4 +1,4 @@
-/** What only Docker itself can show: what it does when it ends and comes back, and how it speaks with a registry. */
+/** Behaviour that needs a real Docker Engine: restarts of the daemon, and registry authentication. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -7,12 +7,12 @@ import { FakeHost } from '../harness/fake-host.js';
 import { isAlive, until } from '../harness/process.mjs';
 
 const never = new AbortController().signal;
-/** In the fake host. */
+/** An address inside the fake host. */
 const REGISTRY = '127.0.0.1:5000';
-/** `me` with `secret`, as `htpasswd -B` writes it. */
+/** The user `me` with the password `secret`, in the format of `htpasswd -B`. */
 const USERS = 'me:$2b$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW\n';
 
-describe('Docker', () => {
+describe('Docker Engine', () => {
   let host: FakeHost;
   let engine: DockerEngine;
 
@@ -31,7 +31,7 @@ describe('Docker', () => {
     await engine.client.start(name);
   }
 
-  test.each(['SIGTERM', 'SIGKILL'] as const)('leaves containers running when %s ends it', async (signal) => {
+  test.each(['SIGTERM', 'SIGKILL'] as const)('keeps containers running when it is stopped with %s', async (signal) => {
     const { client } = engine;
     await run('survivor', 'n=0; while :; do n=$((n+1)); echo $n; sleep 0.05; done');
     const wait = expect(client.waitForEnd('survivor', never)).rejects.toMatchObject({ code: 'ENGINE_AWAY' });
@@ -50,7 +50,7 @@ describe('Docker', () => {
     await client.remove('survivor');
   });
 
-  test('learns of containers that ended while it was away', async () => {
+  test('reports containers that exited while it was down', async () => {
     await run('brief', 'exec sleep 1000');
     const pid = (await engine.client.findContainer('brief'))?.State.Pid ?? 0;
     await engine.end('SIGKILL');
@@ -62,7 +62,7 @@ describe('Docker', () => {
     await engine.client.remove('brief');
   });
 
-  test('pulls from a registry that wants to know who asks', async () => {
+  test('pulls from a registry that requires authentication', async () => {
     const directory = join(engine.directory, 'registry');
     mkdirSync(directory);
     const users = join(directory, 'users');
@@ -73,7 +73,7 @@ describe('Docker', () => {
       http: { addr: REGISTRY },
       auth: { htpasswd: { realm: 'shop', path: users } },
     };
-    // JSON is YAML.
+    // JSON is valid YAML.
     writeFileSync(join(directory, 'config.yml'), JSON.stringify(config));
     const registry = host.start('docker-registry', ['serve', join(directory, 'config.yml')], { stdio: 'ignore' });
     try {

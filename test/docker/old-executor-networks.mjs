@@ -1,11 +1,12 @@
-// Runs a task on an executor on the old driver in each kind of network, and prints how it ended. It runs in the network of the master, where the test
-// itself is not. Usage: node old-executor-networks.mjs MASTER_URL IMAGE
+// Runs a task on a v0 driver executor in each kind of network, and prints its terminal state. It runs in the master's
+// network namespace, which the test itself is not in.
+// Usage: node old-executor-networks.mjs MASTER_URL IMAGE
 import { join } from 'node:path';
 import { scalars, TERMINAL_STATES, TestScheduler } from '../harness/api.mjs';
 
 const PROGRAM = 'old-executor.mjs';
 const [masterUrl, image] = process.argv.slice(2);
-/** Node is none of the image's. */
+/** The image has no Node, so mount the host's. */
 const volumes = ['/usr', '/lib', '/lib64'].map((path) => ({ host_path: path, container_path: path, mode: 'RO' }));
 const containers = {
   bridge: { type: 'MESOS', network_infos: [{ name: 'bridge' }] },

@@ -1,4 +1,7 @@
-/** An executor on the old driver and its agent dial each other, whichever network it has. All of it lives in a network of its own. */
+/**
+ * A v0 driver executor and its agent can connect to each other in every kind of container network. Everything runs in a
+ * private network namespace.
+ */
 import { join } from 'node:path';
 import { afterAll, expect, it } from 'vitest';
 import { DockerCluster } from './docker-cluster.js';
@@ -8,7 +11,7 @@ let docker: DockerCluster | undefined;
 
 afterAll(() => docker?.stop());
 
-it('an executor on the old driver reaches an agent that hears only its own containers', async () => {
+it('a v0 driver executor registers from each kind of network with an agent that authenticates executors', async () => {
   docker = await DockerCluster.start();
   const { cluster, engine, host } = docker;
   host.run('ip', ['address', 'add', `${AGENT_IP}/32`, 'dev', 'lo']);

@@ -1,4 +1,7 @@
-/** Docker is killed and started again, and its containers go on (`live-restore`): so does all that flows. */
+/**
+ * Docker Engine is killed and restarted with `live-restore`. Its containers keep running, and so must their logs, ports
+ * and terminals.
+ */
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -19,7 +22,7 @@ const clock = { now: () => ({ monotonicMs: performance.now(), unixMs: Date.now()
 const LIMITS = { maxBytes: 1 << 20, oldFiles: 3 };
 const LINES = 1500;
 
-describe('a container whose engine starts again', () => {
+describe('a container across a Docker Engine restart', () => {
   let directory: string;
   let engine: Awaited<ReturnType<typeof startDocker>>;
 
@@ -32,7 +35,7 @@ describe('a container whose engine starts again', () => {
     rmSync(directory, { recursive: true });
   });
 
-  test('loses no line and no port, only the sessions that the engine knows of no more', async () => {
+  test('keeps its log lines and ports, and its orphaned exec sessions are killed', async () => {
     const { client, docker, image } = engine;
     const script = `nc -l -p 80 >/dev/null & for i in $(seq ${LINES}); do echo $i; usleep 2000; done; exec sleep 1000`;
     const { Id: id } = await client.create('mesos-restart', {
@@ -46,7 +49,7 @@ describe('a container whose engine starts again', () => {
     const options = { engine: client, container: id, sandboxDir: directory, logger, ...LIMITS };
     const output = new ContainerOutput({ ...options, recordPath: join(directory, 'record') });
     const path = join(directory, 'stdout');
-    // It is made with the first output.
+    // The file is created with the first output.
     const lines = () => (existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1).map(Number) : []);
     const ends: ContainerTermination[] = [];
     const execs = new DockerExecManager({
@@ -84,7 +87,7 @@ describe('a container whose engine starts again', () => {
     await output.finished;
   });
 
-  test('leaves people at their terminal', async () => {
+  test('keeps an attached terminal working', async () => {
     const { client, docker, image } = engine;
     const { Id: id } = await client.create('mesos-terminal', {
       Image: image,

@@ -1,16 +1,19 @@
-/** The containers of the agent as they come, by the records of their supervisors; and their processes, to be killed. */
+/**
+ * Tracks the agent's containers through their supervisor records, and finds their processes so that the test can kill
+ * them.
+ */
 import { existsSync, type FSWatcher, readFileSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type ContainerRecord, findContainerRecord, findStatusRecord } from '../../src/runtime/state/records.js';
 import { type Sightings, sequenceOf } from './sightings.js';
 
-/** From the directory of a record to its file; a launch that was given up never has one. */
+/** How long to wait for the record file after its directory appears. An aborted launch never writes one. */
 const RECORD_MS = 2_000;
 const LOOK_MS = 1;
 
 export class Containers {
-  /** By sequence: the newest. */
+  /** The newest record of each sequence. */
   readonly #records = new Map<string, ContainerRecord>();
   readonly #watcher: FSWatcher;
 
@@ -27,14 +30,19 @@ export class Containers {
     this.#watcher.close();
   }
 
-  /** Its status is written; undefined: no container, or it is gone. */
+  /**
+   * Returns whether the container's exit status is written, or undefined if there is no container or it was removed.
+   */
   hasEnded(sequence: string): boolean | undefined {
     const record = this.#records.get(sequence);
     const dir = record === undefined ? undefined : join(this.dir, record.containerId);
     return dir === undefined || !existsSync(dir) ? undefined : findStatusRecord(dir) !== undefined;
   }
 
-  /** Each is found by its parent, and the supervisor by its title: no number is trusted alone. */
+  /**
+   * Finds a process of the sequence's container. A pid alone is never trusted: the supervisor is verified by its title,
+   * and the others are found through their parent.
+   */
   findProcess(sequence: string, who: 'supervisor' | 'init' | 'program'): number | undefined {
     const record = this.#records.get(sequence);
     if (record === undefined || !isSupervisor(record)) return undefined;

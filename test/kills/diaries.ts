@@ -1,18 +1,20 @@
-/** What tasks say of their own lives (witness.sh), in files that no agent knows of. */
+/**
+ * Lifecycle logs ("diaries") that tasks write themselves with witness.sh, in files that the agent does not know about.
+ */
 import { type FSWatcher, mkdirSync, readFileSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { type Sightings, sequenceOf } from './sightings.js';
 
 export interface Diary {
-  /** How often the task began. */
+  /** How many times the task started. */
   readonly begins: number;
-  /** It was told to end. */
+  /** Whether the task received a termination signal. */
   readonly wasAsked: boolean;
-  /** The exit status that it was about to end with. */
+  /** The status that the task was about to exit with. */
   readonly end?: number | undefined;
 }
 
-/** Of the program of an executor. */
+/** The file name suffix for the diary of an executor process. */
 const PROGRAM = '.program';
 
 export class Diaries {
@@ -28,7 +30,7 @@ export class Diaries {
     });
   }
 
-  /** For a task, or for the program of an executor. */
+  /** Returns the diary path of a task, or of an executor process if `ofProgram` is set. */
   path(id: string, ofProgram = false): string {
     return join(this.dir, `${id}${ofProgram ? PROGRAM : ''}`);
   }

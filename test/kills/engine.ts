@@ -1,18 +1,21 @@
-/** The Docker engine of the tier: the fake one, as its containers go on while it is away. Its answers can be lost after it did what it was asked. */
+/**
+ * The fake Docker Engine of this tier. Its containers keep running while it is down, and it can drop a response after
+ * it has performed the request.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import type { EngineContainerConfig } from '../../src/runtime/docker/engine/engine.js';
 import type { EngineCall, Misbehaviour } from '../harness/engine-server.js';
 import { FakeEngine } from '../harness/fake-engine.js';
 import { type Sightings, sequenceOf } from './sightings.js';
 
-/** Its agent has noticed by then, or will ask again. */
+/** The downtime after a kill. By then the agent has noticed, or will retry. */
 const AWAY_MS = 300;
 
 export class Engine {
   readonly #fake: FakeEngine;
-  /** Sequences that lose the next answer. */
+  /** Sequences whose next response is dropped. */
   readonly #losing = new Set<string>();
-  /** How often it went or came back, or an answer was to be lost. */
+  /** The number of kills, restarts and requests to drop a response. */
   disturbances = 0;
   #isBack: Promise<unknown> = Promise.resolve();
   #isAway = false;
@@ -27,7 +30,7 @@ export class Engine {
     return new Engine(await FakeEngine.start(socketPath), sightings);
   }
 
-  /** It comes back by itself. Returns false when it is away already. */
+  /** Kills the engine, which restarts automatically. Returns false if it is already down. */
   kill(): boolean {
     if (this.#isAway) return false;
     this.#isAway = true;
@@ -36,7 +39,7 @@ export class Engine {
     return true;
   }
 
-  /** The next one that changes something of the sequence's container. */
+  /** Drops the response to the next request that changes the sequence's container. */
   loseAnswer(sequence: string): boolean {
     this.#losing.add(sequence);
     this.disturbances += 1;
@@ -48,7 +51,7 @@ export class Engine {
     return found?.program?.pid;
   }
 
-  /** Names of containers that nobody has removed. */
+  /** The names of the containers that have not been removed. */
   get containers(): readonly string[] {
     return this.#fake.containers.map(({ name }) => name);
   }
@@ -75,7 +78,7 @@ export class Engine {
   }
 }
 
-/** By its sandbox. */
+/** Returns the sequence that a container belongs to, based on its sandbox path. */
 function sequenceIn({ HostConfig }: EngineContainerConfig): string {
   return sequenceOf(/\/executors\/([^/]+)\/runs\//.exec(JSON.stringify(HostConfig))?.[1] ?? '');
 }

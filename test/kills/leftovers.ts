@@ -1,4 +1,7 @@
-/** What tasks that are over have left: on the machine, with the agent, with the master. Nothing here asks the agent what it thinks it removed. */
+/**
+ * Finds what terminated tasks have leaked on the host, the agent and the master. The checks do not rely on the agent's
+ * own account of what it removed.
+ */
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { get, type Json } from '../harness/api.mjs';
@@ -15,7 +18,7 @@ export interface Place {
   readonly agent: Daemon;
 }
 
-/** Network namespaces that have a name belong to somebody, mounted ones as well: those of before are not ours. */
+/** Paths of named and mounted network namespaces. Those that existed before the test belong to other programs. */
 export type Namespaces = ReadonlySet<string>;
 
 export function findNamespaces(): Namespaces {
@@ -24,7 +27,7 @@ export function findNamespaces(): Namespaces {
   return new Set([...names, ...mounted.map((line) => line.split(' ')[4] ?? '')]);
 }
 
-/** `others`: namespaces of before. In words; empty: nothing. */
+/** Returns a description of each leak. `others` lists the namespaces that existed before the test. */
 export async function findLeftovers(place: Place, others: Namespaces): Promise<readonly string[]> {
   return [
     ...findTasks(place).map((what) => `process ${what}`),
@@ -38,12 +41,15 @@ export async function findLeftovers(place: Place, others: Namespaces): Promise<r
   ];
 }
 
-/** Records of what has ended stay some seconds: so these come last. */
+/** Lists the remaining container records. They stay for a few seconds after termination, so check them last. */
 export function findRecords({ agent }: Place): readonly string[] {
   return namesIn(join(agent.workDir, 'runtime/containers'));
 }
 
-/** Those that name our directory, and all in cgroups of the agent; without master, agent and launcher. */
+/**
+ * Lists processes that mention the scratch directory or are in the agent's cgroups, except the master, the agent and
+ * its launcher.
+ */
 function findTasks({ agent, cluster }: Place): readonly string[] {
   const own = new Set([cluster.master.pid, agent.pid, ...childrenOf(agent.pid)]);
   const root = basename(cluster.scratchDir);
@@ -95,14 +101,14 @@ function findSandboxes({ agent }: Place): readonly string[] {
   );
 }
 
-/** Those whose data is still being deleted as well. */
+/** Lists volume directories, including those that are still being deleted. */
 function findVolumes({ agent }: Place): readonly string[] {
   const volumes = join(agent.workDir, 'volumes');
   const ofRoles = namesIn(join(volumes, 'roles')).map((role) => join('roles', role));
   return [...ofRoles, 'destroyed'].flatMap((place) => namesIn(join(volumes, place)).map((id) => join(place, id)));
 }
 
-/** Agent and master must say the same of what there is, and that nobody has any of it. */
+/** Checks that the agent and the master agree on the resources, and that none are allocated or reserved. */
 async function findHeld({ agent, cluster }: Place): Promise<readonly string[]> {
   const [ofAgent, ofMaster] = await Promise.all([stateOf(agent), stateOf(cluster.master)]);
   if (ofAgent === undefined || ofMaster === undefined) return ['no answer of agent or master'];
@@ -133,7 +139,7 @@ function liveOf({ frameworks }: Json, who: string): readonly string[] {
   ]);
 }
 
-/** undefined: no answer. */
+/** Returns the daemon's /state, or undefined if the request fails. */
 async function stateOf({ url }: Daemon): Promise<Json | undefined> {
   try {
     const { status, text } = await get(`${url}/state`);

@@ -1,4 +1,7 @@
-/** One sequence: orders its tasks, lets them be struck, ends what does not end by itself, and says what is wrong afterwards. */
+/**
+ * Runs one sequence: launches its tasks, injects its faults, kills the tasks that would not exit, and validates the
+ * reported statuses.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Json, TERMINAL_STATES } from '../harness/api.mjs';
 import { ordersOf, taskIdsOf } from './orders.js';
@@ -11,15 +14,15 @@ const KILL_AGAIN_MS = 2_000;
 const OF_CONTAINER: ReadonlySet<Victim> = new Set(['supervisor', 'init', 'program']);
 
 export class Life {
-  /** Statuses by task. */
+  /** The received statuses, by task id. */
   readonly #told: ReadonlyMap<string, Json[]>;
   readonly #lostServants: number;
-  /** Settles when all are done, or too late. */
+  /** Resolves when every fault has been injected or has missed its moment. */
   #blows: Promise<readonly Outcome[]> = Promise.resolve([]);
   #wasKilled = false;
   #wasStruck = false;
 
-  /** `name`: of its executor; its tasks have a number behind it. */
+  /** `name` is the executor id. Task ids append a number to it. */
   constructor(
     private readonly site: Site,
     readonly name: string,
@@ -29,12 +32,15 @@ export class Life {
     this.#told = new Map(taskIdsOf(name, plan).map((taskId) => [taskId, []]));
   }
 
-  /** One of its tasks did. */
+  /** Whether any of the sequence's tasks has started. */
   get hasBegun(): boolean {
     return [...this.#told.keys()].some((taskId) => this.site.diaries.read(taskId).begins > 0);
   }
 
-  /** Resolves when its scheduler has heard all ends, with the blows that hit their points and those that met nobody. */
+  /**
+   * Resolves when the scheduler has received all terminal updates. Returns the faults that hit their planned point, and
+   * those that found no victim.
+   */
   async run(): Promise<{ readonly hit: readonly Blow[]; readonly missed: readonly Blow[] }> {
     const { name, plan, site } = this;
     site.scheduler.listen(name, (status) => void this.#hear(status));
@@ -54,7 +60,7 @@ export class Life {
     return { hit: having('hit'), missed: having('missed') };
   }
 
-  /** What is wrong with what was told of it, in words. */
+  /** Returns a description of each error in the reported statuses. */
   judge(): readonly string[] {
     const { plan, site } = this;
     const wrongs = [...this.#told].flatMap(([taskId, told]) =>
@@ -70,7 +76,7 @@ export class Life {
     return wrongs.map((wrong) => `${wrong}\n  ${describePlan(plan)}`);
   }
 
-  /** Another one did not finish, which ends the whole group. */
+  /** Whether another task terminated without TASK_FINISHED, which kills the whole group. */
   #hasFallen(taskId: string): boolean {
     const others = [...this.#told].filter(([other]) => other !== taskId).flatMap(([, told]) => told);
     return others.some(({ state }) => TERMINAL_STATES.has(state) && state !== 'TASK_FINISHED');
@@ -86,12 +92,12 @@ export class Life {
     this.#told.get(status.task_id.value)?.push(status);
     const isOver = (told: readonly Json[]) => told.some(({ state }) => TERMINAL_STATES.has(state));
     if ([...this.#told.values()].every(isOver)) this.site.sightings.report(this.name, 'told');
-    // Whoever is to be killed before the acknowledgement is dead by then.
+    // Faults that are planned before the acknowledgement must be injected first.
     if (TERMINAL_STATES.has(status.state)) await this.#blows;
     await this.site.scheduler.acknowledge(status);
   }
 
-  /** Again and again: an agent that is away does not hear it. */
+  /** Kills the tasks repeatedly, because an agent that is down misses the request. */
   async #endTasks(): Promise<void> {
     const told = this.site.sightings.of(this.name, 'told').then(() => true);
     await pause(this.plan.lastsMs);

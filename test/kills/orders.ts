@@ -1,4 +1,7 @@
-/** What the scheduler orders for a sequence: tasks with a diary each (witness.sh), alone, for an executor of ours, or as a group. Pure. */
+/**
+ * Pure functions that build the launch operations of a sequence. Each task writes a diary (witness.sh), and runs alone,
+ * under the test executor, or in a group.
+ */
 import { fileURLToPath } from 'node:url';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Plan } from './plan.js';
@@ -6,19 +9,19 @@ import { makeVolume, volumeOf } from './volumes.js';
 
 const WITNESS = fileURLToPath(new URL('witness.sh', import.meta.url));
 const EXECUTOR = fileURLToPath(new URL('../e2e/many-tasks-executor.mjs', import.meta.url));
-/** Longer than anything that waits for it. */
+/** Longer than any wait in the test. */
 const FOR_EVER_S = 1_000;
 const CONTAINER = { type: 'DOCKER', docker: { image: 'test', network: 'HOST' } };
-/** From its last word to its exit, for those who want to come in between. */
+/** The delay between a task's last diary line and its exit, so that a fault can hit in between. */
 const LINGERS_S = 0.01;
 
-/** Operations on an offer of that agent. */
+/** Builds the operations for an offer from the given agent. */
 export type Order = (agentId: Json) => readonly Json[];
 
 export interface Surroundings {
-  /** For a task, or for the program of an executor. */
+  /** Returns the diary path of a task, or of an executor process if `ofProgram` is set. */
   diary(id: string, ofProgram?: boolean): string;
-  /** Serves any file. */
+  /** The URL of a server that responds to any file name. */
   readonly filesUrl: string;
 }
 
@@ -27,7 +30,7 @@ export function taskIdsOf(name: string, { kind }: Plan): readonly string[] {
   return kind === 'command' || kind === 'docker' ? [`${name}.1`] : [`${name}.1`, `${name}.2`];
 }
 
-/** One after the other. */
+/** Returns the orders of a sequence, which are sent sequentially. */
 export function ordersOf(name: string, plan: Plan, around: Surroundings): readonly Order[] {
   const tasks = taskIdsOf(name, plan).map((taskId) => taskOf(name, taskId, plan, around));
   if (plan.kind === 'group') {
@@ -61,7 +64,7 @@ function commandOf(taskId: string, { isKilled, lastsMs, status, tidiesMs }: Plan
   return `exec sh ${WITNESS} ${diary(taskId)} ${seconds.join(' ')}`;
 }
 
-/** Its own words are its diary. */
+/** Returns the executor info. The executor's output goes to its diary. */
 function executorOf(name: string, { diary }: Surroundings): Json {
   return {
     executor_id: { value: name },

@@ -1,4 +1,4 @@
-/** Agents with a bridge in the network of a fake machine, and containers that are nothing but a network. */
+/** Test agents with a bridge on a fake host, and fake containers that consist only of a network namespace. */
 import type { ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -20,12 +20,12 @@ interface Answer {
   readonly tookMs?: number;
 }
 
-/** One agent process: what it is asked, `Network` of its program answers. */
+/** An agent process that forwards each request to its bridge `Network`. */
 export class BridgeAgent {
   readonly #process: ChildProcess;
   readonly #waiting = new Map<number, (answer: Answer) => void>();
   #lastId = 0;
-  /** Of what was asked last. */
+  /** The duration of the most recent request. */
   tookMs = 0;
 
   constructor(host: FakeHost, options: Omit<BridgeNetworkOptions, 'logger'>) {
@@ -62,7 +62,7 @@ export class BridgeAgent {
   }
 }
 
-/** A network namespace with an interface of the bridge in it. */
+/** A network namespace with an interface on the bridge. */
 export class FakeContainer {
   readonly #servers: ChildProcess[] = [];
   plan: unknown;
@@ -115,7 +115,10 @@ export class FakeContainer {
   }
 }
 
-/** Answers every connection and every datagram with the address from which it seems to come. The test ends it. */
+/**
+ * Starts a server that answers every TCP connection and UDP datagram with the client's source address. The process is
+ * added to `servers` for the test to kill.
+ */
 export async function serve(host: FakeHost, port: number, servers: ChildProcess[], address = '0.0.0.0'): Promise<void> {
   const script = `
     const [port, address] = [Number(process.argv[1]), process.argv[2]];
@@ -129,17 +132,23 @@ export async function serve(host: FakeHost, port: number, servers: ChildProcess[
   await once(server.stdout as NodeJS.ReadableStream, 'data');
 }
 
-/** Whom a server there took us for. Throws if none answers. */
+/** Connects to a `serve` server and returns the source address that it saw. Throws if no server responds. */
 export function call(from: FakeHost, address: string, port: number, protocol = 'tcp'): string {
   return from.run('timeout', [`${PATIENCE_SECONDS}`, 'bash', ...dialling(address, port, protocol)]).trim();
 }
 
-/** For what is to be closed, or not open yet. What is dropped shows only as silence, so a slow machine may say no where it is yes. */
+/**
+ * Checks with a short timeout whether a port responds. Use it for ports that should be closed or are not open yet.
+ * Dropped packets show only as silence, so a slow machine can produce a false negative.
+ */
 export function isAnswered(from: FakeHost, address: string, port: number, protocol = 'tcp'): boolean {
   return from.try('timeout', [`${SILENCE_SECONDS}`, 'bash', ...dialling(address, port, protocol)]).status === 0;
 }
 
-/** `--norc`: bash takes the socket that Node gives it as input for a remote login, and would read ~/.bashrc, however long that takes. */
+/**
+ * Returns bash arguments that send a line and print the response. Without `--norc`, bash would mistake Node's stdin
+ * socket for a remote login and read ~/.bashrc, which can be slow.
+ */
 function dialling(address: string, port: number, protocol: string): readonly string[] {
   const script = `exec 3<>"/dev/$1/$2/$3" && echo >&3 && head -n 1 <&3`;
   return ['--norc', '-c', script, 'bash', protocol, address, `${port}`];

@@ -1,6 +1,8 @@
 /**
- * The network `bridge` of an agent that a test can kill, in the network where it runs. argv[2]: JSON of BridgeNetworkOptions but for the logger.
- * stdin: lines of JSON {id, verb, args}, where a verb is one of `Network`, `diagnose` or `diagnoseDns`; stdout: {id, value} or {id, message}.
+ * Runs the `bridge` network in a process that a test can kill, in the network namespace where it is started.
+ * - argv[2]: `BridgeNetworkOptions` as JSON, without the logger.
+ * - stdin: JSON lines {id, verb, args}, where the verb is a method of `Network`, `diagnose` or `diagnoseDns`.
+ * - stdout: {id, value} or {id, message}.
  */
 import { createInterface } from 'node:readline';
 import { messageOf } from '../../../src/base/error.js';

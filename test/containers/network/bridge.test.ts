@@ -15,7 +15,7 @@ const NEIGHBOUR = '192.0.2.2';
 /** The interval at which an agent checks its bridge. Each check starts several programs. */
 const WATCH_MS = 1_000;
 
-describe('the network bridge', () => {
+describe('the bridge network', () => {
   let directory: string;
   let machine: FakeHost;
   let neighbour: FakeHost;
@@ -49,7 +49,7 @@ describe('the network bridge', () => {
     return container;
   }
 
-  it('connects containers with each other, the machine and the world', async () => {
+  it('connects containers to each other, to the host and to other hosts', async () => {
     const [one, other] = await Promise.all([attach(agent), attach(agent)]);
     await Promise.all([other.serve(80), serve(machine, 81, servers), serve(neighbour, 82, servers)]);
 
@@ -64,7 +64,7 @@ describe('the network bridge', () => {
     ['', 'true'],
     [', where addresses are checked strictly', 'echo 1 >/proc/sys/net/ipv4/conf/all/rp_filter'],
     [', where rules see no packets within bridges', 'echo 0 >/proc/sys/net/bridge/bridge-nf-call-iptables || true'],
-  ])('leads a port of the machine to a container, from wherever it is used%s', async (_, setting) => {
+  ])('forwards a published port from other hosts, the host and containers%s', async (_, setting) => {
     machine.shell(setting);
     const container = await attach(agent, [
       { hostPort: 31_000, containerPort: 80, protocol: 'tcp' },
@@ -86,7 +86,7 @@ describe('the network bridge', () => {
     expect(isAnswered(neighbour, MACHINE, 31_000, 'udp')).toBe(false);
   });
 
-  it('lets nobody outside reach more than published ports, nor containers what listens on 127.0.0.1', async () => {
+  it("blocks outside access to unpublished ports, and container access to the host's 127.0.0.1", async () => {
     const container = await attach(agent);
     await Promise.all([container.serve(80), serve(machine, 81, servers, '127.0.0.1')]);
     neighbour.run('ip', ['route', 'add', '10.0.0.0/8', 'via', MACHINE]);
@@ -117,7 +117,7 @@ describe('the network bridge', () => {
     expect(machine.run('nft', ['list', 'map', 'ip', 'mesoctl0', 'ports'])).not.toContain('elements');
   });
 
-  it('forgets what a reboot took', async () => {
+  it('cleans up after containers that were lost in a reboot', async () => {
     const container = await attach(agent, [{ hostPort: 31_000, containerPort: 80, protocol: 'tcp' }]);
     await agent.kill();
     machine.shell('ip link delete mesoctl0; nft flush ruleset');
@@ -130,7 +130,7 @@ describe('the network bridge', () => {
     expect((await attach(next)).address).not.toBe('');
   });
 
-  it('has a bridge and addresses for each agent of a machine', async () => {
+  it('gives each agent on a host its own bridge and addresses', async () => {
     const other = startAgent('other');
     const port = { hostPort: 31_000, containerPort: 80, protocol: 'tcp' } as const;
     const [one, two] = await Promise.all([attach(agent, [port]), attach(other, [{ ...port, hostPort: 31_001 }])]);
@@ -142,7 +142,7 @@ describe('the network bridge', () => {
     expect(isAnswered(one.network, two.address, 80)).toBe(false);
   });
 
-  it('gives a port to the container that has it now', async () => {
+  it('forwards a reused port to the newest container', async () => {
     const port = { hostPort: 31_000, containerPort: 80, protocol: 'tcp' } as const;
     const [before, now] = [await attach(agent, [port]), await attach(agent, [port])];
     await now.serve(80);
@@ -154,7 +154,7 @@ describe('the network bridge', () => {
     expect(call(neighbour, MACHINE, 31_000)).toBe(NEIGHBOUR);
   });
 
-  it('leads datagrams of a program that never stops sending to whoever has the port now', async () => {
+  it('redirects an ongoing UDP flow to the container that now has the port', async () => {
     const port = { hostPort: 31_000, containerPort: 80, protocol: 'udp' } as const;
     const script = `const udp = require('dgram').createSocket('udp4').on('message', () => console.log('answer'));
       setInterval(() => udp.send('?', ${port.hostPort}, '${MACHINE}'), 50);`;
@@ -170,7 +170,7 @@ describe('the network bridge', () => {
     }
   });
 
-  it('uses the addresses that it is told to, and says what it cannot do', async () => {
+  it('assigns requested addresses, and rejects taken, invalid and unsupported requests', async () => {
     const small = startAgent('small', '10.9.8.0/29');
     const request = (info: object) => attach(small, [], info);
     expect((await request({ ip_addresses: [{ ip_address: '10.9.8.4' }] })).address).toBe('10.9.8.4');
@@ -185,7 +185,7 @@ describe('the network bridge', () => {
     await expect(request({})).rejects.toThrow('all addresses of 10.9.8.0/29 are taken');
   });
 
-  it('refuses a port that somebody else on the machine has', async () => {
+  it('rejects a port that another program or agent on the host uses', async () => {
     const publish = (from: BridgeAgent, hostPort: number, protocol: 'tcp' | 'udp' = 'tcp') =>
       attach(from, [{ hostPort, containerPort: 80, protocol }]);
     const other = startAgent('other');
@@ -200,7 +200,7 @@ describe('the network bridge', () => {
     await publish(other, 31_001, 'udp');
   });
 
-  it('comes back when somebody removes its rules, or all of it', async () => {
+  it('is restored after its rules, its interface or IP forwarding are removed', async () => {
     const container = await attach(agent, [{ hostPort: 31_000, containerPort: 80, protocol: 'tcp' }]);
     await container.serve(80);
     for (const damage of ['nft flush ruleset', 'ip link delete mesoctl0', 'echo 0 >/proc/sys/net/ipv4/ip_forward']) {
@@ -213,7 +213,7 @@ describe('the network bridge', () => {
     expect(call(later.network, container.address, 80)).toBe(later.address);
   });
 
-  it('moves to other addresses without losing containers', async () => {
+  it('changes its subnet without disconnecting existing containers', async () => {
     const before = await attach(agent);
     await Promise.all([before.serve(80), serve(neighbour, 82, servers)]);
     await agent.kill();
@@ -393,7 +393,7 @@ describe('the network bridge', () => {
       'a table of nft',
       "nft 'add table inet wall; add chain inet wall forward { type filter hook forward priority 0; policy drop; }'",
     ],
-  ])('says how to get past a firewall: %s', async (_, firewall) => {
+  ])('diagnoses a blocking firewall and suggests a working fix: %s', async (_, firewall) => {
     expect(await agent.ask('diagnose')).toEqual([]);
     machine.shell(firewall);
     const container = await attach(agent, [{ hostPort: 31_000, containerPort: 80, protocol: 'tcp' }]);

@@ -16,7 +16,7 @@ interface Attached extends AttachedInterface {
   readonly plan: unknown;
 }
 
-describe("Debian's plugins", () => {
+describe("Debian's CNI plugins", () => {
   let plugins: FakeHostPlugins;
   let networks: Networks;
   let network: Network;
@@ -49,7 +49,7 @@ describe("Debian's plugins", () => {
     return network.detach(request, plan, result);
   }
 
-  /** What a client gets that connects from there. */
+  /** Connects from the network namespace `from`, or from the host if it is undefined, and returns the response. */
   function ask(from: string | undefined, address = '', port = 80): string {
     const client = `require('node:net').connect(${port}, '${address}').pipe(process.stdout)`;
     const enter = from === undefined ? [] : ['nsenter', `--net=${from}`];
@@ -57,7 +57,7 @@ describe("Debian's plugins", () => {
     return plugins.host.run(program, args);
   }
 
-  /** While a server runs in the container. */
+  /** Runs `work` while a server listens in the container. */
   async function serving({ request }: Attached, work: () => Promise<void>): Promise<void> {
     const args = [`--net=${request.namespacePath}`, process.execPath, '-e', SERVER];
     const server = plugins.host.start('nsenter', args, { stdio: ['ignore', 'pipe', 'inherit'] });
@@ -69,7 +69,7 @@ describe("Debian's plugins", () => {
     }
   }
 
-  it('let containers reach each other, and leave nothing', async () => {
+  it('connect containers, and leave no links, rules or addresses after detach', async () => {
     const [server, other] = await Promise.all([attach({ portMappings: [MAPPING] }), attach()]);
     const address = server.addresses[0]?.address;
     expect(server.addresses).toEqual([{ version: 4, address: expect.stringMatching(/^10\.197\.0\.\d+$/) }]);
@@ -88,7 +88,7 @@ describe("Debian's plugins", () => {
     expect(readdirSync(join(plugins.dataDir, 'lan')).filter((name) => name.startsWith('10.'))).toEqual([]);
   });
 
-  it('see what somebody took away', async () => {
+  it('detect deleted NAT rules in CHECK', async () => {
     const { plan, request, result } = await attach({ portMappings: [MAPPING] });
     const check = () => (network as CniNetwork).check(request, plan, result);
     await check();
@@ -116,7 +116,7 @@ describe("Debian's plugins", () => {
     expect(links.match(/eth\d(?=@)/g)).toEqual(['eth0', 'eth1', 'eth2']);
   });
 
-  it("map ports in networks that were made for Mesos' own plugin", async () => {
+  it('map ports for configurations that use mesos-cni-port-mapper', async () => {
     const ipam = { type: 'host-local', dataDir: plugins.dataDir, subnet: '10.198.0.0/24' };
     const delegate = { type: 'bridge', bridge: 'old0', isGateway: true, ipMasq: true, ipam };
     plugins.configureFile('old', {

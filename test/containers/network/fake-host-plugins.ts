@@ -1,6 +1,6 @@
 /**
- * The plugins that Debian packages, on a fake host: each is called by a program of the same name that enters it first, so whatever they make is
- * made there. Containers are network namespaces without processes.
+ * Debian's CNI plugins on a fake host. A wrapper script with each plugin's name enters the fake host first, so all
+ * changes happen there. Containers are network namespaces without processes.
  */
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -12,7 +12,7 @@ const PLUGINS = '/usr/lib/cni';
 export class FakeHostPlugins {
   readonly pluginDir: string;
   readonly configDir: string;
-  /** Where host-local notes addresses. */
+  /** The directory where the host-local plugin records allocated addresses. */
   readonly dataDir: string;
 
   private constructor(
@@ -43,7 +43,7 @@ export class FakeHostPlugins {
     writeFileSync(join(this.configDir, file), JSON.stringify(configuration));
   }
 
-  /** Returns what stands for its network. */
+  /** Creates a network namespace and returns its path. */
   makeContainer(name: string): string {
     const path = join(this.root, 'containers', name);
     this.host.shell(`touch ${path} && unshare --net=${path} ip link set lo up`);
