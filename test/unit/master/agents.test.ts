@@ -9,8 +9,8 @@ import { offeredPair, PARTITION_AWARE, type Pair, runningPair } from './support/
 
 const DOMAIN = { fault_domain: { region: { name: 'r' }, zone: { name: 'z' } } };
 
-describe('Register', () => {
-  it('admits the agent when the registry has it', () => {
+describe('agent registration', () => {
+  it('admits the agent only after the registry has committed it', () => {
     const harness = new Harness();
     harness.holdsProposals = true;
     const agent = harness.agent().register();
@@ -24,13 +24,13 @@ describe('Register', () => {
     expect(harness.core.view.agents.get('m1-S0')).toMatchObject({ connected: true, pid: 'slave(1)@127.0.0.1:5051' });
   });
 
-  it('answers the same id when it is asked again on the same channel', () => {
+  it('returns the same ID when repeated on the same channel', () => {
     const harness = new Harness();
     const agent = harness.agent().register().register();
     expect(agent.received('registered').map(({ agent_id }) => agent_id.value)).toEqual(['m1-S0', 'm1-S0']);
   });
 
-  it('answers the same id to the same agent whose answer was lost with its link', () => {
+  it('returns the same ID to an agent whose link broke before the response', () => {
     const harness = new Harness();
     harness.holdsProposals = true;
     const agent = harness.agent({ ip: '10.0.0.1' }).register();
@@ -43,7 +43,7 @@ describe('Register', () => {
     expect(harness.core.view.agents.size).toBe(1);
   });
 
-  it('replaces an agent that ran something at the same address', () => {
+  it('replaces a disconnected agent with tasks at the same address', () => {
     const { harness, scheduler, agent } = runningPair(['t'], {}, {}, { ip: '10.0.0.1' });
     const oldId = agent.id;
     agent.disconnect();
@@ -57,7 +57,7 @@ describe('Register', () => {
     expect(harness.core.view.counters.get('master/slave_removals/reason_registered')).toBe(1);
   });
 
-  it('is refused at the address of an agent that is connected, which keeps its tasks', () => {
+  it('is rejected at the address of a connected agent, which keeps its tasks', () => {
     const first = { ip: '10.0.0.1', instance: 'one' };
     const { harness, scheduler, agent } = runningPair(['t'], {}, {}, first);
     const intruder = harness.agent({ ...first, instance: 'two' }).register();
@@ -69,7 +69,7 @@ describe('Register', () => {
     expect(scheduler.updates.filter(({ state }) => state === 'TASK_LOST')).toEqual([]);
   });
 
-  it('at one address is one agent only if it is the same process, or the other is away', () => {
+  it('reuses the ID at an address only for the same process or after a disconnect', () => {
     const harness = new Harness();
     const [one, two] = [
       { ip: '10.0.0.1', instance: 'one' },
@@ -83,7 +83,7 @@ describe('Register', () => {
     expect(harness.agent(two).register().id).toBe(agent.id);
   });
 
-  it('is shut down when it does not have what it says is reserved on it', () => {
+  it('shuts down an agent whose resources do not cover its reservations', () => {
     const harness = new Harness();
     const reservations: mesos.Resource_ReservationInfo[] = [{ type: 'DYNAMIC', role: 'eng' }];
     const checkpointed = [{ ...resource('cpus', 5), reservations }];
@@ -92,7 +92,7 @@ describe('Register', () => {
     expect(harness.core.view.agents.size).toBe(0);
   });
 
-  it('tells agents without an HTTP server apart although they share an address', () => {
+  it('distinguishes agents without an HTTP server that share an address', () => {
     const harness = new Harness();
     const first = harness.agent().register();
     const second = harness.agent({ beside: first }).register();
@@ -113,7 +113,7 @@ describe('Register', () => {
   });
 });
 
-describe('a lost link', () => {
+describe('a lost agent link', () => {
   it('rescinds offers and leaves tasks as they are', () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     harness.advance(6_000);
@@ -129,7 +129,7 @@ describe('a lost link', () => {
     expect(scheduler.offers).toHaveLength(1);
   });
 
-  it('of an old connection does not concern an agent that is on a new one', () => {
+  it('does not affect an agent that has already reconnected', () => {
     const { harness, agent } = runningPair(['t']);
     const old = agent.connectionId ?? 0;
     agent.connect();
@@ -141,7 +141,7 @@ describe('a lost link', () => {
 });
 
 describe('Reregister of a registered agent', () => {
-  it('asks for the tasks it does not report instead of declaring them lost', () => {
+  it('reconciles unreported tasks instead of declaring them lost', () => {
     const { harness, scheduler, agent } = offeredPair({ capabilities: PARTITION_AWARE });
     const offer = scheduler.takeOffer();
     agent.hears = false;
@@ -160,7 +160,7 @@ describe('Reregister of a registered agent', () => {
     expect(harness.core.view.agents.get(agent.id)?.allocated().isEmpty).toBe(true);
   });
 
-  it('enters tasks and executors nobody knew, and drops executors that are gone', () => {
+  it('adopts unknown tasks and executors, and removes unreported executors', () => {
     const { harness, scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();
     const executor = { executor_id: { value: 'e' }, command: { value: 'c' }, resources: cpusMem(0.5, 32) };
@@ -181,7 +181,7 @@ describe('Reregister of a registered agent', () => {
     expect(harness.core.view.agents.get(agent.id)?.allocated().scalar('cpus')).toBe(2.5);
   });
 
-  it('takes an agent back from another address and under another name, with its tasks', () => {
+  it('accepts a new address and hostname and keeps the tasks', () => {
     const { harness, scheduler, agent } = runningPair(['t'], {}, {}, { ip: '10.0.0.1' });
     agent.disconnect();
     agent.ip = '10.0.0.2';
@@ -195,7 +195,7 @@ describe('Reregister of a registered agent', () => {
     expect(scheduler.offers).toMatchObject([{ hostname: '10.0.0.2' }]);
   });
 
-  it('takes an agent back whose link comes another way', () => {
+  it('accepts a link from a different remote IP', () => {
     const { harness, agent } = runningPair(['t']);
     agent.disconnect();
     const connectionId = harness.newId();
@@ -214,7 +214,7 @@ describe('Reregister of a registered agent', () => {
     expect(harness.core.view.agents.get(agent.id)).toMatchObject({ connected: true, ip: '10.9.9.9' });
   });
 
-  it('takes back what it offered of an agent that has moved before its old link ended', () => {
+  it('rescinds offers if the address changes while the old link is still open', () => {
     const { scheduler, agent } = offeredPair({}, {}, { ip: '10.0.0.1' });
     expect(scheduler.offers).toHaveLength(1);
     agent.connect();
@@ -223,7 +223,7 @@ describe('Reregister of a registered agent', () => {
     expect(scheduler.types()).toContain('RESCIND');
   });
 
-  it('knows the agent by its new address from then on', () => {
+  it('indexes the agent by its new address', () => {
     const { harness, agent } = runningPair(['t'], {}, {}, { ip: '10.0.0.1', port: 1 });
     agent.disconnect();
     agent.info = { ...agent.info, port: 2 };
@@ -244,7 +244,7 @@ describe('Reregister of a registered agent', () => {
     expect(harness.core.view.agents.get(agent.id)?.total.scalar('cpus')).toBe(8);
   });
 
-  it('sends the present info of frameworks it runs, and ends those that are removed', () => {
+  it('updates stale framework info and shuts down removed frameworks', () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     agent.disconnect();
     scheduler.call({ type: 'TEARDOWN' });
@@ -261,7 +261,7 @@ describe('Reregister of a registered agent', () => {
 describe('a second process of the same agent', () => {
   const FIRST = { ip: '10.0.0.1', instance: 'first' };
 
-  it('is turned away when the first one answers, and nothing of either ends', () => {
+  it('is rejected if the first responds to a ping, and no task is affected', () => {
     const { harness, scheduler, agent } = runningPair(['t'], {}, {}, FIRST);
     const copy = agent.moveTo(harness, 'copy');
     copy.tasks.clear();
@@ -279,7 +279,7 @@ describe('a second process of the same agent', () => {
   it.each([
     ['does not answer', ({ harness }: Pair) => harness.advance(15_000)],
     ['loses its link', ({ agent }: Pair) => agent.disconnect()],
-  ])('is the agent when the first one %s', (_, end) => {
+  ])('takes over when the first process %s', (_, end) => {
     const pair = runningPair(['t'], {}, {}, FIRST);
     const { harness, scheduler, agent } = pair;
     const successor = agent.moveTo(harness, 'second');
@@ -296,7 +296,7 @@ describe('a second process of the same agent', () => {
     expect(scheduler.offers).toHaveLength(1);
   });
 
-  it('that left while the first one was asked takes nothing from it', () => {
+  it('does not displace the first if it disconnects during the liveness check', () => {
     const { harness, agent } = runningPair(['t'], {}, {}, FIRST);
     const copy = agent.moveTo(harness, 'copy').reregister();
     copy.disconnect();
@@ -305,7 +305,7 @@ describe('a second process of the same agent', () => {
   });
 });
 
-describe('an agent that returns only to be shut down', () => {
+describe('an agent that reregisters on a machine that is down for maintenance', () => {
   const START: master.Call = { type: 'START_MAINTENANCE', start_maintenance: { machines: [{ hostname: 'away' }] } };
   const UPDATE: master.Call = {
     type: 'UPDATE_MAINTENANCE_SCHEDULE',
@@ -319,7 +319,7 @@ describe('an agent that returns only to be shut down', () => {
   it.each([
     ['registered', 0],
     ['unreachable', 600_000],
-  ])('and was %s: the ends of its tasks are told', (_, awayMs) => {
+  ])('has its tasks reported as lost if it was %s', (_, awayMs) => {
     const { harness, scheduler, agent } = runningPair(['t'], { capabilities: PARTITION_AWARE });
     for (const call of [UPDATE, START]) expect(harness.operatorCall(call)).toMatchObject({ status: 200 });
     agent.disconnect();
@@ -337,8 +337,8 @@ describe('an agent that returns only to be shut down', () => {
   });
 });
 
-describe('an agent that falls silent', () => {
-  it('is unreachable after five unanswered pings, registry first', () => {
+describe('an unresponsive agent', () => {
+  it('becomes unreachable after five missed pings, once the registry has committed it', () => {
     const { harness, scheduler, agent } = runningPair(['t'], { capabilities: PARTITION_AWARE });
     const agentId = agent.id;
     const operator = harness.operator();
@@ -359,7 +359,7 @@ describe('an agent that falls silent', () => {
     expect(operator.events.map(({ type }) => type)).not.toContain('AGENT_REMOVED');
   });
 
-  it('lives on as long as it answers now and then', () => {
+  it('stays registered if it responds to occasional pings', () => {
     const { harness, agent } = runningPair(['t']);
     for (let i = 0; i < 10; i++) {
       harness.advance(59_000);
@@ -368,14 +368,14 @@ describe('an agent that falls silent', () => {
     expect(harness.core.view.agents.has(agent.id)).toBe(true);
   });
 
-  it('is not declared silent by a sleep of the master', () => {
+  it('is not marked unreachable just because the master was suspended', () => {
     const { harness, agent } = runningPair(['t']);
     harness.nowMs += 600_000;
     harness.send({ kind: 'tick' });
     expect(harness.core.view.agents.has(agent.id)).toBe(true);
   });
 
-  it('TASK_LOST for frameworks that are not partition-aware; the id stays taken', () => {
+  it('causes TASK_LOST without PARTITION_AWARE, and the task ID stays in use', () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     agent.disconnect();
     harness.advance(90_001);
@@ -387,7 +387,7 @@ describe('an agent that falls silent', () => {
     expect(scheduler.lastUpdate).toMatchObject({ state: 'TASK_ERROR' });
   });
 
-  it('is told to re-register when it speaks again; its tasks come back alive', () => {
+  it('is asked to reregister when it responds again, and its tasks are restored', () => {
     const { harness, scheduler, agent } = runningPair(['t'], { capabilities: PARTITION_AWARE });
     harness.advance(90_001);
     agent.messages = [];
@@ -403,7 +403,7 @@ describe('an agent that falls silent', () => {
     expect([framework?.tasks.size, framework?.unreachableTasks.size]).toEqual([1, 0]);
   });
 
-  it('is asked, when it is back, for the tasks that it did not bring', () => {
+  it('is asked to reconcile the tasks that it does not report on its return', () => {
     const { harness, scheduler, agent } = runningPair(['t'], { capabilities: PARTITION_AWARE });
     agent.disconnect();
     harness.advance(90_001);
@@ -426,7 +426,7 @@ describe('an agent that falls silent', () => {
     expect([...(unreachable?.keys() ?? [])]).toEqual(['b', 'c']);
   });
 
-  it('a task whose id was taken meanwhile is killed on its return, and its news are settled', () => {
+  it('has a task killed silently on its return if the task ID was reused', () => {
     const config = { maxUnreachableTasksPerFramework: 0 };
     const { harness, scheduler, agent } = runningPair(['t'], {}, { config });
     agent.disconnect();
@@ -444,7 +444,7 @@ describe('an agent that falls silent', () => {
     expect(harness.core.view.frameworks.get(scheduler.id)?.tasks.get('t')?.agentId).toBe(offer.agent_id.value);
   });
 
-  it('within the removal limit goes one by one; a sign of life takes it out of the line', () => {
+  it('is removed subject to the rate limit, and a pong cancels its pending removal', () => {
     const harness = new Harness({ config: { agentRemovalRateLimit: { count: 1, perMs: 600_000 } } });
     const agents = ['a', 'b', 'c'].map((hostname) => harness.agent({ hostname }).register());
     harness.advance(95_000);
@@ -458,7 +458,7 @@ describe('an agent that falls silent', () => {
     expect(harness.core.view.agents.size).toBe(1);
   });
 
-  it('without a link is unreachable after the re-register timeout, whatever the pings', () => {
+  it('without a link becomes unreachable after the reregistration timeout', () => {
     const { harness, agent } = runningPair(['t'], {}, { config: { agentReregisterTimeoutMs: 1_000 } });
     agent.disconnect();
     harness.advance(1_000);
@@ -466,8 +466,8 @@ describe('an agent that falls silent', () => {
   });
 });
 
-describe('an agent that leaves', () => {
-  it('by itself is removed, its tasks are lost', () => {
+describe('agent removal', () => {
+  it("by unregistration reports the agent's tasks as lost", () => {
     const { harness, scheduler, agent } = runningPair(['t'], { capabilities: PARTITION_AWARE });
     const agentId = agent.id;
     const operator = harness.operator();
@@ -478,7 +478,7 @@ describe('an agent that leaves', () => {
     expect(agent.connectionId).toBeUndefined();
   });
 
-  it('by an operator is gone for good', () => {
+  it('by MARK_AGENT_GONE is permanent', () => {
     const { harness, scheduler, agent } = runningPair(['t'], { capabilities: PARTITION_AWARE });
     const call = { type: 'MARK_AGENT_GONE' as const, mark_agent_gone: { agent_id: { value: agent.id } } };
     expect(harness.operatorCall(call)).toMatchObject({ status: 200 });
@@ -494,7 +494,7 @@ describe('an agent that leaves', () => {
     expect(harness.core.view.agents.size).toBe(0);
   });
 
-  it('MARK_AGENT_GONE: 404 for an unknown agent, 503 during another change, unreachable tasks end', () => {
+  it('by MARK_AGENT_GONE is 404 if unknown, 503 during another change, and terminates unreachable tasks', () => {
     const { harness, scheduler, agent } = runningPair(['t'], { capabilities: PARTITION_AWARE });
     const mark = (value: string) => ({ type: 'MARK_AGENT_GONE' as const, mark_agent_gone: { agent_id: { value } } });
     expect(harness.operatorCall(mark('nobody'))).toMatchObject({ status: 404 });
@@ -509,7 +509,7 @@ describe('an agent that leaves', () => {
     expect(harness.core.view.frameworks.get(scheduler.id)?.unreachableTasks.size).toBe(0);
   });
 
-  it('MARK_AGENT_GONE tells frameworks that are not PARTITION_AWARE by now that the agent was removed', () => {
+  it('by MARK_AGENT_GONE sends TASK_LOST to a framework that is no longer PARTITION_AWARE', () => {
     const { harness, scheduler, agent } = runningPair(['t'], { capabilities: PARTITION_AWARE });
     agent.disconnect();
     harness.advance(90_001);
@@ -522,7 +522,7 @@ describe('an agent that leaves', () => {
 });
 
 describe('UpdateAgent', () => {
-  it('changes what can be offered', () => {
+  it('updates the total resources and ignores an invalid total', () => {
     const { harness, scheduler, agent } = offeredPair();
     scheduler.decline([scheduler.takeOffer()], 3600);
     agent.frame({ update_agent: { total_resources: cpusMem(6, 8192) } });
@@ -532,7 +532,7 @@ describe('UpdateAgent', () => {
     expect(harness.core.view.agents.get(agent.id)?.total.scalar('cpus')).toBe(6);
   });
 
-  it('takes back what was offered of resources that tasks need now', () => {
+  it('rescinds revocable offers when the revocable total shrinks', () => {
     const lent = (value: number) => ({ ...resource('cpus', value), revocable: {} });
     const pair = offeredPair({ capabilities: [{ type: 'REVOCABLE_RESOURCES' }] }, { allocator: realAllocator() });
     const { harness, scheduler, agent } = pair;

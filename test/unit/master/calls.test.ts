@@ -12,7 +12,7 @@ describe('status codes of scheduler calls', () => {
     });
   });
 
-  it('400 for another principal, before anything else about the framework', () => {
+  it('400 for a call by another principal', () => {
     const { harness, scheduler } = offeredPair({ principal: 'p' });
     const requestId = harness.newId();
     const call = { type: 'REVIVE' as const, framework_id: { value: scheduler.id } };
@@ -32,7 +32,7 @@ describe('status codes of scheduler calls', () => {
     expect(scheduler.call({ type: 'REVIVE' })).toMatchObject({ status: 403 });
   });
 
-  it('400 without a stream id and for a foreign one', () => {
+  it('400 for a missing or mismatched stream ID', () => {
     const { harness, scheduler } = offeredPair();
     const without = scheduler.post({ type: 'REVIVE' }, { streamId: undefined });
     expect(harness.outcome(without)).toMatchObject({ status: 400 });
@@ -78,7 +78,7 @@ describe('status codes of scheduler calls', () => {
 });
 
 describe('UPDATE_FRAMEWORK', () => {
-  it('answers when the registry has it, and rescinds offers of removed roles', () => {
+  it('responds after the registry commit and rescinds offers of removed roles', () => {
     const info = { capabilities: [{ type: 'MULTI_ROLE' as const }], roles: ['a', 'b'] };
     const { harness, scheduler } = offeredPair(info);
     const offer = scheduler.offers[0];
@@ -101,7 +101,7 @@ describe('UPDATE_FRAMEWORK', () => {
     ['checkpoint', { checkpoint: true }],
     ['principal', { principal: 'other' }],
     ['a role name', { role: '/' }],
-  ])('400 when %s is not allowed, and nothing changes', (_what, change) => {
+  ])('responds 400 and changes nothing for an invalid change of %s', (_what, change) => {
     const { harness, scheduler } = offeredPair();
     const before = harness.core.view.frameworks.get(scheduler.id)?.info;
     const framework_info = { ...scheduler.info, ...change };
@@ -111,7 +111,7 @@ describe('UPDATE_FRAMEWORK', () => {
     expect(harness.core.view.frameworks.get(scheduler.id)?.info).toBe(before);
   });
 
-  it('409 when the framework was removed while it waited', () => {
+  it('responds 409 if the framework is removed while the call is pending', () => {
     const { harness, scheduler } = offeredPair();
     harness.holdsProposals = true;
     scheduler.call({ type: 'TEARDOWN' });
@@ -123,7 +123,7 @@ describe('UPDATE_FRAMEWORK', () => {
     expect(harness.outcome(requestId)).toMatchObject({ status: 409 });
   });
 
-  it('tells the agents that run something of the framework', () => {
+  it('notifies only the agents that run tasks of the framework', () => {
     const { harness, scheduler, agent } = offeredPair();
     const idle = harness.agent({ hostname: 'idle' }).register();
     const offer = scheduler.offers[0];
@@ -143,7 +143,7 @@ describe('UPDATE_FRAMEWORK', () => {
 });
 
 describe('TEARDOWN', () => {
-  it('closes the stream, ends the tasks in the books without updates, and tells their agents', () => {
+  it('closes the stream, marks tasks killed without updates, and notifies their agents', () => {
     const { harness, scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.launch(offer, {
@@ -166,7 +166,7 @@ describe('TEARDOWN', () => {
     expect(cpus.map(({ scalar }) => scalar?.value)).toEqual([3, 1]);
   });
 
-  it('is sliced: the result does not depend on the budget of a step', () => {
+  it('completes over several steps when the step budget is small', () => {
     const { harness, scheduler } = offeredPair({}, { stepBudget: 1 });
     const offer = scheduler.takeOffer();
     const resources = [{ name: 'cpus', type: 'SCALAR' as const, scalar: { value: 0.1 } }];

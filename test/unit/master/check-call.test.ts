@@ -1,4 +1,4 @@
-// CHECK: every call that it takes is judged as the call itself is, and nothing changes.
+// CHECK is a dry run: it validates a call exactly as the real call does, and changes nothing.
 import { describe, expect, it } from 'vitest';
 import type * as master from '../../../src/wire/gen/master.js';
 import { Harness } from './support/harness.js';
@@ -37,7 +37,7 @@ const stop: master.Call = { type: 'STOP_MAINTENANCE', stop_maintenance: { machin
 const drain = (value: string): master.Call => ({ type: 'DRAIN_AGENT', drain_agent: { agent_id: { value } } });
 
 describe('CHECK', () => {
-  it('changes nothing that it says yes to', () => {
+  it('accepts valid calls without applying them', () => {
     const { harness, agent } = cluster();
     for (const call of [quota(2), schedule(H1), drain(agent.id)])
       expect(harness.checkCall(call)).toMatchObject({ status: 200, extension: { type: 'CHECK' } });
@@ -61,14 +61,14 @@ describe('CHECK', () => {
       () => ({ type: 'DEACTIVATE_AGENT', deactivate_agent: { agent_id: { value: 'x' } } }),
     ],
     ['the teardown of an unknown framework', () => ({ type: 'TEARDOWN', teardown: { framework_id: { value: 'x' } } })],
-  ])('says to %s what the call itself is told', (_, callFor) => {
+  ])('rejects %s with the same response as the real call', (_, callFor) => {
     const { harness, agent } = cluster();
     const answer = harness.checkCall(callFor(agent.id));
     expect(answer).toMatchObject({ status: 400 });
     expect(answer).toEqual(harness.operatorCall(callFor(agent.id)));
   });
 
-  it('goes by what is so now', () => {
+  it('validates against the current state', () => {
     const { harness, agent } = cluster();
     expect(harness.checkCall(quota(1e6, 1e6, true))).toMatchObject({ status: 200 });
     harness.operatorCall(schedule(H1));

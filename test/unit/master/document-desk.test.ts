@@ -1,4 +1,5 @@
-// Large documents: each shows one moment, however long it takes to write and to read; who asks at once shares one.
+// Tests the cache of large responses. Each is a consistent snapshot however long it takes to render and read, and
+// concurrent requests share one.
 import { afterEach, describe, expect, it } from 'vitest';
 import { integer } from '../../../src/daemon/http/legacy-json.js';
 import { PagedItem, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
@@ -42,8 +43,8 @@ afterEach(() => {
   written.length = 0;
 });
 
-describe('a document', () => {
-  it('shows one moment, though it is written over many turns in which all goes on', async () => {
+describe('a large response', () => {
+  it('is a consistent snapshot even if the state changes during rendering', async () => {
     const book = bookOf(200_000);
     let turns = 0;
     const write = (draft: ResponseBuilder) => {
@@ -58,7 +59,7 @@ describe('a document', () => {
     expect([counts[0], counts.at(-1)]).toEqual([turns, turns]);
   });
 
-  it('is not changed by what happens after its moment', async () => {
+  it('is not affected by later changes', async () => {
     const book = bookOf(500);
     const pieces = await desk.ask('list', listOf(book));
     for (const counter of book.values()) counter.add();
@@ -67,7 +68,7 @@ describe('a document', () => {
     expect(new Set(countsIn(later))).toEqual(new Set([1]));
   });
 
-  it('is one for all who ask at once, and only what changed is written again', async () => {
+  it('is shared by concurrent requests, and only changed entries are serialized again', async () => {
     const book = bookOf(500);
     const [one, other] = await Promise.all([desk.ask('list', listOf(book)), desk.ask('list', listOf(book))]);
     expect(one).toBe(other);
@@ -80,7 +81,7 @@ describe('a document', () => {
     expect(written).toEqual([book.get('7'), book.get('new')]);
   });
 
-  it('begins a list with what there is, when the first things have nothing to show', async () => {
+  it('is a valid list when its first entries produce no output', async () => {
     const book = bookOf(3);
     book.get('2')?.add();
     const form = new JsonEntrySerializer(({ count }: Counter) => (count === 0 ? [] : [{ count: integer(count) }]));
@@ -90,7 +91,7 @@ describe('a document', () => {
     expect(byteLengthOfParts(parts)).toBe('{"counters":[{"count":1}]}'.length);
   });
 
-  it('that cannot be written fails for who asked, and nobody else', async () => {
+  it('that fails to render rejects only its own request', async () => {
     const fail = () => {
       throw new Error('no');
     };
@@ -99,8 +100,8 @@ describe('a document', () => {
   });
 });
 
-// What comes after the first `yield` is worked out while the cluster goes on.
-describe('a document that takes more than putting pieces together', () => {
+// The code after the first `yield` runs while the cluster keeps changing.
+describe('an incrementally computed response', () => {
   const sumOf = (book: PagedMap<Counter>, onPause = () => {}) =>
     function* (draft: ResponseBuilder): IncrementalRender {
       const pages = Array.from(book.pages, (page) => draft.computed(page, COUNTS) ?? []);
@@ -116,7 +117,7 @@ describe('a document that takes more than putting pieces together', () => {
   const COUNTS = { write: ({ items }: PageView<Counter>) => items.map(({ count }) => count) };
   const textOf = async (asked: Promise<readonly BodyPart[]>) => joinParts(await asked).toString();
 
-  it('shows the moment of its first pause', async () => {
+  it('reflects the state at its first yield', async () => {
     const book = bookOf(2_000);
     for (const counter of book.values()) counter.add();
     const goOn = () => {
@@ -127,7 +128,7 @@ describe('a document that takes more than putting pieces together', () => {
     expect(await textOf(desk.ask('sum', sumOf(book)))).not.toBe('{"sum":2000}');
   });
 
-  it('is of a moment after who asked: those who come while one is written share the next', async () => {
+  it('is never older than its request: requests during a render share the next render', async () => {
     const book = bookOf(2_000);
     const later: Promise<string>[] = [];
     let pauses = 0;
@@ -140,11 +141,11 @@ describe('a document that takes more than putting pieces together', () => {
     const write = sumOf(book, ask);
     expect(await textOf(desk.ask('sum', write))).toBe('{"sum":0}');
     expect(await Promise.all(later)).toEqual(['{"sum":3}', '{"sum":3}', '{"sum":3}']);
-    // Two documents, with a pause after each page.
+    // There were two renders, each yielding once per page.
     expect(pauses).toBe(2 * [...book.pages].length);
   });
 
-  it('that fails on the way fails for who asked, and the next is written', async () => {
+  it('that fails midway rejects its request without affecting the next', async () => {
     const book = bookOf(10);
     const fail = () => {
       throw new Error('no');
@@ -154,14 +155,14 @@ describe('a document that takes more than putting pieces together', () => {
   });
 });
 
-describe('what is kept', () => {
+describe('the chunk cache', () => {
   const fill = (store: ChunkCache, book: PagedMap<Counter>, form = COUNTERS) => {
     const draft = new ResponseBuilder(store, new TimeSlice(Number.POSITIVE_INFINITY));
     draft.fill(jsonTemplateOf({ counters: new JsonPages(book.pages, form) }));
     store.noteUse(draft.used);
   };
 
-  it('stays within its bound: what was not asked for longest goes', () => {
+  it('evicts the least recently used chunks to stay within its size limit', () => {
     const store = new ChunkCache({ keepMs: 60_000, maxBytes: 10_000 });
     const book = bookOf(500);
     fill(store, book);
@@ -178,7 +179,7 @@ describe('what is kept', () => {
     expect(store.bytes).toBe(0);
   });
 
-  it('goes when nobody asks for it any more', async () => {
+  it('expires unused chunks', async () => {
     const store = new ChunkCache({ keepMs: 20, maxBytes: 1e9 });
     fill(store, bookOf(500));
     await expect.poll(() => store.bytes).toBe(0);

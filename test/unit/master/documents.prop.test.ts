@@ -1,4 +1,5 @@
-// Large documents are written of pieces that are kept: whatever happened since, the bytes are those of the document made at once.
+// Large responses are assembled from cached chunks. After any events, their bytes must equal those of an uncached
+// render.
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { stringifyLegacy } from '../../../src/daemon/http/legacy-json.js';
@@ -46,7 +47,7 @@ function siteOf(view: MasterView): MasterHandlerContext {
   } as unknown as MasterHandlerContext;
 }
 
-/** Shows where they part: the whole would say nothing. */
+/** Asserts equality, showing only the text around the first difference, because a full diff would be unreadable. */
 function expectSame(written: string, whole: string): void {
   let at = 0;
   while (at < whole.length && written[at] === whole[at]) at += 1;
@@ -72,7 +73,7 @@ function checkAnswers(view: MasterView, format: MessageFormat, draft: ResponseBu
   }
 }
 
-/** Those that take more than putting pieces together: each time one question of each kind. */
+/** Checks the incrementally computed responses, with one query of each kind per call. */
 function checkWorkedOut(view: MasterView, store: ChunkCache, time: number): void {
   const same = (write: RenderFunction, whole: unknown) =>
     expectSame(writeNow(write, store).toString(), stringifyLegacy(whole));
@@ -103,7 +104,7 @@ const FILTERS = [
   'limit=many&order=ASC',
 ];
 
-/** What `/tasks` is asked for: of one framework, of one task, of all. */
+/** Returns `/tasks` queries for all tasks, one framework and single tasks. */
 function queriesOf(view: MasterView): string[] {
   const [framework] = view.frameworks.values();
   const tasks = [...view.frameworks.values(), ...view.completedFrameworks.values()].flatMap((one) => [
@@ -118,7 +119,7 @@ function queriesOf(view: MasterView): string[] {
   ];
 }
 
-/** Sees frameworks of several roles, role db, no executors. */
+/** Allows multi-role frameworks, tasks and the role db, but no executors. */
 const PARTLY: Approver = {
   approvesAll: () => false,
   approves: (_caller, action, { value, roles = [] } = {}) =>
@@ -130,12 +131,12 @@ function seenBy(approver: Approver, view: MasterView): MasterView {
   return filterCluster(view, new ViewAuthorizer(approver, ANONYMOUS_CALLER, view));
 }
 
-describe('documents of pieces', () => {
+describe('responses assembled from cached chunks', () => {
   it.each<[string, (view: MasterView) => MasterView]>([
     ['for who sees all', (view) => view],
     ['for who sees a part', (view) => seenBy(PARTLY, view)],
   ])(
-    'are those made at once, after every event, %s',
+    'equal an uncached render after every event, %s',
     (_who, see) => {
       fc.assert(
         fc.property(moves, (played) => {
@@ -158,7 +159,7 @@ describe('documents of pieces', () => {
     120_000,
   );
 
-  it('show everything to who may see each thing', () => {
+  it('are unfiltered for a caller that is authorized for every object', () => {
     fc.assert(
       fc.property(moves, (played) => {
         const world = new World({ allocator: 'hierarchical', stepBudget: 2000 });

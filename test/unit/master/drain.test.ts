@@ -1,4 +1,5 @@
-// DRAIN_AGENT, DEACTIVATE_AGENT and REACTIVATE_AGENT: offers, the frames to the agent, the end of a drain, and who is away meanwhile.
+// Tests DRAIN_AGENT, DEACTIVATE_AGENT and REACTIVATE_AGENT: offers, frames to the agent, drain completion and
+// disconnections.
 import { describe, expect, it } from 'vitest';
 import { describeAgent } from '../../../src/daemon/master/core/read/v1.js';
 import type * as master from '../../../src/wire/gen/master.js';
@@ -37,14 +38,14 @@ const stored = ({ harness, agent }: Pick<Pair, 'harness' | 'agent'>) =>
 const rescinds = ({ scheduler }: Pair) => scheduler.types().filter((type) => type === 'RESCIND').length;
 
 const labels = (value: string) => ({ labels: [{ key: LAUNCH_LABEL, value }] });
-/** By `task launch`, which is gone since. */
+/** Returns a cluster with a task started by `task launch`, whose scheduler has since disconnected. */
 function launched(kind: 'detached' | 'attached'): Pair {
   const pair = runningPair(['t'], { failover_timeout: 31_536_000, labels: labels(kind) }, {}, CAPABLE);
   pair.scheduler.disconnect();
   return pair;
 }
 
-/** The agent answers meanwhile. */
+/** Advances time while the agent responds to pings. */
 function pass({ harness, agent }: Pair, ms: number): void {
   for (let left = ms; left > 0; left -= 10_000) {
     harness.advance(Math.min(left, 10_000));
@@ -58,7 +59,7 @@ function end({ agent, scheduler }: Pair, taskId: string): void {
 }
 
 describe('DRAIN_AGENT', () => {
-  it('ends with the process of a task that was launched detached, whose updates nobody acknowledges', () => {
+  it('completes when a detached task exits, because the master acknowledges its updates', () => {
     for (const [kind, ends] of [
       ['detached', 'DRAINED'],
       ['attached', 'DRAINING'],
@@ -72,7 +73,7 @@ describe('DRAIN_AGENT', () => {
       agent.update('t', 'TASK_KILLED');
       harness.settle();
       expect(stateOf(pair)).toBe(ends);
-      // Of the framework nothing is left a minute later.
+      // The framework of a detached task is removed a minute later.
       pass(pair, 59_000);
       expect(harness.core.view.frameworks.has(scheduler.id)).toBe(true);
       pass(pair, 2_000);
@@ -81,7 +82,7 @@ describe('DRAIN_AGENT', () => {
     }
   });
 
-  it('leaves the word that a detached task runs to whoever launched it, for a minute', () => {
+  it("leaves a detached task's TASK_RUNNING for its launcher to acknowledge for one minute", () => {
     const pair = offeredPair({ failover_timeout: 31_536_000, labels: labels('detached') }, {}, CAPABLE);
     const { agent, scheduler } = pair;
     const offer = scheduler.takeOffer();
@@ -96,7 +97,7 @@ describe('DRAIN_AGENT', () => {
     expect(agent.received('acknowledge_update')).toHaveLength(1);
   });
 
-  it('takes in at once what the checks of a detached task find', () => {
+  it('acknowledges check updates of a detached task immediately', () => {
     for (const kind of ['detached', 'attached'] as const) {
       const { agent } = launched(kind);
       const before = agent.received('acknowledge_update').length;
@@ -106,7 +107,7 @@ describe('DRAIN_AGENT', () => {
     }
   });
 
-  it('leaves nothing of a detached launch a minute after its agent is gone, reachable or not', () => {
+  it("removes a detached task's framework a minute after its agent is marked gone", () => {
     for (const silentMs of [0, 600_000]) {
       const { harness, agent, scheduler } = launched('detached');
       harness.advance(silentMs);
@@ -119,7 +120,7 @@ describe('DRAIN_AGENT', () => {
     }
   });
 
-  it('leaves nothing of a detached launch whose agent comes back without its task', () => {
+  it("removes a detached task's framework if the agent returns without the task", () => {
     const { harness, agent, scheduler } = launched('detached');
     harness.advance(600_000);
     agent.reregister({ tasks: [] });
@@ -127,7 +128,7 @@ describe('DRAIN_AGENT', () => {
     expect(harness.core.view.frameworks.has(scheduler.id)).toBe(false);
   });
 
-  it('takes offers back, tells the agent how, and shows it', () => {
+  it('rescinds offers, sends the drain config to the agent and reports drain_info', () => {
     const pair = busy('t');
     const { harness, agent } = pair;
     harness.advance(6_000);
@@ -149,7 +150,7 @@ describe('DRAIN_AGENT', () => {
     expect(stored(pair)).toBe('DRAINING');
   });
 
-  it('is over when the last task has ended and that is acknowledged', () => {
+  it('completes when the last terminal update is acknowledged', () => {
     const pair = busy('a', 'b');
     pair.harness.operatorCall(drain(pair.agent.id));
     end(pair, 'a');
@@ -160,7 +161,7 @@ describe('DRAIN_AGENT', () => {
     expect(pair.harness.core.view.agents.has(pair.agent.id)).toBe(true);
   });
 
-  it('waits for operations, too', () => {
+  it('waits for pending operations', () => {
     const { harness, agent, scheduler } = offeredPair(
       { role: 'r', capabilities: [] },
       { allocator: realAllocator() },
@@ -175,13 +176,13 @@ describe('DRAIN_AGENT', () => {
     expect(stateOf({ harness, agent })).toBe('DRAINED');
   });
 
-  it('is over at once where nothing runs', () => {
+  it('completes immediately on an idle agent', () => {
     const pair = idle();
     pair.harness.operatorCall(drain(pair.agent.id));
     expect([stateOf(pair), stored(pair)]).toEqual(['DRAINED', 'DRAINED']);
   });
 
-  it('marks the agent gone afterwards, if asked to', () => {
+  it('with mark_gone marks the agent gone after draining', () => {
     const pair = busy('t');
     pair.harness.operatorCall(drain(pair.agent.id, { mark_gone: true }));
     expect(pair.agent.isShutDown).toBe(false);
@@ -192,7 +193,7 @@ describe('DRAIN_AGENT', () => {
     expect(stateOf(pair)).toBeUndefined();
   });
 
-  it('marks it gone also when the leader dies between the two', () => {
+  it('with mark_gone is completed by the next leader if the leader fails after DRAINED', () => {
     const pair = busy('t');
     const { harness, agent } = pair;
     harness.operatorCall(drain(agent.id, { mark_gone: true }));
@@ -201,7 +202,7 @@ describe('DRAIN_AGENT', () => {
     const [drained] = harness.heldProposals;
     expect(drained?.operations).toEqual([{ mark_agent_drained: { agent_id: { value: agent.id } } }]);
     harness.holdsProposals = true;
-    // It becomes durable, and nobody hears of it any more.
+    // The change is committed, but the old leader never learns of it.
     harness.heldProposals.splice(0);
     const store = harness.store;
     store.putDeactivation(agent.id, { drain: { state: 'DRAINED', config: { mark_gone: true } } });
@@ -210,7 +211,7 @@ describe('DRAIN_AGENT', () => {
     expect(agent.moveTo(successor).reregister().isShutDown).toBe(true);
   });
 
-  it('again takes the new way to end', () => {
+  it('replaces the drain config when repeated', () => {
     const pair = busy('t');
     pair.harness.operatorCall(drain(pair.agent.id));
     pair.harness.operatorCall(drain(pair.agent.id, { max_grace_period: { seconds: 1 } }));
@@ -236,7 +237,7 @@ describe('DRAIN_AGENT', () => {
     expect(stateOf(pair)).toBe('DRAINED');
   });
 
-  it('is told again to an agent that comes back, under this leader or the next', () => {
+  it('is resent on reregistration, also by a new leader', () => {
     const pair = busy('t');
     const { harness, agent } = pair;
     harness.operatorCall(drain(agent.id));
@@ -263,7 +264,7 @@ describe('DRAIN_AGENT', () => {
     expect(agent.received('drain_agent')).toEqual([]);
   });
 
-  it('of one whose machine is scheduled for maintenance is refused', () => {
+  it("is rejected if the agent's machine is scheduled for maintenance", () => {
     const { harness, agent } = idle();
     const window = { machine_ids: [{ hostname: 'H', ip: '10.0.0.1' }], unavailability: { start: { nanoseconds: 0 } } };
     const schedule = { windows: [window] };
@@ -275,7 +276,7 @@ describe('DRAIN_AGENT', () => {
     expect(harness.store.state().deactivated.size).toBe(0);
   });
 
-  it('of one that is being marked gone is 409', () => {
+  it('responds 409 while the agent is being marked gone', () => {
     const { harness, agent } = idle();
     harness.holdsProposals = true;
     harness.operatorCall({ type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id: { value: agent.id } } });
@@ -287,7 +288,7 @@ describe('DRAIN_AGENT', () => {
 });
 
 describe('DEACTIVATE_AGENT and REACTIVATE_AGENT', () => {
-  it('stop offers, leave tasks alone, and begin offers again', () => {
+  it('stop and resume offers without affecting tasks', () => {
     const pair = busy('t');
     const { harness, agent, scheduler } = pair;
     harness.advance(6_000);
@@ -305,7 +306,7 @@ describe('DEACTIVATE_AGENT and REACTIVATE_AGENT', () => {
     expect(harness.store.state().deactivated.size).toBe(0);
   });
 
-  it('makes a drained agent register again before it is offered', () => {
+  it('make a drained agent reregister before it is offered again', () => {
     const { harness, agent, scheduler } = idle();
     harness.operatorCall(drain(agent.id));
     expect(harness.operatorCall(reactivate(agent.id))).toMatchObject({ status: 200 });
@@ -318,7 +319,7 @@ describe('DEACTIVATE_AGENT and REACTIVATE_AGENT', () => {
     expect(agent.received('drain_agent')).toHaveLength(1);
   });
 
-  it('goes on with a drain that is deactivated as well', () => {
+  it('leave an ongoing drain in place on deactivation', () => {
     const pair = busy('t');
     pair.harness.operatorCall(drain(pair.agent.id));
     expect(pair.harness.operatorCall(deactivate(pair.agent.id))).toMatchObject({ status: 200 });
@@ -329,7 +330,7 @@ describe('DEACTIVATE_AGENT and REACTIVATE_AGENT', () => {
     ['an unknown agent to deactivate', () => deactivate('no-such'), 'Unknown agent'],
     ['an unknown agent to reactivate', () => reactivate('no-such'), 'Unknown agent'],
     ['one that is not deactivated', ({ agent }) => reactivate(agent.id), 'is not deactivated'],
-  ])('%s is 400', (_who, call, message) => {
+  ])('respond 400 for %s', (_who, call, message) => {
     const pair = idle();
     expect(pair.harness.operatorCall(call(pair))).toMatchObject({
       status: 400,
@@ -338,7 +339,7 @@ describe('DEACTIVATE_AGENT and REACTIVATE_AGENT', () => {
     expect(pair.harness.store.state().deactivated.size).toBe(0);
   });
 
-  it('refuses one that still drains', () => {
+  it('refuse to reactivate an agent that is still draining', () => {
     const pair = busy('t');
     pair.harness.operatorCall(drain(pair.agent.id));
     expect(pair.harness.operatorCall(reactivate(pair.agent.id))).toMatchObject({
@@ -348,7 +349,7 @@ describe('DEACTIVATE_AGENT and REACTIVATE_AGENT', () => {
     expect(stateOf(pair)).toBe('DRAINING');
   });
 
-  it('holds for recovered agents, which are known', () => {
+  it('apply to recovered agents that have not reregistered', () => {
     const { harness, agent } = idle();
     const successor = new Harness({ store: harness.store, masterId: 'm2' });
     expect(successor.operatorCall(deactivate(agent.id))).toMatchObject({ status: 200 });
@@ -358,7 +359,7 @@ describe('DEACTIVATE_AGENT and REACTIVATE_AGENT', () => {
     expect(successor.core.view.agents.get(agent.id)).toMatchObject({ active: true });
   });
 
-  it('tells who watches', () => {
+  it('publish state changes to watchers', () => {
     const { harness, agent } = idle();
     const watcher = harness.watch({ kinds: ['AGENTS'] });
     const state = () => watcher.agents.get(agent.id)?.state;

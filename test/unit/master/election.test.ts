@@ -20,7 +20,7 @@ function returning(scheduler: FakeScheduler, harness: Harness): FakeScheduler {
   return again;
 }
 
-describe('after a fail-over', () => {
+describe('after a master failover', () => {
   it('agent and scheduler return in either order and nothing is lost', () => {
     for (const agentFirst of [true, false]) {
       const before = runningPair(['a', 'b'], { capabilities: PARTITION_AWARE });
@@ -48,7 +48,7 @@ describe('after a fail-over', () => {
     }
   });
 
-  it('an agent that stays away when most are back is given up as if it had fallen silent, and the loss of many waits', () => {
+  it('missing agents become unreachable early only if at least half have reregistered', () => {
     for (const [agents, back, isGivenUp] of [
       [3, 2, true],
       [2, 1, true],
@@ -69,7 +69,7 @@ describe('after a fail-over', () => {
     }
   });
 
-  it('nobody is given up early while others are still coming back', () => {
+  it('no agent is marked unreachable early while others are still reregistering', () => {
     const before = new Harness();
     const all = Array.from({ length: 6 }, (_, at) => before.agent({ ip: `10.0.0.${at}` }).register());
     const config = { absentAgentTimeoutMs: 10_000, agentReregisterTimeoutMs: 600_000 };
@@ -83,7 +83,7 @@ describe('after a fail-over', () => {
     expect([...harness.store.state().unreachable.keys()]).toEqual([all[5]?.id]);
   });
 
-  it('a framework that was connected has the longer of both timeouts, its tasks then end on its tombstone', () => {
+  it('a previously connected framework is removed after the longer of the two timeouts', () => {
     const before = runningPair(['t'], { failover_timeout: 10 });
     const config = { agentReregisterTimeoutMs: 120_000 };
     const harness = successorOf(before, { config });
@@ -98,7 +98,7 @@ describe('after a fail-over', () => {
     expect(agent.received('shutdown_framework')).toEqual([{ framework_id: { value: before.scheduler.id } }]);
   });
 
-  it('a framework that was away keeps its deadline, but has a minute', () => {
+  it('a previously disconnected framework keeps its deadline, but gets at least a minute', () => {
     for (const [timeout, awayMs, keptMs] of [
       [3600, 600_000, 2_999_000],
       [30, 25_000, 59_000],
@@ -114,7 +114,7 @@ describe('after a fail-over', () => {
     }
   });
 
-  it('a framework that only the agent remembers is taken in and never timed out', () => {
+  it('a framework known only to an agent is adopted and never times out', () => {
     const before = runningPair(['t']);
     const { agents } = before.harness.store.state();
     const harness = new Harness({ masterId: 'm2' });
@@ -144,7 +144,7 @@ describe('after a fail-over', () => {
     expect(returning(before.scheduler, harness).events[0]?.error?.message).toBe('Framework has been removed');
   });
 
-  it('agents that do not return are unreachable after the timeout, frameworks hear FAILURE', () => {
+  it('agents that do not return become unreachable after the timeout, and frameworks get FAILURE', () => {
     const before = runningPair(['t'], { capabilities: PARTITION_AWARE });
     const harness = successorOf(before);
     const scheduler = returning(before.scheduler, harness);
@@ -160,7 +160,7 @@ describe('after a fail-over', () => {
     expect(scheduler.lastUpdate).toMatchObject({ state: 'TASK_RUNNING', reason: 'REASON_AGENT_REREGISTERED' });
   });
 
-  it('steps down when more agents are missing than may be removed', () => {
+  it('the master steps down if more agents are missing than the removal limit allows', () => {
     const first = new Harness();
     for (const hostname of ['a', 'b', 'c', 'd']) first.agent({ hostname }).register();
     const config = { recoveryAgentRemovalLimitPercent: 50, agentPingTimeoutMs: 900_000 };
@@ -171,7 +171,7 @@ describe('after a fail-over', () => {
     expect(harness.store.state().unreachable.size).toBe(0);
   });
 
-  it('respects the removal limit for the missing ones', () => {
+  it('missing agents are removed subject to the rate limit', () => {
     const first = new Harness();
     for (const hostname of ['a', 'b', 'c']) first.agent({ hostname }).register();
     const harness = successorOf({ harness: first }, { config: { agentRemovalRateLimit: { count: 1, perMs: 60_000 } } });
@@ -194,7 +194,7 @@ describe('after a fail-over', () => {
     expect(before.agent.moveTo(harness).reregister().received('shutdown')).toHaveLength(1);
   });
 
-  it('an agent that is marked gone before it returned: the ends of its tasks are told once it does', () => {
+  it('tasks of an agent that was marked gone are reported when it tries to reregister', () => {
     const before = runningPair(['t'], { capabilities: PARTITION_AWARE });
     const harness = successorOf(before);
     const scheduler = returning(before.scheduler, harness);
@@ -206,7 +206,7 @@ describe('after a fail-over', () => {
     expect(scheduler.updates).toMatchObject([{ state: 'TASK_GONE_BY_OPERATOR' }]);
   });
 
-  it('a crash between the launch and its arrival ends in TASK_DROPPED by the agent, not in a guess of the master', () => {
+  it('a task that never reached its agent is reconciled as TASK_GONE', () => {
     const before = runningPair([], { capabilities: PARTITION_AWARE });
     const harness = successorOf(before);
     const agent = before.agent.moveTo(harness).reregister();
@@ -216,7 +216,7 @@ describe('after a fail-over', () => {
   });
 });
 
-describe('what operators asked an earlier master for', () => {
+describe('operator state from an earlier master', () => {
   const on = (agentId: string) => ({ agent_id: { value: agentId } });
 
   /** Three agents, of which the first drains and the second is deactivated. */
@@ -233,12 +233,12 @@ describe('what operators asked an earlier master for', () => {
     return scheduler.offers.map(({ hostname }) => hostname).sort();
   }
 
-  it('holds: deactivated and draining agents are not offered, through unreachable and back', () => {
+  it('keeps deactivated and draining agents out of offers, even after being unreachable', () => {
     const first = threeAgents();
     const harness = successorOf({ harness: first });
     const agents = first.agents.map((agent) => agent.moveTo(harness));
     const runs = { name: 't', task_id: { value: 't' }, framework_id: { value: 'f' }, state: 'TASK_RUNNING' as const };
-    // It drains as long as it runs something.
+    // A running task keeps the agent in the DRAINING state.
     agents[0]?.tasks.set('t', { ...runs, agent_id: { value: agents[0].id }, resources: cpusMem(1, 128) });
     agents[0]?.frameworks.set('f', { id: { value: 'f' }, name: 'f', user: 'nobody' });
     for (const agent of agents) agent.reregister();
@@ -270,7 +270,7 @@ describe('what operators asked an earlier master for', () => {
     });
   });
 
-  it('is forgotten with the agent: gone, unregistered or pruned, in the books as in the registry', () => {
+  it('is deleted from memory and the registry when its agent is gone, unregistered or pruned', () => {
     const first = threeAgents();
     const [goes, leaves, stays] = first.agents as [FakeAgent, FakeAgent, FakeAgent];
     applyOperation(first.store, { deactivate_agent: on(stays.id) });
@@ -289,7 +289,7 @@ describe('what operators asked an earlier master for', () => {
     expect(harness.store.state().deactivated.size).toBe(0);
   });
 
-  it('is in the view: maintenance and quotas, and quotas bind the allocator', () => {
+  it('includes maintenance and quotas, which the allocator enforces', () => {
     const first = new Harness();
     const machine_ids = [{ hostname: 'h1' }, { hostname: 'h2' }];
     const schedule = { windows: [{ machine_ids, unavailability: { start: { nanoseconds: 7 } } }] };
@@ -312,7 +312,7 @@ describe('what operators asked an earlier master for', () => {
 });
 
 describe('the registry', () => {
-  it('forgets gone agents by the same rule, every interval: the oldest of too many, and the too old', () => {
+  it('prunes gone agents by count and age at each GC interval', () => {
     const config = { registryMaxAgentCount: 2, registryMaxAgentAgeMs: 100_000, registryGcIntervalMs: 60_000 };
     const harness = new Harness({ config });
     for (const hostname of ['a', 'b', 'c']) {
@@ -325,7 +325,7 @@ describe('the registry', () => {
     expect(gone()).toEqual(['m1-S0', 'm1-S1', 'm1-S2']);
     harness.advance(1);
     expect(gone()).toEqual(['m1-S1', 'm1-S2']);
-    // At 120 s the one of 1 s is too old, at 101 s already; nothing looks before the interval is over.
+    // The agent marked gone at 1 s is too old from 101 s on, but GC does not run until 120 s.
     harness.advance(59_999);
     expect(gone()).toEqual(['m1-S1', 'm1-S2']);
     harness.advance(1);
@@ -333,7 +333,7 @@ describe('the registry', () => {
     expect(harness.store.state().gone.size).toBe(0);
   });
 
-  it('forgets many in operations of bounded size, the oldest first', () => {
+  it('prunes many agents in bounded batches, oldest first', () => {
     const store = new MemoryRegistryStore();
     const idsOf = (list: readonly mesos.AgentID[] = []) => list.map(({ value }) => value);
     const ids = Array.from({ length: 5_000 }, (_, i) => `old-S${i}`);
@@ -361,7 +361,7 @@ describe('the registry', () => {
     expect([store.state().unreachable.size, store.state().gone.size]).toEqual([0, 0]);
   });
 
-  it('forgets unreachable agents that are too many or too old', () => {
+  it('prunes the oldest unreachable agent beyond the count limit', () => {
     const config = { registryMaxAgentCount: 1, registryGcIntervalMs: 60_000, agentReregisterTimeoutMs: 1_000 };
     const harness = new Harness({ config });
     for (const hostname of ['a', 'b']) {
@@ -383,7 +383,7 @@ describe('the registry', () => {
 });
 
 describe('tasks that agents report to a new leader', () => {
-  it('keep their own resources and labels, also where those of the one before nearly are the same', () => {
+  it('keep their own resources and labels, sharing objects only when they are equal', () => {
     const before = runningPair(['a', 'b', 'c', 'd']);
     const labelled = (value: string) => ({ labels: [{ key: 'app', value }] });
     const said = [

@@ -1,4 +1,4 @@
-// Whose event streams go on when an account or a token is no more.
+// Tests which event streams stay open when an account or token is revoked.
 import { afterEach, expect, it } from 'vitest';
 import { EventStreams } from '../../../src/daemon/master/term/event-streams.js';
 import type { PendingExchange } from '../../../src/daemon/master/term/pending-exchanges.js';
@@ -19,7 +19,7 @@ const STREAMS: readonly (readonly [Caller, PendingExchange['purpose']])[] = [
   [ann, { kind: 'scheduler-stream', streamId: 's' }],
 ];
 
-it('readers who count no more are cut, and the core hears of it; frameworks and tickets are not', async () => {
+it('revocation closes operator and watch streams, but not scheduler or ticket streams', async () => {
   const closed: string[] = [];
   const close = (kind: string) => (id: number) => closed.push(`${kind} ${id}`);
   const streams = new EventStreams({

@@ -1,4 +1,4 @@
-/** Executors end in the master's books whenever they end on their agent, also where the agent cannot run any. */
+/** The master removes an executor when it exits on its agent, including agents that cannot run executors. */
 import { describe, expect, it } from 'vitest';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { taskInfo } from './support/fake-scheduler.js';
@@ -12,7 +12,10 @@ const executor: mesos.ExecutorInfo = {
   resources: cpusMem(1, 64),
 };
 
-/** Two tasks of one executor on an agent, which says that it tells of ends, or says nothing as released ones do. */
+/**
+ * Launches two tasks on one executor. Without `tells_executor_ends`, the agent acts as a released version that reports
+ * no executor exits.
+ */
 function launched(tells_executor_ends?: true) {
   const pair = offeredPair();
   const { agent, harness, scheduler } = pair;
@@ -29,7 +32,7 @@ function launched(tells_executor_ends?: true) {
 }
 
 describe('an agent of a release that runs no executors', () => {
-  it('refuses their tasks, and the last one gives back what the executor held', () => {
+  it("has an executor's resources recovered when its last task fails", () => {
     const { agent, allocated, failures } = launched();
     expect(allocated()).toBe(3);
     agent.update('t1', 'TASK_FAILED');
@@ -40,8 +43,8 @@ describe('an agent of a release that runs no executors', () => {
   });
 });
 
-describe('an agent that tells of every end', () => {
-  it('keeps an executor without tasks until it says that it has ended', () => {
+describe('an agent that reports executor exits', () => {
+  it('keeps an executor without tasks until it reports the exit', () => {
     const { agent, allocated, failures, scheduler } = launched(true);
     for (const id of ['t1', 't2']) agent.update(id, 'TASK_FINISHED');
     expect([allocated(), failures()]).toEqual([1, []]);
@@ -50,7 +53,7 @@ describe('an agent that tells of every end', () => {
     expect([allocated(), failures().length]).toEqual([0, 1]);
   });
 
-  it('has lost one that it does not bring back, and its framework hears it', () => {
+  it('causes a FAILURE event for an executor that is missing from its reregistration', () => {
     const { agent, allocated, failures } = launched(true);
     agent.disconnect();
     agent.executors.clear();
@@ -60,13 +63,13 @@ describe('an agent that tells of every end', () => {
   });
 });
 
-it('an executor is not lost because its agent asked twice to be registered', () => {
+it('a duplicate reregistration does not remove an executor', () => {
   const { agent, allocated, failures } = launched(true);
   agent.reregister({ tells_executor_ends: true, executor_infos: [] });
   expect([allocated(), failures()]).toEqual([3, []]);
 });
 
-describe('an executor that runs already', () => {
+describe('the ExecutorInfo of a running executor', () => {
   const variables = [
     { name: 'A', value: '1' },
     { name: 'B', value: '2' },

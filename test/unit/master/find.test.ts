@@ -39,13 +39,13 @@ describe('FIND of tasks', () => {
     ['the beginning before the end', 'web', ['web.1', 'web.2', 'webber']],
     ['the end', 'ber', ['webber']],
     ['nothing', 'WEB', []],
-  ])('%s', (_what, reference, expected) => {
+  ])('matches %s', (_what, reference, expected) => {
     const found = find(scene().harness, tasks(reference));
     expect([...found.ids].sort()).toEqual(expected);
     expect(found.total).toBe(expected.length);
   });
 
-  it('a name before parts of ids', () => {
+  it('prefers a name to a partial ID', () => {
     const { harness, scheduler } = scene();
     harness.advance(6_000);
     const offer = scheduler.takeOffer();
@@ -53,7 +53,7 @@ describe('FIND of tasks', () => {
     expect(find(harness, tasks('11')).ids).toEqual(['odd']);
   });
 
-  it('everything for an empty reference, bounded, live and new ones first', () => {
+  it('matches everything for an empty reference, up to the limit, with live and new tasks first', () => {
     const { harness, scheduler, agent } = scene();
     agent.update('web.1', 'TASK_FINISHED');
     scheduler.acknowledge(scheduler.lastUpdate);
@@ -67,7 +67,7 @@ describe('FIND of tasks', () => {
     expect(find(harness, tasks('', { framework_id: { value: 'nobody' } })).total).toBe(0);
   });
 
-  it('a task once, though its id was used again, with what it belongs to', () => {
+  it('returns a reused task ID once, with its agent and framework', () => {
     const { harness, scheduler, agent } = scene();
     agent.update('db-1', 'TASK_FAILED');
     scheduler.acknowledge(scheduler.lastUpdate);
@@ -93,8 +93,8 @@ describe('FIND of tasks', () => {
   });
 });
 
-describe('FIND of the others', () => {
-  it('agents by id, last part and hostname, in any state', () => {
+describe('FIND of other entities', () => {
+  it('matches agents in any state by ID, last ID segment or hostname', () => {
     const before = new Harness();
     before.agent({ hostname: 'away' }).register();
     const harness = new Harness({ store: before.store, masterId: 'm2' });
@@ -110,7 +110,7 @@ describe('FIND of the others', () => {
     expect(agent('m2-').total).toBe(3);
   });
 
-  it('agents with the version of their software, which those of the first release do not tell', () => {
+  it("returns an agent's version, or 0.1.0 if the agent reports none", () => {
     const harness = new Harness();
     const agents = [harness.agent({ hostname: 'old' }).register(), harness.agent({ hostname: 'new' }).register()];
     agents[1]?.reregister({ mesoctl_version: '0.2.0+650408f' });
@@ -120,7 +120,7 @@ describe('FIND of the others', () => {
     expect(versions).toEqual(['0.1.0', '0.2.0+650408f']);
   });
 
-  it('frameworks, completed ones last', () => {
+  it('lists completed frameworks last', () => {
     const { harness, scheduler } = runningPair(['a']);
     scheduler.call({ type: 'TEARDOWN' });
     const other = harness.scheduler({ name: 'test' });
@@ -131,7 +131,7 @@ describe('FIND of the others', () => {
     expect(frameworks('0000').first?.framework?.state).toBe('COMPLETED');
   });
 
-  it('offers and roles', () => {
+  it('matches offers and roles', () => {
     const harness = new Harness({ allocator: realAllocator() });
     const agent = harness.agent().register();
     const scheduler = harness.scheduler({ role: 'eng/web' });

@@ -1,4 +1,4 @@
-/** What the master remembers of a framework's calls, as FRAMEWORK_CALLS tells it. */
+/** Tests the history of a framework's calls that FRAMEWORK_CALLS returns. */
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { reject } from '../../../src/base/rejection.js';
@@ -14,8 +14,8 @@ const calls = (pair: Pick<Pair, 'harness' | 'scheduler'>): readonly Response_Sch
 const newest = (pair: Pair): Response_SchedulerCall => present(calls(pair).at(-1), 'there was a call');
 const lastError = (scheduler: FakeScheduler): string | undefined => scheduler.lastUpdate.message;
 
-describe('what became of a call', () => {
-  it('carried out: what it was about', () => {
+describe('the recorded outcome of a scheduler call', () => {
+  it('is DONE with the tasks and offers involved', () => {
     const pair = offeredPair();
     const offer = pair.scheduler.takeOffer();
     pair.scheduler.accept(
@@ -38,7 +38,7 @@ describe('what became of a call', () => {
     expect(calls(pair)[0]).toMatchObject({ type: 'SUBSCRIBE', outcome: 'DONE' });
   });
 
-  it('in part: the refused task in the words of its TASK_ERROR', () => {
+  it('is PARTLY with the TASK_ERROR message of the rejected task', () => {
     const pair = offeredPair();
     const offer = pair.scheduler.takeOffer();
     pair.scheduler.launch(offer, taskInfo(offer, 'good'), taskInfo(offer, 'large', { resources: cpusMem(99, 1) }));
@@ -52,7 +52,7 @@ describe('what became of a call', () => {
     });
   });
 
-  it('dropped: an offer that is no longer valid, for its tasks and its operations', () => {
+  it('is DROPPED for an invalid offer, listing its tasks and operations', () => {
     const pair = offeredPair({ roles: ['r'], capabilities: [{ type: 'MULTI_ROLE' }] });
     const offer = pair.scheduler.takeOffer();
     pair.scheduler.decline([offer]);
@@ -67,7 +67,7 @@ describe('what became of a call', () => {
     ]);
   });
 
-  it('dropped: every task was refused', () => {
+  it('is DROPPED if every task was rejected', () => {
     const pair = offeredPair();
     const offer = pair.scheduler.takeOffer();
     pair.scheduler.launch(offer, taskInfo(offer, 'large', { resources: cpusMem(99, 1) }));
@@ -95,14 +95,14 @@ describe('what became of a call', () => {
         acknowledge_operation_status: { agent_id: nowhere, uuid, operation_id: { value: 'o' } },
       },
     ],
-  ] as const)('dropped: %s, %o', (reason, call) => {
+  ] as const)('is DROPPED with "%s" for %o', (reason, call) => {
     const pair = runningPair(['t']);
     expect(pair.scheduler.call(call as Parameters<FakeScheduler['call']>[0])).toMatchObject({ status: 202 });
     expect(newest(pair)).toMatchObject({ type: call.type, outcome: 'DROPPED', count: 1 });
     expect(newest(pair).reason).toContain(reason);
   });
 
-  it('dropped: the kill of a task whose agent is unreachable, or has not returned to a new leader', () => {
+  it('explains a dropped kill whose agent is unreachable or has not reregistered', () => {
     const pair = runningPair(['t'], { capabilities: PARTITION_AWARE });
     pair.harness.advance(90_001);
     pair.scheduler.kill('t');
@@ -115,7 +115,7 @@ describe('what became of a call', () => {
     expect(calls({ harness, scheduler }).at(-1)?.reason).toContain('has not returned to the new leader');
   });
 
-  it('refused: with the status and the text of the answer', () => {
+  it('is REFUSED with the HTTP status and error message', () => {
     const pair = offeredPair();
     const { harness, scheduler } = pair;
     scheduler.post({ type: 'REVIVE' }, { streamId: 'foreign' });
@@ -135,7 +135,7 @@ describe('what became of a call', () => {
     expect(newest(pair)).toMatchObject({ http_status: 403, reason: 'Framework is not subscribed' });
   });
 
-  it('refused: a subscription, by its ERROR event', () => {
+  it('is REFUSED with the ERROR message for a rejected subscription', () => {
     const pair = offeredPair();
     const { scheduler } = pair;
     scheduler.info = { ...scheduler.info, principal: 'other' };
@@ -146,8 +146,8 @@ describe('what became of a call', () => {
   });
 });
 
-describe('what is remembered', () => {
-  it('joins calls alike, and tells the newest of them', () => {
+describe('the call history of a framework', () => {
+  it('merges similar calls and shows the latest', () => {
     const pair = offeredPair();
     for (let i = 0; i < 1000; i++) {
       const call = { type: 'ACKNOWLEDGE' as const, ...acknowledgementOf(`t${i}`) };
@@ -169,7 +169,7 @@ describe('what is remembered', () => {
     expect(told(pair).total).toBe(1004);
   });
 
-  it('100 that were carried out, and 100 that were not, in order of time', () => {
+  it('keeps 100 successful and 100 unsuccessful calls in chronological order', () => {
     const pair = runningPair(['t']);
     pair.scheduler.kill('mistake');
     for (let i = 0; i < 300; i++) pair.scheduler.kill('t');
@@ -180,7 +180,7 @@ describe('what is remembered', () => {
     expect(newest(pair).named?.[0]?.first).toEqual(['unknown299']);
   });
 
-  it('a bounded part of what a scheduler sends', () => {
+  it('truncates large calls', () => {
     const pair = offeredPair();
     const long = '\u{1f600}'.repeat(100_000);
     const offer_ids = Array.from({ length: 1000 }, (_, i) => ({ value: `${i}${long}` }));
@@ -192,7 +192,7 @@ describe('what is remembered', () => {
     expect(text).not.toMatch(/\\ud[89a-f]/);
   });
 
-  it('of a framework that has ended, with what it called afterwards', () => {
+  it('is kept for a removed framework and includes its later calls', () => {
     const pair = offeredPair();
     pair.scheduler.call({ type: 'TEARDOWN' });
     expect(newest(pair)).toMatchObject({ type: 'TEARDOWN', outcome: 'DONE' });
@@ -202,7 +202,7 @@ describe('what is remembered', () => {
     expect(newest(pair)).toMatchObject({ type: 'SUBSCRIBE', reason: 'Framework has been removed' });
   });
 
-  it('nothing of an earlier leader, and says so', () => {
+  it('is empty after a failover and sets has_earlier', () => {
     const before = offeredPair();
     expect(told(before).has_earlier).toBe(false);
     const harness = new Harness({ store: before.harness.store });

@@ -1,4 +1,4 @@
-// Agents whose machine has run out of something: nothing of them is offered until they say that there is room.
+// An agent whose host has exhausted a resource is not offered until it reports that it has recovered.
 import { describe, expect, it } from 'vitest';
 import { toApiAgent } from '../../../src/daemon/master/core/read/extension.js';
 import { describeAgent } from '../../../src/daemon/master/core/read/v1.js';
@@ -18,7 +18,7 @@ const tell = (pair: Pair, full?: string) =>
   });
 
 describe('a full agent', () => {
-  it('has its offers taken back, gets no new ones, and keeps its tasks', () => {
+  it('has its offers rescinded, is not offered, and keeps its tasks', () => {
     const pair = runningPair(['t']);
     tell(pair, FULL);
     expect(viewOf(pair).offers.size).toBe(0);
@@ -29,7 +29,7 @@ describe('a full agent', () => {
     expect(toApiAgent(pair.harness.core.view, pair.agent.id)).toMatchObject({ state: 'DEACTIVATED', full: FULL });
   });
 
-  it('is offered again when there is room', () => {
+  it('is offered again once it is no longer full', () => {
     const pair = offeredPair({}, { allocator: realAllocator() });
     tell(pair, FULL);
     expect(pair.scheduler.types()).toContain('RESCIND');

@@ -7,7 +7,7 @@ const rescindsOf = (events: readonly { readonly type?: string | undefined }[]) =
   events.filter(({ type }) => type === 'RESCIND');
 
 describe('--rescind-held-offers-after', () => {
-  it('takes an old offer back when somebody else waits, who is offered it then', () => {
+  it('rescinds an old offer and gives the resources to a waiting framework', () => {
     const { harness, scheduler } = offeredPair({}, { config: { rescindHeldOffersAfterMs: HELD_MS } });
     const waiting = harness.scheduler();
     waiting.subscribe();
@@ -19,7 +19,7 @@ describe('--rescind-held-offers-after', () => {
     expect(scheduler.offers).toEqual([]);
   });
 
-  it('leaves it where nobody else waits, and looks again later', () => {
+  it('keeps the offer until another framework is waiting', () => {
     const { harness, scheduler } = offeredPair({}, { config: { rescindHeldOffersAfterMs: HELD_MS } });
     harness.advance(3 * HELD_MS);
     expect(rescindsOf(scheduler.events)).toEqual([]);

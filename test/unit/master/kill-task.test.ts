@@ -10,7 +10,7 @@ function lastKill(agent: FakeAgent) {
 describe('KILL_TASK', () => {
   const task = (value: string) => ({ task_id: { value } });
 
-  it('goes to the agent as the kill of a scheduler does, and says so in the log', () => {
+  it('sends a regular kill to the agent and logs it', () => {
     const { harness, scheduler, agent } = runningPair(['a', 'b']);
     const kill_policy = { grace_period: { nanoseconds: 5 } };
     expect(harness.killTask({ ...task('a'), kill_policy })).toMatchObject({
@@ -25,7 +25,7 @@ describe('KILL_TASK', () => {
     expect(scheduler.lastUpdate.state).toBe('TASK_KILLED');
   });
 
-  it('only judges in a dry run', () => {
+  it('only validates in a dry run', () => {
     const { harness, agent } = runningPair(['a']);
     const before = agent.messages.length;
     expect(harness.killTask({ ...task('a'), dry_run: true })).toMatchObject({ status: 200 });
@@ -33,7 +33,7 @@ describe('KILL_TASK', () => {
     expect(agent.messages).toHaveLength(before);
   });
 
-  it('waits for an agent that is away', () => {
+  it('is delivered when a disconnected agent reregisters', () => {
     const { harness, agent } = runningPair(['a']);
     agent.disconnect();
     expect(harness.killTask(task('a'))).toMatchObject({ extension: { kill_task: { waits_for_agent: true } } });
@@ -42,14 +42,14 @@ describe('KILL_TASK', () => {
     expect(lastKill(agent)?.task_id).toEqual({ value: 'a' });
   });
 
-  it('is 404 for what nobody knows', () => {
+  it('responds 404 for an unknown task or framework', () => {
     const { harness, scheduler } = runningPair(['a']);
     expect(harness.killTask(task('nope'))).toMatchObject({ status: 404, rejection: { message: /^task 'nope'/ } });
     expect(harness.killTask({ ...task('a'), framework_id: { value: 'nobody' } })).toMatchObject({ status: 404 });
     expect(harness.killTask({ ...task('nope'), framework_id: { value: scheduler.id } })).toMatchObject({ status: 404 });
   });
 
-  it('is 409 with the reason for what cannot be killed', () => {
+  it('responds 409 with the reason for a terminal or unreachable task', () => {
     const config = { agentReregisterTimeoutMs: 10_000 };
     const { harness, scheduler, agent } = runningPair(['a', 'b', 'c'], {}, { config });
     agent.update('a', 'TASK_FAILED');
@@ -79,7 +79,7 @@ describe('KILL_TASK', () => {
     expect(answer).toBe(409);
   });
 
-  it('asks which framework where several have such a task', () => {
+  it('requires a framework ID if several frameworks have the task ID', () => {
     const { harness, scheduler, agent } = runningPair(['a']);
     const other = harness.scheduler({ name: 'other', failover_timeout: 3600 });
     other.subscribe();

@@ -1,4 +1,4 @@
-// What tools of Mesos read from a master's documents and from GET_ROLES: which things are in them, as Mesos writes them.
+// Tests that the legacy endpoints and GET_ROLES list the same entities as Mesos does.
 import { describe, expect, it } from 'vitest';
 import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
 import { handleTasks } from '../../../src/daemon/master/http/legacy/read-endpoints.js';
@@ -16,7 +16,7 @@ function siteOf(harness: Harness): MasterHandlerContext {
   return { view: () => view, masterInfo: view.masterInfo, config: {} } as unknown as MasterHandlerContext;
 }
 
-// Master::ReadOnlyHandler::stateSummary models `frameworks.registered`, and nothing of those that are completed.
+// Mesos' Master::ReadOnlyHandler::stateSummary covers `frameworks.registered` and omits completed frameworks.
 describe('/state-summary', () => {
   it('keeps non-ASCII characters in framework names', () => {
     const harness = new Harness();
@@ -26,7 +26,7 @@ describe('/state-summary', () => {
     expect(summary.frameworks).toMatchObject([{ name: 'größe-測定' }]);
   });
 
-  it('counts tasks of registered frameworks only, and names no other', () => {
+  it('omits completed frameworks and their tasks', () => {
     const harness = new Harness({ allocator: realAllocator() });
     const agent = harness.agent();
     agent.register();
@@ -52,7 +52,7 @@ describe('/state-summary', () => {
 });
 
 describe('/tasks', () => {
-  it('is shared by who wants the same, whatever pages add to get past caches', async () => {
+  it('shares cached responses regardless of cache-busting query parameters', async () => {
     const names: string[] = [];
     const documents = {
       ask: async (name: string) => {
@@ -68,7 +68,8 @@ describe('/tasks', () => {
   });
 });
 
-// Master::knownRoles: subscribed, reserved, with weight or quota, and all above them; with --roles, the listed ones.
+// Mesos' Master::knownRoles returns roles with a subscription, reservation, weight or quota, plus their ancestors. With
+// --roles, it returns the listed roles.
 describe('roles', () => {
   const reserved = (role: string, name: string, value: number) => ({
     ...resource(name, value),
@@ -84,12 +85,12 @@ describe('roles', () => {
     return harness;
   }
 
-  it('are the same in /roles and GET_ROLES: with those above, and those that only have a reservation', () => {
+  it('include ancestors and reservation-only roles in both /roles and GET_ROLES', () => {
     const harness = cluster();
     const names = ['eng', 'eng/web', 'ops', 'ops/db'];
     const { roles = [] } = getRoles(harness.core.view);
     expect(roles.map(({ name }) => name)).toEqual(names);
-    // Sums of the whole subtree: `resources` are plain scalars, whatever they are reserved to.
+    // `resources` sums the whole subtree as plain scalars, without reservations.
     const held = [
       { name: 'cpus', type: 'SCALAR', scalar: { value: 4 } },
       { name: 'mem', type: 'SCALAR', scalar: { value: 4096 } },
@@ -98,21 +99,21 @@ describe('roles', () => {
     expect(roles.map(({ frameworks = [] }) => frameworks.length)).toEqual([0, 1, 0, 0]);
     const document = JSON.parse(writeNow((draft) => writeRoles(harness.core.view, undefined, draft)).toString());
     expect(document.roles).toMatchObject(names.map((name) => ({ name, weight: 1 })));
-    // ResourceQuantities have only the names that are there.
+    // ResourceQuantities omit resources that are absent.
     expect(document.roles[2]).toMatchObject({ reserved: { cpus: 2 }, quota: { consumed: { cpus: 2 } } });
     expect(document.roles[2]).toHaveProperty('resources', {});
     expect(document.roles[1]).toHaveProperty('resources', { cpus: 4, mem: 4096 });
   });
 
-  it('are those of --roles where it lists them, and *', () => {
+  it('with --roles are the listed roles, their ancestors and *', () => {
     const { roles = [] } = getRoles(cluster().core.view, ['eng/web', 'hr']);
     expect(roles.map(({ name }) => name)).toEqual(['*', 'eng', 'eng/web', 'hr']);
   });
 });
 
-// The master's own Offer, not what a framework without MULTI_ROLE is sent of it.
+// The response has the master's own Offer, not the stripped copy that a framework without MULTI_ROLE receives.
 describe('GET_FRAMEWORKS', () => {
-  it('says to which role offers are allocated, also for frameworks that are not told', () => {
+  it('includes allocation_info in offers even for frameworks without MULTI_ROLE', () => {
     const harness = new Harness({ allocator: realAllocator() });
     harness.agent().register();
     const scheduler = harness.scheduler({ role: 'web' });

@@ -1,4 +1,4 @@
-// Maintenance in the core: the schedule and the modes of machines, what they mean for agents, and inverse offers from end to end.
+// Tests maintenance in the master core: the schedule, machine modes, their effect on agents, and inverse offers.
 import { describe, expect, it } from 'vitest';
 import { describeFramework } from '../../../src/daemon/master/core/read/v1.js';
 import { maintenanceStatus } from '../../../src/daemon/master/http/registry-reads.js';
@@ -36,7 +36,7 @@ const asked = (scheduler: FakeScheduler) =>
 const takenBack = (scheduler: FakeScheduler) =>
   scheduler.events.flatMap(({ rescind_inverse_offer }) => rescind_inverse_offer?.inverse_offer_id.value ?? []);
 
-/** A task on h1, and the rest of it offered. */
+/** Returns a cluster with a task on h1 and the remaining resources offered. */
 function pairOn(options: HarnessOptions = {}): Pair {
   const pair = runningPair(['t'], {}, { allocator: realAllocator(), ...options }, H1);
   pair.harness.advance(6_000);
@@ -58,7 +58,7 @@ function answer(
 }
 
 describe('the maintenance schedule', () => {
-  it('shows and answers nothing before the registry has it; survives the leader', () => {
+  it('takes effect only after the registry commit and survives a failover', () => {
     const harness = new Harness();
     harness.holdsProposals = true;
     expect(harness.operatorCall(schedule(window(H1, H2)))).toBeUndefined();
@@ -72,7 +72,7 @@ describe('the maintenance schedule', () => {
     expect(successor.core.view.maintenanceSchedule).toEqual({ windows: [window(H1, H2)] });
   });
 
-  it('is replaced as a whole; what leaves it is up again', () => {
+  it('is replaced as a whole, and omitted machines are up again', () => {
     const harness = new Harness();
     harness.operatorCall(schedule(window(H1), window(H2)));
     harness.operatorCall(schedule(window(H2)));
@@ -82,7 +82,7 @@ describe('the maintenance schedule', () => {
     expect(harness.core.view.maintenanceSchedule).toBeUndefined();
   });
 
-  it('goes DRAINING, DOWN, UP, and the machine leaves the schedule', () => {
+  it('moves a machine from DRAINING to DOWN to UP, then drops it', () => {
     const harness = new Harness();
     harness.operatorCall(schedule(window(H1, H2)));
     expect(harness.operatorCall(start(H1))).toMatchObject({ status: 200 });
@@ -108,7 +108,7 @@ describe('the maintenance schedule', () => {
     ['the stop of nothing', stop(), 'List of machines is empty'],
     ['the stop of one that drains', stop(H2), 'is not DOWN, it is DRAINING'],
     ['the stop of one that is up', stop({ hostname: 'h9' }), 'not part of a maintenance schedule'],
-  ])('%s is 400 and changes nothing', (_what, call, message) => {
+  ])('rejects %s with 400 and changes nothing', (_what, call, message) => {
     const harness = new Harness();
     harness.operatorCall(schedule(window(H1, H2)));
     harness.operatorCall(start(H1));
@@ -123,7 +123,7 @@ describe('the maintenance schedule', () => {
 });
 
 describe('agents of a machine in the schedule', () => {
-  it('are offered anew with their unavailability, and without it when they leave the schedule', () => {
+  it('are reoffered with their unavailability, and without it after leaving the schedule', () => {
     const { harness, scheduler } = pairOn();
     expect(scheduler.takeOffer().unavailability).toBeUndefined();
     harness.operatorCall(schedule(window(H1)));
@@ -142,13 +142,13 @@ describe('agents of a machine in the schedule', () => {
     ['ip alone', { ip: '10.0.0.1' }, true],
     ['the hostname with another ip', { hostname: 'h1', ip: '10.0.0.9' }, false],
     ['another hostname with the ip', { hostname: 'h9', ip: '10.0.0.1' }, false],
-  ])('are found by %s', (_how, machine, found) => {
+  ])('are matched only if all given fields agree: %s', (_how, machine, found) => {
     const { harness, scheduler } = pairOn();
     harness.operatorCall(schedule(window(machine)));
     expect(rescinds(scheduler)).toBe(found ? 1 : 0);
   });
 
-  it('are offered with it when they register later, and after a change of leader', () => {
+  it('are offered with their unavailability if they register later, and after a failover', () => {
     const harness = new Harness({ allocator: realAllocator() });
     harness.operatorCall(schedule(window(H1)));
     const agent = harness.agent(H1).register();
@@ -164,7 +164,7 @@ describe('agents of a machine in the schedule', () => {
     expect(next.takeOffer().unavailability).toEqual(START);
   });
 
-  it('are shut down when it goes down: tasks lost, the agent removed, no return before it is up', () => {
+  it('are shut down and removed when the machine goes down, and rejected until it is up', () => {
     const pair = pairOn();
     const { harness, scheduler, agent } = pair;
     harness.operatorCall(schedule(window(H1)));
@@ -186,7 +186,7 @@ describe('agents of a machine in the schedule', () => {
     expect(harness.core.view.agents.size).toBe(1);
   });
 
-  it('are shut down also when they were being admitted as it went down', () => {
+  it('are shut down even if the machine goes down during their admission', () => {
     const harness = new Harness();
     harness.operatorCall(schedule(window(H1)));
     harness.holdsProposals = true;
@@ -204,7 +204,7 @@ describe('agents of a machine in the schedule', () => {
     expect(harness.core.view.agents.size).toBe(0);
   });
 
-  it('leave the books in small steps', () => {
+  it('are removed incrementally within the step budget', () => {
     const harness = new Harness({ stepBudget: 2 });
     for (let i = 0; i < 10; i++) harness.agent({ hostname: 'h1', ip: '10.0.0.1', port: 6000 + i }).register();
     const perStep: number[] = [];
@@ -218,7 +218,7 @@ describe('agents of a machine in the schedule', () => {
 });
 
 describe('inverse offers', () => {
-  /** The framework of a task on h1 was asked to leave. */
+  /** Returns a cluster in which the framework with a task on h1 has received an inverse offer. */
   function askedPair(options: HarnessOptions = {}): Pair & { readonly offer: mesos.InverseOffer } {
     const pair = pairOn(options);
     pair.harness.operatorCall(schedule(window(H1)));
@@ -229,7 +229,7 @@ describe('inverse offers', () => {
   }
   const statuses = (harness: Harness) => maintenanceStatus(harness.core.view).draining_machines?.[0]?.statuses;
 
-  it('go once to each framework that holds something of the agent, and show in its picture', () => {
+  it('are sent once to each framework with resources on the agent and listed in its state', () => {
     const { harness, scheduler, agent, offer } = askedPair();
     expect(offer).toMatchObject({
       id: { value: expect.stringMatching(/^m1-O\d+$/) },
@@ -248,7 +248,7 @@ describe('inverse offers', () => {
     expect(framework === undefined ? undefined : describeFramework(framework).inverse_offers).toEqual([offer]);
   });
 
-  it.each(['ACCEPT', 'DECLINE'] as const)('%s is recorded with its time; asked again when the filter ends', (how) => {
+  it.each(['ACCEPT', 'DECLINE'] as const)('record %s with its time and are resent when the filter expires', (how) => {
     const { harness, scheduler, offer } = askedPair();
     answer(scheduler, how, [offer], 20);
     const timestamp = { nanoseconds: (BigInt(START_UNIX_MS) + BigInt(harness.nowMs)) * 1_000_000n };
@@ -260,7 +260,7 @@ describe('inverse offers', () => {
     expect(statuses(harness)).toMatchObject([{ status: how }]);
   });
 
-  it('is asked again at once when no filter is wanted, and after REVIVE', () => {
+  it('are resent promptly with a zero filter and after REVIVE', () => {
     const { harness, scheduler, offer } = askedPair();
     answer(scheduler, 'DECLINE', [offer], 0);
     harness.advance(1_000);
@@ -274,7 +274,7 @@ describe('inverse offers', () => {
     expect(asked(scheduler)).toHaveLength(3);
   });
 
-  it('answers to unknown ones, or of others, are skipped', () => {
+  it('ignore responses with an unknown ID or from another framework', () => {
     const { harness, scheduler, offer } = askedPair();
     const other = harness.scheduler({ role: 'other' });
     other.subscribe();
@@ -285,7 +285,7 @@ describe('inverse offers', () => {
     expect(statuses(harness)).toHaveLength(1);
   });
 
-  it('are taken back after --offer-timeout, and made anew', () => {
+  it('are rescinded after --offer-timeout and resent', () => {
     const { harness, scheduler, offer } = askedPair({ config: { offerTimeoutMs: 10_000 } });
     harness.advance(12_000);
     expect(takenBack(scheduler)).toEqual([offer.id.value]);
@@ -293,7 +293,7 @@ describe('inverse offers', () => {
     expect(harness.core.view.inverseOffers.size).toBe(1);
   });
 
-  it('are taken back by another schedule, which forgets the answers', () => {
+  it('are rescinded by a schedule change, which also clears the responses', () => {
     const { harness, scheduler, offer } = askedPair();
     const later = { ...START, duration: { nanoseconds: 1 } };
     harness.operatorCall(schedule({ machine_ids: [H1], unavailability: later }));
@@ -310,7 +310,7 @@ describe('inverse offers', () => {
     expect(harness.core.view.inverseOffers.size).toBe(0);
   });
 
-  it('the same schedule again changes nothing', () => {
+  it("are not rescinded if their machine's window is unchanged", () => {
     const { harness, scheduler } = askedPair();
     harness.operatorCall(schedule(window(H1), window(H2)));
     expect(takenBack(scheduler)).toEqual([]);
@@ -324,7 +324,7 @@ describe('inverse offers', () => {
       ({ harness, agent }) =>
         void harness.operatorCall({ type: 'DEACTIVATE_AGENT', deactivate_agent: { agent_id: { value: agent.id } } }),
     ],
-  ])('are taken back when %s', (_when, happen) => {
+  ])('are rescinded when %s', (_when, happen) => {
     const pair = askedPair();
     happen(pair);
     pair.harness.advance(2_000);
@@ -333,7 +333,7 @@ describe('inverse offers', () => {
     expect(pair.harness.core.view.inverseOffers.size).toBe(0);
   });
 
-  it('go with their framework and come anew with it', () => {
+  it('are removed when their framework disconnects and resent when it resubscribes', () => {
     const { harness, scheduler } = askedPair();
     scheduler.disconnect();
     expect(harness.core.view.inverseOffers.size).toBe(0);
@@ -345,7 +345,7 @@ describe('inverse offers', () => {
     expect(harness.core.view.inverseOffers.size).toBe(0);
   });
 
-  it('come also to those whose first resources there were offered after the schedule', () => {
+  it('are also sent to frameworks first offered the agent after it was scheduled', () => {
     const harness = new Harness({ allocator: realAllocator() });
     harness.operatorCall(schedule(window(H1)));
     harness.agent(H1).register();
@@ -355,7 +355,7 @@ describe('inverse offers', () => {
     expect(scheduler.types().filter((type) => type.endsWith('OFFERS'))).toEqual(['OFFERS', 'INVERSE_OFFERS']);
   });
 
-  it('status: machines that drain with the answers, machines that are down', () => {
+  it('have their responses listed in the maintenance status, along with down machines', () => {
     const { harness, scheduler, offer } = askedPair();
     answer(scheduler, 'ACCEPT', [offer]);
     harness.operatorCall(schedule(window(H1, H2)));

@@ -11,7 +11,9 @@ const leading = (term: number): RegistryLeadership => ({
   registry: new MemoryRegistryStore().state(),
 });
 
-/** The ids that a shell brings into the log, one for each election; and the terms that it closed. */
+/**
+ * Feeds leadership changes to a shell. Returns the master ID used for each election, and the terms that were closed.
+ */
 function elect(...leaderships: readonly RegistryLeadership[]) {
   const closed: string[] = [];
   let count = 0;
@@ -42,12 +44,12 @@ function elect(...leaderships: readonly RegistryLeadership[]) {
   return { ids, closed, present: shell.term.masterInfo.id };
 }
 
-test('one election is one term, from its first entry to its end', () => {
+test('recovery and leadership of one election share one master term', () => {
   const term3 = elect({ kind: 'none' }, { kind: 'recovering', term: 3 }, leading(3));
   expect(term3).toEqual({ ids: ['id1'], closed: [], present: 'id1' });
 });
 
-test('each election brings an id of its own, also after one that ended before this master led', () => {
+test('each election gets a new master ID, even if the previous one never finished recovery', () => {
   const leader = { id: 'other', ip: 0, port: 5051 };
   expect(
     elect(

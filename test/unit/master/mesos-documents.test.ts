@@ -117,7 +117,7 @@ describe('legacy documents', () => {
 });
 
 describe('v1 JSON', () => {
-  it('has the lists of the state when they are empty', () => {
+  it('includes empty lists in GET_STATE', () => {
     expect(JSON.parse(v1Text(new Harness(), 'GET_STATE')).get_state).toEqual({
       get_tasks: { tasks: [], unreachable_tasks: [], completed_tasks: [] },
       get_executors: { executors: [] },
@@ -156,7 +156,7 @@ describe('metrics', () => {
     return Object.fromEntries([...view.counters, ...view.gauges(START_UNIX_MS), ...view.gaugesOfFrameworks()]);
   }
 
-  it('count operations by type from 0, and keep ended ones in the total', () => {
+  it('count operations by type from 0, and keep terminal ones in the total', () => {
     const { harness, agent, scheduler, offer } = cluster();
     const resources = [{ ...resource('cpus', 1), reservations: [{ type: 'DYNAMIC' as const, role: 'web' }] }];
     scheduler.accept([offer], [{ type: 'RESERVE', reserve: { resources } }]);
@@ -172,7 +172,7 @@ describe('metrics', () => {
     expect(metricsOf(harness)).toMatchObject(counts(0));
   });
 
-  it('publish every name of a framework, and count its subscription and each valid launch', () => {
+  it('publish all per-framework names, and count the subscription and each valid launch', () => {
     const { harness, scheduler, offer } = cluster({ name: 'a~b' });
     scheduler.launch(offer, taskInfo(offer, 't1'), taskInfo(offer, 't2'), taskInfo(offer, 'not/valid'));
     const prefix = `master/frameworks/a%7Eb/${scheduler.id}/`;
@@ -215,7 +215,7 @@ describe('metrics', () => {
   it.each([
     ['TASK_UNREACHABLE', [{ type: 'PARTITION_AWARE' as const }], 1],
     ['TASK_LOST', [], 0],
-  ])('count a task of a silent agent that is %s by its state', (state, capabilities, unreachable) => {
+  ])('count a task on an unreachable agent by its state %s', (state, capabilities, unreachable) => {
     const { harness, agent, scheduler, offer } = cluster({ capabilities });
     scheduler.launch(offer, taskInfo(offer, 't1'));
     agent.disconnect();

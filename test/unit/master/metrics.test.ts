@@ -1,4 +1,4 @@
-/** What Prometheus hears of a cluster: bounded, and right about who starves. */
+/** Tests the master's Prometheus metrics: bounded cardinality and detection of starved frameworks. */
 import { tmpdir } from 'node:os';
 import { describe, expect, it } from 'vitest';
 import { exposeCluster } from '../../../src/daemon/master/metrics/expose-cluster.js';
@@ -24,8 +24,8 @@ function subscribed(harness: Harness, info: Partial<mesos.FrameworkInfo>) {
   return scheduler;
 }
 
-describe('a cluster for Prometheus', () => {
-  it('has series of 1,000 frameworks and roles at most, and none of task launch', () => {
+describe('the Prometheus exposition of a master', () => {
+  it('is limited to 1,000 frameworks and roles, and omits task launch frameworks', () => {
     const harness = new Harness({ allocator: realAllocator() });
     const labels = { labels: [{ key: LAUNCH_LABEL, value: 'attached' }] };
     harness.scheduler({ name: 'launched', role: 'r0', labels }).subscribe();
@@ -39,7 +39,7 @@ describe('a cluster for Prometheus', () => {
     expect(text).not.toContain('"launched"');
   });
 
-  it('says who would take anything and has no offer', () => {
+  it('marks a framework as waiting only if it has no offers and no filters', () => {
     const harness = new Harness({ allocator: realAllocator() });
     const waits = subscribed(harness, { name: 'waits' });
     const isWaiting = () => /^mesoctl_master_framework_waiting{.*} (.)$/m.exec(exposed(harness))?.[1];
@@ -52,41 +52,38 @@ describe('a cluster for Prometheus', () => {
     expect(isWaiting()).toBe('0');
   });
 
-  it.each([true, false])(
-    'has metrics of single frameworks: %s, as --publish-per-framework-metrics says',
-    async (publishes) => {
-      const harness = new Harness();
-      subscribed(harness, { name: 'shop' });
-      const metrics = new MasterMetrics(
-        { now: () => harness.now() },
-        { workDir: tmpdir(), publishPerFrameworkMetrics: publishes, storeLimitBytes: 1024 },
-      );
-      // Prometheus gets the rest, too, when the thread of the log has no answer.
-      const members = () => Promise.reject(new Error('no answer'));
-      const namespaces = () => Promise.resolve([{ name: 'chronos', bytes: 700, keys: 2, leases: 1 }]);
-      const sources = {
-        view: harness.core.view,
-        queueLength: 0,
-        pendingRequests: 0,
-        ensembleSize: 1,
-        members,
-        namespaces,
-      };
-      const names = Array.from(metrics.collect(sources), ([name]) => name);
-      expect(names.includes('master/elected')).toBe(true);
-      expect(names.some((name) => name.startsWith('master/frameworks/shop/'))).toBe(publishes);
-      const into = new Exposition(false);
-      await metrics.expose(sources, into);
-      const text = into.finish();
-      expect(text).toContain('mesoctl_master_is_leader 1\n');
-      expect(text).not.toContain('mesoctl_master_voters_connected');
-      expect(text).toContain('mesoctl_master_store_bytes{namespace="chronos"} 700\n');
-      expect(text).toContain('mesoctl_master_store_limit_bytes 1024\n');
-      expect(text.includes('framework="shop"')).toBe(publishes);
-    },
-  );
+  it.each([true, false])('follows --publish-per-framework-metrics=%s', async (publishes) => {
+    const harness = new Harness();
+    subscribed(harness, { name: 'shop' });
+    const metrics = new MasterMetrics(
+      { now: () => harness.now() },
+      { workDir: tmpdir(), publishPerFrameworkMetrics: publishes, storeLimitBytes: 1024 },
+    );
+    // The other metrics are still exposed when the log thread does not respond.
+    const members = () => Promise.reject(new Error('no answer'));
+    const namespaces = () => Promise.resolve([{ name: 'chronos', bytes: 700, keys: 2, leases: 1 }]);
+    const sources = {
+      view: harness.core.view,
+      queueLength: 0,
+      pendingRequests: 0,
+      ensembleSize: 1,
+      members,
+      namespaces,
+    };
+    const names = Array.from(metrics.collect(sources), ([name]) => name);
+    expect(names.includes('master/elected')).toBe(true);
+    expect(names.some((name) => name.startsWith('master/frameworks/shop/'))).toBe(publishes);
+    const into = new Exposition(false);
+    await metrics.expose(sources, into);
+    const text = into.finish();
+    expect(text).toContain('mesoctl_master_is_leader 1\n');
+    expect(text).not.toContain('mesoctl_master_voters_connected');
+    expect(text).toContain('mesoctl_master_store_bytes{namespace="chronos"} 700\n');
+    expect(text).toContain('mesoctl_master_store_limit_bytes 1024\n');
+    expect(text.includes('framework="shop"')).toBe(publishes);
+  });
 
-  it('counts a framework whose name ends in half a character', () => {
+  it('handles a framework name that ends in a lone surrogate', () => {
     const harness = new Harness();
     subscribed(harness, { name: 'x\ud800' });
     expect([...harness.core.view.gaugesOfFrameworks()][0]?.[0]).toMatch(

@@ -11,7 +11,7 @@ import { Harness, resource } from './support/harness.js';
 import { realAllocator } from './support/real-allocator.js';
 import { offeredPair, runningPair } from './support/scenarios.js';
 
-describe('when resources are offered', () => {
+describe('offer timing', () => {
   it('an agent that joins is offered at once', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler();
@@ -21,7 +21,7 @@ describe('when resources are offered', () => {
     expect(scheduler.offers).toHaveLength(1);
   });
 
-  it('a long run goes on, but gives way while more events wait than a step takes', () => {
+  it('a long allocation run makes fewer offers per step while the event queue is full', () => {
     const harness = new Harness({ allocator: realAllocator() });
     for (let i = 0; i < 400; i++) harness.agent({ hostname: `node-${i}` }).register();
     harness.settle();
@@ -36,13 +36,13 @@ describe('when resources are offered', () => {
     const changeId = harness.heldProposals[0]?.changeId ?? 0;
     const usual = offersOfStep([{ kind: 'registry-applied', changeId, results: [{ ok: true }] }]);
     const crowded = offersOfStep(ticks(MAX_STEP_EVENTS));
-    // Agents that return come in lots, and are offered as fast.
+    // Agents reregister in batches, so each step must offer at least one batch.
     expect(crowded).toBeGreaterThanOrEqual(BATCH_LIMIT.count);
     expect(crowded).toBeLessThan(usual / 4);
     expect(offersOfStep(ticks(MAX_STEP_EVENTS - 1))).toBe(400 - usual - crowded);
   });
 
-  it('what a task leaves behind is offered at once', () => {
+  it('the resources of a finished task are offered immediately', () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     harness.advance(6_000);
     scheduler.takeOffers();
@@ -50,7 +50,7 @@ describe('when resources are offered', () => {
     expect(scheduler.takeOffer().resources?.map(({ scalar }) => scalar?.value)).toEqual([1, 128]);
   });
 
-  it('a burst of ends is coalesced within two milliseconds', () => {
+  it('a burst of task exits is coalesced within two milliseconds', () => {
     const { harness, scheduler, agent } = runningPair(['a', 'b', 'c']);
     harness.advance(6_000);
     scheduler.takeOffers();
@@ -62,7 +62,7 @@ describe('when resources are offered', () => {
     expect(counts).toEqual([1, 1]);
   });
 
-  it('what was declined comes back at the next interval, not before its filter ends', () => {
+  it('declined resources are reoffered at the next interval after their filter expires', () => {
     const { harness, scheduler } = offeredPair();
     harness.advance(300);
     scheduler.decline([scheduler.takeOffer()], 0);
@@ -80,7 +80,7 @@ describe('when resources are offered', () => {
     ['five seconds by default', undefined, 5_000],
     ['five seconds for a negative wish', -3, 5_000],
     ['at least an interval', 0.001, 1_000],
-  ])('refuses for %s', (_what, seconds, untilMs) => {
+  ])('a decline filter lasts %s', (_what, seconds, untilMs) => {
     const { harness, scheduler } = offeredPair();
     const declinedAtMs = harness.nowMs;
     scheduler.decline([scheduler.takeOffer()], seconds);
@@ -91,7 +91,7 @@ describe('when resources are offered', () => {
     expect(scheduler.offers).toHaveLength(1);
   });
 
-  it('refuses for a year at most', () => {
+  it('a decline filter lasts at most a year', () => {
     const allocator = new BookkeepingAllocator();
     const { harness, scheduler } = offeredPair({}, { allocator });
     const untilMs: (number | undefined)[] = [];
@@ -104,7 +104,7 @@ describe('when resources are offered', () => {
     expect(untilMs).toEqual([harness.nowMs + 365 * 24 * 3_600_000]);
   });
 
-  it('a scheduler that takes over begins without the filters of its predecessor', () => {
+  it("resubscribing clears the framework's filters", () => {
     const { harness, scheduler } = offeredPair();
     scheduler.decline([scheduler.takeOffer()], 3600);
     scheduler.subscribe();
@@ -112,7 +112,7 @@ describe('when resources are offered', () => {
     expect(scheduler.offers).toHaveLength(1);
   });
 
-  it('REVIVE lifts filters at once, SUPPRESS stops offers and leaves those that are out', () => {
+  it('REVIVE clears filters immediately, and SUPPRESS stops offers without rescinding any', () => {
     const { harness, scheduler, agent } = offeredPair();
     scheduler.decline([scheduler.takeOffer()], 3600);
     harness.advance(5_000);
@@ -142,14 +142,14 @@ describe('when resources are offered', () => {
     expect(scheduler.offers).toHaveLength(1);
   });
 
-  it('an idle cluster wants no steps but heartbeats and pings', () => {
+  it('an idle cluster schedules no periodic allocation', () => {
     const { harness } = offeredPair();
     harness.advance(2_000);
     const deadline = harness.core.nextDeadlineMs() ?? 0;
     expect(deadline).toBeGreaterThan(harness.nowMs + 1_000);
   });
 
-  it('follows the whitelist', () => {
+  it('only whitelisted agents are offered', () => {
     const harness = new Harness({ elect: false });
     harness.send({ kind: 'whitelist', hostnames: new Set(['good']) });
     harness.elect();
@@ -165,7 +165,7 @@ describe('when resources are offered', () => {
   });
 });
 
-/** The scheduler has much to read of what it was told. */
+/** Returns a cluster whose scheduler has a large backlog of unread events. */
 function behindPair() {
   const { harness, scheduler } = runningPair(['t']);
   const backlog = (high: boolean) =>
@@ -191,7 +191,7 @@ describe('back-pressure', () => {
     expect(scheduler.types()).toContain('OFFERS');
   });
 
-  it('lets reconciliations wait until the scheduler has read what it was told', () => {
+  it('defers reconciliation until the scheduler has read its backlog', () => {
     const { answers, harness, readsOn, scheduler } = behindPair();
     const reconcile = () => scheduler.reconcile(...Array.from({ length: 2000 }, (_, i) => ({ taskId: `x${i}` })));
     reconcile();
@@ -203,7 +203,7 @@ describe('back-pressure', () => {
     expect(answers()).toBe(4000);
   });
 
-  it('answers a scheduler that asks on and on without reading, so that its stream is cut', () => {
+  it('defers at most 16 reconciliations and responds to the rest despite the backlog', () => {
     const { answers, harness, readsOn, scheduler } = behindPair();
     const reconcile = () => scheduler.call({ type: 'RECONCILE', reconcile: {} });
     for (let i = 0; i < 16; i++) reconcile();
@@ -217,12 +217,12 @@ describe('back-pressure', () => {
     expect(answers()).toBe(116);
   });
 
-  it('forgets reconciliations of a stream that is gone', () => {
+  it('discards pending reconciliations when the stream closes', () => {
     const { harness, scheduler } = runningPair(['t'], { failover_timeout: 100 });
     harness.send({ kind: 'scheduler-backlog', connectionId: scheduler.connectionId ?? 0, high: true });
     const reconcile = () => scheduler.call({ type: 'RECONCILE', reconcile: {} });
     const { streamId, info } = scheduler;
-    // All before the first is answered.
+    // Send all calls in one step, before the first is processed.
     const calls = Array.from({ length: 65 }, () => ({
       kind: 'scheduler-call' as const,
       caller: ANONYMOUS_CALLER,
@@ -255,7 +255,7 @@ describe('OFFERS events', () => {
     expect(sizes).toEqual([500, 500, 100]);
   });
 
-  it('show an offer as the framework can read it', () => {
+  it("use the resource format that matches the framework's capabilities", () => {
     const resources = [resource('cpus', 4), resource('mem', 100, 'web')];
     const plain = offeredPair({ role: 'web' }, {}, { resources, ip: '10.0.0.7', port: 6000 }).scheduler.takeOffer();
     expect(plain).toMatchObject({
@@ -295,7 +295,7 @@ describe('OFFERS events', () => {
 });
 
 describe('AllocationSchedule', () => {
-  it('answers the first request at once, and the next within two milliseconds', () => {
+  it('runs the first request immediately and batches later ones within two milliseconds', () => {
     const timers = new Timers<() => void>();
     const schedule = new AllocationSchedule(timers, 1000);
     schedule.requestNow(10, 'a');
@@ -319,7 +319,7 @@ describe('AllocationSchedule', () => {
     expect(schedule.currentRun()?.agentIds).toEqual(new Set(['b']));
   });
 
-  it('knows since when a run was due, also one that waited for another', () => {
+  it('tracks when a run became due, even if it waited for another run', () => {
     const timers = new Timers<() => void>();
     const schedule = new AllocationSchedule(timers, 1000);
     schedule.requestNow(5, 'a');
@@ -337,7 +337,7 @@ describe('AllocationSchedule', () => {
     expect(schedule.currentDueMs).toBe(1000);
   });
 
-  it('makes one run of all agents at an interval, however many ask', () => {
+  it('merges interval requests into one run over all agents', () => {
     const timers = new Timers<() => void>();
     const schedule = new AllocationSchedule(timers, 1000);
     schedule.requestAtInterval(100);

@@ -1,4 +1,5 @@
-// RESERVE to SHRINK_VOLUME in ACCEPT: their effect on offers, what the agent is told, who hears how they ended.
+// Tests the operations RESERVE to SHRINK_VOLUME in ACCEPT: their effect on offers, the messages to the agent, and
+// operation feedback.
 import { describe, expect, it } from 'vitest';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../../src/wire/gen/scheduler.js';
@@ -75,7 +76,7 @@ function textOf(offer: mesos.Offer): string[] {
 }
 
 describe('operations of an ACCEPT', () => {
-  it('reserve, create and launch in one: the agent is told all three in order', () => {
+  it('send RESERVE, CREATE and LAUNCH to the agent in order', () => {
     const { harness, scheduler, agent } = offered();
     const offer = scheduler.takeOffer();
     const task = taskInfo(offer, 't1', { resources: [on('cpus', 1), resource('mem', 64), volume(100)] });
@@ -92,20 +93,20 @@ describe('operations of an ACCEPT', () => {
     agent.carryOut();
     checkView(harness.core.view);
     expect(totalOf(harness)).toBe(agent.total?.toString());
-    // Nobody asked to hear of them, so the master acknowledged them itself.
+    // The operations have no IDs, so the master acknowledges them itself.
     expect(operationsOf(harness)).toEqual([]);
     expect(agent.operations.size).toBe(0);
     expect(statuses(scheduler)).toEqual([]);
   });
 
-  it('what they made comes back without a filter', () => {
+  it('have their results reoffered without a filter', () => {
     const { harness, scheduler } = offered();
     scheduler.accept([scheduler.takeOffer()], [reserve(on('cpus', 2))], { refuse_seconds: 3600 });
     harness.settle();
     expect(textOf(scheduler.takeOffer()).sort()).toEqual(['cpus 2', 'cpus 2 eng', 'disk 1000', 'mem 4096']);
   });
 
-  it('undo each other in one ACCEPT, and nothing is lost', () => {
+  it('leave the total unchanged when they undo each other', () => {
     const { harness, scheduler, agent } = offered();
     const before = totalOf(harness);
     scheduler.accept(
@@ -119,7 +120,7 @@ describe('operations of an ACCEPT', () => {
     expect(agent.received('apply_operation')).toHaveLength(4);
   });
 
-  it('a resized volume is not for later operations of the same ACCEPT, but offered again', () => {
+  it('cannot use a resized volume until it is offered again', () => {
     const { harness, scheduler, agent } = offered();
     scheduler.accept([scheduler.takeOffer()], [reserve(on('disk', 300)), create(volume(100))]);
     harness.settle();
@@ -139,8 +140,9 @@ describe('operations of an ACCEPT', () => {
     checkView(harness.core.view);
   });
 
-  // Persistent volumes, "disk.volume says how a task uses the disk": the offer shows the volume, not its last use.
-  it('a volume is offered as it was created, however tasks and resizes wrote it', () => {
+  // Persistent volumes: `disk.volume` describes how a task uses the disk, so an offer shows the volume as created, not
+  // as last used.
+  it("keep a volume's original container path and mode after launches and resizes", () => {
     const { harness, scheduler, agent } = offered();
     const used = volume(100, 'v1', {
       disk: { persistence: { id: 'v1', principal: 'ops' }, volume: { container_path: 'elsewhere', mode: 'RO' } },
@@ -163,7 +165,7 @@ describe('operations of an ACCEPT', () => {
       expect(total?.persistentVolumes().toWire()[0]?.disk).toEqual(volume(150).disk);
   });
 
-  it('old frameworks use and see the old format', () => {
+  it('accept and offer the legacy reservation format for older frameworks', () => {
     const { harness, scheduler } = offeredPair(
       { role: 'eng', principal: 'ops' },
       { allocator: realAllocator() },
@@ -179,7 +181,7 @@ describe('operations of an ACCEPT', () => {
   });
 });
 
-describe('operations that are refused', () => {
+describe('invalid operations', () => {
   const web: mesos.Resource_ReservationInfo = { type: 'DYNAMIC', role: 'eng/web', principal: 'ops' };
   it.each<[string, mesos.Offer_Operation, string, Partial<mesos.FrameworkInfo>?, FakeAgentOptions?]>([
     [
@@ -245,7 +247,7 @@ describe('operations that are refused', () => {
     checkView(harness.core.view);
   });
 
-  it('a second volume of the same id and role, whoever has the first', () => {
+  it('a CREATE with a volume ID that the role already uses is rejected', () => {
     const { harness, scheduler } = offered();
     const offer = scheduler.takeOffer();
     const task = taskInfo(offer, 't1', { resources: [resource('cpus', 1), resource('mem', 64), volume(100)] });
@@ -255,7 +257,7 @@ describe('operations that are refused', () => {
     expect(statuses(scheduler)[0]?.message).toContain("'v1' of role 'eng' is in use");
   });
 
-  it('an id that is in use', () => {
+  it('an operation ID that is in use is rejected', () => {
     const { harness, scheduler } = offered();
     scheduler.accept([scheduler.takeOffer()], [withId(reserve(on('cpus', 1)), 'a')]);
     harness.settle();
@@ -263,7 +265,7 @@ describe('operations that are refused', () => {
     expect(statuses(scheduler)[0]?.message).toContain("'a' is in use");
   });
 
-  it('one more than the agent may have under way', () => {
+  it('an operation beyond 1,000 pending on the agent is rejected', () => {
     const { scheduler } = offered();
     const many = Array.from({ length: 1000 }, () => reserve(on('cpus', 0.001)));
     scheduler.accept([scheduler.takeOffer()], [...many, withId(reserve(on('cpus', 0.001)), 'last')]);
@@ -274,7 +276,7 @@ describe('operations that are refused', () => {
 describe('shared volumes', () => {
   const shared = volume(100, 's1', { shared: {} });
 
-  it('serve several tasks of one ACCEPT, and go when the last one ended', () => {
+  it('can be used by several tasks and destroyed only after the last one terminates', () => {
     const { harness, scheduler, agent } = offered();
     const offer = scheduler.takeOffer();
     const task = (id: string) => taskInfo(offer, id, { resources: [resource('cpus', 1), resource('mem', 64), shared] });
@@ -283,7 +285,7 @@ describe('shared volumes', () => {
     checkView(harness.core.view);
     expect([...agent.tasks.keys()]).toEqual(['t1', 't2']);
     harness.advance(6_000);
-    // Offered anew in every cycle: several copies are held at once.
+    // A shared volume is offered in every cycle, so the scheduler holds several copies.
     expect(scheduler.offers.length).toBeGreaterThan(1);
     scheduler.accept(scheduler.takeOffers(), [withId(destroy(shared), 'd1')]);
     expect(statuses(scheduler).at(-1)?.message).toContain("'s1' is in use");
@@ -302,7 +304,7 @@ describe('shared volumes', () => {
 });
 
 describe('operation feedback', () => {
-  it('is repeated until it is acknowledged, and then forgotten', () => {
+  it('is repeated until it is acknowledged, and then the operation is removed', () => {
     const { harness, scheduler, agent } = offered();
     scheduler.accept([scheduler.takeOffer()], [withId(reserve(on('cpus', 1)), 'r1')]);
     expect(operationsOf(harness)).toEqual(['OPERATION_PENDING']);
@@ -327,7 +329,7 @@ describe('operation feedback', () => {
     expect(counters.get('master/invalid_operation_status_update_acknowledgements')).toBe(1);
   });
 
-  it('of a failure takes the effect and the offers made of it back', () => {
+  it('for a failure reverts the operation and rescinds the affected offers', () => {
     const { harness, scheduler, agent } = offered();
     const before = totalOf(harness);
     scheduler.accept([scheduler.takeOffer()], [withId(reserve(on('cpus', 1)), 'r1')], { refuse_seconds: 0 });
@@ -342,7 +344,7 @@ describe('operation feedback', () => {
     checkView(harness.core.view);
   });
 
-  it('of one leaves the effect of those that are still under way', () => {
+  it('for one operation preserves the effect of pending ones', () => {
     const { harness, scheduler, agent } = offered();
     scheduler.accept([scheduler.takeOffer()], [reserve(on('cpus', 1)), reserve(on('mem', 64))]);
     const second = agent.applying.pop();
@@ -355,7 +357,7 @@ describe('operation feedback', () => {
     expect(totalOf(harness)).toBe(agent.total?.toString());
   });
 
-  it('reconciles: all that are known without uuid, and unknown ones by where they would be', () => {
+  it('can be reconciled, without a UUID for known operations and as OPERATION_UNKNOWN for others', () => {
     const { harness, scheduler, agent } = offered();
     scheduler.accept([scheduler.takeOffer()], [withId(reserve(on('cpus', 1)), 'r1')]);
     scheduler.call({ type: 'RECONCILE_OPERATIONS', reconcile_operations: {} });
@@ -398,8 +400,8 @@ describe('operation feedback', () => {
   });
 });
 
-describe('an agent that was away', () => {
-  it('is asked for operations it does not report; its answer ends them', () => {
+describe('operations on a disconnected agent', () => {
+  it('are reconciled on reregistration and dropped if the agent does not know them', () => {
     const { harness, scheduler, agent } = offered();
     const before = totalOf(harness);
     agent.hears = false;
@@ -415,7 +417,7 @@ describe('an agent that was away', () => {
     checkView(harness.core.view);
   });
 
-  it('and asked twice to be registered has not lost what it was sent after the first time', () => {
+  it('are not lost through a duplicate, stale reregistration', () => {
     const { harness, scheduler, agent } = offered();
     const before = { operations: [], checkpointed_resources: [] };
     scheduler.accept([scheduler.takeOffer()], [withId(reserve(on('cpus', 1)), 'r1')]);
@@ -428,7 +430,7 @@ describe('an agent that was away', () => {
     checkView(harness.core.view);
   });
 
-  it('repeats what ended while it was away', () => {
+  it('are reported after reregistration if they finished meanwhile', () => {
     const { harness, scheduler, agent } = offered();
     scheduler.accept([scheduler.takeOffer()], [withId(reserve(on('cpus', 1)), 'r1')]);
     const [applied] = agent.received('apply_operation');
@@ -452,7 +454,7 @@ describe('an agent that was away', () => {
       (harness, value) => harness.operatorCall({ type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id: { value } } }),
       'OPERATION_GONE_BY_OPERATOR',
     ],
-  ])('and is %s: its operations are, too, once and without uuid', (_, lose, state) => {
+  ])('get one update without a UUID when the agent is %s', (_, lose, state) => {
     const { harness, scheduler, agent } = offered();
     scheduler.accept([scheduler.takeOffer()], [withId(reserve(on('cpus', 1)), 'r1'), reserve(on('cpus', 1))]);
     lose(harness, agent.id);
@@ -466,7 +468,7 @@ describe('an agent that was away', () => {
     expect(statesOf(scheduler).at(-1)).toBe(state);
   });
 
-  it('brings reservations, volumes and what is not acknowledged to the next master', () => {
+  it('are recovered by the next master along with reservations and volumes', () => {
     const { harness, scheduler, agent } = offered();
     scheduler.accept([scheduler.takeOffer()], [reserve(on('disk', 300)), withId(create(volume(100)), 'c1')]);
     agent.carryOut();
@@ -486,7 +488,7 @@ describe('an agent that was away', () => {
     checkView(next.core.view);
   });
 
-  it('and whose answer to its registration was lost has nothing of what an operator sent it meanwhile', () => {
+  it('are reverted if the agent missed its registration response and registers again', () => {
     const { harness, agent } = offered({}, { ip: '10.0.0.1', port: 5051 });
     const before = totalOf(harness);
     agent.hears = false;
@@ -505,7 +507,7 @@ describe('an agent that was away', () => {
     checkView(harness.core.view);
   });
 
-  it('is relieved of an outcome whose framework nobody knows, after ten minutes', () => {
+  it('are acknowledged by the master after ten minutes if their framework is unknown', () => {
     const { scheduler, agent } = offered();
     scheduler.accept([scheduler.takeOffer()], [withId(reserve(on('cpus', 1)), 'r1')]);
     agent.carryOut();

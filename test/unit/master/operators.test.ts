@@ -25,7 +25,7 @@ describe('the operator event stream', () => {
     expect(events.filter(({ type }) => type === 'HEARTBEAT')).toHaveLength(3);
   });
 
-  it('tells of agents, frameworks and tasks as they come and change', () => {
+  it('publishes changes to agents, frameworks and tasks', () => {
     const harness = new Harness();
     const { events } = harness.operator();
     const agent = harness.agent().register();
@@ -53,7 +53,7 @@ describe('the operator event stream', () => {
     expect(events.findLast(({ type }) => type === 'TASK_UPDATED')?.task_updated?.state).toBe('TASK_KILLED');
   });
 
-  it('goes to each subscriber once, encoded together, and to no one who left', () => {
+  it('sends events only to connected subscribers', () => {
     const harness = new Harness();
     const first = harness.operator();
     const second = harness.operator();
@@ -64,7 +64,7 @@ describe('the operator event stream', () => {
     expect(harness.core.view.operatorSubscribers).toBe(1);
   });
 
-  it('is kept alive together with streams that began at about the same time', () => {
+  it('sends heartbeats to each connected subscriber every 15 s', () => {
     const harness = new Harness();
     const [first, second] = [harness.operator(), harness.operator()];
     harness.advance(7_000);
@@ -101,13 +101,13 @@ describe('operator calls', () => {
     expect(harness.operatorCall(teardown(scheduler.id))).toMatchObject({ status: 400 });
   });
 
-  it('501 for what the core does not take', () => {
+  it('501 for a call that the core does not handle', () => {
     const harness = new Harness();
     expect(harness.operatorCall({ type: 'GET_HEALTH' })).toMatchObject({ status: 501 });
   });
 });
 
-describe('the view', () => {
+describe('the master view', () => {
   it('shows offers, executors, roles and resources', () => {
     const { harness, scheduler, agent } = offeredPair({ role: 'web' });
     const state = getState(harness.core.view);
@@ -131,7 +131,7 @@ describe('the view', () => {
     ]);
   });
 
-  it('has every metric of a master, from the start', () => {
+  it("has the master's gauges, and counters that start at 0", () => {
     const { harness } = runningPair(['t']);
     const { view } = harness.core;
     const gauges = new Map([...view.gauges(harness.now().unixMs), ...view.gaugesOfFrameworks()]);
@@ -151,7 +151,7 @@ describe('the view', () => {
     expect(counters.get('master/tasks_gone_by_operator')).toBe(0);
   });
 
-  it('changes the version of a task with every change', () => {
+  it("increases a task's revision on a status update", () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     const task = harness.core.view.frameworks.get(scheduler.id)?.tasks.get('t');
     const before = task?.revision ?? 0;

@@ -1,4 +1,4 @@
-// Books in pages: the same order as a map's, and a change is seen on the page of what changed.
+// A `PagedMap` has the order of a `Map`, and changing an item changes the revision of its page.
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PagedItem, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
@@ -11,13 +11,13 @@ class Thing extends PagedItem {
 
 type Act = readonly ['add' | 'remove' | 'touch', number];
 
-it('pages hold what the book holds, in its order, and say when it changed', () => {
+it('the pages of a PagedMap hold its items in order and change revision when an item changes', () => {
   const act = fc.tuple(fc.constantFrom<Act[0]>('add', 'add', 'remove', 'touch'), fc.nat(2999));
   fc.assert(
     fc.property(fc.array(act, { maxLength: 6000, size: 'max' }), (acts) => {
       const book = new PagedMap<Thing>();
       const plain = new Map<string, Thing>();
-      /** What somebody kept of each page, and at which revision. */
+      /** The cached text of each page and the revision at which it was cached. */
       const kept = new WeakMap<PageView<Thing>, readonly [revision: number, text: string]>();
       for (const [what, number] of acts) {
         const name = String(number);

@@ -1,4 +1,5 @@
-// Quota in the core: judged by what the cluster has and uses, the registry next, then the allocator and the offers in the way.
+// Tests quota in the master core: validation against capacity and usage, then the registry, the allocator and
+// conflicting offers.
 import { describe, expect, it } from 'vitest';
 import type * as master from '../../../src/wire/gen/master.js';
 import type * as quota from '../../../src/wire/gen/quota.js';
@@ -50,7 +51,7 @@ function subscribed(harness: Harness, role: string): FakeScheduler {
 }
 
 describe('UPDATE_QUOTA', () => {
-  it('shows and answers nothing before the registry has it', () => {
+  it('takes effect and responds only after the registry commit', () => {
     const harness = cluster();
     harness.holdsProposals = true;
     expect(harness.operatorCall(update(limited('eng', { cpus: 2 })))).toBeUndefined();
@@ -61,7 +62,7 @@ describe('UPDATE_QUOTA', () => {
     expect(getRoles(harness.core.view).roles).toMatchObject([{ name: 'eng' }]);
   });
 
-  it('changes the roles that it names, at any level; an empty one removes a quota; survives the leader', () => {
+  it('updates the named roles, removes a quota with an empty config, and survives a failover', () => {
     const harness = cluster();
     harness.operatorCall(update(limited('eng', { cpus: 3 }), limited('ops', { mem: 64 })));
     harness.operatorCall(update({ role: 'ops' }, limited('eng/web', { cpus: 1 })));
@@ -71,7 +72,7 @@ describe('UPDATE_QUOTA', () => {
     expect(quotasOf(successor)).toEqual(expected);
   });
 
-  it('binds the allocator, from the next interval on', () => {
+  it('is enforced by the allocator from the next interval', () => {
     const harness = cluster();
     harness.operatorCall(update(limited('eng', { cpus: 1, mem: 100 })));
     const scheduler = subscribed(harness, 'eng/web');
@@ -106,7 +107,7 @@ describe('UPDATE_QUOTA', () => {
       'guarantees of 4200 mem are more than the 4096',
     ],
     ['a resource that nobody has', update(guaranteed('ops', { gpus: 1 })), 'guarantees of 1 gpus are more than the 0'],
-  ])('%s is 400 and changes nothing', (_what, call, message) => {
+  ])('rejects %s with 400 and changes nothing', (_what, call, message) => {
     const harness = cluster({ config: { roles: ['eng', 'eng/web', 'ops'] } });
     const scheduler = subscribed(harness, 'eng/web');
     const offer = scheduler.takeOffer();
@@ -118,14 +119,14 @@ describe('UPDATE_QUOTA', () => {
     });
     expect(quotasOf(harness)).toEqual({});
     expect(harness.store.state().quotas).toEqual(before);
-    // What is wrong with the quotas themselves cannot be forced.
+    // `force` does not override an inherently invalid quota.
     const isInvalid = /not among|above the|guarantees 0/.test(message);
     expect(harness.operatorCall({ ...call, update_quota: { ...call.update_quota, force: true } })).toMatchObject({
       status: isInvalid ? 400 : 200,
     });
   });
 
-  it('takes an offer for no use, and a reservation for one', () => {
+  it('counts reservations as consumed, but not offers', () => {
     const harness = new Harness({ allocator: realAllocator() });
     harness.agent({ resources: [...cpusMem(4, 4096), resource('cpus', 2, 'eng/web')] }).register();
     subscribed(harness, 'eng/web');
@@ -133,7 +134,7 @@ describe('UPDATE_QUOTA', () => {
     expect(harness.operatorCall(update(limited('eng', { cpus: 2 })))).toMatchObject({ status: 200 });
   });
 
-  it('does not mind an overcommitment that it does not make greater', () => {
+  it('accepts an update that does not increase an existing overcommitment', () => {
     const harness = cluster();
     harness.operatorCall(forced(guaranteed('ops', { cpus: 9 })));
     expect(harness.operatorCall(update(guaranteed('eng', { cpus: 1 })))).toMatchObject({ status: 400 });
@@ -141,13 +142,13 @@ describe('UPDATE_QUOTA', () => {
     expect(harness.operatorCall(update({ role: 'ops' }))).toMatchObject({ status: 200 });
   });
 
-  it('counts a guarantee below another once', () => {
+  it("does not count a child role's guarantee in addition to its parent's", () => {
     const harness = cluster();
     const call = update(guaranteed('eng', { cpus: 4 }), guaranteed('eng/web', { cpus: 2 }));
     expect(harness.operatorCall(call)).toMatchObject({ status: 200 });
   });
 
-  it('is judged when it is its turn: of two that fit alone the second is refused', () => {
+  it('validates concurrent updates serially, rejecting the second if both do not fit', () => {
     const harness = cluster();
     harness.holdsProposals = true;
     harness.operatorCall(update(guaranteed('eng', { cpus: 3 })));
@@ -158,7 +159,7 @@ describe('UPDATE_QUOTA', () => {
     expect(Object.keys(quotasOf(harness))).toEqual(['eng']);
   });
 
-  it('of nothing is 200 and costs no entry of the log', () => {
+  it('responds 200 to an empty update without writing to the log', () => {
     const harness = new Harness();
     expect(harness.operatorCall(update())).toMatchObject({ status: 200 });
     expect(harness.effects.filter(({ kind }) => kind === 'propose')).toEqual([]);
@@ -178,7 +179,7 @@ describe('UPDATE_QUOTA', () => {
     expect(ops.offers).toHaveLength(1);
   });
 
-  it('rescinds what a new guarantee lacks; it is served at the next interval', () => {
+  it('rescinds offers to satisfy a new guarantee at the next interval', () => {
     const harness = cluster();
     harness.agent({ hostname: 'other', port: 6000 }).register();
     const greedy = subscribed(harness, 'greedy');
@@ -194,7 +195,7 @@ describe('UPDATE_QUOTA', () => {
     ['nothing is', limited('eng', { cpus: 1 }), 0],
     ['one is beyond a limit', limited('greedy', { cpus: 79 }), 1],
     ['a guarantee lacks two', guaranteed('eng', { cpus: 5 }), 2],
-  ])('looks at no more offers than are in the way: %s', (_, config, count) => {
+  ])('examines only the offers that conflict with the quota: %s', (_, config, count) => {
     const harness = cluster({ stepBudget: 1 });
     for (let i = 1; i < 20; i++) harness.agent({ hostname: `other-${i}` }).register();
     const greedy = subscribed(harness, 'greedy');
@@ -204,7 +205,7 @@ describe('UPDATE_QUOTA', () => {
     expect([rescinds(greedy), units.length]).toEqual([count, count]);
   });
 
-  it('takes offers to the roles below for those of a role', () => {
+  it('counts offers to child roles toward the parent role', () => {
     const harness = cluster();
     for (const hostname of ['second', 'third']) harness.agent({ hostname }).register();
     const web = subscribed(harness, 'eng/web');
@@ -216,7 +217,7 @@ describe('UPDATE_QUOTA', () => {
 });
 
 describe('SET_QUOTA and REMOVE_QUOTA', () => {
-  it('guarantees and limits at once, and takes both away', () => {
+  it('set and remove the guarantee and the limit together', () => {
     const harness = cluster();
     expect(harness.operatorCall(set('eng', { cpus: 2 }))).toMatchObject({ status: 200 });
     expect(quotasOf(harness)).toEqual({ eng: limited('eng', { cpus: 2 }, { cpus: 2 }) });
@@ -228,7 +229,7 @@ describe('SET_QUOTA and REMOVE_QUOTA', () => {
     ['a role that has one', 400, set('eng', { cpus: 1 }), "role 'eng' has a quota already"],
     ['more than the cluster has', 409, set('ops', { cpus: 4 }), 'guarantees of 5 cpus are more than the 4'],
     ['the removal of none', 400, remove('ops'), "role 'ops' has no quota"],
-  ])('%s is %i and changes nothing', (_what, status, call, message) => {
+  ])('reject %s with %i and change nothing', (_what, status, call, message) => {
     const harness = cluster();
     harness.operatorCall(set('eng', { cpus: 1 }));
     const before = quotasOf(harness);
@@ -239,15 +240,15 @@ describe('SET_QUOTA and REMOVE_QUOTA', () => {
     expect(quotasOf(harness)).toEqual(before);
   });
 
-  it('sets more than the cluster has when it is forced', () => {
+  it("allow exceeding the cluster's capacity with force", () => {
     const harness = cluster();
     expect(harness.operatorCall(set('eng', { cpus: 40 }, true))).toMatchObject({ status: 200 });
   });
 });
 
-// Names and meaning: allocator/mesos/metrics.cpp of Mesos.
+// Metric names and meanings follow Mesos' allocator/mesos/metrics.cpp.
 describe('metrics of the allocator', () => {
-  it('tell quota and consumption of each role, and its refuse filters', () => {
+  it("report each role's quota, consumption and offer filters", () => {
     const harness = cluster();
     harness.operatorCall(update(limited('eng', { cpus: 3 }, { cpus: 1 })));
     const scheduler = subscribed(harness, 'eng/web');
@@ -300,7 +301,7 @@ describe('offers after an election with quotas', () => {
     return { harness, scheduler, returning: first.agents.map((agent) => agent.moveTo(harness)) };
   }
 
-  it('wait for four agents of five', () => {
+  it('wait until four of five agents have reregistered', () => {
     const { harness, scheduler, returning } = successor(5);
     for (const agent of returning.slice(0, 3)) agent.reregister();
     harness.advance(5_000);

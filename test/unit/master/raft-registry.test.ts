@@ -16,7 +16,7 @@ interface Entry {
   fail(error: MesoError): void;
 }
 
-/** A registry whose member answers when the test says so. */
+/** A registry on a fake Raft member whose proposals the test commits or fails. */
 class Rig {
   readonly entries: Entry[] = [];
   readonly told: string[] = [];
@@ -67,7 +67,7 @@ class Rig {
     this.registry.onPicture(picture);
   }
 
-  /** Entry number `count`, from 1. */
+  /** Waits for the proposed entry number `count`, counting from 1. */
   async entry(count: number): Promise<Entry> {
     await this.#until(() => this.entries.length >= count);
     return this.entries[count - 1] as Entry;
@@ -110,7 +110,7 @@ const failureOf = (promise: Promise<unknown>): Promise<unknown> =>
   );
 
 describe('RaftRegistry', () => {
-  test('a leader that cannot write for 20 s while it leads on has failed: it has not lost its office', async () => {
+  test('a write that stalls for 20 s on a current leader is a TIMEOUT, not a leadership loss', async () => {
     const rig = new Rig();
     await rig.lead(3);
     const failure = failureOf(rig.registry.propose([OPERATION]));
@@ -121,7 +121,7 @@ describe('RaftRegistry', () => {
     expect(isLeadershipLost(await failure)).toBe(false);
   });
 
-  test('a timer that ends a fraction of a millisecond early makes no loss of office of it', async () => {
+  test('a write timeout that fires less than a millisecond early is still a TIMEOUT', async () => {
     const rig = new Rig();
     await rig.lead(3);
     const failure = failureOf(rig.registry.propose([OPERATION]));
@@ -131,7 +131,7 @@ describe('RaftRegistry', () => {
     expect(await failure).toMatchObject({ code: 'TIMEOUT' });
   });
 
-  test('a leader whose address the log does not take cannot go on: nobody would find it', async () => {
+  test("it is fatal if the log rejects the entry with the leader's address", async () => {
     const rig = new Rig();
     rig.picture('leader', 3);
     (await rig.entry(1)).fail(new MesoError('BAD_INPUT', 'the entry is larger than the log takes'));
@@ -139,7 +139,7 @@ describe('RaftRegistry', () => {
     expect(rig.told).toEqual(['recovering']);
   });
 
-  test('a leader whose first entry is not written within 20 s cannot go on', async () => {
+  test("it is fatal if a leader's first entry is not committed within 20 s", async () => {
     const rig = new Rig();
     rig.picture('leader', 3);
     const entry = await rig.entry(1);
@@ -149,7 +149,7 @@ describe('RaftRegistry', () => {
     expect(rig.told).toEqual(['recovering']);
   });
 
-  test('an outcome that is unknown because office was lost is no failure, however late it is told', async () => {
+  test('an unknown outcome after a leadership loss is not fatal, however late it arrives', async () => {
     const rig = new Rig();
     await rig.lead(3);
     const failure = failureOf(rig.registry.propose([OPERATION]));
@@ -161,20 +161,20 @@ describe('RaftRegistry', () => {
     expect(rig.fatal).toEqual([]);
   });
 
-  test('agents are admitted while the store is written, and neither waits for the other', async () => {
+  test('registry proposals do not wait for a pending store write', async () => {
     const rig = new Rig();
     await rig.lead(3);
     const written = rig.registry.proposeToStore([OPERATION]);
     const stored = await rig.entry(2);
     const admitted = rig.registry.propose([OPERATION]);
-    // The entry of the store is still on its way.
+    // The store's entry is still uncommitted.
     (await rig.entry(3)).commit();
     expect(await admitted).toEqual([{ ok: true }]);
     stored.commit();
     expect(await written).toEqual([{ ok: true }]);
   });
 
-  test('a store that cannot be written does not end the master', async () => {
+  test('a store write timeout is not fatal', async () => {
     const rig = new Rig();
     await rig.lead(3);
     const failure = failureOf(rig.registry.proposeToStore([OPERATION]));
@@ -185,7 +185,7 @@ describe('RaftRegistry', () => {
     expect(rig.fatal).toEqual([]);
   });
 
-  test('what waits when a later term begins is not proposed in it', async () => {
+  test('proposals queued in an earlier term are not proposed in a later term', async () => {
     const rig = new Rig();
     await rig.lead(3);
     const first = failureOf(rig.registry.propose([OPERATION]));

@@ -1,4 +1,5 @@
-// RESIZE_TASK: what a task gets more is in the books before its agent hears of it, what it gives back is there until the agent has it.
+// RESIZE_TASK allocates additional resources before the agent is notified, and frees resources only after the agent
+// confirms.
 
 import { describe, expect, it } from 'vitest';
 import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
@@ -46,7 +47,7 @@ const messageOf = (outcome: ReturnType<Harness['outcome']>) =>
   outcome !== undefined && 'rejection' in outcome ? outcome.rejection.message : '';
 
 describe('RESIZE_TASK', () => {
-  it('books both sizes until the agent has answered, and tells what changed', () => {
+  it('allocates the maximum of both sizes until the agent responds, then reports the change', () => {
     const { agent, harness } = running();
     const watcher = harness.watch({ kinds: ['TASKS'] });
     const outcome = ask(harness, { cpus: 2, mem_mb: 256 });
@@ -62,7 +63,7 @@ describe('RESIZE_TASK', () => {
     expect(told?.resources).toMatchObject({ cpus: 2, mem_mb: 256 });
   });
 
-  it('takes back the offers that hold what is needed, and only those', () => {
+  it('rescinds offers only when it needs their resources', () => {
     const { agent, harness, scheduler } = running();
     const { id } = scheduler.takeOffer();
     ask(harness, { cpus: 1, mem_mb: 256 });
@@ -73,7 +74,7 @@ describe('RESIZE_TASK', () => {
     expect(bookedOf(harness, agent)).toEqual([3, 256]);
   });
 
-  it('is refused for more than there is, and changes nothing', () => {
+  it('is rejected without effect if the agent lacks free resources', () => {
     const { agent, harness, scheduler } = running();
     const outcome = ask(harness, { cpus: 5 });
     expect(outcome()?.status).toBe(409);
@@ -82,7 +83,7 @@ describe('RESIZE_TASK', () => {
     expect(scheduler.events.filter(({ type }) => type === 'RESCIND')).toEqual([]);
   });
 
-  it('gives the task what it had where the agent cannot, with its reason', () => {
+  it('keeps the old size and returns the reason if the agent rejects it', () => {
     const { agent, harness } = running();
     const outcome = ask(harness, { mem_mb: 64 });
     agent.answerResizes('300.0 MB of memory are in use, more than 64.0 MB');
@@ -91,7 +92,7 @@ describe('RESIZE_TASK', () => {
     expect(bookedOf(harness, agent)).toEqual([1, 512]);
   });
 
-  it('only judges in a dry run', () => {
+  it('only validates in a dry run', () => {
     const { agent, harness } = running();
     expect(ask(harness, { cpus: 2, dry_run: true })()).toMatchObject({
       status: 200,
@@ -99,7 +100,7 @@ describe('RESIZE_TASK', () => {
     });
     expect(ask(harness, { cpus: 9, dry_run: true })()?.status).toBe(409);
     expect(agent.received('resize_task')).toEqual([]);
-    // What is in use only the agent knows.
+    // Only the agent knows the actual memory usage.
     const isInUse = ask(harness, { mem_mb: 64, dry_run: true });
     agent.answerResizes('in use');
     const isFree = ask(harness, { mem_mb: 128, dry_run: true });
@@ -111,7 +112,7 @@ describe('RESIZE_TASK', () => {
     expect(bookedOf(harness, agent)).toEqual([1, 512]);
   });
 
-  it('stays in the books when an older answer comes late', () => {
+  it('keeps a pending allocation when the response to an earlier request arrives late', () => {
     const { agent, harness } = running();
     ask(harness, { mem_mb: 256, dry_run: true });
     const asked = agent.received('resize_task').at(-1);
@@ -120,7 +121,7 @@ describe('RESIZE_TASK', () => {
     expect(bookedOf(harness, agent)).toEqual([3, 512]);
   });
 
-  it('is answered when the link is lost; the books go by what the agent then says', () => {
+  it('responds 504 if the link is lost, then uses the size from the reregistration', () => {
     const { agent, harness } = running();
     agent.hears = false;
     const outcome = ask(harness, { cpus: 2 });
@@ -131,7 +132,7 @@ describe('RESIZE_TASK', () => {
     expect(bookedOf(harness, agent)).toEqual([1, 512]);
   });
 
-  it('believes an agent that has done it and could not say so', () => {
+  it('adopts a resize that the agent completed while disconnected', () => {
     const { agent, harness } = running();
     ask(harness, { cpus: 2, mem_mb: 256 });
     agent.disconnect();
@@ -140,7 +141,7 @@ describe('RESIZE_TASK', () => {
     expect(bookedOf(harness, agent)).toEqual([2, 256]);
   });
 
-  it('is one at a time, of a task that runs, on an agent that knows it', () => {
+  it('requires a known task, no pending resize, and a connected agent that supports it', () => {
     const { agent, harness } = running();
     ask(harness, { cpus: 2 });
     expect(messageOf(ask(harness, { cpus: 3 })())).toBe("task 'a' is being resized already");
@@ -153,7 +154,7 @@ describe('RESIZE_TASK', () => {
     expect(ask(harness, { task_id: { value: 'nope' }, cpus: 3 })()?.status).toBe(404);
   });
 
-  it('is for nothing where the task ends meanwhile', () => {
+  it('responds 409 and frees the resources if the task terminates meanwhile', () => {
     const { agent, harness } = running();
     const outcome = ask(harness, { cpus: 2 });
     agent.update('a', 'TASK_FINISHED');
@@ -162,7 +163,7 @@ describe('RESIZE_TASK', () => {
     expect(bookedOf(harness, agent)).toEqual([0, 0]);
   });
 
-  it('keeps to limits of the role and leaves what is guaranteed to others', () => {
+  it("respects the role's quota limit and other roles' guarantees", () => {
     const { harness } = running({ roles: ['web'], capabilities: [{ type: 'MULTI_ROLE' }] });
     const quota = (role: string, part: object) =>
       harness.operatorCall({ type: 'UPDATE_QUOTA', update_quota: { quota_configs: [{ role, ...part }] } });

@@ -1,4 +1,5 @@
-// RESERVE_RESOURCES to SHRINK_VOLUME: what they need to be free, whose offers they take back, how they are answered.
+// Tests the operator calls RESERVE_RESOURCES to SHRINK_VOLUME: the resources they need, the offers they rescind, and
+// their responses.
 import { describe, expect, it } from 'vitest';
 import type * as master from '../../../src/wire/gen/master.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -61,7 +62,7 @@ const messageOf = (harness: Harness, call: master.Call) => {
 };
 
 describe('operator calls on resources', () => {
-  it('reserve, create, grow, shrink, destroy, unreserve: 202 each, and in the end all is as before', () => {
+  it('restore the original total after reserve, create, grow, shrink, destroy and unreserve', () => {
     const pair = offered();
     const { harness, agent } = pair;
     const id = { value: agent.id };
@@ -87,7 +88,7 @@ describe('operator calls on resources', () => {
     expect(totalOf(pair).split('; ').sort()).toEqual(before.split('; ').sort());
   });
 
-  it('are refused at once for an agent of a release that skips them', () => {
+  it('are rejected for an old agent that does not support operations', () => {
     const pair = offeredPair(
       {},
       { allocator: realAllocator() },
@@ -103,7 +104,7 @@ describe('operator calls on resources', () => {
     expect(totalOf(pair)).toBe(before);
   });
 
-  it('reservations are pushed, popped, and replaced from a source', () => {
+  it('push, pop and replace reservations', () => {
     const pair = offered();
     const { harness, agent } = pair;
     const id = { value: agent.id };
@@ -118,7 +119,7 @@ describe('operator calls on resources', () => {
     checkView(harness.core.view);
   });
 
-  it('take back only the offers they need', () => {
+  it('rescind only the offers that they need', () => {
     const pair = offered();
     const { harness, scheduler, agent } = pair;
     agent.frame({ update_agent: { total_resources: [...cpusMem(8, 4096), resource('disk', 1000)] } });
@@ -131,7 +132,7 @@ describe('operator calls on resources', () => {
     checkView(harness.core.view);
   });
 
-  it('are shown until the agent carried them out', () => {
+  it('are listed in GET_OPERATIONS until the agent has applied them', () => {
     const { harness, agent } = offered();
     harness.operatorCall(reserve({ value: agent.id }, [on('cpus', 1)]));
     expect(getOperations(harness.core.view).operations).toMatchObject([
@@ -204,7 +205,7 @@ describe('operator calls on resources', () => {
     checkView(harness.core.view);
   });
 
-  it('refuse while the agent is away', () => {
+  it('respond 409 while the agent is disconnected', () => {
     const { harness, agent } = offered();
     agent.disconnect();
     expect(messageOf(harness, reserve({ value: agent.id }, [on('cpus', 1)]))).toEqual([
@@ -213,7 +214,7 @@ describe('operator calls on resources', () => {
     ]);
   });
 
-  it('hold a drain up until they are carried out', () => {
+  it('delay the completion of a drain until they are applied', () => {
     const { harness, agent } = offered();
     harness.operatorCall(reserve({ value: agent.id }, [on('cpus', 1)]));
     harness.operatorCall({ type: 'DRAIN_AGENT', drain_agent: { agent_id: { value: agent.id } } });

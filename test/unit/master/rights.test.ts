@@ -1,4 +1,4 @@
-// Who may do what at a master: principals of frameworks, levels and --acls, as schedulers and operators meet them.
+// Tests authorization of schedulers and operators on the master: framework principals, access levels and --acls.
 
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -43,7 +43,7 @@ function schedulerOf(caller: Caller, info: Partial<mesos.FrameworkInfo> = {}, ap
 
 const errorOf = ({ events }: FakeScheduler) => events.find(({ error }) => error !== undefined)?.error?.message;
 
-describe('a refusal of task launch', () => {
+describe('an authorization error for task launch', () => {
   const labels = { labels: [{ key: LAUNCH_LABEL, value: 'attached' }] };
 
   it('names --role and the roles of the account', () => {
@@ -60,7 +60,7 @@ describe('a refusal of task launch', () => {
     ['Set --user to one of: www', {}],
     ['Set --host-user to one of: www', IMAGE],
     ['leave out --runtime docker', { container: { type: 'DOCKER', docker: { image: 'db' } } }],
-  ])('for its user says: %s', (hint, more) => {
+  ])('includes the hint: %s', (hint, more) => {
     const task = { name: 't', task_id: { value: 't' }, agent_id: { value: 'S' }, command: {}, ...more };
     const info = { name: 'launch', user: 'ann', labels };
     expect(authorizeLaunch(ACCOUNTS, FW, { info, task, role: 'web' })).toContain(hint);
@@ -68,13 +68,13 @@ describe('a refusal of task launch', () => {
 });
 
 describe('the principal of a framework', () => {
-  it.each([[undefined], ['']])('is that of its credentials if it says %j', (principal) => {
+  it.each([[undefined], ['']])('defaults to the authenticated principal if it is %j', (principal) => {
     const { scheduler, frameworks } = schedulerOf(FW, { principal });
     expect(scheduler.subscribe()).toEqual({ status: 200 });
     expect(frameworks.get(scheduler.id)?.info.principal).toBe('fw');
   });
 
-  it('is no other than that of its credentials', () => {
+  it('must match the authenticated principal', () => {
     const message =
       "Failed to validate scheduler::Call: Authenticated principal 'fw' does not match principal 'x' set in `FrameworkInfo`";
     expect(schedulerOf(FW, { principal: 'x' }).scheduler.subscribe()).toMatchObject({
@@ -83,14 +83,14 @@ describe('the principal of a framework', () => {
     });
   });
 
-  it('is that of all its calls', () => {
+  it('must match the caller on every call', () => {
     const { scheduler } = schedulerOf(FW);
     scheduler.subscribe();
     scheduler.caller = OLD;
     expect(scheduler.call({ type: 'KILL', kill: { task_id: { value: 't' } } })).toMatchObject({ status: 400 });
   });
 
-  it('is got once by who had none and proves it, and then stays', () => {
+  it('can be set once by an anonymous framework that authenticates, and never changed', () => {
     const { scheduler, frameworks } = schedulerOf({ proof: 'none' });
     scheduler.subscribe();
     scheduler.caller = FW;
@@ -145,7 +145,7 @@ describe('a framework of role web that runs tasks as www', () => {
   it.each<[string, mesos.ContainerInfo]>([
     ['a container of a Docker engine', { type: 'DOCKER', docker: { image: 'busybox' } }],
     ['capabilities', { type: 'MESOS', linux_info: { effective_capabilities: { capabilities: ['SYS_ADMIN'] } } }],
-  ])('gets no %s, which may be as good as root', (_what, container) => {
+  ])('cannot use %s, which may be root-equivalent', (_what, container) => {
     const { harness, scheduler } = schedulerOf(FW);
     scheduler.subscribe();
     harness.settle();
@@ -154,7 +154,7 @@ describe('a framework of role web that runs tasks as www', () => {
     expect(scheduler.lastUpdate).toMatchObject({ state: 'TASK_ERROR', reason: 'REASON_TASK_UNAUTHORIZED' });
   });
 
-  it('launches no part of a group that has a task for root', () => {
+  it('has a whole group rejected if one task runs as root', () => {
     const { harness, scheduler } = schedulerOf(FW);
     scheduler.subscribe();
     harness.settle();
@@ -173,7 +173,7 @@ describe('a framework of role web that runs tasks as www', () => {
       { type: 'DYNAMIC', role: 'web', principal: 'fw' },
       "not authorized to reserve resources of 'web'",
     ],
-  ] as const)('is told by OPERATION_ERROR of a reservation %s', (_what, reservation, complaint) => {
+  ] as const)('gets OPERATION_ERROR for a reservation %s', (_what, reservation, complaint) => {
     const forbidden = rules({ reserve_resources: [{ principals: ANY, roles: NONE }] });
     const { harness, scheduler } = schedulerOf({ ...FW, level: undefined }, {}, forbidden);
     scheduler.subscribe();
@@ -198,7 +198,7 @@ describe('an agent', () => {
       },
       "reserve resources of 'web'",
     ],
-  ])('%s is told so, and is not there', (_what, written, complaint) => {
+  ])('%s is rejected with the reason', (_what, written, complaint) => {
     const harness = new Harness({ approver: rules(written) });
     const agent = harness.agent({ resources: [resource('cpus', 1), web] });
     agent.register();
@@ -207,8 +207,8 @@ describe('an agent', () => {
   });
 });
 
-describe('operators', () => {
-  /** With a framework of principal `fw` and one agent. */
+describe('operator authorization', () => {
+  /** Returns a cluster with one agent and a framework with the principal `fw`. */
   function cluster(approver: Approver) {
     const { harness, scheduler } = schedulerOf(FW, {}, approver);
     scheduler.subscribe();
@@ -224,7 +224,7 @@ describe('operators', () => {
     teardown: { framework_id: { value: id } },
   });
 
-  it('what nobody allows is forbidden where rules say so', () => {
+  it('denies by default when the ACLs are not permissive', () => {
     const { as, harness, teardown } = cluster(
       rules({ permissive: false, register_frameworks: [{ principals: ANY, roles: ANY }] }),
     );
@@ -233,13 +233,13 @@ describe('operators', () => {
     expect(harness.core.view.frameworks.size).toBe(1);
   });
 
-  it('a level is enough to tear down, or is not', () => {
+  it('allows TEARDOWN at level operate but not at level view', () => {
     const { as, teardown } = cluster(ACCOUNTS);
     expect(as(account('vic', 'view'), teardown)).toBe(403);
     expect(as(account('ann', 'operate'), teardown)).toBe(200);
   });
 
-  it('a rule for one principal is not for who gives none', () => {
+  it('does not apply a rule for a named principal to anonymous callers', () => {
     const one = { principals: { values: ['old'] }, framework_principals: ANY };
     const registers = { register_frameworks: [{ principals: ANY, roles: ANY }] };
     const { as, teardown } = cluster(rules({ permissive: false, ...registers, teardown_frameworks: [one] }));
@@ -247,7 +247,7 @@ describe('operators', () => {
     expect(as(OLD, teardown)).toBe(200);
   });
 
-  it('one forbidden weight of two: neither changes', () => {
+  it('rejects a whole weight update if one role is forbidden', () => {
     const forbidden = { principals: ANY, roles: { values: ['db'] } };
     const { as, harness } = cluster(rules({ update_weights: [{ ...forbidden, principals: NONE }] }));
     const weigh = (...roles: string[]) =>
@@ -257,7 +257,7 @@ describe('operators', () => {
     expect(weigh('web')).toBe(200);
   });
 
-  it('a drain that marks gone needs both rights', () => {
+  it('requires the mark_agents_gone permission for a drain with mark_gone', () => {
     const { agent_id, as, harness } = cluster(rules({ mark_agents_gone: [{ principals: ANY, agents: NONE }] }));
     expect(as(OLD, { type: 'DRAIN_AGENT', drain_agent: { agent_id, mark_gone: true } })).toBe(403);
     expect(harness.core.view.deactivatedAgents.size).toBe(0);
@@ -266,14 +266,14 @@ describe('operators', () => {
     expect(as(OLD, { type: 'DRAIN_AGENT', drain_agent: { agent_id } })).toBe(200);
   });
 
-  it('a reservation by an operator is refused as a whole', () => {
+  it('rejects a reservation that the ACLs forbid', () => {
     const { agent_id, as } = cluster(rules({ reserve_resources: [{ principals: ANY, roles: { type: 'NONE' } }] }));
     const reservations = [{ type: 'DYNAMIC' as const, role: 'db', principal: 'old' }];
     const resources = [{ ...resource('cpus', 1), reservations }];
     expect(as(OLD, { type: 'RESERVE_RESOURCES', reserve_resources: { agent_id, resources } })).toBe(403);
   });
 
-  it('whoever may tear a framework down may kill its tasks', () => {
+  it('allows killing a task to callers that may tear down its framework', () => {
     const { harness, scheduler } = cluster(ACCOUNTS);
     harness.settle();
     const offer = scheduler.takeOffer();

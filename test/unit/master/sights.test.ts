@@ -1,4 +1,4 @@
-// What somebody sees of a cluster who may not see everything: on the stream of operators, and on the extension's.
+// Tests what a caller with restricted visibility sees on the operator stream and the extension's watch stream.
 import { inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -20,7 +20,7 @@ const VIC = caller('vic', 'view');
 const ONE = caller('one', 'framework');
 const TWO = caller('two', 'framework');
 
-/** Two frameworks, each with a task on its own agent; `watch` is asked before anything happens. */
+/** Creates two frameworks, each with a task on its own agent. `watch` is called first, on the empty cluster. */
 function twoFrameworks(approver: Approver, watch: (harness: Harness) => void = () => undefined) {
   const harness = new Harness({ approver, allocator: realAllocator(), stepBudget: 1 });
   watch(harness);
@@ -32,7 +32,7 @@ function twoFrameworks(approver: Approver, watch: (harness: Harness) => void = (
     harness.settle();
     const offer = scheduler.takeOffer();
     scheduler.launch(offer, taskInfo(offer, `task-of-${who.principal}`));
-    // The next agent is for the other one.
+    // Leave the next agent to the other framework.
     scheduler.call({ type: 'SUPPRESS' });
     return scheduler;
   });
@@ -44,8 +44,8 @@ function seenBy(who: Caller, harness: Harness, approver: Approver) {
   return filterCluster(view, new ViewAuthorizer(approver, who, view));
 }
 
-describe('a framework', () => {
-  it('sees all agents, and of tasks and frameworks its own', () => {
+describe('a framework account', () => {
+  it('sees all agents, but only its own tasks and frameworks', () => {
     const { harness, schedulers } = twoFrameworks(ACCOUNTS);
     const view = seenBy(ONE, harness, ACCOUNTS);
     const state = getState(view);
@@ -58,7 +58,7 @@ describe('a framework', () => {
     expect([one === undefined, two === undefined]).toEqual([false, true]);
   });
 
-  it('hears of its own tasks and frameworks on the stream of operators', () => {
+  it('receives only its own task and framework events on the operator stream', () => {
     const events = new Map<Caller, readonly { readonly type?: string }[]>();
     twoFrameworks(ACCOUNTS, (harness) => {
       for (const who of [ONE, VIC]) {
@@ -73,7 +73,7 @@ describe('a framework', () => {
     expect(typesOf(ONE)).toEqual([...ofOne, 'AGENT_ADDED']);
   });
 
-  it('gets a picture of what it may see, and hears of nothing else', () => {
+  it('receives a filtered snapshot and filtered events on the watch stream', () => {
     const { harness, schedulers } = twoFrameworks(ACCOUNTS);
     const [one, two] = schedulers;
     harness.caller = ONE;
@@ -100,7 +100,7 @@ describe('a framework', () => {
   });
 });
 
-describe('an account that is bound to a role', () => {
+describe('an account that is restricted to a role', () => {
   const ANN: Caller = { ...VIC, principal: 'ann', level: 'operate', roles: ['web'] };
   const MULTI = { capabilities: [{ type: 'MULTI_ROLE' as const }] };
 
@@ -145,7 +145,7 @@ describe('an account that is bound to a role', () => {
     expect(watcher.last('HEARTBEAT').type).toBe('HEARTBEAT');
   });
 
-  it('gets all of a new picture also when it reads slowly', () => {
+  it('receives a complete new snapshot after a visibility change, even if it reads slowly', () => {
     const { harness, scheduler } = withTask(['db']);
     const slow = harness.watch({}, 1);
     expect(slow.isSynced).toBe(false);
@@ -155,7 +155,7 @@ describe('an account that is bound to a role', () => {
     expect(slow.types().filter((type) => type === 'SNAPSHOT_END')).toHaveLength(1);
   });
 
-  it('shares events with those who may see the same, and with nobody else', () => {
+  it('shares watch events only with watchers that have the same visibility', () => {
     const { harness, scheduler } = withTask(['web']);
     harness.watch({ kinds: ['TASKS'] });
     harness.caller = { ...ANN, principal: 'bob' };
@@ -172,7 +172,7 @@ describe('an account that is bound to a role', () => {
   });
 });
 
-it('resources of roles that are not seen are left out', () => {
+it('agent resources omit reservations of roles that the caller may not view', () => {
   const acls = parseAcls({
     view_roles: [{ principals: { type: 'ANY' }, roles: { values: ['*', 'web'] } }],
     permissive: false,

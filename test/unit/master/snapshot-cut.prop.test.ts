@@ -1,4 +1,5 @@
-// A watcher's picture, put together of pages and changes that come in any order in which they can: it ends as the store is, and no key ever goes back.
+// A store watcher merges snapshot pages with changes in any feasible order. Its view converges to the store, and no
+// key's revision decreases.
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SnapshotMerger } from '../../../src/daemon/master/store/snapshot-merger.js';
@@ -7,7 +8,7 @@ import type * as store from '../../../src/wire/gen/mesoctl-store.js';
 const KEYS = ['a', 'b', 'c', 'd', '\uffee', '\u{1f600}'];
 const PAGE = 2;
 
-/** What may happen next; what cannot is passed over. */
+/** A random step. Steps that are impossible in the current state are skipped. */
 const step = fc.oneof(
   fc.record({
     kind: fc.constant('write' as const),
@@ -28,7 +29,7 @@ class Story {
   readonly #seen = new Map<string, store.Entry>();
   readonly #untold: (readonly store.Entry[])[] = [];
   #revision = 0;
-  /** Of the page that is on its way. */
+  /** State of the page request in flight. */
   #page: store.Entries | 'asked' | undefined;
   #after: string | undefined;
   #isWhole = false;
@@ -54,7 +55,7 @@ class Story {
     this.#page = 'asked';
   }
 
-  /** The log's thread looks at its tables. */
+  /** Simulates the log thread reading a page from its tables. */
   read(): void {
     if (this.#page !== 'asked') return;
     const after = Buffer.from(this.#after ?? '');
@@ -94,7 +95,7 @@ class Story {
   }
 }
 
-test('it ends as the store is, and nothing older comes after something newer', () => {
+test('a store watcher converges to the store and never sees a revision go backwards', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
       const story = new Story();

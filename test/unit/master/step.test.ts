@@ -13,8 +13,8 @@ import { RemovalLimiter } from '../../../src/daemon/master/core/step/removal-lim
 import { ANONYMOUS_CALLER } from '../../../src/security/caller.js';
 import { Harness } from './support/harness.js';
 
-describe('Turns', () => {
-  it('run one at a time for each key, in order', () => {
+describe('KeyedQueue', () => {
+  it('runs one item at a time per key, in order', () => {
     const turns = new KeyedQueue();
     const log: string[] = [];
     const ends: (() => void)[] = [];
@@ -37,8 +37,8 @@ describe('Turns', () => {
   });
 });
 
-describe('Jobs', () => {
-  it('run in order, cut at the budget', () => {
+describe('IncrementalWork', () => {
+  it('runs work in order and pauses when the budget is used up', () => {
     const jobs = new IncrementalWork();
     const log: string[] = [];
     function* work(name: string, units: number): Generator<void, void> {
@@ -56,7 +56,7 @@ describe('Jobs', () => {
     expect(jobs.isIdle).toBe(true);
   });
 
-  it('may add jobs while they run', () => {
+  it('allows running work to add more work', () => {
     const jobs = new IncrementalWork();
     let ran = false;
     function* inner(): Generator<void, void> {
@@ -74,7 +74,7 @@ describe('Jobs', () => {
 });
 
 describe('Outbox and RegistryChanges', () => {
-  it('assert that an exchange is answered once and a change is known', () => {
+  it('assert that each request and each registry change gets exactly one result', () => {
     const outbox = new Outbox();
     outbox.openExchange(1);
     outbox.respond(1, 202);
@@ -94,7 +94,7 @@ describe('Outbox and RegistryChanges', () => {
 });
 
 describe('RemovalLimiter', () => {
-  it('gives permits first come, first served, and none to the cancelled', () => {
+  it('grants permits in FIFO order and skips cancelled requests', () => {
     const timers = new Timers<() => void>();
     const limiter = new RemovalLimiter(timers, { count: 2, perMs: 1000 });
     const log: string[] = [];
@@ -113,7 +113,7 @@ describe('RemovalLimiter', () => {
   });
 });
 
-describe('small parts', () => {
+describe('master core utilities', () => {
   it('a bounded history keeps the newest, in order', () => {
     const history = new BoundedHistory<number>(3);
     for (let i = 0; i < 5; i++) history.push(i);
@@ -126,7 +126,7 @@ describe('small parts', () => {
     expect([...map.keys()]).toEqual([3]);
   });
 
-  it('messages are the same whatever is absent or undefined or empty', () => {
+  it('sameMessage treats absent fields, undefined and empty lists as equal', () => {
     expect(sameMessage({ a: 1, b: undefined, c: [] }, { a: 1 })).toBe(true);
     expect(sameMessage({ a: new Uint8Array([1]) }, { a: new Uint8Array([1]) })).toBe(true);
     expect(sameMessage({ a: new Uint8Array([1]) }, { a: [1] })).toBe(false);
@@ -135,7 +135,7 @@ describe('small parts', () => {
     expect(sameMessage({ a: {} }, {})).toBe(false);
   });
 
-  it('a period keeps its phase and skips what was slept through', () => {
+  it('nextPeriodMs keeps its phase and skips missed periods', () => {
     expect(nextPeriodMs(100, 15, 103)).toBe(115);
     expect(nextPeriodMs(100, 15, 1000)).toBe(1015);
   });

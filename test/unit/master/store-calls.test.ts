@@ -1,4 +1,4 @@
-// Who may use which namespace of the store, and what schedulers may do by a lease.
+// Tests the authorization of store namespaces and the lease check on scheduler calls.
 import { expect, test } from 'vitest';
 import { type Rejection, reject } from '../../../src/base/rejection.js';
 import {
@@ -54,7 +54,7 @@ test.each<[string, Caller, string, boolean, registry.StoreWriter]>([
   ['services, their own', SERVICES_CALLER, 'services', true, { principal: SERVICES_CALLER.principal, may_all: true }],
   ['services, others as anybody', SERVICES_CALLER, 'n', true, { principal: SERVICES_CALLER.principal }],
   ['anybody of an open cluster', ANONYMOUS_CALLER, 'services', false, { principal: undefined }],
-])('writes: %s', async (_who, caller, namespace, isSecured, writer) => {
+])('STORE_WRITE is allowed for %s', async (_who, caller, namespace, isSecured, writer) => {
   const asked = new Asked(caller);
   expect(await asked.write(namespace, isSecured)).toEqual({ type: 'STORE_WRITE', store_written: { revision: 7 } });
   expect(asked.writer).toEqual(writer);
@@ -64,14 +64,14 @@ test.each<[string, Caller, string]>([
   ['an account in what is the masters own', ann, 'services'],
   ['an account that is called as the masters call services', impostor, 'services'],
   ['an account that may only look', { ...ann, level: 'view' }, 'n'],
-])('does not write: %s', async (_who, caller, namespace) => {
+])('STORE_WRITE is forbidden for %s', async (_who, caller, namespace) => {
   const asked = new Asked(caller);
   expect(await asked.write(namespace)).toBeUndefined();
   expect(asked.refusals).toMatchObject([[{ code: 'forbidden' }, {}]]);
   expect(asked.writer).toBeUndefined();
 });
 
-test('only the payload of its type counts, others were never validated', async () => {
+test('a store call is authorized by the payload of its type, ignoring other payloads', async () => {
   const asked = new Asked(ann);
   const ask = (namespace: string) => {
     const call: api.Call = {
@@ -87,14 +87,14 @@ test('only the payload of its type counts, others were never validated', async (
   expect(asked.refusals).toMatchObject([[{ code: 'forbidden' }, {}]]);
 });
 
-test('who writes too fast hears when to come again', async () => {
+test('a rate-limited store write gets a Retry-After header', async () => {
   const asked = new Asked(ann);
   asked.result = reject('too-many', 'too fast');
   await asked.write('n');
   expect(asked.refusals).toEqual([[asked.result, { 'Retry-After': '1' }]]);
 });
 
-test('a lease that somebody else has taken is a refusal, at once where that is known', async () => {
+test('a scheduler call with a superseded lease is rejected, synchronously if that is known', async () => {
   const judge = (id: string | undefined, known: boolean | Promise<boolean | Rejection>) => {
     const asked = new Asked(ann, id === undefined ? {} : { 'mesoctl-lease': id });
     asked.leases.set('5', known);

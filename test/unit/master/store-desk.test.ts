@@ -1,4 +1,4 @@
-// The store as a leader serves it, over a simulated log: what counts add up to, how fast it may be written, who has which namespace.
+// Tests the leader's store service over a simulated log: compare-and-set, write rate limits and namespace ownership.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { isRejection, type Rejection } from '../../../src/base/rejection.js';
@@ -40,7 +40,7 @@ async function inTime<T>(work: Promise<T>): Promise<T> {
 
 const put = (key: string, value = 'v') => ({ key, value: Buffer.from(value) });
 
-test('two clients that add 1,000 each by compare-and-set come to 2,000', async () => {
+test('two clients that each increment 1,000 times by compare-and-set reach 2,000', async () => {
   const read = async () => {
     const page = await desk.read({ namespace: 'n', keys: ['sum'] }, {});
     if (isRejection(page)) throw new Error(page.message);
@@ -61,13 +61,13 @@ test('two clients that add 1,000 each by compare-and-set come to 2,000', async (
   expect((await inTime(read())).sum).toBe(2_000);
 });
 
-test('a namespace belongs to whoever wrote first, until nothing is left of it', async () => {
+test('a namespace is owned by its first authenticated writer until it is empty', async () => {
   const write = (principal: string | undefined, delete_ = false) => {
     const change = delete_ ? { key: 'k', delete: true } : put('k');
     return inTime(desk.write({ namespace: 'n', changes: [change] }, { principal }));
   };
   const others = { code: 'forbidden', message: 'The namespace n belongs to somebody else' };
-  // In an open cluster it is nobody's, and the first who says who they are has it.
+  // An anonymous write leaves the namespace unowned. The first authenticated writer becomes the owner.
   expect(await write(undefined)).toBe(1);
   expect(await write('ann')).toBe(2);
   expect(await write('bob')).toMatchObject(others);
@@ -81,7 +81,7 @@ test('a namespace belongs to whoever wrote first, until nothing is left of it', 
   expect(await write('bob')).toBe(4);
 });
 
-test('a lease whose holder is gone is told to nobody, and makes room after a while', async () => {
+test('an expired lease has no holder and is deleted after a delay', async () => {
   const lease = { namespace: 'n', name: 'l', holder: 'a', ttl_ms: 2_000, value: 'here' };
   await inTime(desk.takeLease(lease, {}));
   expect(await inTime(desk.holderOf(lease))).toMatchObject({ holder: 'a', value: 'here' });
@@ -89,18 +89,18 @@ test('a lease whose holder is gone is told to nobody, and makes room after a whi
   expect(await inTime(desk.holderOf(lease))).toBeUndefined();
   expect(await inTime(desk.read({ namespace: 'n' }, { principal: 'ann' }))).toMatchObject({ revision: 1 });
   await vi.advanceTimersByTimeAsync(61_000);
-  // The last thing in it: the namespace has gone with it.
+  // The lease was the last item, so the namespace was deleted with it.
   expect(await inTime(desk.write({ namespace: 'n', changes: [put('k')] }, { principal: 'ann' }))).toBe(2);
 });
 
-test('a lease of an earlier term makes room too, though nobody asks for it', async () => {
+test('a lease from an earlier term is deleted even if it is never accessed', async () => {
   await inTime(desk.takeLease({ namespace: 'n', name: 'l', holder: 'b', ttl_ms: 2_000 }, { principal: 'bob' }));
   cluster.elect();
   await vi.advanceTimersByTimeAsync(62_000);
   expect(await inTime(desk.write({ namespace: 'n', changes: [put('k')] }, { principal: 'ann' }))).toBe(2);
 });
 
-test('a namespace has so many writes and bytes a second, four seconds in advance', () => {
+test('writes and bytes are rate-limited per namespace with a four-second burst', () => {
   const rates = new WriteRateLimiter();
   const small = { bytes: 10, changes: 1 };
   const admitted = (namespace: string, what: typeof small, nowMs: number) => {
@@ -110,12 +110,12 @@ test('a namespace has so many writes and bytes a second, four seconds in advance
   };
   expect(admitted('n', small, 0)).toBe(4_000);
   expect(admitted('n', small, 500)).toBe(500);
-  // Others have their own.
+  // Each namespace has its own budget.
   expect(admitted('m', { bytes: 512 * 1024, changes: 1 }, 500)).toBe(31);
   expect(admitted('m', { bytes: 512 * 1024, changes: 1 }, 1_500)).toBe(8);
 });
 
-test('of 10 MiB a second for ten seconds the log gets what is allowed, and others are not refused', async () => {
+test('a namespace that writes 10 MiB/s is throttled without affecting other namespaces', async () => {
   const value = Buffer.alloc(256 * 1024, 'x');
   const before = cluster.log.length;
   const flood: Promise<number | Rejection>[] = [];
@@ -128,7 +128,7 @@ test('of 10 MiB a second for ten seconds the log gets what is allowed, and other
   const refusals = (await inTime(Promise.all(flood))).filter(isRejection);
   expect(new Set(refusals.map(({ code }) => code))).toEqual(new Set(['too-many']));
   expect((await inTime(Promise.all(others))).filter(isRejection)).toEqual([]);
-  // 16 in advance, then 4 a second.
+  // A burst of 16 MiB, then 4 MiB per second.
   const loggedMib = cluster.log.slice(before).reduce((sum, { length }) => sum + length, 0) / 2 ** 20;
   expect(loggedMib).toBeGreaterThan(55);
   expect(loggedMib).toBeLessThanOrEqual(56);

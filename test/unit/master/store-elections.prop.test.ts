@@ -1,5 +1,5 @@
-// Leases and writes of several clients while leaders change, messages are late and answers are lost: there are never two who have the lease, and what was
-// told as written is there, once.
+// Several clients take leases and write while leaders change, messages are delayed and responses are lost. A lease
+// never has two holders, and each acknowledged write is applied exactly once.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { seededRandom } from '../../../src/base/random.js';
@@ -21,7 +21,7 @@ const WRITER = {};
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** What one client sees of the masters. */
+/** One client's unreliable connection to the masters. */
 class Line {
   isCut = false;
 
@@ -38,7 +38,7 @@ class Line {
     const answered = (async () => {
       const isSlow = cluster.random.next() < 0.1;
       await cluster.pause(isSlow ? 1_000 : 50);
-      // Whoever believes that it leads answers, also if it does not any more.
+      // Any master that considers itself the leader may respond, even a deposed one.
       const master = cluster.pick(cluster.masters.filter(({ isLeading }) => isLeading));
       if (master === undefined || this.isCut) throw new MesoError('NO_LEADER', 'nobody leads');
       const answer = await answerOf(master, call);
@@ -78,7 +78,7 @@ interface History {
   readonly refused: Set<string>;
 }
 
-/** Takes the lease, keeps it for a while, and loses it in one way or another. */
+/** Repeatedly acquires the lease, holds it for a while, and then releases it or loses the connection. */
 async function hold(cluster: SimulatedCluster, holder: string, history: History): Promise<never> {
   for (;;) {
     const line = new Line(cluster);
@@ -96,7 +96,7 @@ async function hold(cluster: SimulatedCluster, holder: string, history: History)
   }
 }
 
-/** Adds words to a text of all clients by compare-and-set. */
+/** Repeatedly appends a word to a shared value by compare-and-set. */
 async function add(cluster: SimulatedCluster, client: string, history: History): Promise<never> {
   const line = new Line(cluster);
   for (let count = 0; ; count++) {

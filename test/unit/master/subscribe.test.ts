@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { Harness } from './support/harness.js';
 
 describe('SUBSCRIBE', () => {
-  it('registers a new framework under an id of the master and greets it', () => {
+  it('assigns a new framework an ID and sends SUBSCRIBED', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler();
     expect(scheduler.subscribe()).toEqual({ status: 200 });
@@ -17,7 +17,7 @@ describe('SUBSCRIBE', () => {
     expect(other.id).toBe('m1-0001');
   });
 
-  it('is in the registry before it is answered', () => {
+  it('responds only after the registry commit', () => {
     const harness = new Harness();
     harness.holdsProposals = true;
     const scheduler = harness.scheduler();
@@ -28,7 +28,7 @@ describe('SUBSCRIBE', () => {
     expect(scheduler.types()).toEqual(['SUBSCRIBED', 'HEARTBEAT']);
   });
 
-  it('takes an id that the client chose', () => {
+  it('accepts a framework ID chosen by the client', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler({ id: { value: 'Singularity' } });
     scheduler.subscribe();
@@ -48,7 +48,7 @@ describe('SUBSCRIBE', () => {
     expect(scheduler.events).toHaveLength(before);
   });
 
-  it('does not make up for heartbeats of a sleep', () => {
+  it('does not send the heartbeats that were missed during a suspension', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler();
     scheduler.subscribe();
@@ -63,7 +63,7 @@ describe('SUBSCRIBE', () => {
     ['a role beside MULTI_ROLE', { role: 'a', capabilities: [{ type: 'MULTI_ROLE' as const }] }],
     ['an id with a slash', { id: { value: 'a/b' } }],
     ['a failover timeout that is no duration', { failover_timeout: 1e12 }],
-  ])('answers 200, ERROR and closes for %s', (_what, info) => {
+  ])('responds 200 with an ERROR event and closes the stream for %s', (_what, info) => {
     const harness = new Harness();
     const scheduler = harness.scheduler(info);
     expect(scheduler.subscribe()).toEqual({ status: 200 });
@@ -72,7 +72,7 @@ describe('SUBSCRIBE', () => {
     expect(harness.core.view.frameworks.size).toBe(0);
   });
 
-  it('refuses suppressed roles and constraints of foreign roles', () => {
+  it('rejects suppressed roles and offer constraints for roles that the framework lacks', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler({ role: 'a' });
     scheduler.subscribe({ suppressed_roles: ['b'] });
@@ -81,7 +81,7 @@ describe('SUBSCRIBE', () => {
     expect(scheduler.types()).toEqual(['ERROR']);
   });
 
-  it('bounds regular expressions of constraints by its flags, and by nothing smaller', () => {
+  it('limits regular expressions in offer constraints according to the RE2 flags', () => {
     const subscribed = (regex: string, config: ConstructorParameters<typeof Harness>[0] = {}) => {
       const scheduler = new Harness(config).scheduler({ role: 'a' });
       const constraint = { selector: { attribute_name: 'rack' }, predicate: { text_matches: { regex } } };
@@ -117,7 +117,7 @@ describe('SUBSCRIBE', () => {
     expect(harness.core.view.frameworks.get(scheduler.id)?.info.principal).toBe('alice');
   });
 
-  it('lets the newcomer win: the old stream hears of it, its offers go without a word', () => {
+  it('fails over to a new subscriber, with an ERROR but no RESCIND on the old stream', () => {
     const harness = new Harness();
     harness.agent().register();
     const scheduler = harness.scheduler();
@@ -133,12 +133,12 @@ describe('SUBSCRIBE', () => {
     harness.settle();
     expect(newcomer.offers).toHaveLength(1);
     expect(harness.core.view.offers.size).toBe(1);
-    // The end of the old stream, reported late, concerns nobody.
+    // A late close of the old stream has no effect.
     scheduler.disconnect();
     expect(harness.core.view.frameworks.get(newcomer.id)?.connected).toBe(true);
   });
 
-  it('keeps user and checkpoint, and refuses another principal', () => {
+  it('ignores changes of user and checkpoint, and rejects a change of principal', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler({ principal: 'p', checkpoint: true });
     scheduler.subscribe();
@@ -162,7 +162,7 @@ describe('SUBSCRIBE', () => {
     expect(scheduler.events).toEqual([{ type: 'ERROR', error: { message: 'Framework has been removed' } }]);
   });
 
-  it('subscribes and disconnects a stream that closed while the registry was asked', () => {
+  it('registers the framework as disconnected if its stream closes before the registry commit', () => {
     const harness = new Harness();
     harness.holdsProposals = true;
     const scheduler = harness.scheduler({ failover_timeout: 100 });
@@ -176,7 +176,7 @@ describe('SUBSCRIBE', () => {
     expect(harness.core.view.frameworks.size).toBe(0);
   });
 
-  it('keeps the order of changes of one framework while each awaits the registry', () => {
+  it('is ordered after a pending TEARDOWN of the same framework', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler({ id: { value: 'f' } });
     scheduler.subscribe();
@@ -188,7 +188,7 @@ describe('SUBSCRIBE', () => {
     expect(again.events).toEqual([{ type: 'ERROR', error: { message: 'Framework has been removed' } }]);
   });
 
-  it('answers 503 when too many changes of one framework wait', () => {
+  it('responds 503 when too many changes of one framework are pending', () => {
     const harness = new Harness();
     harness.holdsProposals = true;
     const schedulers = Array.from({ length: 66 }, () => harness.scheduler({ id: { value: 'f' } }));
@@ -200,7 +200,7 @@ describe('SUBSCRIBE', () => {
   });
 });
 
-describe('disconnection', () => {
+describe('scheduler disconnection', () => {
   it('removes a framework at once without a failover timeout', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler();
@@ -211,7 +211,7 @@ describe('disconnection', () => {
     expect(harness.store.state().tombstones.has(scheduler.id)).toBe(true);
   });
 
-  it('waits for failover_timeout and takes the framework back', () => {
+  it('keeps a framework that resubscribes within failover_timeout', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler({ failover_timeout: 10 });
     scheduler.subscribe();
@@ -226,7 +226,7 @@ describe('disconnection', () => {
     expect(harness.core.view.frameworks.get(scheduler.id)?.reregisteredAtUnixMs).toBeDefined();
   });
 
-  it('removes a framework at the moment when its failover_timeout is over', () => {
+  it('removes a framework exactly when failover_timeout expires', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler({ failover_timeout: 10 });
     scheduler.subscribe();
@@ -237,7 +237,7 @@ describe('disconnection', () => {
     expect(harness.core.view.completedFrameworks.has(scheduler.id)).toBe(true);
   });
 
-  it('gives 60 seconds to a framework that the master cut off', () => {
+  it('keeps a framework for 60 seconds if the master closed its stream on overflow', () => {
     const harness = new Harness();
     const scheduler = harness.scheduler();
     scheduler.subscribe();
@@ -248,7 +248,7 @@ describe('disconnection', () => {
     expect(harness.core.view.frameworks.has(scheduler.id)).toBe(false);
   });
 
-  it('takes its offers back for others', () => {
+  it("reoffers the framework's offers to other frameworks", () => {
     const harness = new Harness();
     harness.agent().register();
     const first = harness.scheduler({ failover_timeout: 100 });

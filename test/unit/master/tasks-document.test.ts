@@ -1,4 +1,4 @@
-// `/tasks` of more tasks than are looked for in one turn: the same as sorting all of them and taking a part.
+// With more tasks than one time slice can scan, `/tasks` must equal a slice of the fully sorted list.
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { stringifyLegacy } from '../../../src/daemon/http/legacy-json.js';
@@ -14,7 +14,7 @@ import { describeTasks } from './support/whole-documents.js';
 
 const random = seededRandom(7);
 
-/** Many began in the same second; names are not ASCII. */
+/** Creates a task with a non-ASCII name and a timestamp that many others share. */
 function taskOf(framework: string, i: number): TaskRecord {
   const task_id = { value: `t${i}` };
   const statuses = [{ task_id, state: 'TASK_RUNNING' as const, timestamp: Math.floor(random.next() * 1_000) }];
@@ -57,12 +57,12 @@ describe('/tasks', () => {
     'limit=-1&offset=4990&framework_id=two',
     'task_id=t5&limit=-1',
     'task_id=t5&framework_id=three',
-  ])('are the tasks asked for, in order: %s', async (text) => {
+  ])('returns the matching tasks in order for the query "%s"', async (text) => {
     const query = new URLSearchParams(text);
     const desk = new ResponseCache();
     const written = joinParts(await desk.ask(text, (draft) => writeTasks(view, query, draft))).toString();
     desk.close();
-    // To show how thousands of tasks differ would take minutes.
+    // Compare as a boolean, because diffing thousands of tasks would take minutes.
     expect(written === stringifyLegacy(describeTasks(view, query))).toBe(true);
   });
 });

@@ -5,7 +5,7 @@ import { cpusMem, Harness } from './support/harness.js';
 import { offeredPair, PARTITION_AWARE, runningPair } from './support/scenarios.js';
 
 describe('status updates', () => {
-  it('reach the scheduler with agent and time, and change the state', () => {
+  it('reach the scheduler with agent ID and timestamp, and update the task state', () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     expect(scheduler.lastUpdate).toMatchObject({ state: 'TASK_RUNNING', agent_id: { value: agent.id } });
     expect(scheduler.lastUpdate.timestamp).toBeGreaterThan(1.6e9);
@@ -13,7 +13,7 @@ describe('status updates', () => {
     expect(task?.message).toMatchObject({ state: 'TASK_RUNNING', status_update_state: 'TASK_RUNNING' });
   });
 
-  it('are dropped for an absent scheduler, kept in the books, and repeated by the agent', () => {
+  it('for a disconnected scheduler are recorded, and delivered only when the agent retries', () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     scheduler.disconnect();
     agent.update('t', 'TASK_FINISHED');
@@ -26,7 +26,7 @@ describe('status updates', () => {
     expect(scheduler.lastUpdate.state).toBe('TASK_FINISHED');
   });
 
-  it('are forwarded again when they come again', () => {
+  it('are forwarded again when the agent retries', () => {
     const { scheduler, agent } = runningPair(['t']);
     const before = scheduler.updates.length;
     const uuid = agent.update('t', 'TASK_RUNNING');
@@ -46,7 +46,7 @@ describe('status updates', () => {
     ]);
   });
 
-  it('of a state that is ahead free resources before they are delivered', () => {
+  it('with a terminal latest_state free the resources before the terminal update is delivered', () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     const framework_id = { value: scheduler.id };
     const status = { task_id: { value: 't' }, state: 'TASK_RUNNING' as const, uuid: new Uint8Array(16).fill(9) };
@@ -70,7 +70,7 @@ describe('status updates', () => {
     ]);
   });
 
-  it('of a removed framework make the agent end it', () => {
+  it('for a removed framework trigger another ShutdownFramework', () => {
     const { scheduler, agent } = runningPair(['t']);
     scheduler.call({ type: 'TEARDOWN' });
     const status = { task_id: { value: 't' }, state: 'TASK_FINISHED' as const, uuid: new Uint8Array(16) };
@@ -78,7 +78,7 @@ describe('status updates', () => {
     expect(agent.received('shutdown_framework')).toHaveLength(2);
   });
 
-  it('without uuid end the task at once', () => {
+  it('that are terminal and have no UUID complete the task immediately', () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     agent.update('t', 'TASK_LOST', { uuid: undefined });
     const framework = harness.core.view.frameworks.get(scheduler.id);
@@ -97,7 +97,7 @@ describe('status updates', () => {
 });
 
 describe('ACKNOWLEDGE', () => {
-  it('goes to the agent; the terminal one completes the task', () => {
+  it('is forwarded to the agent and completes a terminal task', () => {
     const { harness, scheduler, agent } = runningPair(['t']);
     const uuid = agent.update('t', 'TASK_FINISHED');
     const framework = harness.core.view.frameworks.get(scheduler.id);
@@ -121,7 +121,7 @@ describe('ACKNOWLEDGE', () => {
     expect(harness.core.view.frameworks.get(scheduler.id)?.tasks.has('t')).toBe(true);
   });
 
-  it('is dropped when nothing was forwarded or the agent is away', () => {
+  it('is dropped if no update was forwarded or the agent is disconnected', () => {
     const { harness, scheduler, agent } = offeredPair();
     const offer = scheduler.takeOffer();
     scheduler.launch(offer, taskInfo(offer, 't'));
@@ -147,7 +147,7 @@ describe('ACKNOWLEDGE', () => {
 });
 
 describe('KILL', () => {
-  it('goes to the agent with its policy, whether or not the agent is named', () => {
+  it('is forwarded with its kill policy, with or without an agent ID', () => {
     const { scheduler, agent } = runningPair(['t']);
     scheduler.kill('t');
     scheduler.kill('t', agent.id, { grace_period: { nanoseconds: 5 } });
@@ -157,7 +157,7 @@ describe('KILL', () => {
     ]);
   });
 
-  it('is ignored for another agent than the task is on', () => {
+  it('is ignored if it names the wrong agent', () => {
     const { scheduler, agent } = runningPair(['t']);
     scheduler.kill('t', 'elsewhere');
     expect(agent.received('kill_task')).toEqual([]);
@@ -171,7 +171,7 @@ describe('KILL', () => {
     expect(scheduler.lastUpdate.state).toBe('TASK_UNKNOWN');
   });
 
-  it('is sent again when the agent was away, until the task is dead', () => {
+  it('is resent on reregistration until the task is terminal', () => {
     const { scheduler, agent } = runningPair(['a', 'b']);
     agent.disconnect();
     scheduler.kill('a', undefined, { grace_period: { nanoseconds: 7 } });
@@ -193,7 +193,7 @@ describe('KILL', () => {
 });
 
 describe('RECONCILE', () => {
-  it('implicit: every live task in the state last forwarded, also terminal ones that wait for their acknowledgement', () => {
+  it('implicit: reports the last forwarded state of live and unacknowledged terminal tasks', () => {
     const { scheduler, agent } = runningPair(['a', 'b', 'c']);
     agent.update('a', 'TASK_FINISHED');
     agent.update('b', 'TASK_FINISHED');
@@ -209,7 +209,7 @@ describe('RECONCILE', () => {
     expect(scheduler.lastUpdate.agent_id).toEqual({ value: agent.id });
   });
 
-  it('carries what the last update said', () => {
+  it('includes the health and container status of the last update', () => {
     const { scheduler, agent } = runningPair(['t']);
     const container_status = { network_infos: [{ ip_addresses: [{ ip_address: '10.0.0.1' }] }] };
     agent.update('t', 'TASK_RUNNING', { healthy: false, container_status });
@@ -217,7 +217,7 @@ describe('RECONCILE', () => {
     expect(scheduler.lastUpdate).toMatchObject({ healthy: false, container_status });
   });
 
-  it('explicit: unknown tasks by what is known of their agent', () => {
+  it('explicit: derives the state of an unknown task from the state of its agent', () => {
     const { harness, scheduler, agent } = runningPair(['t'], { capabilities: PARTITION_AWARE });
     const lost = harness.agent({ hostname: 'lost' }).register();
     const lostId = lost.id;
@@ -243,13 +243,13 @@ describe('RECONCILE', () => {
     expect(scheduler.updates[1]?.unreachable_time).toBeDefined();
   });
 
-  it('says TASK_LOST for all of them to a framework that is not partition-aware', () => {
+  it('reports unknown tasks as TASK_LOST to a framework that is not partition-aware', () => {
     const { scheduler, agent } = runningPair(['t']);
     scheduler.reconcile({ taskId: 'x', agentId: agent.id }, { taskId: 'x' });
     expect(scheduler.updates.slice(-2).map(({ state }) => state)).toEqual(['TASK_LOST', 'TASK_LOST']);
   });
 
-  it('is sliced, other events come between, and it stops when the stream ends', () => {
+  it('runs incrementally between other events and stops when the stream closes', () => {
     const { harness, scheduler, agent } = runningPair(
       ['a', 'b', 'c', 'd', 'e', 'f'],
       {},
@@ -284,7 +284,7 @@ describe('RECONCILE', () => {
     expect(scheduler.updates).toEqual([]);
   });
 
-  it('is refused with 503 when too many are under way', () => {
+  it('responds 503 when too many reconciliations are pending', () => {
     const { harness, scheduler } = runningPair(['t'], {}, { stepBudget: 1 });
     const { streamId } = scheduler;
     const call = { type: 'RECONCILE' as const, framework_id: { value: scheduler.id }, reconcile: {} };
@@ -303,7 +303,7 @@ describe('RECONCILE', () => {
     expect(scheduler.updates.filter(({ reason }) => reason === 'REASON_RECONCILIATION')).toHaveLength(65);
   });
 
-  it('RECONCILE_OPERATIONS says where an unknown operation would be', () => {
+  it('RECONCILE_OPERATIONS reports OPERATION_UNKNOWN with or without an agent ID', () => {
     const { scheduler, agent } = runningPair(['t']);
     const operations = [
       { operation_id: { value: 'o' }, agent_id: { value: agent.id } },
@@ -316,7 +316,7 @@ describe('RECONCILE', () => {
 });
 
 describe('a master that has just been elected', () => {
-  it('says nothing about tasks that a recovered agent may still bring', () => {
+  it('does not reconcile tasks that a recovered agent may still report', () => {
     const before = runningPair(['t'], { capabilities: PARTITION_AWARE });
     const harness = new Harness({ store: before.harness.store, masterId: 'm2' });
     const scheduler = harness.scheduler(before.scheduler.info);

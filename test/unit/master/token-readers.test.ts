@@ -1,4 +1,4 @@
-/** What a master takes as Bearer, or as the secret of Basic: access tokens and tickets of its masters, as its server asks for them. */
+/** Tests the access tokens and master tickets that a master accepts as a Bearer token or as a Basic password. */
 import type { IncomingMessage } from 'node:http';
 import { expect, test } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -35,7 +35,7 @@ const authenticator = new RequestAuthenticator({
   tokens: createTokenReaders({ accounts, keys: { identity } }),
 });
 
-/** The caller, or the challenge that the answer has. */
+/** Returns the authenticated caller, or the WWW-Authenticate challenge on failure. */
 async function ask(authorization: string): Promise<unknown> {
   const request = { headers: { authorization } } as unknown as IncomingMessage;
   const proven = await authenticator.authenticate(
@@ -47,7 +47,7 @@ async function ask(authorization: string): Promise<unknown> {
 
 const basic = (name: string, secret: string) => `Basic ${Buffer.from(`${name}:${secret}`).toString('base64')}`;
 
-test('a master that has not read its registry calls no token unknown: whoever comes again may be let in', async () => {
+test('a master that has not loaded its registry rejects a token as unavailable, not as unknown', async () => {
   const request = {
     headers: { authorization: `Bearer mct_0123456789.${'s'.repeat(43)}` },
   } as unknown as IncomingMessage;
@@ -55,7 +55,7 @@ test('a master that has not read its registry calls no token unknown: whoever co
   expect(await authenticator.authenticate(asking, 'scheduler')).toMatchObject({ rejection: { code: 'unavailable' } });
 });
 
-test('a token counts as Bearer, and as the secret of its own user; an expired one is told from an unknown one', async () => {
+test("a token works as Bearer or as its user's password, with distinct expired and unknown errors", async () => {
   nowMs = NOW;
   for (const name of ['ann', 'vic']) await accounts.setUser({ name, create: true, level: 'VIEW' }, 'root');
   const created = await accounts.createToken({ user: 'ann', ttl_seconds: 60 }, 'root');
@@ -72,7 +72,7 @@ test('a token counts as Bearer, and as the secret of its own user; an expired on
   expect(await ask(`Bearer ${secret}`)).toContain('unknown');
 });
 
-test('a ticket for the masters counts, one for an agent does not', async () => {
+test('a master accepts a ticket issued for masters, but not one issued for an agent', async () => {
   nowMs = NOW;
   const root = { proof: 'ticket', principal: 'root', level: 'admin', isRoot: true } as const;
   const { ticket } = await issueTicket(root, { audience: MASTERS_AUDIENCE, identity, nowMs });
@@ -82,7 +82,7 @@ test('a ticket for the masters counts, one for an agent does not', async () => {
 });
 
 test.each(['Bearer x', 'Bearer mct_', 'Bearer eyJ.a.b', basic('ann', 'eyJ.a.b'), 'Bearer'])(
-  '%s is nobody',
+  'the invalid credential "%s" gets a challenge',
   async (text) => {
     expect(await ask(text)).toEqual(expect.any(String));
   },

@@ -1,4 +1,4 @@
-// Schedulers that come between two leaders wait for the next, and not for long.
+// A scheduler that subscribes during an election waits a limited time for the next leader.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { withLeaderWait } from '../../../src/daemon/master/http/leader-only.js';
 import type { RegistryLeadership } from '../../../src/daemon/master/registry/registry.js';
@@ -35,7 +35,7 @@ test.each(['leading', 'following'] as const)('a subscription waits until this ma
   expect(master.ask().handled).toBe(2);
 });
 
-test('when no leader comes it is answered, and later ones at once', async () => {
+test('a subscription stops waiting for a leader at the timeout, and later ones do not wait', async () => {
   const master = new Master('leading', 'none').ask();
   await vi.advanceTimersByTimeAsync(MAX_LEADERLESS_WAIT_MS);
   expect(master.handled).toBe(1);
@@ -43,7 +43,7 @@ test('when no leader comes it is answered, and later ones at once', async () => 
   expect(master.ask().handled).toBe(2);
 });
 
-test('a master that never knew a leader keeps nobody until it is elected, and none keeps a call on a stream', () => {
+test('calls with a stream ID never wait for a leader, nor do subscriptions before the first election', () => {
   expect(new Master('none').ask().handled).toBe(1);
   expect(new Master('none', 'recovering').ask().handled).toBe(0);
   expect(new Master('following', 'none').ask('stream').handled).toBe(1);

@@ -1,4 +1,4 @@
-// Pages of the web UI whose users count no more.
+// Tests web UI connections whose users were revoked.
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
@@ -12,7 +12,7 @@ afterEach(async () => {
   for (const end of endings.splice(0).reverse()) await end();
 });
 
-it('a page whose user was deleted is closed at once, whether or not its browser says goodbye', async () => {
+it("a deleted user's web UI connection is closed immediately and frees its slot", async () => {
   const master = createServer((_request, response) => response.writeHead(503).end());
   await new Promise<void>((resolve) => master.listen(0, '127.0.0.1', resolve));
   endings.push(() => master.close());

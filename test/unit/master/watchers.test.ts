@@ -14,7 +14,7 @@ function outcomes(events: readonly api.Event[]): (string | undefined)[] {
 }
 
 describe('the snapshot of a watcher', () => {
-  it('follows SUBSCRIBED and ends; kinds that were not asked for stay away', () => {
+  it('runs from SUBSCRIBED to SNAPSHOT_END and contains only the requested kinds', () => {
     const { harness, scheduler, agent } = runningPair(['a', 'b']);
     const all = harness.watch();
     expect(all.types().at(0)).toBe('SUBSCRIBED');
@@ -39,7 +39,7 @@ describe('the snapshot of a watcher', () => {
     expect([some.agents.size, some.tasks.size, some.frameworks.size, some.counts]).toEqual([1, 0, 0, undefined]);
   });
 
-  it('ends the stream where nothing more was asked for', () => {
+  it('closes the stream with snapshot_only', () => {
     const { harness } = runningPair(['a']);
     const watcher = harness.watch({ kinds: ['TASKS'], snapshot_only: true });
     expect([watcher.tasks.size, watcher.isSynced, watcher.isClosed]).toEqual([1, true, true]);
@@ -55,7 +55,7 @@ describe('the snapshot of a watcher', () => {
     expect(parts.reduce((sum, size) => sum + size, 0)).toBe(1100);
   });
 
-  it('waits for a slow reader, who hears of changes meanwhile', () => {
+  it('pauses for a slow reader, which still receives changes', () => {
     const ids = ['a', 'b', 'c'];
     const { harness, agent } = runningPair(ids, {}, { stepBudget: 1 });
     const watcher = harness.watch({ kinds: ['TASKS'] }, 1);
@@ -68,7 +68,7 @@ describe('the snapshot of a watcher', () => {
     checkSettledMirror(watcher, pictureOf(harness.core.view));
   });
 
-  it('does not hold up what else is to be done', () => {
+  it('does not block other work while paused', () => {
     const { harness, scheduler } = runningPair(['a', 'b', 'c'], {}, { stepBudget: 1 });
     const slow = harness.watch({}, 1);
     scheduler.call({ type: 'TEARDOWN' });
@@ -77,7 +77,7 @@ describe('the snapshot of a watcher', () => {
     checkSettledMirror(slow, pictureOf(harness.core.view));
   });
 
-  it('says of namesakes what the newest is, also to a slow reader', () => {
+  it('has the newest task for a reused ID, even for a slow reader', () => {
     const { harness, scheduler, agent } = runningPair(['a', 'other'], {}, { stepBudget: 1 });
     const end = () => {
       agent.update('a', 'TASK_FINISHED');
@@ -93,7 +93,7 @@ describe('the snapshot of a watcher', () => {
     checkSettledMirror(slow, pictureOf(harness.core.view));
   });
 
-  it('keeps a role that came and went between two tellings from staying', () => {
+  it('does not leave a stale role that existed only between two role updates', () => {
     const harness = new Harness(withRealAllocator());
     harness.agent().register();
     const early = harness.watch({ kinds: ['ROLES'] });
@@ -109,8 +109,8 @@ describe('the snapshot of a watcher', () => {
   });
 });
 
-describe('who watches', () => {
-  it('costs nothing when nobody does', () => {
+describe('watch streams', () => {
+  it('produce no events after the last watcher disconnects', () => {
     const { harness, agent } = runningPair(['a']);
     const watcher = harness.watch();
     harness.unwatch(watcher);
@@ -120,7 +120,7 @@ describe('who watches', () => {
     expect(harness.effects.filter(({ kind }) => kind === 'watch-event')).toEqual([]);
   });
 
-  it('is told once for all of a kind', () => {
+  it('share one event among all watchers of a kind', () => {
     const { harness, agent } = runningPair(['a']);
     harness.watch();
     harness.watch({ kinds: ['TASKS'] });
@@ -133,14 +133,14 @@ describe('who watches', () => {
     expect(told).toMatchObject([{ connectionIds: [expect.any(Number), expect.any(Number)] }]);
   });
 
-  it('is bounded: the oldest is dropped', () => {
+  it('are limited in number, and the oldest is closed', () => {
     const harness = new Harness({ config: { maxOperatorEventStreamSubscribers: 2 } });
     const watchers = [harness.watch(), harness.watch(), harness.watch()];
     expect(watchers.map(({ isClosed }) => isClosed)).toEqual([true, false, false]);
     expect(harness.core.view.watchers).toBe(2);
   });
 
-  it('gets a heartbeat in each second without another event, and only then', () => {
+  it('get a heartbeat only after a second without other events', () => {
     const { harness, agent } = runningPair(['a']);
     const watcher = harness.watch({ kinds: ['TASKS'] });
     const heartbeats = () => watcher.events.filter(({ type }) => type === 'HEARTBEAT').length;
@@ -155,8 +155,8 @@ describe('who watches', () => {
   });
 });
 
-describe('what watchers hear of offers', () => {
-  it('made together, and how each ended', () => {
+describe('watch events for offers', () => {
+  it('batch new offers and report the outcome of each', () => {
     const harness = new Harness({ config: { offerTimeoutMs: 60_000 } });
     const watcher = harness.watch({ kinds: ['OFFERS'] });
     const agents = Array.from({ length: 6 }, () => harness.agent().register());
@@ -186,7 +186,7 @@ describe('what watchers hear of offers', () => {
     expect(watcher.offers.size).toBe(0);
   });
 
-  it('counts, at most once a second, only to those who take everything', () => {
+  it('include counts at most once a second', () => {
     const { harness, scheduler } = offeredPair();
     const watcher = harness.watch();
     const offer = scheduler.takeOffer();
@@ -200,8 +200,8 @@ describe('what watchers hear of offers', () => {
   });
 });
 
-describe('what watchers hear of agents', () => {
-  it('of every change, with its reason', () => {
+describe('watch events for agents', () => {
+  it('report every change with its reason', () => {
     const harness = new Harness({ config: { agentReregisterTimeoutMs: 10_000 } });
     const watcher = harness.watch({ kinds: ['AGENTS'] });
     const agent = harness.agent({ hostname: 'n1', resources: [resource('cpus', 4), resource('mem', 64, 'eng')] });
@@ -240,7 +240,7 @@ describe('what watchers hear of agents', () => {
     });
   });
 
-  it('of those an earlier master admitted, until they are given up, and of the gone', () => {
+  it('report recovered agents becoming gone, unreachable or pruned', () => {
     const before = new Harness();
     const [lost, gone] = [before.agent({ hostname: 'lost' }), before.agent({ hostname: 'gone' })];
     lost?.register();
@@ -260,8 +260,8 @@ describe('what watchers hear of agents', () => {
   });
 });
 
-describe('what watchers hear of frameworks and tasks', () => {
-  it('that a framework was left behind on purpose', () => {
+describe('watch events for frameworks and tasks', () => {
+  it('mark the framework of a detached launch', () => {
     const labels = { labels: [{ key: LAUNCH_LABEL, value: 'detached' }] };
     const { harness, scheduler } = runningPair(['a'], { failover_timeout: 50, labels });
     const watcher = harness.watch({ kinds: ['FRAMEWORKS'] });
@@ -271,7 +271,7 @@ describe('what watchers hear of frameworks and tasks', () => {
     expect(unset?.detached).toBeUndefined();
   });
 
-  it('of the life of a framework', () => {
+  it("report a framework's lifecycle through to its removal", () => {
     const { harness, scheduler } = runningPair(['a'], { failover_timeout: 50 });
     const watcher = harness.watch({ kinds: ['FRAMEWORKS', 'TASKS'] });
     scheduler.disconnect();
@@ -302,7 +302,7 @@ describe('what watchers hear of frameworks and tasks', () => {
     checkSettledMirror(watcher, pictureOf(harness.core.view));
   });
 
-  it('of history that is forgotten', () => {
+  it('include TASKS_REMOVED and FRAMEWORK_REMOVED when completed entries are evicted', () => {
     const config = { maxCompletedFrameworks: 1, maxCompletedTasksPerFramework: 1 };
     const { harness, scheduler, agent } = runningPair(['a', 'b'], {}, { config });
     const watcher = harness.watch();
@@ -324,7 +324,7 @@ describe('what watchers hear of frameworks and tasks', () => {
     expect(watcher.tasks.size).toBe(0);
   });
 
-  it('of a namesake that is left when the newer task is forgotten', () => {
+  it('restore the older task with a reused ID when the newer one is evicted', () => {
     const config = { maxUnreachableTasksPerFramework: 0, agentReregisterTimeoutMs: 10_000 };
     const { harness, scheduler, agent } = runningPair(['a'], {}, { config });
     agent.update('a', 'TASK_FINISHED');
@@ -338,7 +338,7 @@ describe('what watchers hear of frameworks and tasks', () => {
     expect(watcher.tasks.get(`${scheduler.id}/a`)).toMatchObject({ state: 'TASK_FINISHED', place: 'COMPLETED' });
   });
 
-  it('when a task launched, and since when it has its state', () => {
+  it("include a task's launch time and the time of its last state change", () => {
     const { harness, scheduler, agent } = offeredPair();
     const watcher = harness.watch({ kinds: ['TASKS'] });
     const offer = scheduler.takeOffer();
@@ -358,8 +358,8 @@ describe('what watchers hear of frameworks and tasks', () => {
   });
 });
 
-describe('what watchers hear of roles', () => {
-  it('shares of the subtree and what is fair by weight', () => {
+describe('watch events for roles', () => {
+  it("report the subtree's dominant share and the weighted fair share", () => {
     const harness = new Harness({ ...withRealAllocator(), config: { weights: { 'eng/web': 3 } } });
     harness.agent({ resources: [resource('cpus', 4), resource('mem', 1000)] }).register();
     const watcher = harness.watch({ kinds: ['ROLES'] });

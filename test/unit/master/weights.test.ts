@@ -1,4 +1,4 @@
-// UPDATE_WEIGHTS in the core: the registry first, then the allocator and the outstanding offers; and what --weights means.
+// Tests UPDATE_WEIGHTS, which updates the registry, then the allocator and outstanding offers, and the --weights flag.
 import { describe, expect, it } from 'vitest';
 import type * as master from '../../../src/wire/gen/master.js';
 import { MemoryRegistryStore } from '../../harness/memory-registry.js';
@@ -19,7 +19,7 @@ const warnings = (harness: Harness) =>
   harness.effects.filter((effect) => effect.kind === 'log' && effect.level === 'warn').length;
 
 describe('UPDATE_WEIGHTS', () => {
-  it('shows and answers nothing before the registry has it', () => {
+  it('takes effect and responds only after the registry commit', () => {
     const harness = new Harness();
     harness.holdsProposals = true;
     expect(harness.operatorCall(update({ eng: 2 }))).toBeUndefined();
@@ -31,7 +31,7 @@ describe('UPDATE_WEIGHTS', () => {
     expect(getRoles(harness.core.view).roles).toMatchObject([{ name: 'eng', weight: 2 }]);
   });
 
-  it('changes only the roles that it names; the last of two weights counts', () => {
+  it('changes only the named roles, and the last duplicate wins', () => {
     const harness = new Harness();
     expect(harness.operatorCall(update({ eng: 2, ops: 3 }))).toMatchObject({ status: 200 });
     const twice = { type: 'UPDATE_WEIGHTS' as const, update_weights: { weight_infos: [4, 5].map(weighted('eng')) } };
@@ -40,13 +40,13 @@ describe('UPDATE_WEIGHTS', () => {
     expect(storedBy(harness.store)).toEqual({ eng: 5, ops: 3 });
   });
 
-  it('of nothing is 200 and costs no entry of the log', () => {
+  it('responds 200 to an empty update without writing to the log', () => {
     const harness = new Harness();
     expect(harness.operatorCall(update({}))).toMatchObject({ status: 200 });
     expect(harness.effects.filter(({ kind }) => kind === 'propose')).toEqual([]);
   });
 
-  it('is all or nothing where --roles lists the roles; * is always among them', () => {
+  it('is rejected as a whole for a role outside --roles, except *', () => {
     const harness = new Harness({ config: { roles: ['eng'] } });
     expect(harness.operatorCall(update({ eng: 2, ops: 3 }))).toMatchObject({
       status: 400,
@@ -59,7 +59,7 @@ describe('UPDATE_WEIGHTS', () => {
   it.each([
     ['its own', { 'eng/web': 2 }],
     ['one above it', { eng: 2 }],
-  ])('rescinds all offers when a role in use is %s; they come again at the interval', (_which, weights) => {
+  ])("rescinds and reoffers a framework's offers when the updated role is %s", (_which, weights) => {
     const { harness, scheduler } = offeredPair({ role: 'eng/web' });
     expect(scheduler.offers).toHaveLength(1);
     harness.operatorCall(update(weights));
@@ -69,14 +69,14 @@ describe('UPDATE_WEIGHTS', () => {
     expect(scheduler.offers).toHaveLength(1);
   });
 
-  it('leaves offers alone when nobody takes part, and when it is the weight that was', () => {
+  it('rescinds no offers for unused roles or an unchanged weight', () => {
     const { harness, scheduler } = offeredPair({ role: 'eng' });
     harness.operatorCall(update({ ops: 2, 'eng/web': 2, engine: 2, eng: 1 }));
     expect(rescinds(scheduler)).toBe(0);
     expect(weightsOf(harness)).toEqual({ ops: 2, 'eng/web': 2, engine: 2, eng: 1 });
   });
 
-  it('rescinds in small steps', () => {
+  it('rescinds offers incrementally over several steps', () => {
     const harness = new Harness({ stepBudget: 2 });
     const schedulers = Array.from({ length: 10 }, (_, i) => {
       harness.agent({ hostname: `h${i}`, port: 6000 + i }).register();
@@ -97,7 +97,7 @@ describe('UPDATE_WEIGHTS', () => {
     expect(perStep.reduce((sum, count) => sum + count, 0)).toBe(10);
   });
 
-  it('is told to who watches roles, also of a role that nobody takes part in', () => {
+  it('is published to role watchers, even for a role without frameworks', () => {
     const harness = new Harness({ allocator: realAllocator() });
     const watcher = harness.watch({ kinds: ['ROLES'] });
     harness.operatorCall(update({ eng: 2 }));
@@ -108,7 +108,7 @@ describe('UPDATE_WEIGHTS', () => {
     expect(watcher.roles.has('eng')).toBe(false);
   });
 
-  it('is followed by the allocator: the heavier role is served first', () => {
+  it('makes the allocator favour the role with the higher weight', () => {
     const harness = new Harness({ allocator: realAllocator() });
     harness.operatorCall(update({ light: 1, heavy: 10 }));
     const [light, heavy] = ['light', 'heavy'].map((role) => {
@@ -126,7 +126,7 @@ describe('UPDATE_WEIGHTS', () => {
 describe('--weights', () => {
   const start = (options: HarnessOptions) => new Harness({ config: { weights: { eng: 2 } }, ...options });
 
-  it('founds an empty registry, and counts once it is there', () => {
+  it('initializes an empty registry and takes effect after the commit', () => {
     const store = new MemoryRegistryStore();
     const harness = start({ store, elect: false });
     harness.holdsProposals = true;
@@ -137,7 +137,7 @@ describe('--weights', () => {
     expect(storedBy(store)).toEqual({ eng: 2 });
   });
 
-  it('is ignored, with a warning if it says something else, where the registry has weights', () => {
+  it('is ignored if the registry has weights, with a warning if they differ', () => {
     const { store } = start({});
     const same = start({ store });
     expect(warnings(same)).toBe(0);

@@ -1,4 +1,5 @@
-// How the shell asks the allocator why: in slices with turns between them, one question at a time, in a bounded line.
+// Tests how the shell runs WHY queries: in time slices that yield to the event loop, one at a time, with a bounded
+// queue.
 import { describe, expect, it } from 'vitest';
 import { createWhyHandler, type WhyContext } from '../../../src/daemon/master/http/extension/why.js';
 import type { ExplainResult, IncrementalExplain } from '../../../src/offers/explain/types.js';
@@ -16,11 +17,14 @@ const ANSWER: ExplainResult = {
 const PIECES = 1_000;
 const nobodyLeft = () => false;
 
-/** Every look at the clock takes a millisecond; an explanation has PIECES pieces. */
+/** A fake context in which each clock read takes a millisecond and an explanation has `PIECES` units of work. */
 class Site implements WhyContext {
   nowMs = 0;
   kind: 'leading' | 'recovering' = 'leading';
-  /** Explanations begun, and pieces of all of them with whether others could act before each. */
+  /**
+   * Number of explanations started. `pieces` records for each unit of work whether it followed a yield to the event
+   * loop.
+   */
   begun = 0;
   readonly pieces: boolean[] = [];
   harness = new Harness();
@@ -37,8 +41,8 @@ class Site implements WhyContext {
   }
 }
 
-describe('the desk where WHY is answered', () => {
-  it('does a few milliseconds of work between two turns of the event loop', async () => {
+describe('the WHY handler', () => {
+  it('yields to the event loop every few milliseconds', async () => {
     const site = new Site();
     let turns = 0;
     let isDone = false;
@@ -51,12 +55,12 @@ describe('the desk where WHY is answered', () => {
     isDone = true;
     expect(answer).toMatchObject({ summary: 'Nothing.' });
     const slices = site.pieces.filter((isResumed) => isResumed).length;
-    // A slice is 4 ms, a look at the clock a millisecond of 32 pieces.
+    // A slice lasts 4 ms. The clock is read every 32 units and advances 1 ms per read.
     expect(slices).toBeGreaterThanOrEqual(PIECES / (32 * 5));
     expect(turns).toBeGreaterThanOrEqual(slices);
   });
 
-  it('answers one after the other and refuses what is too much', async () => {
+  it('runs queries sequentially and rejects those beyond 32', async () => {
     const site = new Site();
     const ask = createWhyHandler();
     const asked = Array.from({ length: 40 }, () => ask(site, {}, nobodyLeft));
@@ -72,7 +76,7 @@ describe('the desk where WHY is answered', () => {
     ['the time is over', 'unavailable', /too busy/, (site: Site) => (site.nowMs += 11_000)],
     ['the master leads no more', 'unavailable', /leader changed/, (site: Site) => (site.kind = 'recovering')],
     ['another term began', 'unavailable', /leader changed/, (site: Site) => (site.harness = new Harness())],
-  ])('gives up when %s', async (_, code, message, change) => {
+  ])('aborts a query when %s', async (_, code, message, change) => {
     const site = new Site();
     const answer = createWhyHandler()(site, {}, nobodyLeft);
     setImmediate(() => change(site));
@@ -80,7 +84,7 @@ describe('the desk where WHY is answered', () => {
     expect(site.pieces.length).toBeLessThan(PIECES);
   });
 
-  it('gives up what nobody waits for, and goes on with the next', async () => {
+  it('aborts an abandoned query and continues with the next', async () => {
     const site = new Site();
     const ask = createWhyHandler();
     const [left, other] = [ask(site, {}, () => site.pieces.length > 0), ask(site, {}, nobodyLeft)];
@@ -88,7 +92,7 @@ describe('the desk where WHY is answered', () => {
     expect(await other).toMatchObject({ summary: 'Nothing.' });
   });
 
-  it('says that what it is asked about is gone by now', async () => {
+  it('responds not-found if the framework is removed during the query', async () => {
     const site = new Site();
     const scheduler = site.harness.scheduler();
     scheduler.subscribe();

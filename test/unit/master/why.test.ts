@@ -1,4 +1,4 @@
-// WHY on the real master core and the real allocator: what only the master knows gets into the answer, with the right times and ids.
+// Tests WHY with the real core and allocator: explanations include the times and IDs that only the master knows.
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
@@ -32,7 +32,7 @@ function allocator() {
   });
 }
 
-/** A pair on h1 and the allocator that its master has. */
+/** Creates a scheduler and an agent on h1, plus a function that queries their master's allocator. */
 function pairOf(
   make: typeof offeredPair | typeof busyPair,
 ): Pair & { why(question?: Partial<ExplainQuery>): ExplainResult } {
@@ -63,7 +63,7 @@ const agentCall = (type: 'DRAIN_AGENT' | 'DEACTIVATE_AGENT' | 'REACTIVATE_AGENT'
 });
 
 describe('WHY of the master core', () => {
-  it('names the offer that is held, by whom and since when', () => {
+  it('names an outstanding offer, its framework and its time', () => {
     const { harness, scheduler, why } = pairOf(offeredPair);
     const [offer] = scheduler.offers as [mesos.Offer];
     const answer = why({ wanted: res('cpus:1') });
@@ -97,7 +97,7 @@ describe('WHY of the master core', () => {
     });
   });
 
-  it('names the offer that a launch left the rest of', () => {
+  it('names the accepted offer that a filter comes from', () => {
     const { harness, scheduler, why } = pairOf(offeredPair);
     const offer = scheduler.takeOffer();
     scheduler.accept([offer], [{ type: 'LAUNCH', launch: { task_infos: [taskInfo(offer, 't')] } }], {
@@ -107,7 +107,7 @@ describe('WHY of the master core', () => {
     expectFirst(why({ frameworkId: idOf(scheduler) }), 'FILTERED', { offerId: offer.id.value });
   });
 
-  it('names who uses what', () => {
+  it('names the frameworks that use the resources', () => {
     const { harness, scheduler, why } = pairOf(busyPair);
     harness.advance(6_000);
     const [offer] = scheduler.offers as [mesos.Offer];
@@ -118,7 +118,7 @@ describe('WHY of the master core', () => {
     expectFirst(why({ agentId: pairAgent(harness) }), 'IN_USE', { frameworks: 1 });
   });
 
-  it('misses nobody where task launch was told to leave, also after a change of leader', () => {
+  it('reports a detached launch as DETACHED, also after a failover', () => {
     const labels = { labels: [{ key: LAUNCH_LABEL, value: 'detached' }] };
     for (const state of ['DISCONNECTED', 'RECOVERED']) {
       const framework = { state, stateSinceUnixMs: 5, info: { labels } };
@@ -127,7 +127,7 @@ describe('WHY of the master core', () => {
     }
   });
 
-  it('tells since when an agent is away', () => {
+  it('reports since when an agent has been disconnected', () => {
     const { harness, agent, why } = pairOf(offeredPair);
     harness.advance(3_000);
     const atMs = harness.nowMs;
@@ -141,7 +141,7 @@ describe('WHY of the master core', () => {
     expectFirst(why({ agentId: agent.id }), 'UNREACHABLE', { state: 'UNREACHABLE', bestHostname: 'h1' });
   });
 
-  it('tells agents that drain, have drained or are deactivated, and since when', () => {
+  it('reports draining, drained and deactivated agents', () => {
     const { harness, agent, why } = pairOf(busyPair);
     harness.advance(1_000);
     const atMs = harness.nowMs;
@@ -156,7 +156,7 @@ describe('WHY of the master core', () => {
     expectFirst(deactivated.why(), 'DRAINING', { state: 'DRAINED' });
   });
 
-  it('tells machines that are down, until when', () => {
+  it('reports a machine that is down and when its maintenance ends', () => {
     const { harness, why } = pairOf(offeredPair);
     const machine = { hostname: 'h1', ip: '10.0.0.1' };
     const start = { nanoseconds: START_UNIX_MS * 1e6 };
@@ -169,7 +169,7 @@ describe('WHY of the master core', () => {
     expect(first.untilUnixMs).toBeCloseTo(START_UNIX_MS + 3_600_000, -1);
   });
 
-  it('tells frameworks that are away from those that suppressed', () => {
+  it('distinguishes disconnected frameworks from suppressed ones', () => {
     const { harness, scheduler, why } = pairOf(offeredPair);
     const frameworkId = idOf(scheduler);
     scheduler.decline(scheduler.takeOffers());
@@ -185,7 +185,7 @@ describe('WHY of the master core', () => {
     });
   });
 
-  it('tells a quota by the role that has it', () => {
+  it('attributes a quota limit to the role that defines it', () => {
     const { harness, scheduler, why } = pairOf(busyPair);
     harness.advance(6_000);
     scheduler.decline(scheduler.takeOffers());
@@ -200,7 +200,7 @@ describe('WHY of the master core', () => {
     });
   });
 
-  it('changes nothing', () => {
+  it('has no side effects on roles or offers', () => {
     const { harness, scheduler, why } = pairOf(busyPair);
     const before = JSON.stringify(harness.core.view.roles().map(({ name, dominantShare }) => [name, dominantShare]));
     for (const question of [{}, { role: 'new/role', wanted: res('cpus:1') }, { frameworkId: idOf(scheduler) }])

@@ -1,4 +1,4 @@
-/** What a master answers when it loses its leadership or is cut off from the majority. */
+/** Tests a master's responses when it loses leadership or is partitioned from the majority. */
 import { expect, onTestFinished, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { HTTP_STATUS_OF_REJECTION, type Rejection } from '../../../src/base/rejection.js';
@@ -53,7 +53,7 @@ test('a change that may still take effect gets 504, which clients do not repeat'
 test.each([
   ['TEARDOWN', 'OUTCOME_UNKNOWN'],
   ['GET_STATE', 'TIMEOUT'],
-] as const)('a deadline that passes while a master has %s is %s', async (type, code) => {
+] as const)('a deadline that expires during a %s call results in %s', async (type, code) => {
   const late = new AbortController();
   const master = await FakeMaster.start(() => late.abort(new MesoError('TIMEOUT', 'too late')));
   const client = new OperatorClient({ masters: master.address, format: 'json' });

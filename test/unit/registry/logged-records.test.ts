@@ -1,4 +1,4 @@
-// What a master's main thread makes of what its log shares.
+// Tests how a master's main thread applies the records that the log thread shares.
 import { expect, test } from 'vitest';
 import type { RecordKey } from '../../../src/daemon/master/registry/record-store.js';
 import { ReplicatedRecords } from '../../../src/daemon/master/registry/replicated-records.js';
@@ -25,7 +25,7 @@ function open() {
   return { records, heard, end: records.onChange(hear) };
 }
 
-test('a snapshot takes the place of what was known, and only what differs is news', () => {
+test('a snapshot replaces all records and notifies listeners only of differences', () => {
   const { records, heard } = open();
   records.onShared(
     bytesOf(
@@ -51,12 +51,12 @@ test('a snapshot takes the place of what was known, and only what differs is new
   expect([...records.all('user').keys()]).toEqual(['ann', 'new']);
   records.onShared(bytesOf([], true));
   expect([records.all('user').size, records.all('token').size]).toEqual([0, 0]);
-  // A master that starts without any.
+  // An empty snapshot on empty state, as at startup, causes no notification.
   records.onShared(bytesOf([], true));
   expect(heard).toHaveLength(3);
 });
 
-test('changes come one after the other, and nobody hears after the end', () => {
+test('record changes notify listeners in order until they unsubscribe', () => {
   const { records, heard, end } = open();
   records.onShared(bytesOf([['user', 'ann', '1']]));
   records.onShared(

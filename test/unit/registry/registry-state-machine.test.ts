@@ -1,5 +1,5 @@
-// What only the registry on SQLite can get wrong: rows, formats, damage, entries of newer versions. Rules of operations are
-// tested for all implementations in test/contract/registry.
+// Tests specific to the SQLite registry: rows, formats, corruption and entries from newer versions.
+// test/contract/registry covers the semantics of operations for all implementations.
 
 import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -99,7 +99,7 @@ function openStore(workDir: string): { readonly store: LogStore; readonly machin
 
 const unavailability = { start: { nanoseconds: 5 } };
 
-/** Something of everything. */
+/** Operations that create every kind of registry state. */
 const FULL: readonly registry.Operation[] = [
   ...['a1', 'a2', 'a3'].map(admit),
   { mark_agent_unreachable: { agent_id: { value: 'a2' }, unreachable_time: { nanoseconds: 7 } } },
@@ -116,14 +116,14 @@ const FULL: readonly registry.Operation[] = [
   { take_lease: { ...LEASE, holder: 'h', ttl_ms: 5000, instead_of: 0, writer: {}, limits: LIMITS } },
 ];
 
-describe('rows', () => {
-  test('tombstones are bounded, the oldest go first', () => {
+describe('registry rows', () => {
+  test('tombstones are limited in number, and the oldest are evicted first', () => {
     const { machine, database } = createMachine();
     const remove = (i: number): registry.Operation => ({
       remove_framework: { framework_id: { value: `f${i}` }, removed_at: { nanoseconds: 1 } },
     });
     apply(machine, ...Array.from({ length: 50 }, (_, i) => remove(i)));
-    // The rest of them without as many operations.
+    // Insert the remaining rows directly, which is faster than applying operations.
     const values = Array.from(
       { length: MAX_TOMBSTONES - 50 },
       (_, i) => `('g${i}', 1, ${1000 + i}, ${timeCrc(`g${i}`, 1n, BigInt(1000 + i))})`,
@@ -160,7 +160,7 @@ describe('rows', () => {
     ["UPDATE store_leases SET name = 'l'", /the lease marathon\/l has a wrong checksum/],
     ['UPDATE store_revision SET revision = 1', /the revision of the store has a wrong checksum/],
     ["UPDATE leader SET info = x'0a016d'", /the address of its leader has a wrong checksum/],
-  ])('damage inside a value is found: %s', (damage, message) => {
+  ])('checksums detect the corruption: %s', (damage, message) => {
     const { machine, database } = createMachine();
     apply(machine, ...FULL, { set_master: { master_info: { id: 'm', ip: 1, port: 5050 } } });
     machine.check();
@@ -169,7 +169,7 @@ describe('rows', () => {
   });
 });
 
-test('who leads is news whenever an entry says it, and only then', () => {
+test('a leader notice is emitted exactly for entries with set_master', () => {
   const { machine } = createMachine();
   const leads: registry.Operation = { set_master: { master_info: { id: 'm', ip: 1, port: 5050 } } };
   const news = [[leads], [admit('a1')], [admit('a2'), leads], []].map((operations) => {
@@ -181,25 +181,25 @@ test('who leads is news whenever an entry says it, and only then', () => {
   expect(news).toEqual([notice, undefined, notice, undefined]);
 });
 
-describe('entries', () => {
+describe('registry log entries', () => {
   const entryOf = (message: registry.Entry) => ({ index: 1, data: encodeProtobuf(registry.Entry, message) });
 
   test.each([
     ['a newer format', entryOf({ version: 99, stamped_at_ms: 1, operations: [] })],
     // Field 500, which this version does not know.
     ['an operation of a newer version', { index: 1, data: Buffer.from('080110021a05a21f020801', 'hex') }],
-  ])('%s stops this build and is not skipped', (_what, entry) => {
+  ])('%s fails with WORK_DIR_NEWER instead of being skipped', (_what, entry) => {
     const { machine } = createMachine();
     expect(() => machine.apply(entry)).toThrow(expect.objectContaining({ code: 'WORK_DIR_NEWER' }) as unknown);
   });
 
-  test('bytes that are no entry are damage', () => {
+  test('an undecodable entry fails with its log index', () => {
     const { machine } = createMachine();
     const apply = () => machine.apply({ index: 9, data: Buffer.from('ff', 'hex') });
     expect(apply).toThrow(/entry 9 of its log/);
   });
 
-  test('50,000 admissions are a few entries, none longer than the log takes', () => {
+  test('50,000 admissions are split into a few entries within the size limit', () => {
     const operations = Array.from({ length: 50_000 }, (_, i) => admit(`agent-${i}`));
     const lots = splitOperations(operations);
     expect(lots.length).toBeLessThanOrEqual(Math.ceil(50_000 / MAX_ENTRY_OPERATIONS) + 1);
@@ -207,24 +207,24 @@ describe('entries', () => {
     for (const lot of lots) expect(encodeEntry(lot, 1).length).toBeLessThan(4 * 1024 * 1024);
   });
 
-  test('large operations get entries of their own', () => {
+  test('two large operations are put into separate entries', () => {
     const large = (id: string): registry.Operation => ({
       admit_agent: { agent_info: { hostname: 'h'.repeat(700_000), id: { value: id } } },
     });
     expect(splitOperations([large('a'), large('b'), admit('c')]).map((lot) => lot.operations.length)).toEqual([1, 2]);
   });
 
-  test('an entry that is made of encoded operations has the bytes of one that is encoded whole', () => {
+  test('an entry assembled from encoded operations equals one that is encoded whole', () => {
     const operations = [admit('a'), { prune: {} }, admit('b')];
     expect(splitOperations(operations).map((lot) => encodeEntry(lot, 1))).toEqual([wholeEntry(operations)]);
   });
 
-  test('no operation needs more than this build announces', () => {
+  test('admit_agent and prune need no features beyond those that this build announces', () => {
     expect(featuresNeeded([admit('a'), { prune: {} }])).toBeLessThanOrEqual(REGISTRY_FEATURES);
   });
 });
 
-test('the whole state survives its encoding', () => {
+test('the registry state survives an encode and decode round trip', () => {
   const { machine } = createMachine();
   apply(machine, ...FULL);
   const state = machine.readState();
@@ -235,7 +235,7 @@ test('the whole state survives its encoding', () => {
   expect({ ...decoded, agents: new Map(decoded.agents) }).toEqual(state);
 });
 
-test('a new leader is given the agents of the table, in its order, also those that came and went since it was read', () => {
+test("the encoded state has the table's agents in order, including changes since the last read", () => {
   const { machine } = createMachine();
   const admitted = (at: number): registry.Operation => ({
     admit_agent: { agent_info: { id: { value: `a${at}` }, hostname: `knoten-ä${at}`, port: at } },
@@ -251,8 +251,8 @@ test('a new leader is given the agents of the table, in its order, also those th
   expect(decoded.agents.get('a0')).toBe(decoded.agents.get('a0'));
 });
 
-describe('directories of every format', () => {
-  /** What test/fixtures/registry holds. */
+describe('registry directory formats', () => {
+  /** Asserts the contents of test/fixtures/registry. */
   function expectContents(state: RegistryState): void {
     expect([...state.agents.keys()]).toEqual([0, 1, 2, 3].map((n) => `a1f0c1de-S${n}`));
     expect(state.agents.get('a1f0c1de-S2')?.hostname).toBe('node2');
@@ -288,7 +288,7 @@ describe('directories of every format', () => {
     return workDir;
   }
 
-  test('format 3 opens and serves', () => {
+  test('format 3 opens with its full state', () => {
     const { store, machine } = openStore(copyOf(3));
     const { identity, stored } = store.load();
     expect(identity.standing).toEqual({ kind: 'member', clusterId: '5b0c7f3e-7f62-4b0f-9a51-0f6a3f0f7a11' });
@@ -331,7 +331,7 @@ describe('directories of every format', () => {
   test.each([
     ['records', putRecord('ann')],
     ['documents of frameworks', writeStore('web')],
-  ])('as long as there are no %s a new one has the very tables of a released one', (_what, first) => {
+  ])('a new registry keeps the released schema until it has %s', (_what, first) => {
     const workDir = temporary();
     const schemaOf = (directory: string) => {
       const database = new Sqlite(registryFile(directory), { readonly: true });
@@ -350,7 +350,7 @@ describe('directories of every format', () => {
     expect(schemaOf(workDir)).toEqual(schemaOf(copyOf(4)));
   });
 
-  test.each([1, 2])('one from before the first release is refused: format %i', (format) => {
+  test.each([1, 2])('the pre-release format %i is rejected', (format) => {
     const workDir = copyOf(3);
     const database = new Sqlite(registryFile(workDir));
     database.exec('DROP TABLE quotas');
@@ -359,7 +359,7 @@ describe('directories of every format', () => {
     expect(() => openStore(workDir)).toThrow(expect.objectContaining({ code: 'WORK_DIR_OLDER' }) as unknown);
   });
 
-  test('a newer one is refused and left alone', () => {
+  test('a newer format is rejected and left unmodified', () => {
     const workDir = copyOf(MIGRATIONS.length);
     const database = new Sqlite(registryFile(workDir));
     database.pragma('user_version = 99');
@@ -371,6 +371,6 @@ describe('directories of every format', () => {
   });
 });
 
-test('decoding nonsense is a rejection', () => {
+test('decoding an invalid registry state returns a rejection', () => {
   expect(isRejection(decodeRegistryState(Buffer.from('ff', 'hex')))).toBe(true);
 });

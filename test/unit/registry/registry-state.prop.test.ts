@@ -1,5 +1,5 @@
-// Random sequences of all operations: memory and SQLite give the same answers and hold the same state, and what must hold of a
-// registry holds after each of them.
+// For random sequences of all operations, the in-memory and SQLite registries return the same results and hold the same
+// state, and the registry invariants hold.
 
 import Sqlite from 'better-sqlite3';
 import fc from 'fast-check';
@@ -19,7 +19,7 @@ import { machineKey } from '../../../src/wire/machine-key.js';
 import { MemoryRegistryStore, type MemoryStore } from '../../harness/memory-registry.js';
 import { encodeRegistryState, wholeEntry } from '../../harness/registry-state.js';
 
-// Few of each, so that operations meet.
+// Small value domains make operations collide.
 const id = fc.constantFrom('a', 'b', 'c').map((value) => ({ value }));
 const ids = fc.array(id, { maxLength: 3 });
 const time = fc
@@ -51,14 +51,14 @@ const role = fc.constantFrom('r', 's/t', '');
 const record = fc.record(
   {
     kind: fc.constantFrom('user', 'token'),
-    // In the order of their bytes, not of their UTF-16.
+    // The last two IDs sort differently by UTF-8 bytes, which is the required order, than by UTF-16.
     id: fc.constantFrom('a', 'ab', '\uffee', '\u{1f600}'),
     value: fc.uint8Array({ maxLength: 2 }),
   },
   { requiredKeys: ['kind', 'id'], noNullPrototype: true },
 );
 
-// Few of each, and bounds that are reached.
+// Small value domains, and limits that are low enough to be reached.
 const writer = fc.constantFrom({ principal: 'ann' }, { principal: 'vic' }, {}, { principal: 'root', may_all: true });
 const limits = fc.constant({ namespace_bytes: 12, total_bytes: 16, namespace_keys: 3, namespaces: 2, leases: 2 });
 const namespace = fc.constantFrom('n', 'm', 'o');
@@ -144,7 +144,7 @@ function checkState(state: RegistryState): void {
   expect([...state.machines.keys()].sort()).toEqual(scheduled.sort());
 }
 
-/** Page by page, whatever the order in which keys were written. Counts of namespaces are counted anew in memory. */
+/** Compares the stores page by page, independent of write order. The in-memory store recomputes namespace totals. */
 function checkStore(expected: MemoryStore, machine: RegistryStateMachine): void {
   const ask = (question: registry.StoreQuestion): registry.StoreAnswer => {
     const answer = decodeProtobuf(StoreAnswer, machine.query(encodeProtobuf(StoreQuestion, question)));
@@ -172,7 +172,7 @@ function checkStore(expected: MemoryStore, machine: RegistryStateMachine): void 
   );
 }
 
-test('memory and SQLite agree on every answer and on the state', () => {
+test('the in-memory and SQLite registries agree on every result and on the state', () => {
   fc.assert(
     fc.property(fc.array(operation, { minLength: 1, maxLength: 60 }), (operations) => {
       const store = new MemoryRegistryStore();

@@ -1,4 +1,7 @@
-/** Well-formed messages of several drivers in any order, among v1 schedulers, operators, broken links, a slow registry and elections. */
+/**
+ * Sends well-formed messages of several drivers in random order, mixed with v1 schedulers, operator calls, broken
+ * links, a slow registry and elections.
+ */
 import fc from 'fast-check';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import * as internal from '../../../../src/wire/gen/internal.js';
@@ -25,13 +28,13 @@ class World {
   agent: FakeAgent = this.term.harness.agent().register();
   #count = 1;
 
-  /** Most often of a framework that there is. */
+  /** Picks a framework ID, usually that of an existing framework. */
   id(choice: number): mesos.FrameworkID {
     const ids = [...this.term.harness.core.view.frameworks.keys()];
     return { value: [...ids, ...ids, 'm1-0000', ''][choice % (ids.length * 2 + 2)] ?? '' };
   }
 
-  /** The framework that a driver has or last had, or else any. */
+  /** Usually returns the ID of the driver's current or last framework, otherwise an arbitrary ID. */
   idOf(pid: string, choice: number): mesos.FrameworkID {
     const own = [...this.term.harness.core.view.frameworks.values()].findLast((one) => one.pid === pid);
     return own === undefined || choice % 5 === 0 ? this.id(choice) : { value: own.id };
@@ -118,7 +121,7 @@ const move = fc.tuple(
   fc.nat(255),
 );
 
-/** A framework that is connected at an address has a link to it, and no link is without one. */
+/** Asserts that open links correspond one-to-one to connected driver frameworks. */
 function checkLinks({ harness, links }: Term): void {
   const connected = [...harness.core.view.frameworks.values()].filter((one) => one.connected);
   const open = links.filter(({ isClosed }) => !isClosed).map(({ options }) => options.to);
@@ -128,7 +131,7 @@ function checkLinks({ harness, links }: Term): void {
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-it('the core keeps its books, and nothing stays of drivers that have gone', async () => {
+it('driver messages in any order preserve the core invariants and leak no state', async () => {
   const run = fc.asyncProperty(fc.array(move, { maxLength: 40, size: 'max' }), async (moves) => {
     const world = new World();
     for (const [name, pid, choice] of moves) await MOVES[name](world, pid, choice);

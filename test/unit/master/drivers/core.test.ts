@@ -1,4 +1,4 @@
-/** What the core knows of old drivers. */
+/** Tests how the master core handles v0 scheduler drivers. */
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import { explainContextOf } from '../../../../src/daemon/master/core/read/explain-context.js';
@@ -21,8 +21,8 @@ function connected() {
   return { harness, driver, framework, connectionId: present(driver.connectionId, 'it has a stream') };
 }
 
-describe('a driver that does not insist', () => {
-  it('row 19: loses also to one that is disconnected', () => {
+describe('a driver that subscribes without force', () => {
+  it('row 19: cannot replace another driver, even a disconnected one', () => {
     const { harness, driver, framework } = connected();
     driver.disconnect();
     const old = harness.scheduler(driver.info);
@@ -32,7 +32,7 @@ describe('a driver that does not insist', () => {
     expect([framework.pid, framework.state]).toEqual([A, 'DISCONNECTED']);
   });
 
-  it('loses to a scheduler on the v1 API, which has no pid', () => {
+  it('cannot replace a v1 scheduler, which has no PID', () => {
     const { harness, driver, framework } = connected();
     harness.scheduler(driver.info).subscribe();
     expect(driver.types().at(-1)).toBe('ERROR');
@@ -41,7 +41,7 @@ describe('a driver that does not insist', () => {
     expect([framework.pid, framework.connected]).toEqual([undefined, true]);
   });
 
-  it('row 21: wins where nobody has come since the election', () => {
+  it('row 21: succeeds if no scheduler has subscribed since the election', () => {
     const { harness, driver } = connected();
     const other = new Harness({ store: harness.store, masterId: 'm2' }).scheduler(driver.info);
     other.driver = { pid: B, force: false };
@@ -51,7 +51,7 @@ describe('a driver that does not insist', () => {
 });
 
 it.each([false, true])(
-  'row 20: the same driver again, force %s, has its offers rescinded and gets no error',
+  'row 20: a driver that resubscribes with force %s has its offers rescinded without an error',
   (force) => {
     const { harness, driver } = connected();
     const again = harness.scheduler(driver.info);
@@ -62,7 +62,7 @@ it.each([false, true])(
   },
 );
 
-it('row 38: an aborted driver gets no offers, whatever it asks for, and a successor does', () => {
+it('row 38: an aborted driver gets no offers even after REVIVE, but its successor does', () => {
   const { harness, driver, framework, connectionId } = connected();
   harness.send({ kind: 'driver-deactivated', connectionId });
   driver.call({ type: 'REVIVE' });
@@ -79,8 +79,8 @@ it('row 38: an aborted driver gets no offers, whatever it asks for, and a succes
   expect(driver.offers).toHaveLength(1);
 });
 
-describe('after a gap', () => {
-  it('offers that may not have arrived are taken back, later ones are not', () => {
+describe('after a gap in a driver link', () => {
+  it('offers that may have been lost are rescinded, and later ones are not', () => {
     const { harness, driver, connectionId } = connected();
     const doubted = present(driver.offers[0], 'there is one');
     harness.send({ kind: 'driver-gap', connectionId });

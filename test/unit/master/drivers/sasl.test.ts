@@ -1,4 +1,6 @@
-/** Anybody can begin an exchange, and each holds a link: all end in time, and there are never too many. */
+/**
+ * Any client can start a SASL exchange, and each holds a link, so exchanges have a deadline and are limited in number.
+ */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { isRejection, reject } from '../../../../src/base/rejection.js';
 import { encodeDriverMessage, type OutgoingDriverMessage } from '../../../../src/daemon/libprocess/outgoing.js';
@@ -7,11 +9,11 @@ import * as internal from '../../../../src/wire/gen/internal.js';
 
 const START = encodeDriverMessage(internal.AuthenticationStartMessage, { mechanism: 'CRAM-MD5' });
 
-/** Of a master whose links lead nowhere. Drivers are numbered on each machine. */
+/** The SASL exchanges of a master with fake links. Drivers are numbered per host. */
 class Exchanges {
-  /** Scheduler and outcome. */
+  /** Completed exchanges, each as the scheduler's PID and the outcome. */
   readonly ended: string[] = [];
-  /** Names of messages, by the process that they went to. */
+  /** Names of the sent messages, by recipient PID. */
   readonly told = new Map<string, string[]>();
   openLinks = 0;
   readonly sasl = new SaslExchanges({
@@ -47,8 +49,8 @@ beforeEach(() => {
 });
 afterEach(() => vi.useRealTimers());
 
-describe('the deadline of an exchange', () => {
-  it('is 15 s after its first message, whatever came since; the driver is told to try again', () => {
+describe('the deadline of a SASL exchange', () => {
+  it('is 15 s after its first message and results in a retryable error', () => {
     master.begin(0);
     vi.advanceTimersByTime(14_999);
     master.say(START, 0);
@@ -59,7 +61,7 @@ describe('the deadline of an exchange', () => {
     expect([master.openLinks, master.sasl.isInProgress('scheduler-0@127.0.0.1:1')]).toEqual([0, false]);
   });
 
-  it('does not end the one that took its place', () => {
+  it('does not affect an exchange that replaced it', () => {
     master.begin(0);
     vi.advanceTimersByTime(10_000);
     master.begin(0);
@@ -67,15 +69,15 @@ describe('the deadline of an exchange', () => {
     expect([master.ended, master.openLinks]).toEqual([[], 1]);
   });
 
-  it('goes with the master', () => {
+  it('is cancelled when the master stops', () => {
     master.begin(0);
     master.sasl.close();
     expect([vi.getTimerCount(), master.openLinks]).toEqual([0, 0]);
   });
 });
 
-describe('bounds', () => {
-  it('give one machine 64 exchanges; then its own oldest goes', () => {
+describe('SASL limits', () => {
+  it("allow 64 exchanges per host, then evict that host's oldest", () => {
     master.begin(0, '127.0.0.2');
     for (let driver = 0; driver < 64; driver++) master.begin(driver);
     expect(master.ended).toEqual([]);
@@ -83,14 +85,14 @@ describe('bounds', () => {
     expect([master.ended, master.openLinks]).toEqual([['scheduler-0@127.0.0.1:1 too-many'], 65]);
   });
 
-  it('give all machines 512; then the oldest of all goes', () => {
+  it('allow 512 exchanges in total, then evict the oldest', () => {
     for (let driver = 0; driver < 512; driver++) master.begin(driver, `127.0.1.${driver % 16}`);
     expect(master.ended).toEqual([]);
     master.begin(0);
     expect([master.ended, master.openLinks]).toEqual([['scheduler-0@127.0.1.0:1 too-many'], 512]);
   });
 
-  it('leave a message of more than 1 KB unread', () => {
+  it('reject a message larger than 1 KB', () => {
     master.begin(0);
     master.say(
       encodeDriverMessage(internal.AuthenticationStartMessage, { mechanism: 'CRAM-MD5', data: new Uint8Array(1024) }),

@@ -30,7 +30,7 @@ async function running(info = INFO) {
 }
 
 describe('the address of a driver', () => {
-  it('is in the registry, with how it came, before the driver hears anything', async () => {
+  it('is stored with its transport and identity before the driver gets any message', async () => {
     const term = new Term().elect();
     term.harness.agent().register();
     term.isEncrypted = true;
@@ -46,7 +46,7 @@ describe('the address of a driver', () => {
     expect(new Term(term).elect().link.options).toMatchObject({ to: PID, isEncrypted: true });
   });
 
-  it('goes when the framework is torn down while its driver registers again', async () => {
+  it('is deleted if the framework is torn down during reregistration', async () => {
     const { term } = await running();
     term.receive(internal.ReregisterFrameworkMessage, { framework: { ...INFO, id: framework_id }, failover: false });
     term.harness.operatorCall({ type: 'TEARDOWN', teardown: { framework_id } });
@@ -54,7 +54,7 @@ describe('the address of a driver', () => {
     expect([term.link.sent.at(-1), term.records.all('driver').size]).toEqual(['FrameworkError', 0]);
   });
 
-  it('is stored later where an older master prevents it, and the driver works meanwhile', async () => {
+  it('is stored later if an older master blocks the write, and the driver works meanwhile', async () => {
     const term = new Term().elect();
     const change = term.records.change.bind(term.records);
     term.records.change = () => Promise.resolve({ ok: false, message: 'm2 is older' });
@@ -71,7 +71,7 @@ describe('the address of a driver', () => {
     ['ends', (term) => term.link.options.onExited('refused')],
     ['stops', (term) => term.receive(internal.UnregisterFrameworkMessage, { framework_id })],
     ['aborts', (term) => term.receive(internal.DeactivateFrameworkMessage, { framework_id })],
-  ])('is forgotten when it %s', async (_, end) => {
+  ])('is deleted when the driver %s', async (_, end) => {
     const { term } = await running();
     end(term);
     await term.pass();
@@ -80,7 +80,7 @@ describe('the address of a driver', () => {
 });
 
 describe('row 25: after an election', () => {
-  it('what the driver has sent meanwhile is carried out, when its agent is back', async () => {
+  it('calls that the driver sent meanwhile are executed once its agent has reregistered', async () => {
     const { term, agent } = await running();
     const next = new Term(term);
     next.receive(internal.KillTaskMessage, KILL);
@@ -93,7 +93,7 @@ describe('row 25: after an election', () => {
     expect(new Set(next.link.sent)).toEqual(new Set(['ResourceOffers']));
   });
 
-  it('an agent that stays away delays it by ten seconds', async () => {
+  it("a missing agent delays the driver's reconnection by ten seconds", async () => {
     const next = new Term((await running()).term).elect();
     await next.pass(9_000);
     expect(next.framework().connected).toBe(false);
@@ -101,7 +101,7 @@ describe('row 25: after an election', () => {
     expect(next.framework()).toMatchObject({ connected: true, pid: PID });
   });
 
-  it('a driver that has seen the change and registers is greeted as by Mesos, and has no offer that it never saw', async () => {
+  it('a driver that reregisters has earlier offers rescinded and receives FrameworkRegistered', async () => {
     const { term, agent } = await running();
     const next = new Term(term).elect();
     agent.moveTo(next.harness).reregister();
@@ -120,20 +120,20 @@ describe('row 25: after an election', () => {
     expect([...next.records.all('driver').keys()]).toEqual(['m2-0000']);
   });
 
-  it('a master at another address leaves the driver to find it, and the record to the master that it knows', async () => {
+  it('a master at another address does not contact the driver and keeps its record', async () => {
     const next = new Term((await running()).term, 'master@10.0.0.2:5050').elect();
     await next.pass(20_000);
     expect([next.links.length, next.framework().state, next.records.all('driver').size]).toEqual([0, 'RECOVERED', 1]);
   });
 
-  it('a driver that is not there leaves its framework the time that all have to return', async () => {
+  it('an unreachable driver leaves its framework in the RECOVERED state', async () => {
     const next = new Term((await running({ ...INFO, failover_timeout: 0 })).term).elect();
     next.link.options.onExited('refused');
     await next.pass(20_000);
     expect([next.framework().state, next.records.all('driver').size]).toEqual(['RECOVERED', 0]);
   });
 
-  it('a driver that counts no more is ended at its next call, once', async () => {
+  it('a driver with a revoked token gets a single FrameworkError on its next call', async () => {
     const next = new Term((await running()).term);
     next.who = reject('unauthenticated', 'its token is deleted');
     await next.elect().pass(20_000);
@@ -147,7 +147,7 @@ describe('row 25: after an election', () => {
     ['in clear, where TLS is demanded now', false, PID, { port: { plain: 'refused' } }],
     ['with TLS, where there is none now', true, PID, { port: undefined }],
     ['from another address than it names', false, 'scheduler(1)@10.0.0.8:4000', { takesAnyAddress: false }],
-  ])('a driver is not dialled that came %s', async (_, isEncrypted, pid, waysIn) => {
+  ])('the master does not reconnect to a driver that connected %s', async (_, isEncrypted, pid, waysIn) => {
     const term = Object.assign(new Term().elect(), { isEncrypted });
     term.receive(internal.RegisterFrameworkMessage, { framework: INFO }, pid);
     await term.pass();
@@ -157,7 +157,7 @@ describe('row 25: after an election', () => {
     expect([next.links, next.warnings, next.framework().recovered]).toEqual([[], ['a driver is not taken back'], true]);
   });
 
-  it('a registration from before it is not carried out', async () => {
+  it('a registration received before the election is dropped', async () => {
     const term = new Term();
     term.receive(internal.RegisterFrameworkMessage, { framework: INFO });
     await term.elect().pass();
@@ -165,7 +165,7 @@ describe('row 25: after an election', () => {
   });
 });
 
-it('a term that ends rescinds its offers, and says nothing that would end the driver', async () => {
+it('the end of a term rescinds offers without sending an error to the driver', async () => {
   const { term } = await running();
   const before = term.link.sent.length;
   term.drivers.close();
@@ -183,7 +183,7 @@ it.each([
   expect(decodeProtobuf(internal.ResourceOffersMessage, term.link.lastBody)).toMatchObject({ pids: [pid] });
 });
 
-it('row 15: a master that follows says so once a minute', () => {
+it('row 15: a follower warns about driver messages once a minute', () => {
   const term = new Term();
   term.leader = { kind: 'following', leader: { hostname: 'm2', port: 5050 } };
   for (term.harness.nowMs = 0; term.harness.nowMs < 90_000; term.harness.nowMs += 1_000)
@@ -191,7 +191,7 @@ it('row 15: a master that follows says so once a minute', () => {
   expect([term.warnings.length, term.links.length]).toEqual([2, 0]);
 });
 
-it('row 16: registrations that come before the first is answered make one framework', async () => {
+it('row 16: repeated registrations before the first response create one framework', async () => {
   const term = new Term().elect();
   term.harness.holdsProposals = true;
   await term.register();
@@ -201,7 +201,7 @@ it('row 16: registrations that come before the first is answered make one framew
   expect([term.harness.core.view.frameworks.size, term.link.sent]).toEqual([1, ['FrameworkRegistered']]);
 });
 
-it('a driver that speaks for another framework changes nothing', async () => {
+it("a driver's messages with another framework's ID are ignored", async () => {
   const { term } = await running();
   const other = term.harness.scheduler();
   other.subscribe();
@@ -229,7 +229,7 @@ describe('a driver that reads slowly', () => {
     expect(term.framework().backPressured).toBe(false);
   });
 
-  it('has a minute to return when it is cut off', async () => {
+  it('keeps its framework for a grace period after being disconnected', async () => {
     const term = await behind();
     term.link.options.onExited('it reads too slowly');
     await term.pass();
@@ -238,7 +238,7 @@ describe('a driver that reads slowly', () => {
   });
 });
 
-it('row 24: the offers of before a gap are not held for ever', async () => {
+it('row 24: offers sent before a link gap are eventually rescinded', async () => {
   const { term } = await running();
   term.link.options.onGap?.();
   await term.pass();
@@ -246,7 +246,7 @@ it('row 24: the offers of before a gap are not held for ever', async () => {
   expect(term.link.sent).toContain('RescindResourceOffer');
 });
 
-it('what is held is bounded by bytes, number and age', () => {
+it('pending driver messages are limited by size, count and age', () => {
   let monotonicMs = 0;
   const held = new PendingMessages<number>({ now: () => ({ monotonicMs, unixMs: 0 }) });
   expect([held.add(0, 30 * 2 ** 20), held.add(1, 30 * 2 ** 20)]).toEqual([true, false]);

@@ -12,7 +12,7 @@ const framework_id = { value: 'f' };
 const [agent_id, executor_id, task_id, offer_id] = [{ value: 'a' }, { value: 'e' }, { value: 't' }, { value: 'o' }];
 const data = Uint8Array.of(1, 2);
 
-describe('from a driver', () => {
+describe('messages from a driver', () => {
   const meaning = (name: string, message: object) =>
     MESSAGE_TRANSLATORS.get(name)?.meaning({ framework_id, ...message });
   const declined = { type: 'DECLINE', decline: { offer_ids: [offer_id] } };
@@ -31,11 +31,11 @@ describe('from a driver', () => {
       { slave_id: agent_id, executor_id, data },
       { type: 'MESSAGE', message: { agent_id, executor_id, data } },
     ],
-  ])('%s %j', (name, message, call) => {
+  ])('%s %j is translated to a v1 call', (name, message, call) => {
     expect(meaning(`mesos.internal.${name}`, message)).toEqual({ kind: 'call', call: { framework_id, ...call } });
   });
 
-  it('an ACCEPT that launches nothing declines', () => {
+  it('an ACCEPT that launches nothing is translated to DECLINE', () => {
     const accept = { offer_ids: [offer_id], operations: [{ type: 'LAUNCH', launch: {} }] };
     expect(meaning(CALL_MESSAGE_NAME, { type: 'ACCEPT', accept })).toEqual({
       kind: 'call',
@@ -48,7 +48,7 @@ describe('from a driver', () => {
   });
 });
 
-describe('to a driver', () => {
+describe('messages to a driver', () => {
   function sent<T extends object>(type: MessageType<T>, event: scheduler.Event, capability?: string) {
     const to = {
       frameworkId: framework_id,
@@ -68,7 +68,7 @@ describe('to a driver', () => {
     ['TASK_GONE', 'PARTITION_AWARE', 'TASK_LOST'],
     ['TASK_GONE_BY_OPERATOR', 'PARTITION_AWARE', 'TASK_LOST'],
     ['TASK_UNKNOWN', 'PARTITION_AWARE', 'TASK_LOST'],
-  ])('row 36: %s takes %s, and is %s without', (state, capability, older) => {
+  ])('row 36: %s requires %s and is otherwise sent as %s', (state, capability, older) => {
     const event = { update: { status: { task_id, state } } };
     expect(sent(internal.StatusUpdateMessage, event, capability)).toMatchObject({ update: { status: { state } } });
     expect(sent(internal.StatusUpdateMessage, event)).toMatchObject({ update: { status: { state: older } } });
@@ -80,11 +80,11 @@ describe('to a driver', () => {
     ['pymesos', 'scheduler', 'libprocess/scheduler@10.0.0.7:1', false],
     ['pesos', 'scheduler(1)', undefined, false],
     ['jesos', '1b4e28ba', 'okhttp/2.0', false],
-  ])('%s, as %s with %s, takes empty pids: %s', (_, id, userAgent, takes) => {
+  ])('%s, with ID %s and user agent %s, accepts empty PIDs: %s', (_, id, userAgent, takes) => {
     expect(takesEmptyPids({ from: `${id}@10.0.0.7:1`, userAgent })).toBe(takes);
   });
 
-  it('messages and ends of executors have every field that drivers require', () => {
+  it('executor messages and exits have every field that drivers require', () => {
     const ids = { slave_id: agent_id, framework_id, executor_id };
     expect(sent(internal.ExitedExecutorMessage, { failure: { agent_id, executor_id } })).toEqual({
       ...ids,

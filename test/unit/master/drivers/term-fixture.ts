@@ -1,4 +1,4 @@
-/** The drivers of a term around a real core; links, records and time are fakes. */
+/** The driver manager of one term around a real master core. Links, records and time are fake. */
 import { vi } from 'vitest';
 import { present } from '../../../../src/base/assert.js';
 import type { Rejection } from '../../../../src/base/rejection.js';
@@ -22,7 +22,7 @@ export const INFO: mesos.FrameworkInfo = { user: 'nobody', name: 'old', failover
 const MASTER_PID = 'master@10.0.0.1:5050';
 
 class FakeLink implements LibprocessLink {
-  /** Names, without package and `Message`. */
+  /** Names of the sent messages, without the package and the `Message` suffix. */
   readonly sent: string[] = [];
   lastBody: Uint8Array = new Uint8Array();
   queuedBytes = 0;
@@ -54,7 +54,7 @@ export class Term {
   readonly #events: MasterEvent[] = [];
   readonly #number: number;
 
-  /** Of a master that does not lead yet. `before`: whose registry it has. */
+  /** Creates a master that is not yet elected. It shares the registry of the previous term `before`. */
   constructor(before?: Term, pid = MASTER_PID) {
     this.#number = before === undefined ? 1 : before.#number + 1;
     const harness = new Harness({
@@ -94,7 +94,7 @@ export class Term {
     };
   }
 
-  /** The newest. */
+  /** The most recently opened link. */
   get link(): FakeLink {
     return present(this.links.at(-1), 'a driver was dialled');
   }
@@ -129,7 +129,7 @@ export class Term {
     await this.pass();
   }
 
-  /** So much time, in which everything that waits is done. Needs fake timers. */
+  /** Advances time by `ms` and processes all pending work. Requires fake timers. */
   async pass(ms = 0): Promise<void> {
     this.harness.advance(ms);
     await vi.advanceTimersByTimeAsync(ms);
@@ -140,7 +140,7 @@ export class Term {
     }
   }
 
-  /** The core takes what has been posted, and no more. */
+  /** Delivers only the events posted so far to the core. */
   step(): void {
     this.harness.send(...this.#events.splice(0));
   }

@@ -1,6 +1,6 @@
 /**
- * An allocator that offers everything free to the first framework in line, and checks the core's bookkeeping strictly:
- * nothing is given back that was not handed out, nothing is handed out twice. An oracle for the core, not a policy.
+ * A test oracle for the core's accounting, not an allocation policy. It offers all free resources to the first eligible
+ * framework, and asserts that only resources that were handed out are recovered and that none is handed out twice.
  */
 import { assert, present } from '../../../../src/base/assert.js';
 import { type Rejection, reject } from '../../../../src/base/rejection.js';
@@ -30,7 +30,7 @@ interface Framework {
   active: boolean;
   suppressed: Set<string>;
   backPressured: boolean;
-  /** Outstanding. */
+  /** Number of outstanding offers. */
   offers: number;
   held: Map<string, Resources>;
   filters: { agentId: string; role: string; refused: Resources; untilMs: number }[];
@@ -46,7 +46,7 @@ export class BookkeepingAllocator implements Allocator {
   readonly #frameworks = new Map<string, Framework>();
   #whitelist: ReadonlySet<string> | null = null;
   #runs = 0;
-  /** Offers per call of `allocate` at most: forces slices. */
+  /** Maximum number of offers per `allocate` call. A low value splits a run into slices. */
   sliceOffers = Number.POSITIVE_INFINITY;
 
   #agent(id: string): Agent {
@@ -178,13 +178,13 @@ export class BookkeepingAllocator implements Allocator {
   setBackPressure(id: string, on: boolean): void {
     this.#framework(id).backPressured = on;
   }
-  /** There is no bound. */
+  /** Always returns false, because this allocator does not limit outstanding offers. */
   offerEnded(id: string): boolean {
     const framework = this.#framework(id);
     assert(framework.offers-- > 0, `an offer of ${id} ends once`);
     return false;
   }
-  /** By anybody who has nothing and wants something. */
+  /** Whether another active, unsuppressed framework has no offers. */
   isAwaited({ frameworkId }: { readonly frameworkId: string }): boolean {
     return [...this.#frameworks.values()].some(
       ({ facts, active, offers, suppressed, backPressured }) =>
@@ -273,7 +273,7 @@ export class BookkeepingAllocator implements Allocator {
     return Resources.sum(unused).unreserved().nonRevocable().scalars();
   }
 
-  /** Flat, without weights: what frameworks hold by role. */
+  /** Returns the resources that frameworks hold per role, ignoring hierarchy and weights. */
   roles(): readonly RoleUsage[] {
     const held = Array.from(this.#frameworks.values()).flatMap((framework) => [...framework.held.values()]);
     const byRole = Resources.sum(held).byAllocationRole();

@@ -1,4 +1,4 @@
-/** An agent's side of the link: it keeps what it was told to run and reports what a test makes of it. */
+/** A fake agent. It records what the master sends and reports the state changes that the test makes. */
 
 import { present } from '../../../../src/base/assert.js';
 import { isRejection, reject } from '../../../../src/base/rejection.js';
@@ -19,10 +19,10 @@ export interface FakeAgentOptions {
   readonly ip?: string | undefined;
   readonly port?: number;
   readonly instance?: string;
-  /** Whose certificate it shows. */
+  /** The node ID in the certificate that the agent presents. */
   readonly nodeId?: string;
   readonly resizesTasks?: boolean;
-  /** Of a new agent. */
+  /** Checkpointed resources to report in the first registration. */
   readonly checkpointed?: mesos.Resource[];
   readonly domain?: mesos.DomainInfo;
   readonly capabilities?: readonly mesos.AgentInfo_Capability_Type[];
@@ -46,9 +46,9 @@ export class FakeAgent {
   readonly capabilities: mesos.AgentInfo_Capability[];
   connectionId: ConnectionId | undefined;
   channel = 1;
-  /** What it shows of itself from here on. */
+  /** The authenticated identity of subsequent frames. */
   caller: Caller = ANONYMOUS_CALLER;
-  /** Of the present link. */
+  /** Messages received on the current link. */
   messages: AgentMessage[] = [];
   readonly tasks = new Map<string, mesos.Task>();
   readonly executors = new Map<string, mesos.ExecutorInfo>();
@@ -56,20 +56,20 @@ export class FakeAgent {
   isShutDown = false;
   /** ReconcileTasks that were not answered yet. */
   readonly asked: link.ReconcileTasks_Task[] = [];
-  /** Operations that arrived and were not carried out yet. */
+  /** Operations that were received but not yet applied. */
   readonly applying: link.ApplyOperation[] = [];
-  /** Operations that ended and were not acknowledged, by uuid. */
+  /** Terminal, unacknowledged operations, by UUID. */
   readonly operations = new Map<string, mesos.Operation>();
-  /** Of ReconcileOperations that were not answered yet. */
+  /** Operations from ReconcileOperations messages that were not answered yet. */
   readonly askedOperations: link.ReconcileOperations_Operation[] = [];
-  /** undefined: as configured, nothing was ever converted. */
+  /** Total resources after operations. Undefined until the first operation, when the configured resources apply. */
   total: Resources | undefined;
-  /** Orders to resize a task that arrived, with what it had; undefined: there is no such task any more. */
+  /** Pending resize requests. `before` has the task's previous resources, or is undefined if the task is gone. */
   readonly resizing: { readonly order: link.ResizeTask; readonly before: mesos.Resource[] | undefined }[] = [];
-  /** Of a version that knows them. */
+  /** Whether the agent's version supports resizing tasks. */
   resizesTasks: boolean;
   hasDockerSemantics: boolean | undefined;
-  /** False: what is on its way is lost. */
+  /** While false, launches, operations and resize requests from the master are lost. */
   hears = true;
   #uuids = 0;
   readonly #harness: Harness;
@@ -93,7 +93,7 @@ export class FakeAgent {
     this.capabilities = (options.capabilities ?? CAPABILITIES).map((type) => ({ type }));
   }
 
-  /** The same machine, under another master; or, with an `instance`, another process with what this one has. */
+  /** Copies this agent's state to connect it to another master or, with `instance`, as a second process. */
   moveTo(harness: Harness, instance?: string): FakeAgent {
     const capabilities = this.capabilities.map(({ type }) => type ?? 'UNKNOWN');
     const moved = new FakeAgent(harness, { capabilities, ...(instance === undefined ? {} : { instance }) });
@@ -194,7 +194,7 @@ export class FakeAgent {
     this.askedOperations.push(...(message.reconcile_operations?.operations ?? []));
   }
 
-  /** Until it is done the task counts with what covers both sizes. */
+  /** Starts a resize. Until it completes, the task holds the maximum of both sizes. */
   #beginResize(order: link.ResizeTask): void {
     const task = this.#taskOf(order);
     const before = task === undefined || isTerminal(task.state) ? undefined : (task.resources ?? []);
@@ -204,7 +204,7 @@ export class FakeAgent {
     this.setResources(order.task_id.value, both.toWire());
   }
 
-  /** This agent has one task of an id: that of the framework which launched last. */
+  /** Finds the task to resize. This fake keeps one task per ID, that of the framework that launched last. */
   #taskOf({ framework_id, task_id }: link.ResizeTask): mesos.Task | undefined {
     const task = this.tasks.get(task_id.value);
     return task?.framework_id.value === framework_id.value ? task : undefined;
@@ -215,7 +215,7 @@ export class FakeAgent {
     if (task !== undefined) this.tasks.set(taskId, { ...task, resources });
   }
 
-  /** All that it was told to resize has its new size, or, with a failure, the old one. */
+  /** Completes all pending resizes. With `failure`, the tasks keep their old size. */
   answerResizes(failure?: string): void {
     for (const { before, order } of this.resizing.splice(0)) {
       const { framework_id, task_id, uuid } = order;
@@ -236,7 +236,7 @@ export class FakeAgent {
       .toWire();
   }
 
-  /** Carries out what arrived, in order; `failing`: says that it failed instead. */
+  /** Applies pending operations in order. With `failing`, reports them as failed instead. */
   carryOut(failing = false): void {
     for (const { framework_id, uuid, info } of this.applying.splice(0)) {
       const before = this.total ?? Resources.of(this.info.resources ?? []);
@@ -253,14 +253,14 @@ export class FakeAgent {
     }
   }
 
-  /** Says again how the operation ended. */
+  /** Resends the terminal status of an operation. */
   repeat(uuid: Uint8Array): void {
     const { framework_id, latest_status } = present(this.operations.get(operationKey(uuid)), 'the agent has it');
     const total_resources = (this.total ?? Resources.empty).toWire();
     this.frame({ operation_update: { framework_id, uuid, status: latest_status, total_resources } });
   }
 
-  /** Operations that it was asked about and does not have never arrived. */
+  /** Responds to operation reconciliation by reporting unknown operations as dropped. */
   answerOperations(): void {
     for (const { framework_id, uuid, operation_id } of this.askedOperations.splice(0)) {
       const isHere = this.applying.some((arrived) => operationKey(arrived.uuid) === operationKey(uuid));
@@ -274,7 +274,7 @@ export class FakeAgent {
     }
   }
 
-  /** The acknowledged end of a task is the end of the agent's memory of it. */
+  /** Removes a task once its terminal update is acknowledged. */
   #settle({ task_id, uuid }: link.AcknowledgeUpdate): void {
     const task = this.tasks.get(task_id.value);
     const isSame = task?.status_update_uuid?.every((byte, i) => byte === uuid[i]) ?? false;
@@ -288,7 +288,7 @@ export class FakeAgent {
     this.frameworks.delete(frameworkId);
   }
 
-  /** Answers what the master asked for: tasks it does not have were dropped. */
+  /** Responds to task reconciliation by reporting unknown tasks as dropped. */
   answerReconciliation(): void {
     for (const { framework_id, task_id } of this.asked.splice(0)) {
       if (this.tasks.has(task_id.value)) continue;
@@ -313,7 +313,7 @@ export class FakeAgent {
       });
   }
 
-  /** Sends an update that asks to be acknowledged; returns its uuid. */
+  /** Sends a status update that requires acknowledgement. Returns its UUID. */
   update(taskId: string, state: mesos.TaskState, more: Partial<mesos.TaskStatus> = {}): Uint8Array {
     const task = present(this.tasks.get(taskId), `the agent runs ${taskId}`);
     const uuid = new Uint8Array(16).fill(++this.#uuids);
@@ -326,7 +326,7 @@ export class FakeAgent {
     return uuid;
   }
 
-  /** Says the newest state again, as a retry does. */
+  /** Resends the task's latest update, as a retry would. */
   repeatUpdate(taskId: string): void {
     const task = present(this.tasks.get(taskId), `the agent runs ${taskId}`);
     const status = present(task.statuses?.at(-1), `${taskId} was updated`);
@@ -337,7 +337,7 @@ export class FakeAgent {
     this.frame({ pong: {} });
   }
 
-  /** Bodies of one kind, in order. */
+  /** Returns the bodies of the received messages of one kind, in order. */
   received<K extends AgentMessageKind>(kind: K): NonNullable<AgentMessage[K]>[] {
     return this.messages.flatMap((message) => {
       const body = message[kind];

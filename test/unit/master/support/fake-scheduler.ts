@@ -1,4 +1,4 @@
-/** A scheduler's side of the conversation: it records what it hears and knows its stream. */
+/** A fake scheduler that tracks its stream and records the events it receives. */
 import { present } from '../../../../src/base/assert.js';
 import type {
   ConnectionId,
@@ -15,13 +15,13 @@ export class FakeScheduler {
   info: mesos.FrameworkInfo;
   connectionId: ConnectionId | undefined;
   streamId = '';
-  /** What it shows of itself from here on. */
+  /** The authenticated identity of subsequent calls. */
   caller: Caller = ANONYMOUS_CALLER;
-  /** Set: it subscribes as an old driver. */
+  /** If set, the scheduler subscribes as a v0 driver. */
   driver: DriverSubscription | undefined;
-  /** Of the present stream. */
+  /** Events of the current stream. */
   events: scheduler.Event[] = [];
-  /** Of all streams. */
+  /** Events of all streams. */
   readonly history: scheduler.Event[] = [];
   isClosed = true;
   readonly #harness: Harness;
@@ -58,7 +58,7 @@ export class FakeScheduler {
     if (event.subscribed !== undefined) this.info = { ...this.info, id: event.subscribed.framework_id };
   }
 
-  /** The master closed the stream; the shell reports its end. */
+  /** Records that the master closed the stream. */
   closed(connectionId: ConnectionId): void {
     if (connectionId !== this.connectionId || this.isClosed) return;
     this.isClosed = true;
@@ -70,7 +70,7 @@ export class FakeScheduler {
     this.#harness.send({ kind: 'scheduler-closed', connectionId, overflow });
   }
 
-  /** Returns the exchange's id; see `Harness.outcome`. */
+  /** Sends a call and returns its request ID for `Harness.outcome`. */
   post(call: Omit<scheduler.Call, 'framework_id'>, headers: { streamId?: string | undefined } = this): RequestId {
     const requestId = this.#harness.newId();
     this.#harness.send({
@@ -120,7 +120,7 @@ export class FakeScheduler {
     this.call({ type: 'RECONCILE', reconcile: { tasks: asked } });
   }
 
-  /** Offers of the present stream that were neither rescinded nor given out of hand by `takeOffers`. */
+  /** Offers on the current stream that were neither rescinded nor consumed by `takeOffers`. */
   get offers(): mesos.Offer[] {
     const offers = new Map<string, mesos.Offer>();
     for (const event of this.events) {
@@ -136,7 +136,7 @@ export class FakeScheduler {
     return offers;
   }
 
-  /** Inverse offers that were neither taken back nor given out of hand here. */
+  /** Consumes and returns the inverse offers that were not rescinded. */
   takeInverseOffers(): mesos.InverseOffer[] {
     const offers = new Map<string, mesos.InverseOffer>();
     for (const { inverse_offers, rescind_inverse_offer } of this.events) {
@@ -147,7 +147,7 @@ export class FakeScheduler {
     return [...offers.values()];
   }
 
-  /** The one outstanding offer. */
+  /** Consumes and returns the only outstanding offer. Throws unless there is exactly one. */
   takeOffer(): mesos.Offer {
     const offers = this.takeOffers();
     if (offers.length !== 1) throw new Error(`${offers.length} offers instead of one`);

@@ -1,6 +1,6 @@
 /**
- * A watcher's side of the extension's event stream: it applies what it hears as the schema's comment on `Event` says, with no
- * cleverness, and may read slowly: after `patience` parts of a snapshot its stream's queue counts as long.
+ * A fake client of the extension's event stream. It applies events literally as the schema's comment on `Event`
+ * specifies. To simulate a slow reader, it reports a backlog after `patience` snapshot parts.
  */
 import type { ConnectionId } from '../../../../src/daemon/master/core/protocol.js';
 import type { Caller } from '../../../../src/security/caller.js';
@@ -27,10 +27,10 @@ export class FakeWatcher implements Mirror {
   readonly roles = new Map<string, api.Role>();
   counts: api.Counts | undefined;
   readonly events: api.Event[] = [];
-  /** SNAPSHOT_END came. */
+  /** Whether SNAPSHOT_END was received. */
   isSynced = false;
   isClosed = false;
-  /** Told the master that its queue is long. */
+  /** Whether a backlog was reported to the master. */
   isBacklogged = false;
 
   constructor(
@@ -48,14 +48,14 @@ export class FakeWatcher implements Mirror {
     return this.events.map(({ type }) => type);
   }
 
-  /** Of the last event of that type. */
+  /** Returns the latest event of `type`. Throws if there is none. */
   last(type: api.Event_Type): api.Event {
     const found = this.events.findLast((event) => event.type === type);
     if (found === undefined) throw new Error(`no ${type} among ${this.types().join(', ')}`);
     return found;
   }
 
-  /** Returns whether its queue became long by this. */
+  /** Applies an event. Returns true if it made the watcher backlogged. */
   deliver(event: api.Event): boolean {
     this.events.push(event);
     this.#apply(event);
@@ -84,7 +84,7 @@ export class FakeWatcher implements Mirror {
     this.#remove(event);
   }
 
-  /** What is not told again is no more: simplest to forget all of it. */
+  /** Clears the mirror, because a new snapshot replaces all earlier state. */
   #beginAnew(): void {
     this.isSynced = false;
     for (const things of [this.agents, this.frameworks, this.tasks, this.offers, this.roles]) things.clear();

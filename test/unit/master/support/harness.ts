@@ -1,4 +1,4 @@
-/** A master core with a registry in memory, driven by hand: time stands still until a test moves it. */
+/** A master core with an in-memory registry and a clock that only the test advances. */
 import { assert } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
 import { createMasterCore, type MasterCore } from '../../../../src/daemon/master/core/master-core.js';
@@ -57,7 +57,7 @@ export const DEFAULT_CONFIG: MasterCoreConfig = {
 
 export interface HarnessOptions {
   readonly config?: Partial<MasterCoreConfig>;
-  /** What an earlier master left; default: an empty registry. */
+  /** The registry of an earlier master. Defaults to an empty registry. */
   readonly store?: MemoryRegistryStore;
   readonly masterId?: string;
   readonly allocator?: Allocator;
@@ -68,7 +68,7 @@ export interface HarnessOptions {
   readonly atMs?: number;
   readonly domain?: mesos.DomainInfo;
   readonly ownerOf?: (agentId: string) => string | undefined;
-  /** Default true: the election is part of the construction. */
+  /** Whether the constructor elects the master. Defaults to true. */
   readonly elect?: boolean;
 }
 
@@ -89,10 +89,10 @@ export class Harness {
   readonly store: MemoryRegistryStore;
   readonly masterInfo: mesos.MasterInfo;
   readonly effects: MasterEffect[] = [];
-  /** Exchanges that were opened. */
+  /** IDs of all requests that were sent. */
   readonly requests = new Set<RequestId>();
   readonly answers = new Map<RequestId, HttpOutcome | 'stream'>();
-  /** While true proposals wait in `heldProposals`. */
+  /** While true, proposals wait in `heldProposals`. */
   holdsProposals = false;
   readonly heldProposals: Propose[] = [];
   readonly operatorEvents = new Map<ConnectionId, master.Event[]>();
@@ -101,7 +101,7 @@ export class Harness {
   readonly schedulers: FakeScheduler[] = [];
   /** Called with the effects of every single step. */
   onStep: ((effects: readonly MasterEffect[]) => void) | undefined;
-  /** Who operators and watchers are from here on. */
+  /** The authenticated identity of subsequent operator calls and watches. */
   caller: Caller = ANONYMOUS_CALLER;
   nowMs: number;
   #nextId = 1;
@@ -156,7 +156,7 @@ export class Harness {
     throw new Error('the core never comes to rest');
   }
 
-  /** Applies what was held back, oldest first. */
+  /** Applies the held proposals, oldest first. */
   releaseProposals(): void {
     this.holdsProposals = false;
     for (const proposal of this.heldProposals.splice(0)) this.send(this.#apply(proposal));
@@ -175,7 +175,7 @@ export class Harness {
     this.send({ kind: 'tick' });
   }
 
-  /** Lets coalesced offers come, and nothing that waits for an interval. */
+  /** Advances time enough for coalesced offers, but by much less than an allocation interval. */
   settle(): void {
     this.advance(5);
   }
@@ -200,7 +200,7 @@ export class Harness {
     return { connectionId, events };
   }
 
-  /** `patience`: parts of the snapshot that it takes before its queue is long. */
+  /** Opens a watch stream. `patience` is the number of snapshot parts after which the watcher reports a backlog. */
   watch(subscribe: api.Call_Subscribe = {}, patience?: number): FakeWatcher {
     const watcher = new FakeWatcher(this.newId(), subscribe.kinds ?? [], this.caller, patience);
     const { connectionId } = watcher;
@@ -216,7 +216,7 @@ export class Harness {
     return watcher;
   }
 
-  /** The watcher has read what was queued; it takes so many more parts of the snapshot. */
+  /** Clears a watcher's backlog and lets it accept `patience` more snapshot parts. */
   catchUp(watcher: FakeWatcher, patience = Number.POSITIVE_INFINITY): void {
     watcher.patience = patience;
     watcher.isBacklogged = false;
@@ -246,7 +246,7 @@ export class Harness {
     return this.outcome(requestId);
   }
 
-  /** How the exchange ended; undefined: it is still open. */
+  /** Returns the response to a request, or undefined if it is still pending. */
   outcome(requestId: RequestId): HttpOutcome | undefined {
     const answer = this.answers.get(requestId);
     return answer === 'stream' ? { status: 200 } : answer;
@@ -270,7 +270,7 @@ export class Harness {
     return { kind: 'registry-applied', changeId, results };
   }
 
-  /** Returns whose queue is long now. */
+  /** Delivers an event to its watchers. Returns backlog events for those that became backlogged. */
   #deliverToWatchers({ connectionIds, event }: WatchEffect): MasterEvent[] {
     const events: MasterEvent[] = [];
     for (const connectionId of connectionIds)

@@ -1,4 +1,4 @@
-/** What must hold between any two steps of a master core, whatever happened before. */
+/** Invariants that must hold between any two steps of a master core. */
 import { expect } from 'vitest';
 import type {
   FrameworkView,
@@ -27,7 +27,7 @@ export function checkView(view: MasterView): void {
   for (const id of view.completedFrameworks.keys()) expect(view.frameworks.has(id)).toBe(false);
 }
 
-/** The allocator's books are the master's books: nothing is lost, nothing is counted twice. */
+/** Asserts that the allocator and the master account for the same resources, with none lost or counted twice. */
 function checkResources(view: MasterView): void {
   const { agents } = view.allocator();
   expect(new Set(agents.keys())).toEqual(new Set(view.agents.keys()));
@@ -93,7 +93,7 @@ function checkPlaces(framework: FrameworkView): void {
   for (const task of framework.unreachableTasks.values()) expect(completed.has(task)).toBe(false);
 }
 
-/** An offer is in all books, of a connected agent, for an active framework. */
+/** Asserts that each offer is in all indexes, and has a connected agent and an active framework. */
 function checkOffers(view: MasterView): void {
   let byFrameworks = 0;
   let byAgents = 0;
@@ -107,7 +107,7 @@ function checkOffers(view: MasterView): void {
   }
 }
 
-/** An inverse offer is in all books, once for a framework and an agent that are both there. */
+/** Asserts that each inverse offer is in all indexes and is unique for its active framework and agent. */
 function checkInverseOffers(view: MasterView): void {
   const pairs = new Set<string>();
   for (const offer of view.inverseOffers.values()) {
@@ -123,7 +123,7 @@ function checkInverseOffers(view: MasterView): void {
   expect(byFrameworks).toBe(view.inverseOffers.size);
 }
 
-/** What a framework waits for, its agent has in its book. */
+/** Asserts that each operation of a framework is also tracked by an agent. */
 function checkOperations(view: MasterView): void {
   const known = new Set<OperationView>();
   for (const { operations } of view.agents.values()) for (const operation of operations.values()) known.add(operation);
@@ -132,7 +132,7 @@ function checkOperations(view: MasterView): void {
   for (const framework of view.completedFrameworks.values()) expect(framework.operations.size).toBe(0);
 }
 
-/** With no proposal under way the registry and the view agree. */
+/** Asserts that the registry and the view agree. Requires that no proposal is pending. */
 export function checkRegistry({ core, store }: Harness): void {
   const { view } = core;
   const state = store.state();

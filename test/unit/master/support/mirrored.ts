@@ -1,4 +1,4 @@
-/** What a mirror of the extension's event stream must equal: the view, read as a whole. */
+/** Compares a watcher's mirror of the extension's event stream with a full snapshot of the view. */
 import { expect } from 'vitest';
 import { sameMessage } from '../../../../src/daemon/master/core/model/equality.js';
 import type { MasterView } from '../../../../src/daemon/master/core/model/view.js';
@@ -25,7 +25,7 @@ export function pictureOf(view: MasterView): Mirror {
   for (const books of [view.frameworks, view.completedFrameworks])
     for (const framework of books.values()) {
       frameworks.set(framework.id, toApiFramework(view, framework));
-      // Oldest first: of namesakes the newest stays.
+      // Oldest first, so that the newest task with a reused ID wins.
       for (const history of [framework.completedTasks, framework.unreachableTasks.values(), framework.tasks.values()])
         for (const task of history) {
           const picture = toApiTask(task);
@@ -37,7 +37,7 @@ export function pictureOf(view: MasterView): Mirror {
   return { agents, frameworks, tasks, offers, roles, counts: toApiCounts(view) };
 }
 
-/** All but what may lag behind by a second. */
+/** Compares everything except usage, roles and counts, which may lag by a second. */
 export function checkMirror(watcher: FakeWatcher, picture: Mirror): void {
   const withoutUsage = <T extends object>(things: ReadonlyMap<string, T>) =>
     new Map(Array.from(things, ([key, thing]) => [key, { ...thing, usage: undefined }]));
@@ -50,13 +50,13 @@ export function checkMirror(watcher: FakeWatcher, picture: Mirror): void {
     if (!watcher.takes(kind)) expect(watcher[PLACE_OF[kind]].size, `nothing of ${kind}`).toBe(0);
 }
 
-/** To be called when nothing has happened for more than a second. */
+/** Compares everything. Requires that nothing has happened for more than a second. */
 export function checkSettledMirror(watcher: FakeWatcher, picture: Mirror): void {
   checkMirror(watcher, picture);
   if (watcher.takes('AGENTS')) same('agents', watcher.agents, picture.agents);
   if (watcher.takes('FRAMEWORKS')) same('frameworks', watcher.frameworks, picture.frameworks);
   if (watcher.takes('ROLES')) same('roles', watcher.roles, picture.roles);
-  // Of others the counts are of what happened while they watched.
+  // The counts of a restricted watcher only cover events since it subscribed.
   if (watcher.kinds.length === 0 && watcher.caller.roles === undefined) expect(watcher.counts).toEqual(picture.counts);
 }
 

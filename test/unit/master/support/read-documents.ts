@@ -1,4 +1,4 @@
-/** What masters answer to reads that are written over many turns, read at once. */
+/** Renders the master's incremental responses synchronously. */
 import { isRejection } from '../../../../src/base/rejection.js';
 import type { MasterView } from '../../../../src/daemon/master/core/model/view.js';
 import { type ListedRead, writeListed } from '../../../../src/daemon/master/http/v1/listed-reads.js';
@@ -10,7 +10,7 @@ import { joinParts } from '../../../../src/http/body-parts.js';
 import * as master from '../../../../src/wire/gen/master.js';
 import { decodeJson } from '../../../../src/wire/json.js';
 
-/** `store`: what is kept of earlier ones. */
+/** Runs `write` to completion. `store` caches chunks from earlier renders. */
 export function writeNow(write: RenderFunction, store = new ChunkCache()): Buffer {
   const writing = write(new ResponseBuilder(store, new TimeSlice(Number.POSITIVE_INFINITY)));
   if (!('next' in writing)) return joinParts(writing);

@@ -1,4 +1,4 @@
-/** Beginnings that many tests share. */
+/** Setups that many tests share. */
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import type { FakeAgent, FakeAgentOptions } from './fake-agent.js';
 import { type FakeScheduler, taskInfo } from './fake-scheduler.js';
@@ -26,7 +26,7 @@ export function offeredPair(
   return { harness, scheduler, agent };
 }
 
-/** The same, with tasks running whose RUNNING update is acknowledged. */
+/** Like `offeredPair`, but with running tasks whose TASK_RUNNING updates are acknowledged. */
 export function runningPair(
   taskIds: readonly string[],
   info: Partial<mesos.FrameworkInfo> = {},

@@ -1,6 +1,7 @@
 /**
- * Masters that share a log, without disks and networks: which of them leads changes at random, one that was deposed believes for a while that it leads, and
- * what it proposed then may have been committed or not. Registry, state machine and store are the real ones. Time is that of vitest's fake timers.
+ * Simulated masters that share a log, without disks or networks. Leadership changes at random. A deposed leader keeps
+ * acting as the leader for a while, and its pending proposals may or may not be committed. The registry, state machine
+ * and store are real. Time comes from Vitest's fake timers.
  */
 import Sqlite from 'better-sqlite3';
 import { MesoError } from '../../../../src/base/error.js';
@@ -32,7 +33,7 @@ export class SimulatedCluster {
     this.masters = Array.from({ length: size }, (_, i) => new SimulatedMaster(this, `m${i}`));
   }
 
-  /** Up to `ms`. */
+  /** Sleeps for a random time of up to `ms`. */
   pause(ms: number): Promise<void> {
     return sleep(this.random.next() * ms);
   }
@@ -41,7 +42,7 @@ export class SimulatedCluster {
     return items[Math.floor(this.random.next() * items.length)];
   }
 
-  /** Another one leads, or the same in a new term. The old one hears of it when it is told to. */
+  /** Starts a new term with a random leader, possibly the same one. The old leader learns of it after a delay. */
   elect(): void {
     const before = this.leader;
     const next = this.pick(this.masters) as SimulatedMaster;
@@ -49,7 +50,7 @@ export class SimulatedCluster {
     this.leader = next;
     const term = this.term;
     before?.inherit();
-    // While the old one is cut off it goes on as if nothing had been.
+    // While the old leader is partitioned, it keeps acting as the leader.
     if (before !== undefined && before !== next) void this.pause(5_000).then(() => before.follow(term));
     void this.pause(50).then(() => this.leader === next && this.term === term && next.lead(term));
   }
@@ -69,7 +70,7 @@ export class SimulatedMaster {
   readonly #registry: RaftRegistry;
   readonly #results: Uint8Array[] = [];
   #pending: Proposal[] = [];
-  /** Highest term that it has heard of. */
+  /** The highest term that this master has seen. */
   #heard = 0;
   readonly #waking = new Set<() => void>();
 
@@ -102,7 +103,7 @@ export class SimulatedMaster {
     if (term > this.#heard) this.#tell('follower', term);
   }
 
-  /** What it proposed and the next leader has is committed with the first entry of that one: some of it, from the first on. */
+  /** Commits a random prefix of the pending proposals, as the next leader would with its first entry. */
   inherit(): void {
     const pending = this.#pending.splice(0);
     const had = Math.floor(this.#cluster.random.next() * (pending.length + 1));
@@ -158,7 +159,7 @@ export class SimulatedMaster {
       await this.#news(term);
       throw new MesoError('OUTCOME_UNKNOWN', 'leadership ended before a majority had it');
     }
-    // One that came later takes those before it along.
+    // Committing a proposal also commits all earlier ones.
     while (this.#pending.includes(proposal)) {
       const first = this.#pending.shift() as Proposal;
       first.index = this.#cluster.log.push(first.data);
@@ -170,7 +171,7 @@ export class SimulatedMaster {
     return { index, result };
   }
 
-  /** Good if it led at a moment after the question, whatever became of it since. */
+  /** Succeeds if this master was the leader at some point after the call, even if it has been deposed since. */
   async #readBarrier(): Promise<void> {
     const term = this.#heard;
     await this.#cluster.pause(30);
@@ -186,7 +187,7 @@ export class SimulatedMaster {
     return this.#cluster.leader === this && this.#cluster.term === term;
   }
 
-  /** Resolves when it has heard of a later term. */
+  /** Resolves when this master has seen a term later than `term`. */
   async #news(term: number): Promise<void> {
     while (this.#heard <= term)
       await new Promise<void>((resolve) => {

@@ -1,4 +1,4 @@
-/** `/state-summary` and `/tasks` made at once, the plain way: what documents that are written over many turns must equal. */
+/** Reference implementations of `/state-summary` and `/tasks`, which the incremental renderers must match. */
 
 import { integer, type JsonObject } from '../../../../src/daemon/http/legacy-json.js';
 import { describeTask } from '../../../../src/daemon/http/legacy-task.js';
@@ -19,7 +19,7 @@ const COUNTED_STATES = [
   'TASK_UNREACHABLE',
 ] as const;
 
-/** Counts of one agent or framework, and who it has to do with. */
+/** Task counts of one agent or framework, and the IDs of the frameworks or agents of those tasks. */
 class Tally {
   readonly counts = new Map<string, number>(COUNTED_STATES.map((state) => [state, 0]));
   readonly others = new Set<string>();
@@ -74,9 +74,9 @@ export function describeTasks(view: MasterView, query: URLSearchParams): JsonObj
   const offset = integerOr(0, query.get('offset'));
   const sign = query.get('order') === 'asc' ? 1 : -1;
   const tasks = selectTasks(view, query).sort((a, b) => sign * (firstTimestamp(a.task) - firstTimestamp(b.task)));
-  // A negative limit is how the original's own command line asks for all.
+  // The Mesos CLI requests all tasks with a negative limit.
   const end = limit < 0 ? undefined : offset + limit;
-  // As unsigned numbers, which they are there, negative offsets are beyond every task.
+  // Mesos treats the offset as unsigned, so a negative offset is past the last task.
   return {
     tasks: (offset < 0 ? [] : tasks.slice(offset, end)).map(({ task, role }) => describeTask(task.message, role)),
   };
@@ -87,7 +87,7 @@ interface SelectedTask {
   readonly role: string;
 }
 
-/** Live, unreachable and completed ones. */
+/** Returns the live, unreachable and completed tasks that match the query. */
 function selectTasks(view: MasterView, query: URLSearchParams): SelectedTask[] {
   const frameworkId = query.get('framework_id');
   const taskId = query.get('task_id');
@@ -105,7 +105,7 @@ function firstTimestamp(task: TaskView): number {
   return task.message.statuses?.[0]?.timestamp ?? 0;
 }
 
-/** What is no integer of 32 bits counts as not given. */
+/** Parses a 32-bit integer. Returns `absent` for any other text. */
 function integerOr(absent: number, text: string | null): number {
   const number = /^-?\d+$/.test(text ?? '') ? Number(text) : Number.NaN;
   return (number | 0) === number ? number : absent;

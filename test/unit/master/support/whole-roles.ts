@@ -1,4 +1,4 @@
-/** `/roles`, GET_ROLES and GET_OPERATIONS made at once, the plain way: what answers that are written over many turns must equal. */
+/** Reference implementations of `/roles`, GET_ROLES and GET_OPERATIONS, which the incremental renderers must match. */
 
 import type { JsonObject } from '../../../../src/daemon/http/legacy-json.js';
 import type { MasterView } from '../../../../src/daemon/master/core/model/view.js';
@@ -16,7 +16,7 @@ export function getOperations(view: MasterView): master.Response_GetOperations {
   return { operations };
 }
 
-/** `listed`: the value of `--roles`. Of resources only the scalars that every cluster has, summed up. */
+/** Builds GET_ROLES with the sums of the standard scalar resources. `listed` is the value of `--roles`. */
 export function getRoles(view: MasterView, listed: readonly string[] | undefined): master.Response_GetRoles {
   return {
     roles: reportRoles(view, listed).map(({ name, weight, frameworkIds, allocated, offered }) => ({
@@ -76,14 +76,14 @@ function quantities(resources: Resources): JsonObject {
 interface RoleReport {
   readonly name: string;
   readonly weight: number;
-  /** Of the role itself. */
+  /** Frameworks subscribed to the role itself, not to its descendants. */
   readonly frameworkIds: readonly string[];
   readonly allocated: Resources;
   readonly offered: Resources;
   readonly reserved: Resources;
 }
 
-/** By name. `listed`: the value of `--roles`. */
+/** Returns all roles, sorted by name. `listed` is the value of `--roles`. */
 function reportRoles(view: MasterView, listed: readonly string[] | undefined): RoleReport[] {
   const parts = new RoleParts();
   if (listed === undefined) for (const role of [...view.weights.keys(), ...view.quotas.keys()]) parts.of(role);
@@ -111,7 +111,7 @@ class RoleParts {
     return [...this.#ofRole.keys()];
   }
 
-  /** With it, all above it are known. */
+  /** Returns the entry for a role, creating it and its ancestors if needed. */
   of(role: string): Parts {
     const known = this.#ofRole.get(role);
     if (known !== undefined) return known;
@@ -122,7 +122,7 @@ class RoleParts {
     return made;
   }
 
-  /** To the role and all above it. */
+  /** Adds resources to a role and all its ancestors. */
   add(role: string, what: 'allocated' | 'offered' | 'reserved', resources: Resources): void {
     for (let at: string | undefined = role; at !== undefined; at = parentRole(at)) this.of(at)[what].push(resources);
   }

@@ -1,4 +1,4 @@
-/** GET_STATE and its parts made at once, as the plain messages they are: what answers that are written of pieces must equal. */
+/** Reference implementations of GET_STATE and its parts, which responses assembled from cached chunks must match. */
 import type { MasterView } from '../../../../src/daemon/master/core/model/view.js';
 import { describeAgent, describeExecutor, describeFramework } from '../../../../src/daemon/master/core/read/v1.js';
 import type * as master from '../../../../src/wire/gen/master.js';

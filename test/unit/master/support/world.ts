@@ -1,6 +1,6 @@
 /**
- * A small cluster whose every move is decided by numbers from outside: schedulers, agents, an operator, a slow registry,
- * time, and masters that die. For property tests: any sequence of moves must keep the invariants.
+ * A small simulated cluster for property tests, with schedulers, agents, an operator, a slow registry, a clock and
+ * master failovers. Generated numbers determine each move, and any sequence of moves must preserve the invariants.
  */
 
 import { expect } from 'vitest';
@@ -27,12 +27,12 @@ import { checkMirror, checkSettledMirror, pictureOf } from './mirrored.js';
 
 export interface Move {
   readonly kind: MoveKind;
-  /** Whom it concerns, and which of several. */
+  /** Selects the scheduler or agent. `what` selects a variant of the move. */
   readonly who: number;
   readonly what: number;
 }
 
-/** Repeated for weight. */
+/** All kinds of move. Repetition makes a kind more likely. */
 export const MOVE_KINDS = [
   ...times(4, 'subscribe'),
   ...times(3, 'subscribe-driver'),
@@ -90,7 +90,7 @@ export const MOVE_KINDS = [
 ] as const;
 export type MoveKind = (typeof MOVE_KINDS)[number];
 
-/** What happens where reservations and volumes are much of it. */
+/** Moves weighted toward reservations and volumes. */
 export const OPERATION_MOVES: readonly MoveKind[] = [
   ...times(2, 'subscribe'),
   ...times(12, 'operate'),
@@ -112,7 +112,7 @@ export const OPERATION_MOVES: readonly MoveKind[] = [
   'fail-over',
 ];
 
-/** The same of tasks that are resized. */
+/** Moves weighted toward task resizes. */
 export const RESIZE_MOVES: readonly MoveKind[] = [
   ...times(10, 'launch'),
   ...times(12, 'moment'),
@@ -131,7 +131,7 @@ export const RESIZE_MOVES: readonly MoveKind[] = [
   'fail-over',
 ];
 
-/** Where frameworks come into the sight of a team and leave it, with what they have. */
+/** Moves weighted toward frameworks becoming visible or invisible to a role-restricted account. */
 export const SIGHT_MOVES: readonly MoveKind[] = [
   ...times(8, 'update'),
   ...times(8, 'watch'),
@@ -186,7 +186,7 @@ const STATES: readonly mesos.TaskState[] = [
 ];
 
 const ACCOUNTS = createApprover({ hasAccounts: true });
-/** Sees frameworks come and go with their roles. */
+/** A role-restricted account, for which frameworks appear and disappear as their roles change. */
 const TEAM: Caller = { proof: 'token', principal: 'ann', level: 'view', roles: ['web'] };
 
 function seenBy(caller: Caller, view: MasterView): MasterView {
@@ -291,7 +291,9 @@ export class World {
     }
   }
 
-  /** Readers catch up, and for more than a second nothing happens: mirrors equal the view to the last number. */
+  /**
+   * Lets watchers catch up and waits for more than a quiet second, then asserts that mirrors equal the view exactly.
+   */
   #settleMirrors(): void {
     const { harness } = this;
     for (const watcher of harness.watchers.values()) if (watcher.isBacklogged) harness.catchUp(watcher);
@@ -306,7 +308,7 @@ export class World {
     this.#checkMirrors(checkSettledMirror);
   }
 
-  /** Everything under way comes to its end; nothing may be left open. */
+  /** Completes all pending work and asserts that no request is left unanswered. */
   finish(): void {
     this.harness.releaseProposals();
     const machines = [...this.harness.core.view.machines.values()].filter(({ mode }) => mode === 'DOWN');
@@ -316,14 +318,14 @@ export class World {
     });
     checkView(this.harness.core.view);
     checkRegistry(this.harness);
-    // Whoever waits for an agent is answered when it does, or when its link is gone.
+    // A request that waits for an agent completes when the agent responds or disconnects.
     for (const agent of this.agents) if (agent.connectionId !== undefined) agent.disconnect();
     for (const requestId of this.harness.requests) expect(this.harness.answers.has(requestId)).toBe(true);
     this.#converge();
     this.#settleMirrors();
   }
 
-  /** Once all agents are back, the master knows exactly what they run: no task is lost, none is made up. */
+  /** Reconnects all agents and asserts that the master knows exactly the tasks that they run. */
   #converge(): void {
     for (const agent of this.agents) {
       agent.hears = true;
@@ -349,7 +351,7 @@ export class World {
         const known = frameworks.get(framework_id.value)?.tasks.get(id);
         expect(known, `${id} of ${agent.id} is live`).toBeDefined();
         if (known?.agentId !== agent.id) {
-          // Its scheduler has used the id again, and the newer task counts.
+          // The scheduler reused the ID, and the newer task wins.
           const killed = agent.messages.flatMap(({ kill_task }) => (kill_task === undefined ? [] : [kill_task]));
           expect(killed, `${id} is live on ${known?.agentId}, and ends on ${agent.id}`).toContainEqual(
             expect.objectContaining({ framework_id, task_id: { value: id } }),
@@ -604,7 +606,7 @@ export class World {
     else scheduler.call({ type: 'DECLINE_INVERSE_OFFERS', decline_inverse_offers: answer });
   }
 
-  /** Agents that hear answer their pings. */
+  /** Advances time. Connected agents with `hears` set respond to pings. */
   #wait(forMs: number): void {
     for (let left = forMs; left > 0; left -= PATIENCE_MS) {
       this.harness.advance(Math.min(left, PATIENCE_MS));
@@ -632,7 +634,7 @@ export class World {
     if (others.length > 0) scheduler.decline(others, 0);
   }
 
-  /** Some of what is offered is converted, and what was made so may be used in the same call. */
+  /** Applies operations to part of an offer. The same call may use their results. */
   #operate(scheduler: FakeScheduler, what: number): void {
     const [offer, ...others] = scheduler.takeOffers();
     if (offer === undefined) return;
@@ -671,7 +673,7 @@ export class World {
     else this.harness.operatorCall({ type: 'RESERVE_RESOURCES', reserve_resources: { agent_id, resources } });
   }
 
-  /** What it has made of its resources stays, and what it is to make of them waits for its turn. */
+  /** Changes an agent's total, unless it has applied operations whose results would be overwritten. */
   #resize(agent: FakeAgent, cpus: number): void {
     if (agent.total !== undefined) return;
     agent.frame({ update_agent: { total_resources: [...cpusMem(cpus, 4096), resource('disk', 1000)] } });
@@ -702,7 +704,7 @@ export class World {
 
   #bringUp(agent: FakeAgent): void {
     if (agent.isShutDown) {
-      // Its process ended; the machine starts a new one.
+      // The agent process exited, and the host starts a new one.
       agent.isShutDown = false;
       agent.info = { ...agent.info, id: undefined };
       agent.tasks.clear();
@@ -717,7 +719,7 @@ export class World {
     else agent.reregister();
   }
 
-  /** A removed framework begins anew under another id. */
+  /** Clears the ID of a removed framework, so that it subscribes as a new one. */
   #forgetIfRemoved(scheduler: FakeScheduler): void {
     const id = scheduler.info.id?.value;
     const isRemoved = id !== undefined && this.harness.store.state().tombstones.has(id);
@@ -741,7 +743,7 @@ export class World {
     this.agents = this.agents.map((agent) => agent.moveTo(this.harness));
   }
 
-  /** Effects that only a whole sequence shows to be wrong. */
+  /** Checks the invariants of scheduler streams that span several steps. */
   #watch(effects: readonly MasterEffect[]): void {
     for (const effect of effects) {
       if (effect.kind === 'accept-stream' && !this.#closedByClient.has(effect.connectionId))
@@ -749,7 +751,7 @@ export class World {
       if (effect.kind === 'close-stream') this.#openStreams.delete(effect.connectionId);
       if (effect.kind !== 'scheduler-event') continue;
       const isOpen = this.#openStreams.has(effect.connectionId);
-      // A client that left while its SUBSCRIBE waited: the core learns of it in the order of events.
+      // A client may disconnect while its SUBSCRIBE is pending, and the core only learns of that in event order.
       expect(isOpen || this.#closedByClient.has(effect.connectionId)).toBe(true);
       const id = effect.event.subscribed?.framework_id.value;
       if (id === undefined) continue;

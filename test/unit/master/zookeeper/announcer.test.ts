@@ -1,4 +1,4 @@
-/** With servers that are no good ZooKeeper. What a real one is needed for is in test/drivers. */
+/** Tests the announcer against misbehaving servers. Tests that need a real ZooKeeper are in test/drivers. */
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
@@ -14,7 +14,7 @@ const INFO = createMasterInfo({ id: 'm', address: { ip: '127.0.0.1', hostname: '
 const LEADING = { kind: 'leading', term: 1, clusterId: 'lab' } as RegistryLeadership;
 const granted = (timeoutMs: number) => sized(record(int(0), int(timeoutMs), long(1n), sized(Buffer.alloc(16))));
 
-/** `onGreeting`: the first bytes of a connection have come. */
+/** Starts a TCP server that calls `onGreeting` when the first bytes of a connection arrive. */
 async function serve(onGreeting: (socket: Socket) => void) {
   const sockets: Socket[] = [];
   const server = createServer((socket) => {
@@ -29,7 +29,7 @@ async function serve(onGreeting: (socket: Socket) => void) {
   return { address: { host: '127.0.0.1', port: (server.address() as AddressInfo).port }, sockets };
 }
 
-it('cuts a stream into packets wherever it is torn', () => {
+it('reassembles ZooKeeper packets from single bytes', () => {
   const reader = new PacketReader();
   const stream = record(sized(sized('one')), sized(sized('')), sized(sized('three')));
   const texts = [...stream].flatMap((byte) => [...reader.push(Buffer.of(byte))].map((packet) => packet.text()));
@@ -40,7 +40,7 @@ it.each([
   ['speaks HTTP', 'HTTP/1.1 400 Bad Request\r\n\r\n', 'PROTOCOL'],
   ['says too little', sized(int(0)), 'PROTOCOL'],
   ['closes the connection', '', 'CONNECTION_LOST'],
-])('has no session with a server that %s', async (_what, answer, code) => {
+])('the ZooKeeper handshake fails with a server that %s', async (_what, answer, code) => {
   const { address } = await serve((socket) => socket.end(answer));
   await expect(
     new ZooKeeperConnection(address, () => undefined).handshake(10_000, undefined, 60_000),
@@ -49,14 +49,14 @@ it.each([
   });
 });
 
-it('gives up a server that never greets', async () => {
+it('the ZooKeeper handshake times out if the server never responds', async () => {
   const { address } = await serve(() => undefined);
   await expect(new ZooKeeperConnection(address, () => undefined).handshake(10_000, undefined, 10)).rejects.toThrow(
     'no answer within',
   );
 });
 
-it('notices by itself that a server has fallen silent', async () => {
+it('a ZooKeeper connection detects an unresponsive server without a pending request', async () => {
   const { address } = await serve((socket) => socket.write(granted(60)));
   let news = 0;
   const connection = new ZooKeeperConnection(address, () => news++);
@@ -65,7 +65,7 @@ it('notices by itself that a server has fallen silent', async () => {
   await expect(connection.ask(getChildren('/mesos'))).rejects.toMatchObject({ code: 'TIMEOUT' });
 });
 
-it('says once a minute what is wrong, over all its leaderships, and never the password', async () => {
+it('ZooKeeper failures are logged once a minute across terms, without the password', async () => {
   const { address, sockets } = await serve((socket) => socket.end());
   const warnings: unknown[] = [];
   let monotonicMs = 0;
@@ -87,7 +87,7 @@ it('says once a minute what is wrong, over all its leaderships, and never the pa
   monotonicMs = 59_999;
   announcer.onLeadership({ kind: 'none' }, INFO);
   announcer.onLeadership(LEADING, INFO);
-  // The third attempt begins when the second was reported; one of the leadership before may still have arrived.
+  // The third attempt starts after the second was reported. One attempt from the previous term may also arrive.
   const attempts = sockets.length + 4;
   await expect.poll(() => sockets.length).toBeGreaterThanOrEqual(attempts);
   expect(warnings).toEqual([warning]);

@@ -25,7 +25,7 @@ const us = leaderOf(2);
 const verdictOn = (mark: Buffer, contenders: Contender[]) => decideAnnouncement({ mark, contenders }, us, SESSION);
 const BOTH = ['info_0000000000', 'json.info_0000000001'];
 
-it('row 44: the binary form comes first, and the other one is as Mesos writes it', () => {
+it('row 44: the binary znode comes first, and the JSON znode has the Mesos format', () => {
   const [binary, json] = nodesOf(us);
   expect([binary?.label, json?.label]).toEqual(['info_', 'json.info_']);
   expect(JSON.parse(String(json?.data))).toMatchObject({
@@ -37,29 +37,32 @@ it('row 44: the binary form comes first, and the other one is as Mesos writes it
   });
 });
 
-it('takes children with a number for masters, whatever their label, the lowest first', () => {
+it('treats all numbered znodes as contenders, ordered by sequence number', () => {
   const children = ['info_0000000012', 'log_replicas', 'json.info_0000000003', '0000000007', 'v2'];
   expect(contendersAmong(children)).toEqual(['json.info_0000000003', '0000000007', 'info_0000000012']);
 });
 
-describe('a leader', () => {
-  it.each(['', 'null', '7', 'made by hand', '{"cluster_id":"lab"}'])('writes to an empty path that says %j', (mark) => {
-    expect(verdictOn(Buffer.from(mark), [])).toEqual({ kind: 'write', stale: [] });
-  });
+describe('a leader announcing itself in ZooKeeper', () => {
+  it.each(['', 'null', '7', 'made by hand', '{"cluster_id":"lab"}'])(
+    'writes to a path without children whose marker is %j',
+    (mark) => {
+      expect(verdictOn(Buffer.from(mark), [])).toEqual({ kind: 'write', stale: [] });
+    },
+  );
 
-  it('leaves its own pair as it is', () => {
+  it('leaves its own znodes unchanged', () => {
     expect(verdictOn(markerOf(us), pairOf(us, SESSION))).toEqual({ kind: 'announced' });
   });
 
-  it('row 45: replaces the pair of a leader before it', () => {
+  it('row 45: replaces the znodes of an earlier leader', () => {
     expect(verdictOn(markerOf(leaderOf(1)), pairOf(leaderOf(1), 1n))).toEqual({ kind: 'write', stale: BOTH });
   });
 
-  it('row 46: replaces its own pair of another session', () => {
+  it('row 46: replaces its own znodes from another session', () => {
     expect(verdictOn(markerOf(us), pairOf(us, 1n))).toEqual({ kind: 'write', stale: BOTH });
   });
 
-  it('writes both anew if one is missing or changed, or the mark is', () => {
+  it('rewrites both znodes if one is missing or changed, or the marker is missing', () => {
     const [binary, json] = pairOf(us, SESSION) as [Contender, Contender];
     expect(verdictOn(markerOf(us), [json])).toEqual({ kind: 'write', stale: [json.name] });
     expect(verdictOn(markerOf(us), [binary])).toEqual({ kind: 'write', stale: [binary.name] });
@@ -70,13 +73,13 @@ describe('a leader', () => {
     expect(verdictOn(NO_MARK, [binary, json])).toEqual({ kind: 'write', stale: BOTH });
   });
 
-  it('gives way to a later one, as long as that has nodes', () => {
+  it('yields to a later leader as long as that leader has znodes', () => {
     const later = leaderOf(3);
     expect(verdictOn(markerOf(later), pairOf(later, 1n))).toEqual({ kind: 'superseded', term: 3 });
     expect(verdictOn(markerOf(later), [])).toEqual({ kind: 'write', stale: [] });
   });
 
-  it('row 59: writes nothing where anybody else is, whatever the mark says', () => {
+  it('row 59: writes nothing if a foreign master is present, regardless of the marker', () => {
     const other = leaderOf(1, 'other');
     const foreign = { kind: 'foreign', rival: 'the master at 10.0.0.1:5050' };
     for (const mark of [NO_MARK, markerOf(other), markerOf(leaderOf(1)), markerOf(us)])
@@ -85,14 +88,14 @@ describe('a leader', () => {
     expect(verdictOn(markerOf(us), [...pairOf(other, 1n), ...pairOf(us, SESSION, 2)])).toEqual(foreign);
   });
 
-  it('row 59: takes a node that it cannot read for a foreign one', () => {
+  it('row 59: treats an unreadable znode as foreign', () => {
     expect(verdictOn(NO_MARK, [{ name: 'member_0000000004', data: Buffer.alloc(0), owner: 0n }])).toEqual({
       kind: 'foreign',
       rival: 'whoever made its node member_0000000004',
     });
   });
 
-  it('stays when a foreign master comes after it', () => {
+  it('stays announced when a foreign master registers after it', () => {
     const contenders = [...pairOf(us, SESSION), ...pairOf(leaderOf(5, 'other'), 1n, 2)];
     expect(verdictOn(markerOf(us), contenders)).toEqual({ kind: 'announced', rival: 'the master at 10.0.0.5:5050' });
   });
