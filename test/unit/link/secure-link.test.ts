@@ -180,6 +180,6 @@ it('agents spread their reconnections over the jitter that the master requested'
     while (backMs.length < ups() - agents.length) backMs.push(performance.now() - lostMs);
     return backMs.length === agents.length;
   });
-  // Of eight agents, at least one draws a delay above a sixth of the jitter.
+  // At least one of the eight agents draws a delay above a sixth of the jitter.
   expect(Math.max(...backMs)).toBeGreaterThan(reconnectJitterMs / 6);
 });
