@@ -26,15 +26,15 @@ function sqliteFactory(): StoreFactory {
   };
 }
 
-describe('in memory', () => checkpointContract(memoryFactory));
-describe('on SQLite', () => checkpointContract(sqliteFactory));
+describe('the in-memory checkpoint store', () => checkpointContract(memoryFactory));
+describe('the SQLite checkpoint store', () => checkpointContract(sqliteFactory));
 
-describe('the file of a checkpoint', () => {
+describe('the checkpoint file', () => {
   let scratch: string;
   let directory: string;
   let file: string;
   const open = () => new SqliteCheckpointStore(directory);
-  /** Opens, expects to be refused with `code`, and closes. */
+  /** Opens the store, asserts that loading fails with `code`, and closes it. */
   const refused = async (code: string): Promise<Error> => {
     const store = open();
     const error = await store.load().then(
@@ -62,7 +62,7 @@ describe('the file of a checkpoint', () => {
   });
   afterEach(() => rmSync(scratch, { recursive: true, force: true }));
 
-  test('belongs to one agent at a time', async () => {
+  test('is locked by one agent at a time', async () => {
     const first = open();
     await first.load();
     const error = await refused('WORK_DIR_LOCKED');
@@ -74,7 +74,7 @@ describe('the file of a checkpoint', () => {
     await second.close();
   });
 
-  test('of a newer format is refused', async () => {
+  test('is rejected if it has a newer format', async () => {
     await fill();
     const database = new Sqlite(file);
     database.pragma('user_version = 99');
@@ -82,7 +82,7 @@ describe('the file of a checkpoint', () => {
     expect((await refused('WORK_DIR_NEWER')).message).toContain('format 99');
   });
 
-  test('from before the first release is refused', async () => {
+  test('is rejected if its format predates the first release', async () => {
     await fill();
     const database = new Sqlite(file);
     database.pragma('user_version = 1');
@@ -90,7 +90,7 @@ describe('the file of a checkpoint', () => {
     expect((await refused('WORK_DIR_OLDER')).message).toContain('format 1');
   });
 
-  test('that is damaged is refused', async () => {
+  test('is rejected if it is corrupt', async () => {
     await fill();
     const bytes = readFileSync(file);
     bytes.fill(0x5a, 4096, Math.min(bytes.length, 4096 * 4));
@@ -100,14 +100,14 @@ describe('the file of a checkpoint', () => {
     });
   });
 
-  test('that is no database is refused', async () => {
+  test('is rejected if it is not a database', async () => {
     await fill();
     writeFileSync(file, 'not a database at all, but long enough to be looked at as one'.repeat(100));
     rmSync(`${file}-wal`, { force: true });
     await refused('WORK_DIR_CORRUPT');
   });
 
-  test('of another program is refused', async () => {
+  test('is rejected if it belongs to another application', async () => {
     await fill();
     const database = new Sqlite(file);
     database.pragma('application_id = 7');
@@ -115,7 +115,7 @@ describe('the file of a checkpoint', () => {
     await refused('WORK_DIR_CORRUPT');
   });
 
-  test('with a row that cannot be decoded is refused, not read in part', async () => {
+  test('is rejected entirely if one row cannot be decoded', async () => {
     await fill();
     const database = new Sqlite(file);
     database.prepare('UPDATE tasks SET record = ? WHERE task_id = ?').run(Buffer.from([0xff, 0xff]), 't7');
@@ -123,7 +123,7 @@ describe('the file of a checkpoint', () => {
     expect((await refused('WORK_DIR_CORRUPT')).message).toContain('tasks');
   });
 
-  test('waits for the disk once for what comes together', async () => {
+  test('batches the disk syncs of concurrent commits', async () => {
     const store = open();
     await store.load();
     await Promise.all(

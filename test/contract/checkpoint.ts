@@ -6,7 +6,7 @@ import type * as checkpoint from '../../src/wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 
 export interface StoreFactory {
-  /** A store on the content of the last one of this factory. */
+  /** Opens a store with the content of the store that this factory opened last. */
   open(): CheckpointStore;
   dispose(): void;
 }

@@ -1,6 +1,6 @@
 /**
- * The dashboard is one that Grafana can take: it fits the types that its makers publish. No Grafana is started, as there is none to be had from
- * Debian or npm; test/interop has Prometheus answer every query.
+ * Type-checks the dashboard against the types that Grafana publishes. No Grafana is started, because neither Debian nor
+ * npm packages it. test/interop runs every query against Prometheus.
  */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -15,9 +15,9 @@ const ts = createRequire(import.meta.url)('typescript') as typeof TypeScript;
 const declarations = new Map<string, TypeScript.SourceFile | undefined>();
 const json = readFileSync(new URL('../../monitoring/dashboard.json', import.meta.url), 'utf8');
 
-/** What the compiler objects to when `text` is to be a dashboard. */
+/** Returns the compiler errors from type-checking `text` as a dashboard. */
 function problemsOf(text: string): readonly string[] {
-  // The values of enums are no texts to the compiler.
+  // The compiler does not accept string literals as enum values.
   const value = text.replaceAll(`"${ThresholdsMode.Absolute}"`, 'ThresholdsMode.Absolute');
   const code = `import { type Dashboard, ThresholdsMode } from '@grafana/schema';\nexport const dashboard: Dashboard = ${value};`;
   const path = fileURLToPath(new URL('dashboard-as-code.ts', import.meta.url));
@@ -42,12 +42,12 @@ function problemsOf(text: string): readonly string[] {
   return diagnostics.map(({ messageText }) => ts.flattenDiagnosticMessageText(messageText, '\n'));
 }
 
-it('fits the types of @grafana/schema', () => {
+it('the dashboard matches the types of @grafana/schema', () => {
   expect(problemsOf(json)).toEqual([]);
   expect(problemsOf(json.replace('"gridPos"', '"gridPlace"'))).toHaveLength(1);
 });
 
-it('has panels side by side, each with an id of its own', () => {
+it('dashboard panels have unique ids and do not overlap', () => {
   const { panels } = JSON.parse(json) as {
     readonly panels: readonly {
       readonly id: number;

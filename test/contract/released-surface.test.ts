@@ -50,7 +50,7 @@ describe('commands, schemas, messages and the manual', () => {
   });
 });
 
-// The apps and pods of this cluster run as www-data and nobody.
+// The apps and pods of this cluster run as the users `www-data` and `nobody`.
 describe.skipIf(process.getuid?.() !== 0)('a running cluster (needs root)', () => {
   let cluster: Cluster | undefined;
   let today: Surface;

@@ -1,4 +1,4 @@
-/** Accounts of a real secured master: the first one, tokens as clients show them, and tokens that let nodes join. */
+/** Tests accounts on a real secured master: the first account, access tokens in each header format, and join tokens. */
 import { spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -28,7 +28,7 @@ const ask = (authorization: string | undefined, body: object) =>
   cluster.ask(cluster.master, EXTENSION, { ...(authorization === undefined ? {} : { authorization }), body });
 const basic = (name: string, secret: string) => `Basic ${Buffer.from(`${name}:${secret}`).toString('base64')}`;
 
-test('the first account is made by root on a master, and by nobody else', async () => {
+test('local root creates the first account, and anonymous and non-admin callers are rejected', async () => {
   const body = { type: 'SET_USER', set_user: { name: 'adm', create: true, level: 'ADMIN' } };
   expect((await ask(undefined, body)).status).toBe(401);
   const root = await cluster.ticket({ principal: 'root', level: 'admin' });
@@ -40,7 +40,7 @@ test('the first account is made by root on a master, and by nobody else', async 
   expect(await ask(`Bearer ${ann.secret}`, { type: 'LIST_USERS' })).toMatchObject({ status: 403 });
 });
 
-test('a token counts in each of its forms, until it expires or is deleted', async () => {
+test('accepts a token in each header format until it expires or is deleted', async () => {
   await cluster.administer({ type: 'SET_USER', set_user: { name: 'vic', create: true, level: 'VIEW' } });
   const { secret, token } = await createToken({ user: 'vic' });
   const whoami = { type: 'WHOAMI' };
@@ -62,7 +62,7 @@ test('a token counts in each of its forms, until it expires or is deleted', asyn
   ]);
 });
 
-test('on the command line root on a master needs no login, and others do', async () => {
+test('the CLI requires a login, except for root on a master', async () => {
   const { address, workDir } = cluster.master;
   const run = (more: Readonly<Record<string, string>> = {}) => {
     const args = ['user', 'create', 'eve', '--level', 'admin'];
@@ -84,7 +84,7 @@ test('on the command line root on a master needs no login, and others do', async
   expect(created).toEqual([0, expect.stringMatching(/^mct_\S+\n$/), expect.stringContaining('Created eve (admin)')]);
 });
 
-test('of two agents that join with the last use at once one gets in, and none becomes a master', async () => {
+test('a single-use agent token admits one of two concurrent agents and no master', async () => {
   const { secret } = await createToken({ join: 'AGENT', uses: 1 });
   const apply = async (kind: string) => {
     const body = { token: secret, kind, public_key: createKey().publicKey, names: [] };

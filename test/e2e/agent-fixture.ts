@@ -1,5 +1,5 @@
-// What the tests of the agent share: a cluster of one real agent and a framework that runs one task after the other on
-// it and looks into their sandboxes. Nothing here knows the code of the agent.
+// Shared fixture for black-box agent tests: a cluster with one real agent, and a framework that runs tasks sequentially
+// and inspects their sandboxes.
 import { chmodSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Answer, type Json, offered, postJson, scalars, TERMINAL_STATES, TestScheduler } from '../harness/api.mjs';
@@ -8,7 +8,7 @@ import { until } from '../harness/process.mjs';
 
 export const isRoot = process.getuid?.() === 0;
 
-/** An agent that checks its recovery, kills and output within the patience of a test. */
+/** The `--resources` of the test agent. */
 export const AGENT_RESOURCES = 'cpus:8;mem:4096;disk:1024;gpus:1;ports:[31000-32000]';
 
 export async function startAgentCluster(args: readonly string[] = [], env: Record<string, string> = {}) {
@@ -17,12 +17,12 @@ export async function startAgentCluster(args: readonly string[] = [], env: Recor
     master: { args: ['--filter-gpu-resources=false'] },
     agent: { resources: AGENT_RESOURCES, args: [...args], env },
   });
-  // Scratch directories are closed to others; a work directory is not.
+  // Scratch directories are private by default, but other users must be able to reach a work directory.
   chmodSync(cluster.scratchDir, 0o755);
   return cluster;
 }
 
-/** The one agent of a cluster. */
+/** Returns the cluster's only agent. */
 export function agentOf(cluster: Cluster): Daemon {
   const agent = cluster.agents[0];
   if (agent === undefined) throw new Error('the cluster has no agent');
@@ -33,11 +33,11 @@ export interface TaskOptions {
   readonly id?: string;
   readonly cpus?: number;
   readonly mem?: number;
-  /** Members of TaskInfo, over those made here. */
+  /** TaskInfo fields that override the generated ones. */
   readonly info?: Json;
 }
 
-/** One task of a framework, as its scheduler knows it. */
+/** A task, as seen through its scheduler's status updates. */
 export class Task {
   constructor(
     readonly framework: Framework,
@@ -54,7 +54,7 @@ export class Task {
     return this.statuses().map((status) => status.state);
   }
 
-  /** The first status in that state; acknowledges whatever comes. */
+  /** Waits for the first status with `state`, acknowledging all updates meanwhile. */
   async reaches(state: string, deadlineMs = 60_000): Promise<Json> {
     return until(
       `${this.id} reaches ${state}`,
@@ -66,7 +66,7 @@ export class Task {
     );
   }
 
-  /** The terminal status, the only one; acknowledged. */
+  /** Waits for the terminal status, acknowledging all updates meanwhile. */
   async ended(deadlineMs = 60_000): Promise<Json> {
     return until(
       `${this.id} ends`,
@@ -82,7 +82,7 @@ export class Task {
     return this.statuses().find((status) => status.container_status !== undefined)?.container_status.container_id.value;
   }
 
-  /** Host path of its newest sandbox. */
+  /** The host path of the task's latest sandbox. */
   get sandbox(): string {
     const { agent, scheduler } = this.framework;
     const agentId = this.statuses()[0].agent_id.value;
@@ -98,7 +98,7 @@ export class Task {
     return this.file('stdout');
   }
 
-  /** Waits until stdout holds `text`. */
+  /** Waits until stdout contains `text`. */
   async prints(text: string): Promise<void> {
     await until(
       `${this.id} prints ${text}`,
@@ -124,7 +124,7 @@ export class Framework {
   #acknowledged = 0;
   readonly #taken = new Set<string>();
   #tasks = 0;
-  /** False: updates stay unacknowledged. */
+  /** Set to false to leave status updates unacknowledged. */
   acknowledges = true;
 
   private constructor(
@@ -142,7 +142,10 @@ export class Framework {
     return agentOf(this.cluster);
   }
 
-  /** One acknowledgement for each update, repeated ones too: the one before may have been lost with its agent. */
+  /**
+   * Acknowledges every update, including duplicates, because an agent failure may have lost the earlier
+   * acknowledgement.
+   */
   async acknowledgeAll(): Promise<void> {
     while (this.acknowledges && this.#acknowledged < this.scheduler.events.length) {
       const status = this.scheduler.events[this.#acknowledged++].update?.status;
@@ -174,7 +177,7 @@ export class Framework {
   }
 
   async #launch(infos: readonly Json[], cpus: number, mem: number): Promise<void> {
-    // What ended tasks gave back may come in many small offers.
+    // Resources released by terminated tasks may arrive in many small offers.
     const find = () => {
       const free = this.scheduler.offers().filter((offer) => !this.#taken.has(offer.id.value));
       const one = free.find((offer) => offered([offer], 'cpus') >= cpus && offered([offer], 'mem') >= mem);
@@ -187,7 +190,7 @@ export class Framework {
     if (answer.status !== 202) throw new Error(`ACCEPT: ${answer.status} ${answer.text}`);
   }
 
-  /** Sends operations on the next offer of some size. */
+  /** Sends operations on the next offer that has at least 1 each of cpus, mem and disk. */
   async accept(operations: (offer: Json) => readonly Json[]): Promise<void> {
     const free = () => this.scheduler.offers().filter((offer) => !this.#taken.has(offer.id.value));
     const find = () => free().find((offer) => ['cpus', 'mem', 'disk'].every((name) => offered([offer], name) >= 1));
@@ -198,13 +201,13 @@ export class Framework {
     if (answer.status !== 202) throw new Error(`ACCEPT: ${answer.status} ${answer.text}`);
   }
 
-  /** Runs a task to its end. */
+  /** Launches a task and waits for its terminal status. */
   async run(command: string | Json, options: TaskOptions = {}): Promise<{ task: Task; end: Json }> {
     const task = await this.start(command, options);
     return { task, end: await task.ended() };
   }
 
-  /** Gives up its offers and takes no more, so that a second framework gets them. */
+  /** Declines and suppresses this framework's offers, then subscribes a second framework that receives them. */
   async makeRoom(info: Json): Promise<Framework> {
     await this.scheduler.call({ type: 'SUPPRESS', suppress: {} });
     const offers = this.scheduler.offers().filter((offer) => !this.#taken.has(offer.id.value));
@@ -214,7 +217,7 @@ export class Framework {
     return Framework.subscribe(this.cluster, info);
   }
 
-  /** Ends the second framework and takes offers again. */
+  /** Tears down the second framework and revives offers. */
   async takeBack(other: Framework): Promise<void> {
     await other.tearDown();
     await this.scheduler.call({ type: 'REVIVE', revive: {} });
@@ -231,7 +234,7 @@ export function present<T>(value: T | undefined): T {
   return value;
 }
 
-/** A call of the agent's v1 API. */
+/** Sends a call to the agent's v1 API. */
 export async function callAgent(agent: Daemon, body: Json): Promise<{ status: number; text: string; body: Json }> {
   const answer = await postJson(`${agent.url}/api/v1`, body);
   let parsed: Json;
@@ -243,7 +246,7 @@ export async function callAgent(agent: Daemon, body: Json): Promise<{ status: nu
   return { status: answer.status, text: answer.text, body: parsed };
 }
 
-/** Pids of living processes whose command line holds `mark`, zombies excepted. */
+/** Returns the pids of non-zombie processes whose command line contains `mark`. */
 export function findMarked(mark: string): number[] {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name) && Number(name) !== process.pid)
@@ -264,7 +267,7 @@ export interface Processes {
   readonly init: number;
 }
 
-/** Supervisor and init of a running task; the title of a supervisor names its container. */
+/** Returns the supervisor and init pids of a running task. The supervisor's process title contains the container id. */
 export function processesOf(task: Task): Processes {
   const supervisor = present(findMarked(`mesoctl-supervisor ${task.containerId}`)[0]);
   const init = present(readFileSync(`/proc/${supervisor}/task/${supervisor}/children`, 'utf8').trim().split(' ')[0]);

@@ -1,4 +1,4 @@
-/** Apps from the command line, as the first hour of a user goes: in a pipe and on a terminal, word by word. */
+/** Tests the exact output of the `app` commands that a new user runs first, in a pipe and on a terminal. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -48,7 +48,7 @@ function fileOf(name: string, text: string): string {
   return path;
 }
 
-/** What differs from run to run. */
+/** Replaces durations, hostnames and ports, which vary between runs, with placeholders. */
 function words(text: string): string {
   return text
     .replaceAll(/\((\d+ms|[\d.]+s)\)/g, '(TIME)')
@@ -56,8 +56,8 @@ function words(text: string): string {
     .replaceAll(/NODE:31\d{3}/g, 'NODE:PORT');
 }
 
-describe('the first hour', () => {
-  test('an app runs, grows, changes and goes, in a pipe', async () => {
+describe('basic app commands', () => {
+  test('run, scale, update and delete an app with piped output', async () => {
     const run = async (...args: string[]) => {
       const { status, stderr, stdout } = await mesoctl(['app', ...args], env);
       return { status, stderr: words(stderr), stdout: words(stdout) };
@@ -98,7 +98,7 @@ describe('the first hour', () => {
     });
   });
 
-  test('a program that is not there is given up after three starts', async () => {
+  test('report a missing program after three failed starts', async () => {
     const { status, stderr } = await mesoctl(['app', 'run', 'bad', '--', './nope'], env);
     expect(stderr).toBe(
       [
@@ -110,7 +110,7 @@ describe('the first hour', () => {
     expect((await mesoctl(['app', 'delete', 'bad'], env)).status).toBe(0);
   });
 
-  test('on a terminal the same words stay, and nothing of the progress', async () => {
+  test('print the same text on a terminal and clear the progress display', async () => {
     const args = ['app', 'run', 'shown', '--port', 'http', '--', 'python3 -m http.server $PORT'];
     const terminal = new PtyProgram({ command: process.execPath, args: [mesoctlPath, ...args], columns: 120, env });
     expect(await terminal.exited).toMatchObject({ code: 0 });
@@ -123,7 +123,7 @@ describe('the first hour', () => {
   });
 });
 
-test('an unknown key is told with line, column and the nearest name, before anything is asked', async () => {
+test('reports an unknown key with line, column and a suggestion before contacting the master', async () => {
   const path = fileOf('bad.yaml', 'id: web\ncmd: ./serve\nmemory: 64\n');
   const { status, stderr } = await mesoctl(['app', 'deploy', path], { MESOCTL_MASTER: '127.0.0.1:1' });
   expect(stderr).toContain('bad.yaml line 3, column 1: there is no "memory" here. Did you mean "mem"?');

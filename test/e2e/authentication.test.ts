@@ -1,4 +1,4 @@
-// Who has to say who they are to a master with the flags of Mesos, on a real one: what clients of Mesos see.
+// Tests how a real master with Mesos' authentication flags responds to Mesos clients.
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -42,7 +42,7 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-describe('a master that demands credentials', () => {
+describe('a master that requires credentials', () => {
   let port = 0;
   beforeAll(async () => {
     const file = credentials('credentials.json', '{"credentials":[{"principal":"old","secret":"pw"}]}');
@@ -59,7 +59,7 @@ describe('a master that demands credentials', () => {
     ['GET', '/api/mesoctl/v1/snapshot', 'mesos-master-readwrite'],
     ['POST', '/teardown', 'mesos-master-readwrite'],
     ['POST', '/api/v1/scheduler', 'mesos-master-scheduler'],
-  ])('%s %s without any is 401 and names its realm', async (method, path, realm) => {
+  ])('responds to an anonymous %s %s with 401 and the realm', async (method, path, realm) => {
     const answer = await ask(port, { method, path });
     expect([answer.status, answer.headers['www-authenticate'], answer.body]).toEqual([
       401,
@@ -68,7 +68,7 @@ describe('a master that demands credentials', () => {
     ]);
   });
 
-  test('says what everybody may know to everybody', async () => {
+  test('serves public endpoints even with wrong credentials', async () => {
     const statuses = [];
     for (const path of ['/health', '/version', '/leader', '/redirect', '/ui/'])
       statuses.push([path, (await get(port, path, as('old:no'))).status]);
@@ -78,11 +78,11 @@ describe('a master that demands credentials', () => {
       ['/leader', 200],
       ['/redirect', 307],
     ]);
-    // 404 in a tree whose web UI was not built.
+    // The status is 404 if the web UI has not been built.
     expect(statuses[4]?.[1]).not.toBe(401);
   });
 
-  test('answers whoever shows the right ones, and then looks at the rest', async () => {
+  test('checks credentials before it validates the request', async () => {
     expect((await get(port, '/state', as('old:pw'))).status).toBe(200);
     expect((await get(port, '/state', as('old:no'))).status).toBe(401);
     for (const path of ['//state', '/master//state'])
@@ -94,7 +94,7 @@ describe('a master that demands credentials', () => {
   });
 });
 
-test('whom --acls do not let tear down frameworks, and where nobody else may', async () => {
+test('--acls authorize TEARDOWN by the first matching rule, and deny by default if not permissive', async () => {
   const anybody = { type: 'ANY' };
   const [nobody, old] = [{ type: 'NONE' }, { values: ['old'] }];
   const teardownBy = (...principals: object[]) => ({
@@ -125,13 +125,13 @@ test('whom --acls do not let tear down frameworks, and where nobody else may', a
   expect(await ask(teardownBy(old, nobody), 'other:pw', 'old:pw')).toEqual([forbidden, '200 ']);
 });
 
-test('a master with credentials that nobody has to show answers everybody, whatever they show', async () => {
+test('a master that does not require authentication ignores missing or wrong credentials', async () => {
   const { address } = await start({ credentials: credentials('unused', 'old pw') });
   for (const headers of [{}, as('old:no'), as(':')])
     expect((await get(address.port, '/state', headers)).status).toBe(200);
 });
 
-test('an open master does nothing for pages of other sites, and all for programs', async () => {
+test('an unsecured master rejects cross-site browser requests and accepts other clients', async () => {
   const { port } = (await start({})).address;
   const framework = new Framework(port);
   await framework.waitFor('SUBSCRIBED');
@@ -147,18 +147,18 @@ test('an open master does nothing for pages of other sites, and all for programs
   expect(await get(port, '/state?jsonp=f', { 'sec-fetch-site': 'cross-site' })).toMatchObject(refused);
 });
 
-describe('a file of credentials', () => {
+describe('a credentials file', () => {
   test.each([
     ['three words', 'old pw x', 'Invalid credential format at line 1'],
     ['nothing', '', 'it must have at least one credential'],
-  ])('with %s keeps the master from starting', async (_what, text, message) => {
+  ])('with %s prevents the master from starting', async (_what, text, message) => {
     await expect(start({ ...DEMANDING, credentials: credentials('wrong', text) })).rejects.toMatchObject({
       code: 'BAD_INPUT',
       message: expect.stringContaining(message),
     });
   });
 
-  test('that is not there, or is needed and not named, does as well', async () => {
+  test('prevents the master from starting if it is missing, or required but not configured', async () => {
     await expect(start({ credentials: join(scratch, 'none') })).rejects.toMatchObject({ code: 'BAD_INPUT' });
     await expect(start(DEMANDING)).rejects.toMatchObject({
       code: 'BAD_INPUT',
@@ -166,7 +166,7 @@ describe('a file of credentials', () => {
     });
   });
 
-  test('that others can read is warned of', async () => {
+  test('causes a warning if it is world-readable', async () => {
     const path = credentials('open', 'old pw');
     chmodSync(path, 0o644);
     const warnings: string[] = [];

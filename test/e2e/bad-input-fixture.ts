@@ -1,4 +1,4 @@
-// A master in this process, an agent that is only a link, and HTTP clients that say exactly what they are told.
+// An in-process master, a link-only fake agent, and HTTP clients that send requests verbatim.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -91,7 +91,7 @@ export interface RequestOptions {
   readonly body?: string | Buffer;
 }
 
-/** One request on its own connection, closed afterwards. A connection that is cut without an answer is status 0. */
+/** Sends one request on a new connection. The status is 0 if the connection closes without a response. */
 export function ask(port: number, options: RequestOptions): Promise<Reply> {
   return new Promise((resolve) => {
     const request = open(port, options, (response) => {
@@ -123,7 +123,7 @@ function open(port: number, options: RequestOptions, onResponse: (response: Inco
 // biome-ignore lint/suspicious/noExplicitAny: events of any shape, as a client in a scripting language sees them.
 export type AnyEvent = any;
 
-/** An event stream of either API and the events it brought. */
+/** Subscribes to an event stream of either API and collects its events. */
 export class Subscriber {
   readonly events: AnyEvent[] = [];
   streamId = '';
@@ -161,7 +161,7 @@ export class Subscriber {
     return this.find(type, matches);
   }
 
-  /** Leaves without a word. */
+  /** Drops the connection abruptly. */
   disconnect(): void {
     this.#request.destroy();
   }
@@ -172,7 +172,7 @@ export class Framework extends Subscriber {
   readonly #port: number;
   readonly #headers: Readonly<Record<string, string>>;
 
-  /** `headers`: of all its calls. */
+  /** `headers` are sent with every call. */
   constructor(
     port: number,
     info: Readonly<Record<string, unknown>> = {},
@@ -203,18 +203,18 @@ const AGENT_CAPABILITIES: readonly mesos.AgentInfo_Capability_Type[] = [
 ];
 
 export interface LinkedAgentOptions {
-  /** Besides those of every agent here. */
+  /** Capabilities in addition to `AGENT_CAPABILITIES`. */
   readonly capabilities?: readonly mesos.AgentInfo_Capability_Type[];
-  /** What of its resources was reserved or made a volume before. */
+  /** The agent's existing reservations and persistent volumes. */
   readonly checkpointed?: mesos.Resource[];
 }
 
-/** An agent that registers, answers pings and otherwise only notes what it is told. */
+/** A fake agent that registers, responds to pings and records all frames that it receives. */
 export class LinkedAgent {
   readonly frames: AnyEvent[] = [];
   readonly #client: LinkClient;
 
-  /** `agentPort`: the second agent of an address is refused. */
+  /** `agentPort` must be unique, because the master rejects a second agent at the same address. */
   constructor(port: number, resources: string, agentPort = 5051, options: LinkedAgentOptions = {}) {
     const parsed = Resources.parse(resources);
     if (isRejection(parsed)) throw new Error(parsed.message);
@@ -256,7 +256,7 @@ export class LinkedAgent {
   }
 }
 
-/** Open handles of this process by kind, as far as they can leak. */
+/** Counts this process's open timers and TCP sockets, to detect leaks. */
 export function openHandles(): Readonly<Record<string, number>> {
   const counts: Record<string, number> = { Timeout: 0, TCPSocketWrap: 0 };
   for (const kind of process.getActiveResourcesInfo()) if (kind in counts) counts[kind] = (counts[kind] ?? 0) + 1;

@@ -1,5 +1,5 @@
-// Whatever arrives, the master answers with a status and a message that say what is wrong, or cuts the connection,
-// stays up and leaks nothing.
+// For any invalid input, the master responds with a descriptive error or closes the connection. It stays up and leaks
+// nothing.
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { rawClient, until } from '../unit/http/fixture.js';
 import {
@@ -32,7 +32,7 @@ async function subscribe(info: Readonly<Record<string, unknown>> = {}): Promise<
 
 beforeAll(async () => {
   master = await startTestMaster({
-    // Only those are late who want to be, however busy the machine is.
+    // These timeouts are long enough that only deliberately slow clients hit them, even on a busy machine.
     httpLimits: { headersTimeoutMs: 3_000, connectionCheckIntervalMs: 100, drainTimeoutMs: 2_000 },
     streamLimits: {
       operator: { maxQueuedBytes: 500_000 },
@@ -44,7 +44,7 @@ beforeAll(async () => {
 
 afterEach(async () => {
   for (const framework of frameworks.splice(0)) framework.disconnect();
-  // After every test: it still answers, and nobody's connection is left behind.
+  // After every test, the master still responds and has leaked no connection.
   expect((await ask(port, { method: 'GET', path: '/health' })).status).toBe(200);
   await until('no connection is left', () => master.handle.counts().connections === 0);
   expect(master.handle.counts()).toEqual({
@@ -58,7 +58,7 @@ afterEach(async () => {
 
 afterAll(() => master.stop());
 
-describe('bodies that are no calls', () => {
+describe('malformed request bodies', () => {
   test.each([
     ['nothing', ''],
     ['a broken object', '{"type":"SUBSCRIBE",'],
@@ -68,7 +68,7 @@ describe('bodies that are no calls', () => {
     ['two objects', '{}{}'],
     ['deep nesting', '['.repeat(200_000)],
     ['deep nesting of a field', `{"subscribe":${'{"framework_info":'.repeat(50_000)}`],
-  ])('%s is 400 on both APIs, as JSON', async (_what, body) => {
+  ])('rejects a JSON body of %s with 400 on every API', async (_what, body) => {
     for (const path of [SCHEDULER, OPERATOR, '/api/mesoctl/v1']) {
       const reply = await post(port, path, body);
       expect(reply.status).toBe(400);
@@ -81,12 +81,12 @@ describe('bodies that are no calls', () => {
     ['truncated', Buffer.from([0x0a, 0x7f, 0x01])],
     ['random', Buffer.from(Array.from({ length: 500 }, (_, i) => (i * 7919) % 256))],
     ['an endless varint', Buffer.alloc(200, 0xff)],
-  ])('%s protobuf is 400', async (_what, body) => {
+  ])('rejects invalid protobuf (%s) with 400', async (_what, body) => {
     const headers = { 'content-type': 'application/x-protobuf' };
     for (const path of [SCHEDULER, OPERATOR]) expect((await ask(port, { path, headers, body })).status).toBe(400);
   });
 
-  test('invalid UTF-8 is 400', async () => {
+  test('rejects invalid UTF-8 with 400', async () => {
     const body = Buffer.from([0x7b, 0x22, 0xff, 0xfe, 0x22, 0x7d]);
     expect((await ask(port, { path: SCHEDULER, headers: JSON_TYPE, body })).status).toBe(400);
   });
@@ -101,12 +101,12 @@ describe('bodies that are no calls', () => {
     ],
     ['a required field is missing', { type: 'SUBSCRIBE', subscribe: { framework_info: { user: 'u' } } }],
     ['bytes are no base64', { type: 'MESSAGE', framework_id: { value: 'f' }, message: { data: '%%%' } }],
-  ])('a wrong type (%s) is 400', async (_what, call) => {
+  ])('rejects a schema violation (%s) with 400', async (_what, call) => {
     expect((await post(port, SCHEDULER, call)).status).toBe(400);
   });
 });
 
-describe('calls that are wrong before any framework is looked at', () => {
+describe('call validation', () => {
   test.each([
     ['no Content-Type', {}, '{}', 400],
     ['another Content-Type', { 'content-type': 'text/plain' }, '{}', 415],
@@ -123,11 +123,11 @@ describe('calls that are wrong before any framework is looked at', () => {
       '{"type":"SUBSCRIBE","subscribe":{"framework_info":{"user":"u","name":"n"}}}',
       400,
     ],
-  ] as const)('%s', async (_what, headers, body, status) => {
+  ] as const)('rejects a call with %s', async (_what, headers, body, status) => {
     expect((await ask(port, { path: SCHEDULER, headers, body })).status).toBe(status);
   });
 
-  test('GET is 405 with Allow', async () => {
+  test('rejects GET with 405 and an Allow header', async () => {
     const reply = await ask(port, { method: 'GET', path: SCHEDULER });
     expect([reply.status, reply.headers.allow]).toEqual([405, 'POST']);
   });
@@ -147,13 +147,13 @@ describe('calls that are wrong before any framework is looked at', () => {
       /^Failed to validate scheduler::Call: /,
     ],
     ['a wrong framework id', { type: 'REVIVE', framework_id: { value: 'nobody' } }, /Framework cannot be found/],
-  ])('%s is 400 and says so', async (_what, call, message) => {
+  ])('responds to a call with %s with 400 and the reason', async (_what, call, message) => {
     const reply = await post(port, SCHEDULER, call, { 'mesos-stream-id': 'x' });
     expect(reply.status).toBe(400);
     expect(reply.body).toMatch(message);
   });
 
-  test('UNKNOWN is 501; calls of later releases, which the schema has not, are 400', async () => {
+  test('responds with 501 to UNKNOWN and with 400 to call types outside the schema', async () => {
     const framework = await subscribe();
     expect((await framework.call({ type: 'UNKNOWN' })).status).toBe(501);
     const reply = await post(port, OPERATOR, { type: 'UNKNOWN' });
@@ -161,7 +161,7 @@ describe('calls that are wrong before any framework is looked at', () => {
     expect((await post(port, OPERATOR, { type: 'OF_A_LATER_RELEASE' })).status).toBe(400);
   });
 
-  test('operator calls without what they need are 400 or 404', async () => {
+  test('responds with 400 or 404 to operator calls with a missing payload or an unknown id', async () => {
     expect((await post(port, OPERATOR, { type: 'GET_METRICS' })).status).toBe(400);
     expect((await post(port, OPERATOR, { type: 'TEARDOWN', teardown: { framework_id: { value: 'x' } } })).status).toBe(
       400,
@@ -171,7 +171,7 @@ describe('calls that are wrong before any framework is looked at', () => {
   });
 });
 
-describe('calls of the extension API', () => {
+describe('extension API validation', () => {
   test.each([
     ['no Content-Type', {}, '{"type":"GET_INFO"}', 400],
     ['another Content-Type', { 'content-type': 'text/plain' }, '{"type":"GET_INFO"}', 415],
@@ -231,17 +231,17 @@ describe('calls of the extension API', () => {
       '{"type":"LEASE_TAKE","lease_take":{"namespace":"n","name":"l","token":9}}',
       409,
     ],
-  ] as const)('%s', async (_what, headers, body, status) => {
+  ] as const)('rejects %s', async (_what, headers, body, status) => {
     const reply = await ask(port, { path: EXTENSION, headers, body });
     expect([reply.status, reply.body.length > 0]).toEqual([status, true]);
   });
 
-  test('GET is 405 with Allow', async () => {
+  test('rejects GET with 405 and an Allow header', async () => {
     const reply = await ask(port, { method: 'GET', path: EXTENSION });
     expect([reply.status, reply.headers.allow]).toEqual([405, 'POST']);
   });
 
-  test('a newer call in protobuf is 501, too', async () => {
+  test('responds with 501 to an unknown call type in protobuf', async () => {
     const headers = { 'content-type': 'application/x-protobuf' };
     const reply = await ask(port, { path: EXTENSION, headers, body: Buffer.from([0x08, 0x63]) });
     expect(reply.status).toBe(501);
@@ -249,7 +249,7 @@ describe('calls of the extension API', () => {
 });
 
 describe('stream ids', () => {
-  test('missing and foreign ones are 400, the right one is 202 without a body or its type', async () => {
+  test('a missing or wrong id gets 400, and the correct id gets an empty 202', async () => {
     const framework = await subscribe();
     const call = { type: 'REVIVE', framework_id: framework.id };
     const missing = await post(port, SCHEDULER, call);
@@ -260,7 +260,7 @@ describe('stream ids', () => {
     expect([right.status, right.body, right.headers['content-type']]).toEqual([202, '', undefined]);
   });
 
-  test('a framework without a live stream is 403, its old stream id does not help', async () => {
+  test('a disconnected framework gets 403 for its old stream id', async () => {
     const framework = await subscribe({ failover_timeout: 3600 });
     const { id, streamId } = framework;
     framework.disconnect();
@@ -272,7 +272,7 @@ describe('stream ids', () => {
     expect((await post(port, OPERATOR, teardown)).status).toBe(200);
   });
 
-  test('what is wrong with a FrameworkInfo comes as one ERROR event, then the stream ends', async () => {
+  test('an invalid FrameworkInfo gets one ERROR event, and then the stream closes', async () => {
     const stream = new Framework(port, { role: '../up' });
     frameworks.push(stream);
     await stream.waitFor('ERROR');
@@ -282,7 +282,7 @@ describe('stream ids', () => {
   });
 });
 
-describe('launches', () => {
+describe('invalid launches', () => {
   const scalar = (name: string, value: number | string) => ({ name, type: 'SCALAR', scalar: { value } });
 
   async function launch(tasks: (offer: AnyEvent) => readonly AnyEvent[]): Promise<AnyEvent[]> {
@@ -327,32 +327,32 @@ describe('launches', () => {
       [{ name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 9, end: 1 }] } }],
     ],
     ['a scalar without a value', [{ name: 'cpus', type: 'SCALAR' }]],
-  ])('a task with %s is TASK_ERROR', async (_what, resources) => {
+  ])('a task with %s gets TASK_ERROR', async (_what, resources) => {
     const [update] = await launch((offer) => [task(offer, 't', resources)]);
     expect(update).toMatchObject({ state: 'TASK_ERROR', source: 'SOURCE_MASTER', reason: 'REASON_TASK_INVALID' });
     expect(update.uuid).toBeUndefined();
     expect(update.message.length).toBeGreaterThan(0);
   });
 
-  test('the second task of an id is TASK_ERROR, the first one runs', async () => {
+  test('only one of two tasks with the same id gets TASK_ERROR', async () => {
     const small = [scalar('cpus', 1), scalar('mem', 32)];
     const updates = await launch((offer) => [task(offer, 'same', small), task(offer, 'same', small)]);
     expect(updates.map((update) => update.state)).toEqual(['TASK_ERROR']);
     expect(updates[0].message).toMatch(/duplicate|in use/i);
   });
 
-  test('two tasks that do not fit together: the second is TASK_ERROR', async () => {
+  test('the second of two tasks that together exceed the offer gets TASK_ERROR', async () => {
     const most = [scalar('cpus', 3), scalar('mem', 32)];
     const updates = await launch((offer) => [task(offer, 'one', most), task(offer, 'two', most)]);
     expect(updates.map((update) => [update.task_id.value, update.state])).toEqual([['two', 'TASK_ERROR']]);
   });
 
-  test.each(['', '..', 'a/b', 'x'.repeat(300), 'a\u0001b'])('task id %j is TASK_ERROR', async (id) => {
+  test.each(['', '..', 'a/b', 'x'.repeat(300), 'a\u0001b'])('task id %j gets TASK_ERROR', async (id) => {
     const [update] = await launch((offer) => [task(offer, id, [scalar('cpus', 1), scalar('mem', 32)])]);
     expect(update.state).toBe('TASK_ERROR');
   });
 
-  test('an offer of somebody else or of nobody is TASK_LOST with REASON_INVALID_OFFERS', async () => {
+  test('a launch on an unknown offer gets TASK_LOST with REASON_INVALID_OFFERS', async () => {
     const framework = await subscribe();
     const operations = [
       { type: 'LAUNCH', launch: { task_infos: [task({ agent_id: { value: 'a' } }, 't', [scalar('cpus', 1)])] } },
@@ -365,13 +365,13 @@ describe('launches', () => {
 });
 
 describe('clients that misbehave', () => {
-  test('a body of 100 MB is 413 and is not kept', async () => {
+  test('a 100 MB body gets 413', async () => {
     const body = Buffer.alloc(100 * 1024 * 1024, ' ');
     const reply = await ask(port, { path: SCHEDULER, headers: JSON_TYPE, body });
     expect([reply.status, reply.body]).toEqual([413, 'The body is larger than 16777216 bytes']);
   });
 
-  test('a call of an operator that could never be carried out is refused by its size', async () => {
+  test('an operator request above 8 MB gets 413', async () => {
     const body = Buffer.alloc(8 * 1024 * 1024 + 1, ' ');
     for (const path of ['/api/v1', '/maintenance/schedule']) {
       const reply = await ask(port, { path, headers: JSON_TYPE, body });
@@ -379,7 +379,7 @@ describe('clients that misbehave', () => {
     }
   });
 
-  test('a slow-loris client is 408, in the headers and in the body', async () => {
+  test('a client that sends its headers or body too slowly gets 408', async () => {
     const httpLimits = {
       headersTimeoutMs: 300,
       connectionCheckIntervalMs: 100,
@@ -404,7 +404,7 @@ describe('clients that misbehave', () => {
     await impatient.stop();
   });
 
-  test('a foreign Host header is 403, whatever the path', async () => {
+  test('an unknown Host header gets 403 on every path', async () => {
     for (const path of ['/health', SCHEDULER, OPERATOR, '/nowhere']) {
       const reply = await ask(port, { path, headers: { ...JSON_TYPE, host: 'evil.example:5050' }, body: '{}' });
       expect(reply.status).toBe(403);
@@ -412,7 +412,7 @@ describe('clients that misbehave', () => {
     }
   });
 
-  test('a disconnect in mid-stream takes the framework away', async () => {
+  test('dropping the event stream removes a framework without a failover timeout', async () => {
     const framework = await subscribe({ name: 'leaver' });
     const { value } = framework.id;
     framework.disconnect();
@@ -427,7 +427,7 @@ describe('clients that misbehave', () => {
     });
   });
 
-  test('a disconnect in mid-request leaves nothing behind', async () => {
+  test('a disconnect in mid-request releases the buffered body', async () => {
     const head = `POST ${SCHEDULER} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n`;
     const client = rawClient(port, `${head}Content-Length: 1000000\r\n\r\n{"type":`);
     await until('the body is being read', () => master.handle.counts().bodyBytesInFlight > 0);
@@ -435,7 +435,7 @@ describe('clients that misbehave', () => {
     await until('it is given up', () => master.handle.counts().bodyBytesInFlight === 0);
   });
 
-  /** Subscribes, reads what `ready` finds in it, and never reads again. */
+  /** Subscribes, reads until the stream matches `ready`, and then stops reading. */
   async function deafSubscriber(path: string, call: unknown, ready: RegExp) {
     const body = JSON.stringify(call);
     const head = `POST ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n`;
@@ -448,7 +448,7 @@ describe('clients that misbehave', () => {
   test.each([
     ['an operator', OPERATOR, /HEARTBEAT/],
     ['a watcher', EXTENSION, /SNAPSHOT_END/],
-  ])('%s that never reads is cut', async (_who, path, ready) => {
+  ])('%s that never reads is disconnected', async (_who, path, ready) => {
     const deaf = await deafSubscriber(path, { type: 'SUBSCRIBE' }, ready);
     const framework = await subscribe({ failover_timeout: 0 });
     const isCut = () => master.handle.counts().streams === 1;
@@ -464,7 +464,7 @@ describe('clients that misbehave', () => {
     deaf.socket.destroy();
   });
 
-  test('a scheduler that never reads is cut and counts as disconnected', async () => {
+  test('a scheduler that never reads loses its stream and is marked as disconnected', async () => {
     const framework_info = { user: 'root', name: 'deaf', failover_timeout: 3600 };
     const deaf = await deafSubscriber(SCHEDULER, { type: 'SUBSCRIBE', subscribe: { framework_info } }, /HEARTBEAT/);
     const streamId = /Mesos-Stream-Id: (\S+)/i.exec(deaf.text())?.[1] ?? '';
@@ -487,21 +487,22 @@ describe('clients that misbehave', () => {
   });
 });
 
-/** Of each kind of handle, how many more there are. */
+/** Returns the increase in the number of handles of each kind. */
 function surplusOf(after: Readonly<Record<string, number>>, before: Readonly<Record<string, number>>): object {
   const more = Object.entries(after).filter(([kind, count]) => count > (before[kind] ?? 0));
   return Object.fromEntries(more.map(([kind, count]) => [kind, count - (before[kind] ?? 0)]));
 }
 
-test('after all of this no socket and no timer is left over', async () => {
+test('the master leaks no sockets or timers after many valid and misbehaving clients', async () => {
   const before = openHandles();
   const streams = await Promise.all(Array.from({ length: 50 }, () => subscribe()));
-  // One after the other: each is sent the whole state, and while the master writes fifty of them the headers of others come too late.
+  // Subscribe sequentially. Each subscriber receives the whole state, and writing fifty at once would make other
+  // requests hit the header timeout.
   const operators: Subscriber[] = [];
   for (let i = 0; i < 50; i++) {
     const operator = new Subscriber(port, i % 2 === 0 ? OPERATOR : EXTENSION, { type: 'SUBSCRIBE' });
     operators.push(operator);
-    // The extension stream beats only in a second without news.
+    // The extension stream sends a heartbeat only after a second without events.
     await operator.waitFor(i % 2 === 0 ? 'HEARTBEAT' : 'SNAPSHOT_END');
   }
   const agents = Array.from({ length: 20 }, (_, i) => new LinkedAgent(port, 'cpus:1;mem:64', 6000 + i));

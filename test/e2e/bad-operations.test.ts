@@ -1,6 +1,6 @@
 /**
- * Every operation on reservations and volumes that is wrong: by ACCEPT it is an OPERATION_ERROR that names what is wrong, by
- * the operator API a 400 or 409 with the same words, and nothing changes. See docs/protocol.md#operations.
+ * Tests invalid reservation and volume operations. ACCEPT produces an OPERATION_ERROR with the reason, the operator API
+ * responds with 400 or 409 and the same message, and no resources change. See docs/protocol.md#operations.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../unit/http/fixture.js';
@@ -45,7 +45,7 @@ const shrink = (of: AnyEvent, value: number): Operation => ({
 });
 const stacked = (...reservations: AnyEvent[]) => reserve(on('cpus', 1, { reservations }));
 
-/** Both ways in answer alike; 400 unless it is a conflict with what the agent has. */
+/** Cases that both APIs reject alike. The status is 400 unless the operation conflicts with the agent's resources. */
 const BOTH: readonly [what: string, operation: Operation, message: string, status?: 409][] = [
   ['RESERVE of nothing', reserve(), 'is empty'],
   ['RESERVE that is static', stacked({ type: 'STATIC', role: ROLE }), 'not DYNAMIC'],
@@ -146,7 +146,7 @@ const BOTH: readonly [what: string, operation: Operation, message: string, statu
   ['SHRINK_VOLUME of an unknown volume', shrink(volume('none', 100), 1), 'does not contain', 409],
 ];
 
-/** Where the framework counts, or nothing an operator could ask for. */
+/** Cases that depend on the framework or have no operator API equivalent. */
 const BY_ACCEPT: readonly [what: string, operation: Operation, message: string][] = [
   [
     'RESERVE with a source',
@@ -208,7 +208,7 @@ function resources(type: 'RESERVE' | 'UNRESERVE', agent_id: object, list: readon
   return { type: `${type}_RESOURCES`, [`${type.toLowerCase()}_resources`]: { agent_id, resources: list } };
 }
 
-/** The same as a call of the operator API. */
+/** Converts an offer operation into the equivalent operator API call. */
 function asCall(operation: AnyEvent, agent_id: object): Operation {
   const { type, reserve: r, unreserve: u, create: c, destroy: d, grow_volume, shrink_volume } = operation;
   if (type === 'RESERVE' || type === 'UNRESERVE') return resources(type, agent_id, (r ?? u).resources);
@@ -219,7 +219,7 @@ function asCall(operation: AnyEvent, agent_id: object): Operation {
     : { type, shrink_volume: { agent_id, ...shrink_volume } };
 }
 
-describe('a wrong operation', () => {
+describe('an invalid operation', () => {
   let master: TestMaster;
   let agent: LinkedAgent;
   let agentId: { readonly value: string };
@@ -265,7 +265,7 @@ describe('a wrong operation', () => {
   const isRescinded = (offer: AnyEvent) =>
     framework.find('RESCIND', ({ rescind }) => rescind.offer_id.value === offer.id.value) !== undefined;
 
-  /** The status that an operation of an ACCEPT ends with. */
+  /** Sends the operation in an ACCEPT and returns its resulting status. */
   async function outcomeOf(operation: Operation): Promise<AnyEvent> {
     const id = `op-${++operations}`;
     const offer = await takeOffer();
@@ -280,7 +280,7 @@ describe('a wrong operation', () => {
     return (await framework.waitFor('UPDATE_OPERATION_STATUS', isIt)).update_operation_status.status;
   }
 
-  test.each([...BOTH, ...BY_ACCEPT])('by ACCEPT: %s', async (_, operation, message) => {
+  test.each([...BOTH, ...BY_ACCEPT])('is rejected in ACCEPT: %s', async (_, operation, message) => {
     const before = await total();
     const status = await outcomeOf(operation);
     expect(status).toMatchObject({ state: 'OPERATION_ERROR', message: expect.stringContaining(message) });
@@ -288,21 +288,21 @@ describe('a wrong operation', () => {
     expect([await total(), applied()]).toEqual([before, 0]);
   });
 
-  test.each(BOTH)('by an operator: %s', async (_, operation, message, conflict) => {
+  test.each(BOTH)('is rejected by the operator API: %s', async (_, operation, message, conflict) => {
     const before = await total();
     const reply = await operator(asCall(operation, agentId));
     expect([reply.status, reply.body]).toEqual([conflict ?? 400, expect.stringContaining(message)]);
     expect([await total(), applied()]).toEqual([before, 0]);
   });
 
-  test.each(BY_OPERATOR)('by an operator: %s', async (_, callOf, status, message) => {
+  test.each(BY_OPERATOR)('is rejected by the operator API: %s', async (_, callOf, status, message) => {
     const before = await total();
     const reply = await operator(callOf(agentId));
     expect([reply.status, reply.body]).toEqual([status, expect.stringContaining(message)]);
     expect([await total(), applied()]).toEqual([before, 0]);
   });
 
-  test('leaves those before and after it in the same ACCEPT alone', async () => {
+  test('does not affect the other operations of the same ACCEPT', async () => {
     const offer = await takeOffer();
     const ids = ['before', 'wrong', 'after'].map((value) => ({ id: { value } }));
     const all = [reserve(on('cpus', 1)), reserve(on('cpus', 1000)), reserve(on('mem', 1))];
@@ -316,7 +316,7 @@ describe('a wrong operation', () => {
     await until('both others are sent', () => applied() === 2);
   });
 
-  test('for an agent that cannot resize volumes says so, whoever asks', async () => {
+  test('is rejected with the reason if the agent cannot resize volumes', async () => {
     const old = new LinkedAgent(master.port, 'cpus:8;mem:4096;disk:1000', 5052, {
       capabilities: ['AGENT_OPERATION_FEEDBACK'],
       checkpointed: [on('disk', 200), TAKEN],

@@ -5,7 +5,7 @@ import { cleanEnvironment } from '../harness/cluster.mjs';
 import { mesoctlPath, projectRoot, until } from '../harness/process.mjs';
 
 export interface CliResult {
-  /** Exit status as a shell shows it: 128 plus the signal that ended it. */
+  /** The exit status as a shell reports it: 128 plus the signal number if a signal killed the process. */
   readonly status: number;
   readonly stdout: string;
   readonly stderr: string;
@@ -32,7 +32,7 @@ export class CliRun {
   readonly #stdout: Buffer[] = [];
   readonly #stderr: Buffer[] = [];
 
-  /** `uid`: run as that user and group. `input`: what stdin holds; undefined: nothing at all. */
+  /** `uid` is the user and group to run as. `input` is written to stdin, which is otherwise /dev/null. */
   constructor(args: readonly string[], env: Readonly<Record<string, string>> = {}, uid?: number, input?: string) {
     this.child = spawn(process.execPath, [mesoctlPath, ...args], {
       env: commandEnvironment(env),
@@ -59,7 +59,7 @@ export class CliRun {
     return Buffer.concat(this.#stderr).toString('utf8');
   }
 
-  /** Resolves once stdout or stderr holds `text`. */
+  /** Resolves once the given stream contains `text`. */
   async shows(stream: 'stdout' | 'stderr', text: string): Promise<void> {
     await until(`${stream} shows "${text}"`, () => this[stream].includes(text), {
       explain: () => `--- stdout\n${this.stdout}\n--- stderr\n${this.stderr}`,
@@ -78,7 +78,7 @@ export interface CommandHostOptions {
   /** The program and arguments that start Node. */
   readonly node?: readonly string[];
   readonly cwd?: string;
-  /** Variables of every command. */
+  /** Environment variables for every command. */
   readonly env?: Environment;
 }
 

@@ -9,7 +9,7 @@ const commands = new CommandHost();
 afterAll(commands.stop);
 
 describe('mesoctl dev', () => {
-  it('runs the command of the README: its output on stdout, ours on stderr', async () => {
+  it('runs the README command, with task output on stdout and its own messages on stderr', async () => {
     const { status, stdout, stderr } = await startDev(['--', 'sh', '-c', 'echo hello from $(hostname)']).done;
     expect(status).toBe(0);
     expect(stdout).toMatch(/^hello from \S+\n$/);
@@ -17,7 +17,7 @@ describe('mesoctl dev', () => {
     for (const line of stderr.trimEnd().split('\n')) expect(line).toMatch(/^mesoctl: /);
   });
 
-  it('needs a place that can be written', async () => {
+  it('fails with a hint if TMPDIR does not exist', async () => {
     const { status, stderr } = await startDev(['--', 'true'], { TMPDIR: '/no/such/dir' }).done;
     expect({ status, stderr }).toEqual({ status: 2, stderr: expect.stringContaining('Try: TMPDIR=DIR mesoctl dev') });
   });
@@ -25,7 +25,7 @@ describe('mesoctl dev', () => {
   it.each([
     ['exit 7', 7],
     ['kill -TERM $$', 143],
-  ])('%s gives %i', async (script, status) => {
+  ])('running %s exits with %i', async (script, status) => {
     expect(await startDev(['--', 'sh', '-c', script]).done).toMatchObject({ status, stdout: '' });
   });
 
@@ -35,14 +35,14 @@ describe('mesoctl dev', () => {
     expect(await startDev(['--', 'sh', '-c', script], env).done).toMatchObject({ status: 0, stdout: 'hi\n' });
   });
 
-  it('Ctrl-C ends task and cluster', async () => {
+  it('stops the task and the cluster on Ctrl-C', async () => {
     const run = startDev(['--', 'sh', '-c', 'echo ready; sleep 1000']);
     await run.shows('stdout', 'ready');
     run.child.kill('SIGINT');
     expect(await run.done).toMatchObject({ status: 130, stdout: 'ready\n' });
   });
 
-  it('a task that ignores SIGTERM does not outlive a second Ctrl-C', async () => {
+  it('kills a task that ignores SIGTERM on a second signal', async () => {
     const run = startDev(['--', 'sh', '-c', `trap '' TERM; echo ready; while :; do sleep 1; done; ${MARK}`]);
     await run.shows('stdout', 'ready');
     run.child.kill('SIGTERM');
@@ -57,7 +57,7 @@ describe('mesoctl dev', () => {
     const api = /apps and jobs (\S+)\/v2\/apps/.exec(dev.stderr)?.[1] ?? '';
     await ask(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 4, env: { MARK } });
     await running(api, '/web', 4);
-    // Apps and jobs of root's cluster run as nobody.
+    // When root starts the cluster, apps and jobs run as the user `nobody`.
     const master = /--master (\S+)/.exec(dev.stderr)?.[1] ?? '';
     const launched = await commands.run(['task', 'launch', '--master', master, '--', 'echo', 'from outside']);
     expect(launched).toMatchObject({ status: 0, stdout: 'from outside\n', stderr: '' });
@@ -68,7 +68,7 @@ describe('mesoctl dev', () => {
     expect(listed).toMatchObject({ status: 0, stdout: expect.stringContaining('stdout\n') });
   });
 
-  it('says which port is taken', async () => {
+  it('fails with PORT_IN_USE if its port is taken', async () => {
     const first = startDev(['--port', '0', '--no-services']);
     await first.shows('stderr', 'try: ');
     const port = /--master \S+:(\d+)/.exec(first.stderr)?.[1] ?? '';

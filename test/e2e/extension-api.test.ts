@@ -1,5 +1,5 @@
-// The extension API over real HTTP, in both formats: one stream tells the whole story of a task, an agent and a framework,
-// KILL_TASK ends a task of somebody else, FIND knows what was meant; and a mirror of the stream is what GET_STATE says.
+// Tests the extension API over HTTP in both formats: the event stream covers the lifecycles of tasks, agents and
+// frameworks, KILL_TASK kills any framework's task, FIND resolves references, and the snapshot matches GET_STATE.
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import type { Disconnected } from '../../src/client/subscription.js';
@@ -17,7 +17,7 @@ beforeAll(async () => {
 });
 afterAll(() => cluster?.stop());
 
-/** Collects what one watcher hears. */
+/** Collects the events of one watch stream. */
 class Watch {
   readonly events: (api.Event | Disconnected)[] = [];
   readonly ended: Promise<void>;
@@ -31,7 +31,7 @@ class Watch {
     for await (const event of client.watch(subscribe, this.#abort.signal)) this.events.push(event);
   }
 
-  /** The first event that `pick` makes something of. */
+  /** Waits for the first event for which `pick` returns a value, and returns that value. */
   waitFor<T>(what: string, pick: (event: api.Event) => T | undefined | false): Promise<T> {
     return until<T>(
       what,
@@ -55,7 +55,7 @@ class Watch {
 const taskIn = (id: string, fits: (task: api.Task) => boolean) => (event: api.Event) =>
   event.tasks_updated?.find((task) => task.task_id.value === id && fits(task));
 
-/** Every update is acknowledged, those that come from here on as they come; returns the states, as they come. */
+/** Acknowledges all past and future updates. Returns a list of task states that grows as updates arrive. */
 function acknowledgeAll(scheduler: TestScheduler): readonly string[] {
   const states: string[] = [];
   const onEvent = (event: Json) => {
@@ -68,7 +68,7 @@ function acknowledgeAll(scheduler: TestScheduler): readonly string[] {
   return states;
 }
 
-describe.each(['json', 'protobuf'] as const)('in %s', (format) => {
+describe.each(['json', 'protobuf'] as const)('the extension API in %s', (format) => {
   const open: { close(): unknown }[] = [];
   afterEach(async () => {
     for (const one of open.splice(0)) await one.close();
@@ -107,14 +107,14 @@ describe.each(['json', 'protobuf'] as const)('in %s', (format) => {
     return offer;
   }
 
-  it('says of itself who it is', async () => {
+  it("reports the master's version, API version and election time", async () => {
     const info = await client().getInfo();
     expect(info.api_version).toBe(11);
     expect(info.version).toMatch(/^\d+\.\d+\.\d+/);
     expect(info.elected_at ?? 0).toBeGreaterThanOrEqual(info.started_at ?? Number.POSITIVE_INFINITY);
   });
 
-  it('tells the life of a task, and ends it for an operator', async () => {
+  it("streams a task's lifecycle and lets an operator kill the task", async () => {
     const taskId = `slept-${format}`;
     const stream = watch();
     await stream.waitFor('the end of the snapshot', ({ type }) => type === 'SNAPSHOT_END');
@@ -177,7 +177,7 @@ describe.each(['json', 'protobuf'] as const)('in %s', (format) => {
     expect(stream.events.filter(({ type }) => type === 'DISCONNECTED')).toEqual([]);
   });
 
-  it('gives a snapshot that agrees with GET_STATE', async () => {
+  it('returns a snapshot that matches GET_STATE', async () => {
     const snapshot = watch({ snapshot_only: true });
     await snapshot.ended;
     expect(snapshot.events.at(-1)?.type).toBe('SNAPSHOT_END');
@@ -224,7 +224,7 @@ it('reports in JSON and in protobuf that an agent was killed, came back and unre
   }
 });
 
-it('comes from the master that lives: a killed one is missed and its successor found', async () => {
+it('a watch reports a killed master and resubscribes after its restart', async () => {
   const operator = new OperatorClient({ masters: cluster.master.address });
   const stream = new Watch(operator, { kinds: ['AGENTS'] });
   await stream.waitFor('the snapshot', ({ type }) => type === 'SNAPSHOT_END');
@@ -236,7 +236,7 @@ it('comes from the master that lives: a killed one is missed and its successor f
     subscribed !== undefined && subscribed.info.term > termBefore ? subscribed.info : undefined,
   );
   expect(Number(info.term)).toBe(Number(termBefore) + 1);
-  // They may have returned before the stream did: then they are in its snapshot.
+  // Agents that reregistered before the stream reconnected appear in its snapshot.
   await until('the agents', () => {
     const since = stream.events.findLastIndex(({ type }) => type === 'SUBSCRIBED');
     const told = stream.events
@@ -252,7 +252,7 @@ it('comes from the master that lives: a killed one is missed and its successor f
   operator.close();
 });
 
-it('leaves the Mesos API as it is', async () => {
+it('the Mesos operator API rejects extension calls', async () => {
   const reply = await postJson(`${cluster.master.url}/api/v1`, { type: 'KILL_TASK', kill_task: {} });
   expect(reply.status).toBe(400);
 });

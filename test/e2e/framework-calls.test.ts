@@ -1,5 +1,5 @@
-// `framework show --calls` by the built command: a scheduler on a real stream makes mistakes that the master answers with 202, and
-// some that it refuses, and reads back what became of each.
+// Tests `framework show --calls` with the built CLI. A real scheduler sends invalid calls, some accepted with 202 and
+// some rejected, and the test reads back each outcome.
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { currentUserName } from '../../src/base/system/account.js';
@@ -48,7 +48,7 @@ const messageOf = async (id: string): Promise<string> => {
   return update.status.message;
 };
 
-it('tells what became of every mistake', async () => {
+it('framework show --calls reports the outcome of every invalid call', async () => {
   const [offer] = await until('an offer', () => scheduler.offers().length > 0 && scheduler.offers());
   const accepted = [
     await scheduler.launch(offer, [task('good', 0.1), task('greedy', 99)]),
@@ -79,7 +79,7 @@ it('tells what became of every mistake', async () => {
   expect(told[2].refused).toEqual([{ kind: 'TASK', name: 'late', message: await messageOf('late') }]);
 });
 
-it('fits 80 columns, and has a line for each call with -o wide', async () => {
+it('the call history fits in 80 columns, and has one line per call with -o wide', async () => {
   const { stdout } = await show();
   for (const line of stdout.split('\n')) expect(line.length).toBeLessThanOrEqual(80);
   expect(stdout).toContain('unknown task: it has ended, or never was');
@@ -87,7 +87,7 @@ it('fits 80 columns, and has a line for each call with -o wide', async () => {
   expect(wide.filter((line) => /^\d{4}-/.test(line))).toHaveLength((await calls()).length);
 });
 
-it('begins anew with another leader, and says so', async () => {
+it('the call history is reset by a leader change, and the output says so', async () => {
   await cluster.master.restart();
   const text = await until(
     'the master leads',

@@ -1,5 +1,5 @@
-// What tools of other people read from a master: documents, redirects, prefixes, jsonp.
-// See docs/protocol.md#older-endpoints.
+// Tests what third-party tools read from a master: JSON endpoints, redirects, path prefixes and JSONP. See
+// docs/protocol.md#older-endpoints.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../unit/http/fixture.js';
 import {
@@ -55,8 +55,8 @@ afterAll(async () => {
   await master.stop();
 });
 
-describe('documents', () => {
-  test('/state has what monitoring and DNS read', async () => {
+describe('read-only endpoints', () => {
+  test('/state has the fields that monitoring and DNS tools read', async () => {
     const state = await get('/master/state');
     expect(state.leader).toBe(`master@127.0.0.1:${port}`);
     expect(state.pid).toBe(state.leader);
@@ -85,7 +85,7 @@ describe('documents', () => {
     });
   });
 
-  test('/slaves, /frameworks, /tasks, /roles and /state-summary', async () => {
+  test('/slaves, /frameworks, /tasks, /roles and /state-summary report the state and apply filters', async () => {
     const { slaves } = await get(`/slaves?slave_id=${agentId}`);
     expect(slaves[0].unreserved_resources_full.map((each: AnyEvent) => [each.name, each.role])).toContainEqual([
       'cpus',
@@ -96,7 +96,7 @@ describe('documents', () => {
     expect((await get('/tasks?task_id=t1&limit=-1&order=asc')).tasks[0].id).toBe('t1');
     expect((await get('/tasks?task_id=other')).tasks).toEqual([]);
     expect((await get('/tasks?offset=1')).tasks).toEqual([]);
-    // numify<int> fails: the default of 100, and the first task.
+    // Mesos' numify<int> fails on these values, so the default limit of 100 and offset of 0 apply.
     for (const query of ['limit=x', 'limit=1.5', 'limit=', 'limit=99999999999', 'offset=x'])
       expect((await get(`/tasks?${query}`)).tasks).toHaveLength(1);
     expect((await get('/tasks?offset=-1')).tasks).toEqual([]);
@@ -127,7 +127,7 @@ describe('documents', () => {
     for (const value of Object.values(metrics)) expect(Number.isFinite(value)).toBe(true);
   });
 
-  test('old clients POST to them, with ids and queries in the path', async () => {
+  test('accept POST with ids and queries in the path, as old clients send it', async () => {
     for (const path of [`/slaves/${agentId}`, '/tasks/?task_id=t1', '/master/frameworks/', '/state?_ts=1'])
       expect((await ask(port, { path })).status).toBe(200);
     expect((await post(port, '/api/v1/operator?_ts=1', { type: 'GET_HEALTH' })).body).toBe(
@@ -136,14 +136,14 @@ describe('documents', () => {
     expect((await ask(port, { method: 'DELETE', path: '/state' })).status).toBe(200);
   });
 
-  test('/redirect is 307 with a port even on the leader, /version and /health need nobody', async () => {
+  test('/redirect returns 307 even on the leader, /version has build details, and /health is empty', async () => {
     const redirect = await ask(port, { method: 'GET', path: '/redirect' });
     expect([redirect.status, redirect.headers.location]).toEqual([307, `//127.0.0.1:${port}`]);
     expect((await ask(port, { method: 'GET', path: '/master/redirect' })).status).toBe(307);
-    // Http::redirect: NotFound, against loops.
+    // Mesos' Http::redirect returns NotFound here to prevent redirect loops.
     for (const path of ['/redirect/state', '/master/redirect/x'])
       expect((await ask(port, { method: 'GET', path })).status).toBe(404);
-    // Of /version, /state and GET_VERSION; the date as `date "+%Y-%m-%d %H:%M:%S"` writes it.
+    // The build fields of /version, /state and GET_VERSION. The date has the format of `date "+%Y-%m-%d %H:%M:%S"`.
     const built = {
       build_date: expect.stringMatching(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d$/),
       build_time: expect.any(Number),
@@ -168,7 +168,7 @@ describe('operator API', () => {
     'GET_TASKS',
     'GET_ROLES',
     'GET_MASTER',
-  ])('%s answers with a body of its own type, in both formats', async (type) => {
+  ])('%s returns a response of the same type, in JSON and protobuf', async (type) => {
     const json = await post(port, '/api/v1', { type });
     expect([json.status, JSON.parse(json.body).type]).toEqual([200, type]);
     expect(json.headers['content-length']).toBeDefined();
@@ -177,7 +177,7 @@ describe('operator API', () => {
     expect([protobuf.status, protobuf.headers['content-type']]).toEqual([200, 'application/x-protobuf']);
   });
 
-  test('WHY answers with numbers and names', async () => {
+  test('WHY reports the missing resources and names the agent', async () => {
     const why = { role: 'eng/web', resources: [scalar('cpus', 64), scalar('mem', 10)] };
     const reply = await post(port, '/api/mesoctl/v1', { type: 'WHY', why });
     expect(reply.status).toBe(200);
@@ -197,7 +197,7 @@ describe('operator API', () => {
     expect([protobuf.status, protobuf.headers['content-type']]).toEqual([200, 'application/x-protobuf']);
   });
 
-  test('WHY knows who and what it is asked about, or says that it does not', async () => {
+  test('WHY rejects unknown frameworks and agents, and invalid roles and resources', async () => {
     const asked = async (why: object) => {
       const { status, body } = await post(port, '/api/mesoctl/v1', { type: 'WHY', why });
       return [status, status === 200 ? '' : body];
@@ -212,7 +212,7 @@ describe('operator API', () => {
 });
 
 describe('reservations', () => {
-  test('are told in the new and in the old form at once', async () => {
+  test('are reported in both the current and the legacy format', async () => {
     const reserved = new LinkedAgent(port, 'cpus(ops):2;mem:64', 5052);
     const id = await reserved.registered();
     const { body } = await post(port, '/api/v1', { type: 'GET_AGENTS' });
@@ -230,7 +230,7 @@ describe('POST /teardown', () => {
   const form = { 'content-type': 'application/x-www-form-urlencoded' };
   const teardown = (path: string, body: string) => ask(port, { path, headers: form, body });
 
-  test('ends a framework', async () => {
+  test('removes a framework', async () => {
     for (const path of ['/teardown', '/master/teardown']) {
       const doomed = new Framework(port, { name: 'doomed', role: 'ops' });
       const { subscribed } = await doomed.waitFor('SUBSCRIBED');
@@ -246,12 +246,12 @@ describe('POST /teardown', () => {
     ['', "Missing 'frameworkId'"],
     ['frameworkId=', "Missing 'frameworkId'"],
     ['frameworkId=nobody', "No framework found with specified ID: 'nobody'"],
-  ])('of "%s" is 400', async (body, text) => {
+  ])('rejects the body "%s" with 400', async (body, text) => {
     const reply = await teardown('/master/teardown', body);
     expect([reply.status, reply.body]).toEqual([400, expect.stringContaining(text)]);
   });
 
-  test('by the form of a page on another site is 403, and nothing ends', async () => {
+  test('rejects a cross-site form with 403 and keeps the framework', async () => {
     const body = `frameworkId=${framework.id.value}`;
     const headers = { ...form, origin: 'http://other.example', 'sec-fetch-site': 'cross-site' };
     expect((await ask(port, { path: '/teardown', headers, body })).status).toBe(403);
@@ -267,7 +267,7 @@ describe('POST /teardown', () => {
     ]);
   });
 
-  test('is nothing to read', async () => {
+  test('rejects GET with 405', async () => {
     const reply = await ask(port, { method: 'GET', path: '/master/teardown' });
     expect([reply.status, reply.headers.allow]).toEqual([405, 'POST']);
   });

@@ -1,5 +1,6 @@
-// An executor in plain Node, written against the executor API alone. Runs the `data` of each task as a shell command, sends messages back
-// in capitals, and outlives its agent: it keeps what was not acknowledged and subscribes again. What it hears is a line each on stdout.
+// A standalone Node executor that uses only the executor API. It runs each task's `data` as a shell command and echoes
+// messages in upper case. It survives an agent restart by resubscribing with its unacknowledged tasks and updates. It
+// prints one line per event to stdout.
 import { spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { request } from 'node:http';
@@ -8,19 +9,19 @@ import { setTimeout as pause } from 'node:timers/promises';
 const { env } = process;
 const [host, port] = env.MESOS_AGENT_ENDPOINT.split(':');
 const ids = { framework_id: { value: env.MESOS_FRAMEWORK_ID }, executor_id: { value: env.MESOS_EXECUTOR_ID } };
-/** Where agents say `2secs` or `15mins`. */
+/** Milliseconds per unit, for durations such as `2secs` or `15mins`. */
 const units = { ms: 1, secs: 1_000, mins: 60_000, hrs: 3_600_000 };
 const msOf = (text) => Number.parseFloat(text) * units[text.replace(/[\d.]+/, '')];
 const patienceMs = env.MESOS_CHECKPOINT === '1' ? msOf(env.MESOS_RECOVERY_TIMEOUT) : 0;
 const backOffMs = msOf(env.MESOS_SUBSCRIPTION_BACKOFF_MAX ?? '1secs') / 4;
 
-/** Not acknowledged, by id. */
+/** Unacknowledged tasks and updates, by id. */
 const tasks = new Map();
 const updates = new Map();
 const children = new Map();
 let isEnding = false;
 
-/** The answer, before its body. */
+/** Sends a call and resolves as soon as the response headers arrive. */
 function post(call) {
   const headers = { 'Content-Type': 'application/json', Accept: 'application/json' };
   return new Promise((resolve, reject) => {
@@ -34,7 +35,7 @@ function update(taskId, state, message) {
   const uuid = Buffer.from(randomUUID().replaceAll('-', ''), 'hex').toString('base64');
   const status = { task_id: taskId, state, message, uuid, source: 'SOURCE_EXECUTOR', timestamp: Date.now() / 1000 };
   updates.set(uuid, { status });
-  // One that is lost goes with the next subscription.
+  // A lost update is resent with the next subscription.
   post({ type: 'UPDATE', update: { status } }).then(
     (answer) => answer.resume(),
     () => undefined,
@@ -74,7 +75,7 @@ function onEvent(event) {
   if (isEnding && children.size === 0 && updates.size === 0) process.exit(0);
 }
 
-/** Resolves when the stream is over. */
+/** Subscribes and handles events until the stream closes. */
 async function listen() {
   const subscribe = { unacknowledged_tasks: [...tasks.values()], unacknowledged_updates: [...updates.values()] };
   const stream = await post({ type: 'SUBSCRIBE', subscribe });

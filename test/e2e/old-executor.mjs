@@ -1,5 +1,5 @@
-// An executor on the old driver, as libmesos has it, in one file that needs nothing but Node. The data of a task is a command of the shell. As pesos
-// it forgets no update; it does not heed a shutdown, and answers a message in capitals.
+// A standalone Node executor that speaks the libmesos driver protocol. A task's data is a shell command. Like pesos, it
+// retains every update. It ignores shutdown requests and echoes messages in upper case.
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
@@ -16,7 +16,7 @@ const join = (...parts) => Buffer.concat(parts.map((part) => Buffer.from(part)))
 const field = (number, ...parts) => join([(number << 3) | 2], varint(join(...parts).length), ...parts);
 const idField = (number, value) => field(number, field(1, value));
 
-/** The last field of that number, in a message all of whose fields have a length. */
+/** Returns the last field with that number from a message that has only length-delimited fields. */
 function read(bytes, number, ...deeper) {
   let found;
   let at = 0;

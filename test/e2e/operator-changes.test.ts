@@ -1,4 +1,4 @@
-// Quota, maintenance and drain over HTTP: the calls of the operator API, their legacy endpoints, and every bad input with its answer.
+// Tests quota, maintenance and draining through the operator API and the legacy endpoints, including invalid input.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../harness/process.mjs';
 import { ask, Framework, JSON_TYPE, LinkedAgent, post, startTestMaster, type TestMaster } from './bad-input-fixture.js';
@@ -52,7 +52,7 @@ const updateQuota = (...quota_configs: readonly unknown[]) => call('UPDATE_QUOTA
 describe('quota', () => {
   const limits = scalars({ cpus: 2, mem: 512 });
 
-  test('is empty, set, shown everywhere, and removed', async () => {
+  test('can be set, read from GET_QUOTA, /quota and /roles, and removed', async () => {
     expect(await quotas()).toEqual([]);
     const reply = await updateQuota({ role: 'eng', limits, guarantees: scalars({ cpus: 1 }) });
     expect([reply.status, reply.body]).toEqual([200, '']);
@@ -61,7 +61,7 @@ describe('quota', () => {
     for (const path of ['/quota', '/master/quota'])
       expect(await get(path)).toEqual({ infos, configs: [{ role: 'eng', limits, guarantees: scalars({ cpus: 1 }) }] });
     const { roles } = await get('/roles');
-    // With --roles: the listed ones.
+    // With --roles, the response lists the whitelisted roles.
     expect(roles).toMatchObject([
       { name: '*', quota: { role: '*', guarantee: {}, limit: {} } },
       { name: 'eng', quota: { role: 'eng', guarantee: { cpus: 1 }, limit: { cpus: 2, mem: 512 }, consumed: {} } },
@@ -72,7 +72,7 @@ describe('quota', () => {
     expect(await quotas()).toEqual([]);
   });
 
-  test('the deprecated calls and /quota set, refuse a second time, and remove', async () => {
+  test('the deprecated calls and /quota set and remove a quota, and reject a duplicate', async () => {
     const quota_request = { role: 'ops', guarantee: [scalar('cpus', 1)] };
     expect((await call('SET_QUOTA', { set_quota: { quota_request } })).status).toBe(200);
     const again = await request('POST', '/quota', quota_request);
@@ -92,8 +92,8 @@ describe('quota', () => {
     expect(await quotas()).toEqual([]);
   });
 
-  // quota::validate: any role name is good, and `*` is one.
-  test('is for the role * as for any other', async () => {
+  // Mesos' quota::validate accepts any valid role name, including `*`.
+  test('can be set for the role *', async () => {
     const star = { role: '*', limits, guarantees: scalars({ cpus: 1 }) };
     expect((await updateQuota(star)).status).toBe(200);
     expect(await quotas()).toEqual([star]);
@@ -123,7 +123,7 @@ describe('quota', () => {
       { role: 'eng/web', guarantees: scalars({ cpus: 1 }) },
       "role 'eng' guarantees 0",
     ],
-  ])('%s is 400 and changes nothing', async (_what, config, text) => {
+  ])('rejects %s with 400 and changes nothing', async (_what, config, text) => {
     const reply = await updateQuota({ role: 'ops', limits }, config);
     expect([reply.status, reply.body]).toEqual([400, expect.stringContaining(text.replaceAll('\\', ''))]);
     expect(await quotas()).toEqual([]);
@@ -133,7 +133,7 @@ describe('quota', () => {
     ['a role twice', { update_quota: { quota_configs: [{ role: 'eng' }, { role: 'eng' }] } }, 'named twice'],
     ['no payload', {}, "Expecting 'update_quota' to be present"],
     ['no role', { update_quota: { quota_configs: [{ limits }] } }, 'role'],
-  ])('%s is 400', async (_what, payload, text) => {
+  ])('rejects a call with %s with 400', async (_what, payload, text) => {
     const reply = await call('UPDATE_QUOTA', payload as Readonly<Record<string, unknown>>);
     expect([reply.status, reply.body]).toEqual([400, expect.stringContaining(text)]);
     expect(await quotas()).toEqual([]);
@@ -149,13 +149,13 @@ describe('quota', () => {
     ['a revocable one', { role: 'eng', guarantee: [scalar('cpus', 1, { revocable: {} })] }, 'is revocable'],
     ['a disk', { role: 'eng', guarantee: [scalar('disk', 1, { disk: { source: { type: 'RAW' } } })] }, 'has a disk'],
     ['a negative amount', { role: 'eng', guarantee: [scalar('cpus', -1)] }, 'is negative'],
-  ])('a POST to /quota of %s is 400 and changes nothing', async (_what, body, text) => {
+  ])('rejects a POST to /quota of %s with 400 and changes nothing', async (_what, body, text) => {
     const reply = await request('POST', '/quota', body);
     expect([reply.status, reply.body]).toEqual([400, expect.stringContaining(text)]);
     expect(await quotas()).toEqual([]);
   });
 
-  test('other methods are 405', async () => {
+  test('rejects other methods with 405', async () => {
     const reply = await request('PUT', '/quota', '{}');
     expect([reply.status, reply.headers.allow]).toEqual([405, 'GET, POST, DELETE']);
   });
@@ -174,7 +174,7 @@ describe('maintenance', () => {
     (await read('GET_MAINTENANCE_SCHEDULE', 'get_maintenance_schedule')).schedule.windows ?? [];
   const status = async () => (await read('GET_MAINTENANCE_STATUS', 'get_maintenance_status')).status;
 
-  test('is scheduled, begins, ends; both APIs say the same', async () => {
+  test('can be scheduled, started and stopped, and both APIs report the same state', async () => {
     expect(await windows()).toEqual([]);
     expect((await update(scheduleOf(away))).status).toBe(200);
     expect(await windows()).toMatchObject([{ machine_ids: [away] }]);
@@ -187,7 +187,7 @@ describe('maintenance', () => {
     expect([await status(), await windows()]).toEqual([{}, []]);
   });
 
-  test('the endpoints do as the calls do', async () => {
+  test('can be scheduled, started and stopped through the legacy endpoints', async () => {
     expect((await request('POST', '/maintenance/schedule', text(scheduleOf(away)))).status).toBe(200);
     expect((await request('POST', '/machine/down', [away])).status).toBe(200);
     expect(await status()).toEqual({ down_machines: [away] });
@@ -209,13 +209,13 @@ describe('maintenance', () => {
     ['no machine', 'POST', '/machine/down', [], 'List of machines is empty'],
     ['a number', 'POST', '/machine/up', [1], 'MachineID'],
     ['a machine that is up', 'POST', '/machine/up', [{ hostname: 'a' }], 'a is not part of a maintenance schedule'],
-  ])('%s is 400 and changes nothing', async (_what, method, path, body, message) => {
+  ])('rejects %s with 400 and changes nothing', async (_what, method, path, body, message) => {
     const reply = await request(method, path, body);
     expect([reply.status, reply.body]).toEqual([400, expect.stringContaining(message)]);
     expect([await status(), await windows()]).toEqual([{}, []]);
   });
 
-  test('a framework is told of it and answers; going down ends its agent', async () => {
+  test('sends inverse offers, records the response, and shuts down the agent when it starts', async () => {
     const victim = new LinkedAgent(port, 'cpus:1;mem:64', 6001);
     const id = await victim.registered();
     const framework = new Framework(port, { name: 'web', role: 'eng/web' });
@@ -253,7 +253,7 @@ describe('draining and deactivation', () => {
   const change = (type: string, id: string, more: Readonly<Record<string, unknown>> = {}) =>
     call(type, { [type.toLowerCase()]: { agent_id: { value: id }, ...more } });
 
-  test('show in GET_AGENTS and /slaves, and end', async () => {
+  test('appear in GET_AGENTS and /slaves until the agent is reactivated', async () => {
     expect(await slave()).toMatchObject({ active: true, deactivated: false });
     expect((await change('DEACTIVATE_AGENT', agentId)).status).toBe(200);
     expect(await slave()).toMatchObject({ active: false, deactivated: true });
@@ -286,14 +286,14 @@ describe('draining and deactivation', () => {
     ['DEACTIVATE_AGENT', 'no-such', {}, 'Unknown agent'],
     ['REACTIVATE_AGENT', 'no-such', {}, 'Unknown agent'],
     ['REACTIVATE_AGENT', 'known', {}, 'is not deactivated'],
-  ])('%s of %s with %j is 400', async (type, id, more, text) => {
+  ])('%s of %s agent with %j gets 400', async (type, id, more, text) => {
     const reply = await change(type, id === 'known' ? agentId : id, more);
     expect([reply.status, reply.body]).toEqual([400, expect.stringContaining(text)]);
     expect((await slave()).deactivated).toBe(false);
   });
 
   test.each(['DRAIN_AGENT', 'DEACTIVATE_AGENT', 'REACTIVATE_AGENT', 'START_MAINTENANCE', 'SET_QUOTA'])(
-    '%s without its message is 400',
+    '%s without its payload gets 400',
     async (type) => {
       const reply = await call(type);
       expect([reply.status, reply.body]).toEqual([

@@ -1,6 +1,6 @@
 /**
- * A cluster with something to look at: two agents, two frameworks with living schedulers, tasks that run, that failed, that
- * wait, and an offer that is held.
+ * A populated cluster for operator commands: two agents, two connected frameworks, running and failed tasks, and an
+ * outstanding offer.
  */
 
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -16,9 +16,9 @@ export interface OperatorCluster {
   readonly cluster: Cluster;
   /** Two running tasks, web.1 and web.2, and bad.1, which failed. */
   readonly shop: TestScheduler;
-  /** Holds what it is offered. */
+  /** A framework that holds its offer without using it. */
   readonly jobs: TestScheduler;
-  /** For files of tasks. */
+  /** A directory for the tasks' files. */
   readonly scratch: string;
   /** Runs every command of `run` and `json`. */
   readonly commands: CommandHost;
@@ -66,14 +66,14 @@ export async function startOperatorCluster({ agents = 2 } = {}): Promise<Operato
       });
       return true;
     });
-    // Each status but the first comes when the one before is acknowledged.
+    // The agent sends each status only after the previous one is acknowledged.
     await until(`task ${id} runs`, async () => {
       const statuses = shop.events.flatMap((event) => event.update?.status ?? []);
       for (; acknowledged < statuses.length; acknowledged++) await shop.acknowledge(statuses[acknowledged]);
       return statuses.some(({ task_id, state }) => task_id.value === id && state === 'TASK_RUNNING');
     });
   };
-  /** Offers that it does not use are free for others. */
+  /** Suppresses offers for `shop` and declines its unused ones, so that other frameworks receive them. */
   const rest = async (): Promise<void> => {
     await shop.call({ type: 'SUPPRESS' });
     const held = shop.offers().filter(({ id: { value } }) => !used.has(value));

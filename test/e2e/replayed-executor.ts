@@ -1,6 +1,6 @@
 /**
- * An executor on libmesos in two halves: a script in the container, which leaves its environment in the sandbox and waits there, and the test, which
- * speaks to the agent by what that environment says.
+ * Simulates a libmesos executor in two parts. A script in the container writes its environment to the sandbox and
+ * waits. The test uses that environment to talk to the agent.
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
@@ -10,7 +10,7 @@ import type * as mesos from '../../src/wire/gen/mesos.js';
 import { LibprocessPeer } from '../harness/libprocess-peer.js';
 import { until } from '../harness/process.mjs';
 
-/** The end of the script. */
+/** The last command of the container's script: saves the environment and waits for a `stop` file. */
 export const STAND_IN = 'env >env.new && mv env.new env && until [ -e stop ]; do sleep 0.1; done';
 
 export class ReplayedExecutor {
@@ -19,7 +19,7 @@ export class ReplayedExecutor {
     readonly environment: Readonly<Record<string, string>>,
   ) {}
 
-  /** Once the script in that sandbox has come to its end. */
+  /** Waits for the script in `sandbox` to save its environment, then registers with the agent. */
   static async register(sandbox: string): Promise<ReplayedExecutor> {
     const path = join(sandbox, 'env');
     await until('the program of the executor runs', () => existsSync(path));
@@ -37,7 +37,10 @@ export class ReplayedExecutor {
     return (await this.peer.next(internal.RunTaskMessage)).task;
   }
 
-  /** Waits for the acknowledgement. Both executors name task and state alone; the rest is libmesos'. */
+  /**
+   * Sends a status update and waits for its acknowledgement. Both replayed executors set only the task and state;
+   * libmesos adds the rest.
+   */
   async update({ task_id }: mesos.TaskInfo, state: mesos.TaskState): Promise<void> {
     const slave_id = { value: this.#variable('MESOS_SLAVE_ID') };
     const stamp = { timestamp: Date.now() / 1000, uuid: randomBytes(16) };
@@ -46,7 +49,7 @@ export class ReplayedExecutor {
     await this.peer.next(internal.StatusUpdateAcknowledgementMessage, ({ uuid }) => stamp.uuid.equals(uuid));
   }
 
-  /** Waits until it is told to kill the task, says that it has, and ends with 0. */
+  /** Waits for the kill request, reports TASK_KILLED, and makes the script exit with 0. */
   async obeyKill(task: mesos.TaskInfo): Promise<void> {
     await this.peer.next(internal.KillTaskMessage, ({ task_id }) => task_id.value === task.task_id.value);
     await this.update(task, 'TASK_KILLED');

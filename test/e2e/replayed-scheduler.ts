@@ -1,4 +1,7 @@
-/** The scheduler of a framework in test/e2e/frameworks: sends what it is given, remembers what it hears, and acknowledges at once. */
+/**
+ * A scheduler that replays the calls of a framework in test/e2e/frameworks, records events and acknowledges updates
+ * immediately.
+ */
 import { randomUUID } from 'node:crypto';
 import { isRejection } from '../../src/base/rejection.js';
 import {
@@ -20,7 +23,7 @@ const CALL = 'mesos.scheduler.Call';
 const LARGEST = { cpus: 2, mem: 2048, disk: 512 };
 const NOW = { refuse_seconds: 0 };
 
-/** The way to a master. */
+/** A connection to a master. */
 export interface Line {
   call(call: scheduler.Call): Promise<void>;
   close(): void;
@@ -36,7 +39,7 @@ export const byHttp: Dial = async (master, framework, hear) => {
   return client;
 };
 
-/** As libmesos from 1.0 on: calls go out, the old messages come back. */
+/** Connects like libmesos 1.0 and later, which sends `Call` messages and receives legacy messages. */
 export const byDriver: Dial = async (master, info, hear) => {
   const peer = await LibprocessPeer.start({ id: `scheduler-${randomUUID()}`, form: 'libmesos' });
   const to = `master@${master.address}`;
@@ -64,13 +67,13 @@ function eventOf({ body, name }: Received): SchedulerEvent | undefined {
   const exited = as(internal.ExitedExecutorMessage);
   if (exited !== undefined) return { type: 'FAILURE', failure: { ...exited, agent_id: exited.slave_id } };
   const { pid, update } = as(internal.StatusUpdateMessage) ?? {};
-  // A scheduler sees the status alone, and its uuid only where somebody awaits the acknowledgement.
+  // A scheduler sees only the status, which has a uuid only if an acknowledgement is expected.
   return update && { type: 'UPDATE', status: { ...update.status, uuid: pid === undefined ? undefined : update.uuid } };
 }
 
 export class ReplayedScheduler {
   readonly #events: SchedulerEvent[] = [];
-  /** Ids of offers that are answered or rescinded. */
+  /** The ids of offers that were accepted, declined or rescinded. */
   readonly #spent = new Set<string>();
   #line: Line | undefined;
 
@@ -95,7 +98,7 @@ export class ReplayedScheduler {
     await this.#line?.call({ ...call, framework_id: this.id });
   }
 
-  /** The next offer that fits; others are declined, so that their pieces come together again. */
+  /** Waits for the next matching offer. Declines the others, so that fragmented resources are merged again. */
   offer(fits: (offer: mesos.Offer) => boolean = isLarge): Promise<mesos.Offer> {
     const offers = () => this.#events.flatMap((event) => (event.type === 'OFFERS' ? event.offers : []));
     const next = async () => {
@@ -117,7 +120,7 @@ export class ReplayedScheduler {
     return this.call({ type: 'RECONCILE', reconcile: { tasks } });
   }
 
-  /** None of them names the agent. */
+  /** Sends KILL without an agent id, as all replayed frameworks do. */
   kill({ task_id }: mesos.TaskInfo): Promise<void> {
     return this.call({ type: 'KILL', kill: { task_id } });
   }
@@ -137,14 +140,14 @@ export class ReplayedScheduler {
     });
   }
 
-  /** How its executor has ended, as wait(2) says it. */
+  /** Waits for the task's executor to exit and returns its wait(2) status. */
   async exitOf({ executor }: mesos.TaskInfo): Promise<number | undefined> {
     const failures = () => this.#events.flatMap((event) => (event.type === 'FAILURE' ? [event.failure] : []));
     const isIt = ({ executor_id }: scheduler.Event_Failure) => executor_id?.value === executor?.executor_id.value;
     return (await until('the executor has ended', () => failures().find(isIt))).status;
   }
 
-  /** As a process that ends: the master is told nothing. */
+  /** Disconnects without notifying the master, like a process that exits. */
   close(): void {
     this.#line?.close();
   }
@@ -155,12 +158,12 @@ export class ReplayedScheduler {
     if (event.type !== 'UPDATE') return;
     const { agent_id, task_id, uuid } = event.status;
     if (agent_id === undefined || uuid === undefined || uuid.length === 0) return;
-    // The test may be over.
+    // The call fails if the test has already finished.
     this.call({ type: 'ACKNOWLEDGE', acknowledge: { agent_id, task_id, uuid } }).catch(() => undefined);
   }
 }
 
-/** Any task of the fixtures fits in. */
+/** Returns true if the offer is large enough for any task of the fixtures. */
 function isLarge({ resources = [] }: mesos.Offer): boolean {
   const unreserved = resources.filter(({ role = '*' }) => role === '*');
   return takeScalars(unreserved, LARGEST) !== undefined && unreserved.some(({ name }) => name === 'ports');

@@ -1,4 +1,5 @@
-// What accounts of a secured cluster may do and see, at a real master. It takes plain connections as well, as while a cluster is being secured.
+// Tests account permissions on a real secured master. The master also accepts plaintext connections, as it does while a
+// cluster is being secured.
 
 import { mkdtempSync, rmSync } from 'node:fs';
 import { request } from 'node:http';
@@ -23,7 +24,7 @@ let port = 0;
 let agent: LinkedAgent;
 const open: Framework[] = [];
 
-/** As `sudo mesoctl` does. */
+/** Requests a ticket from the admin socket, as `sudo mesoctl` does. */
 function adminTicket(): Promise<string> {
   return new Promise((resolve, reject) => {
     const socketPath = join(workDir, 'security/admin.sock');
@@ -53,7 +54,7 @@ beforeAll(async () => {
   await agent.registered();
 });
 
-// What it was offered is for the next one.
+// Disconnecting releases the frameworks' offers for the next test.
 afterEach(() => {
   for (const framework of open.splice(0)) framework.disconnect();
 });
@@ -78,7 +79,7 @@ function launch(framework: Framework, offer: Readonly<Record<string, unknown>>, 
 }
 
 describe('a framework with an account', () => {
-  test('has its name as principal, and no other', async () => {
+  test('gets the account name as its principal, and cannot use another', async () => {
     const framework = subscribe('fw', { principal: '' });
     await framework.waitFor('SUBSCRIBED');
     const { frameworks } = JSON.parse(
@@ -93,7 +94,7 @@ describe('a framework with an account', () => {
     expect((await framework.call(kill, as('ann'))).status).toBe(400);
   });
 
-  test('keeps to its roles and users', async () => {
+  test("is restricted to the account's roles and users", async () => {
     const elsewhere = subscribe('fw', { role: 'db' });
     expect((await elsewhere.waitFor('ERROR')).error.message).toContain('Not authorized to register framework');
     await until('the end of its stream', () => elsewhere.isClosed);
@@ -109,7 +110,7 @@ describe('a framework with an account', () => {
     expect([status.state, status.reason]).toEqual(['TASK_ERROR', 'REASON_TASK_UNAUTHORIZED']);
   });
 
-  test('sees frameworks and tasks of its own only', async () => {
+  test('sees only its own frameworks and tasks', async () => {
     const ids: string[] = [];
     for (const name of ['fw', 'ann']) {
       const framework = subscribe(name);
@@ -133,7 +134,7 @@ describe('a framework with an account', () => {
   });
 });
 
-test('to tear down takes level operate, to add masters admin', async () => {
+test('TEARDOWN requires level operate, and ADD_MEMBER requires level admin', async () => {
   const framework = subscribe('fw', { name: 'third' });
   await framework.waitFor('SUBSCRIBED');
   const teardown = { type: 'TEARDOWN', teardown: { framework_id: framework.id } };
@@ -147,7 +148,7 @@ test('to tear down takes level operate, to add masters admin', async () => {
   ]);
 });
 
-test('an operator hears nothing more when the token is deleted', async () => {
+test('deleting a token closes the event streams that use it', async () => {
   const { body } = await call('root', { type: 'CREATE_TOKEN', create_token: { user: 'vic' } });
   const { secret, token } = JSON.parse(body).created_token;
   const streams = await Promise.all(

@@ -1,4 +1,4 @@
-// Who may do and see what at a real master with --credentials and --acls: what clients of Mesos meet.
+// Tests how a real master with --credentials and --acls authorizes Mesos clients.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -58,8 +58,8 @@ async function frameworkWithTask(port: number): Promise<Framework> {
   return framework;
 }
 
-describe('a master where vic may see no tasks, nor flags', () => {
-  test('answers without them, and others with them', async () => {
+describe('a master whose ACLs hide tasks and flags from one principal', () => {
+  test('filters responses for that principal only', async () => {
     const { port } = await masterWith({
       view_tasks: [{ ...VIC, users: NONE }],
       view_flags: [{ ...VIC, flags: NONE }],
@@ -100,7 +100,7 @@ describe('a master where vic may see no tasks, nor flags', () => {
   });
 });
 
-test('what no rule allows is refused where rules are not permissive', async () => {
+test('non-permissive ACLs deny actions that no rule allows', async () => {
   const { port } = await masterWith({
     permissive: false,
     register_agents: [{ principals: ANY, agents: ANY }],
@@ -126,7 +126,7 @@ describe('--acls', () => {
     ['text', '{"permissive": false}'],
     ['a file', join(scratch, 'acls.json')],
     ['the URL of a file', `file://${join(scratch, 'acls.json')}`],
-  ])('are %s', (_what, acls) => {
+  ])('accepts %s', (_what, acls) => {
     writeFileSync(join(scratch, 'acls.json'), '\uFEFF{"permissive": false}\r\n');
     expect(load(acls).acls?.permissive).toBe(false);
     expect(load(acls).flags.acls).toBe(acls);
@@ -141,13 +141,13 @@ describe('--acls', () => {
     ['{"run_task": []}', 'did you mean "run_tasks"?'],
     ['{"run_tasks": [}', 'line 1'],
     ['/nowhere/acls.json', 'cannot read the file'],
-  ])('%s keeps the master from starting', (acls, message) => {
+  ])('rejects %s at startup', (acls, message) => {
     expect(() => load(acls)).toThrow(
       expect.objectContaining({ code: 'BAD_INPUT', message: expect.stringContaining(message) }),
     );
   });
 
-  test('know one authorizer', () => {
+  test('supports only the local authorizer', () => {
     expect(() => loadMasterConfig({ flags: { authorizers: 'org_apache_X' }, env: {} })).toThrow('must be local');
     expect(loadMasterConfig({ flags: {}, env: { MESOS_AUTHORIZERS: 'local' } }).config.authorizers).toBe('local');
   });

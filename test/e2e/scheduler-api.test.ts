@@ -1,5 +1,4 @@
-// Tasks and operations and everything a scheduler asks about them, against a real master and a real agent that runs real
-// processes.
+// Tests the scheduler API for tasks, operations and reconciliation against a real master and agent.
 import { describe, expect, test } from 'vitest';
 import { type Json, offered, postJson, scalars } from '../harness/api.mjs';
 import { until } from '../harness/process.mjs';
@@ -19,7 +18,7 @@ const site = agentCluster('cpus:4;mem:4096;disk:1000;ports:[31000-31010]');
 const { subscribe } = site;
 
 describe('tasks', () => {
-  test('from STARTING to FINISHED; an acknowledgement with a wrong uuid does not count', async () => {
+  test('a task goes from STARTING to FINISHED, and an acknowledgement with a wrong uuid is ignored', async () => {
     const framework = await subscribe();
     await framework.launch(await nextOffer(framework), [taskInfo('t', 'sleep 0.1')], NOW);
     const starting = await updateOf(framework, 't', 'TASK_STARTING');
@@ -30,7 +29,7 @@ describe('tasks', () => {
     });
     const wrong = { ...starting, uuid: Buffer.alloc(16).toString('base64') };
     expect((await framework.acknowledge(wrong))?.status).toBe(202);
-    // The reply comes after whatever the wrong acknowledgement set free.
+    // The reconciliation response follows any update that the wrong acknowledgement might have released.
     await framework.call({ type: 'RECONCILE', reconcile: { tasks: [{ task_id: { value: 't' } }] } });
     await updateOf(framework, 't', 'TASK_STARTING', ({ reason }) => reason === 'REASON_RECONCILIATION');
     expect(framework.events.filter(({ update }) => update?.status.state === 'TASK_RUNNING')).toEqual([]);
@@ -41,12 +40,12 @@ describe('tasks', () => {
     expect(running.container_status.network_infos[0].ip_addresses[0].ip_address).toMatch(/^[0-9.]+$/);
     expect(running.container_status.container_id.value).toMatch(/./);
     expect(new Set(fresh.map(({ uuid }) => uuid)).size).toBe(3);
-    // Its id is free again.
+    // The task id can now be reused.
     await framework.launch(await nextOffer(framework, 1), [taskInfo('t', 'exit 3')], NOW);
     await updateOf(framework, 't', 'TASK_STARTING', ({ uuid }) => uuid !== undefined && uuid !== starting.uuid);
   });
 
-  test('bad tasks are TASK_ERROR, their siblings run', async () => {
+  test('invalid tasks get TASK_ERROR while valid tasks of the same launch start', async () => {
     const framework = await subscribe();
     await runTask(framework, taskInfo('live'));
     const offer = await nextOffer(framework, 1);
@@ -86,7 +85,7 @@ describe('tasks', () => {
       expect(status).not.toHaveProperty('uuid');
     }
     for (const id of ['twin', 'zero', 'zero-gpus']) await updateOf(framework, id, 'TASK_STARTING');
-    // A malformed resource anywhere spoils the LAUNCH that it is in, and no other.
+    // A malformed resource invalidates its entire LAUNCH, but no other operation.
     const malformed = taskInfo('malformed', 'true', { resources: scalars({ cpus: -1 }) });
     const launch = (...task_infos: Json[]) => ({
       type: 'LAUNCH',
@@ -98,7 +97,7 @@ describe('tasks', () => {
     await updateOf(framework, 'after', 'TASK_STARTING');
   });
 
-  test('several offers of one agent are one pool; what is left comes back', async () => {
+  test('a launch can merge several offers of one agent, and the remainder is offered again', async () => {
     const framework = await subscribe();
     await runTask(framework, taskInfo('short', 'sleep 100', { resources: scalars({ cpus: 3, mem: 64 }) }));
     const first = await nextOffer(framework, 1);
@@ -117,7 +116,7 @@ describe('tasks', () => {
     await updateOf(framework, 'twice', 'TASK_LOST');
   });
 
-  test('a LAUNCH_GROUP is answered for each of its tasks', async () => {
+  test('LAUNCH_GROUP produces status updates for each task of the group', async () => {
     const framework = await subscribe();
     const offer = await nextOffer(framework);
     const info = (more: Json = {}) => ({
@@ -145,7 +144,7 @@ describe('tasks', () => {
   test.each([
     ['without', [], 'TASK_KILLED'],
     ['with', ['TASK_KILLING_STATE'], 'TASK_KILLING'],
-  ])('KILL, %s TASK_KILLING_STATE', async (_what, capabilities, next) => {
+  ])('KILL sends the expected updates to a framework %s TASK_KILLING_STATE', async (_what, capabilities, next) => {
     const framework = await subscribe(capable(...capabilities));
     const running = await runTask(framework, taskInfo('t'));
     const kill = (agent_id?: Json, more: Json = {}) =>
@@ -158,8 +157,8 @@ describe('tasks', () => {
     expect(states.slice(2)).toEqual(next === 'TASK_KILLED' ? ['TASK_KILLED'] : ['TASK_KILLING', 'TASK_KILLED']);
   });
 
-  test('a KILL right behind the launch, again, and for a task that has ended', async () => {
-    // A KILL that is faster than its launch is answered TASK_UNKNOWN, which ends nothing.
+  test('KILL works right after the launch, when repeated, and after the task has terminated', async () => {
+    // A KILL that overtakes its launch gets TASK_UNKNOWN, which is not a terminal state.
     const framework = await subscribe(capable('PARTITION_AWARE'));
     const offer = await nextOffer(framework);
     const kill = (id: string) => framework.call({ type: 'KILL', kill: { task_id: { value: id } } });
@@ -178,13 +177,16 @@ describe('tasks', () => {
       if (update !== undefined) expect(update.status.state).toBe('TASK_UNKNOWN');
   });
 
-  test.each(['a b', 'тест-😀', '$(reboot)', '%2e%2e', '-rf', "it's", 'x'.repeat(255)])('task id %j', async (id) => {
-    const framework = await subscribe();
-    await framework.launch(await nextOffer(framework), [taskInfo(id, 'true')], NOW);
-    expect((await framework.runToEnd(id)).at(-1).state).toBe('TASK_FINISHED');
-  });
+  test.each(['a b', 'тест-😀', '$(reboot)', '%2e%2e', '-rf', "it's", 'x'.repeat(255)])(
+    'runs a task with the id %j',
+    async (id) => {
+      const framework = await subscribe();
+      await framework.launch(await nextOffer(framework), [taskInfo(id, 'true')], NOW);
+      expect((await framework.runToEnd(id)).at(-1).state).toBe('TASK_FINISHED');
+    },
+  );
 
-  test('a kill policy: the grace period of the task, shortened by a second KILL', async () => {
+  test("a second KILL shortens the grace period of the task's kill policy", async () => {
     const framework = await subscribe();
     const value = 'trap "" TERM; while true; do sleep 0.1; done';
     await runTask(framework, taskInfo('t', value, { kill_policy: { grace_period: { nanoseconds: 600e9 } } }));
@@ -195,7 +197,7 @@ describe('tasks', () => {
     await updateOf(framework, 't', 'TASK_KILLED');
   });
 
-  test('TEARDOWN kills its tasks, ends the stream and frees everything', async () => {
+  test('TEARDOWN kills the tasks, closes the stream and frees the resources', async () => {
     const framework = await subscribe();
     await runTask(framework, taskInfo('t'));
     expect((await framework.call({ type: 'TEARDOWN' })).status).toBe(202);
@@ -211,7 +213,7 @@ describe('tasks', () => {
   });
 });
 
-describe('answers to operations and questions', () => {
+describe('operation feedback and reconciliation', () => {
   test.each([
     ['RESERVE', 'reserve', { resources: SMALL }],
     ['UNRESERVE', 'unreserve', { resources: SMALL }],
@@ -221,7 +223,7 @@ describe('answers to operations and questions', () => {
     ['SHRINK_VOLUME', 'shrink_volume', { volume: SMALL[0], subtract: { value: 1 } }],
     ['CREATE_DISK', 'create_disk', { source: SMALL[0], target_type: 'MOUNT' }],
     ['DESTROY_DISK', 'destroy_disk', { source: SMALL[0] }],
-  ])('%s is an OPERATION_ERROR for its id, and silence without one', async (type, member, body) => {
+  ])('an invalid %s gets OPERATION_ERROR only if it has an operation id', async (type, member, body) => {
     const framework = await subscribe();
     const offer = await nextOffer(framework);
     const launch = { type: 'LAUNCH', launch: { task_infos: [{ ...taskInfo('t'), agent_id: offer.agent_id }] } };
@@ -236,7 +238,7 @@ describe('answers to operations and questions', () => {
     expect(offered([await nextOffer(framework, 1)], 'cpus')).toBe(3.9);
   });
 
-  test('an operation id on a launch is an error of its tasks; invalid offers are errors of all', async () => {
+  test('an operation id on a launch fails its tasks, and an invalid offer fails every operation', async () => {
     const framework = await subscribe(capable('PARTITION_AWARE'));
     const offer = await nextOffer(framework);
     const launch = { type: 'LAUNCH', launch: { task_infos: [{ ...taskInfo('t'), agent_id: offer.agent_id }] } };
@@ -260,44 +262,47 @@ describe('answers to operations and questions', () => {
   test.each([
     ['knows', ['PARTITION_AWARE'], 'TASK_GONE', 'TASK_UNKNOWN'],
     ['does not know', [], 'TASK_LOST', 'TASK_LOST'],
-  ])('RECONCILE and KILL of a framework that %s partitions', async (_what, capabilities, gone, unknown) => {
-    const framework = await subscribe(capable(...capabilities));
-    const { agent_id } = await runTask(framework, taskInfo('t'));
-    const before = framework.events.length;
-    const answers = () => framework.events.slice(before).filter(({ type }) => type === 'UPDATE');
-    await framework.call({ type: 'RECONCILE', reconcile: { tasks: null } });
-    await until('the implicit answer', () => answers().length === 1);
-    const tasks = [
-      { task_id: { value: 't' } },
-      { task_id: { value: 't' }, agent_id: { value: 'wrong' } },
-      { task_id: { value: 'no-1' }, agent_id },
-      { task_id: { value: 'no-2' }, agent_id: { value: 'nowhere' } },
-      { task_id: { value: 'no-3' } },
-    ];
-    await framework.call({ type: 'RECONCILE', reconcile: { tasks } });
-    await framework.call({ type: 'KILL', kill: { task_id: { value: 'no-4' } } });
-    await framework.call({ type: 'KILL', kill: { task_id: { value: 'no-5' }, agent_id } });
-    await until('the explicit answers', () => answers().length === 8);
-    const statuses = answers().map(({ update }) => update.status);
-    expect(statuses.map(({ task_id, state }) => [task_id.value, state])).toEqual([
-      ['t', 'TASK_RUNNING'],
-      ['t', 'TASK_RUNNING'],
-      ['t', 'TASK_RUNNING'],
-      ['no-1', gone],
-      ['no-2', unknown],
-      ['no-3', unknown],
-      ['no-4', unknown],
-      ['no-5', gone],
-    ]);
-    for (const status of statuses) {
-      expect(status).toMatchObject({ source: 'SOURCE_MASTER', reason: 'REASON_RECONCILIATION' });
-      expect(status).not.toHaveProperty('uuid');
-      expect(status.timestamp).toBeGreaterThan(1e9);
-    }
-    expect(statuses[0].container_status.network_infos).toHaveLength(1);
-  });
+  ])(
+    'RECONCILE and KILL report the right states to a framework that %s about partitions',
+    async (_what, capabilities, gone, unknown) => {
+      const framework = await subscribe(capable(...capabilities));
+      const { agent_id } = await runTask(framework, taskInfo('t'));
+      const before = framework.events.length;
+      const answers = () => framework.events.slice(before).filter(({ type }) => type === 'UPDATE');
+      await framework.call({ type: 'RECONCILE', reconcile: { tasks: null } });
+      await until('the implicit answer', () => answers().length === 1);
+      const tasks = [
+        { task_id: { value: 't' } },
+        { task_id: { value: 't' }, agent_id: { value: 'wrong' } },
+        { task_id: { value: 'no-1' }, agent_id },
+        { task_id: { value: 'no-2' }, agent_id: { value: 'nowhere' } },
+        { task_id: { value: 'no-3' } },
+      ];
+      await framework.call({ type: 'RECONCILE', reconcile: { tasks } });
+      await framework.call({ type: 'KILL', kill: { task_id: { value: 'no-4' } } });
+      await framework.call({ type: 'KILL', kill: { task_id: { value: 'no-5' }, agent_id } });
+      await until('the explicit answers', () => answers().length === 8);
+      const statuses = answers().map(({ update }) => update.status);
+      expect(statuses.map(({ task_id, state }) => [task_id.value, state])).toEqual([
+        ['t', 'TASK_RUNNING'],
+        ['t', 'TASK_RUNNING'],
+        ['t', 'TASK_RUNNING'],
+        ['no-1', gone],
+        ['no-2', unknown],
+        ['no-3', unknown],
+        ['no-4', unknown],
+        ['no-5', gone],
+      ]);
+      for (const status of statuses) {
+        expect(status).toMatchObject({ source: 'SOURCE_MASTER', reason: 'REASON_RECONCILIATION' });
+        expect(status).not.toHaveProperty('uuid');
+        expect(status.timestamp).toBeGreaterThan(1e9);
+      }
+      expect(statuses[0].container_status.network_infos).toHaveLength(1);
+    },
+  );
 
-  test('RECONCILE_OPERATIONS, operation acknowledgements, REQUEST and inverse offers are taken', async () => {
+  test('accepts RECONCILE_OPERATIONS, operation acknowledgements, REQUEST and inverse offer responses', async () => {
     const framework = await subscribe();
     const { agent_id } = await nextOffer(framework);
     const ids = { operation_id: { value: 'op' }, agent_id };

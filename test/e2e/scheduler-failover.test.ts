@@ -1,5 +1,6 @@
-// Frameworks that come, go, come back and are removed, and what their agents and other frameworks hear of it. The agents
-// are scripted, so that every message of the master can be looked at. See docs/protocol.md#framework-failover.
+// Tests framework subscription, disconnection, failover and removal, and the resulting messages to agents and other
+// frameworks. The agents are scripted so that tests can inspect every message from the master. See
+// docs/protocol.md#framework-failover.
 
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { get, type Json, postJson, scalars, type TestScheduler } from '../harness/api.mjs';
@@ -56,7 +57,7 @@ async function addAgent(resources = 'cpus:4;mem:4096'): Promise<ScriptedAgent> {
 
 const firstOffer = (framework: TestScheduler): Promise<Json> => until('an offer', () => framework.offers()[0]);
 
-/** Launches one task on the next offer and has it running, acknowledged. */
+/** Launches a task on the first offer, reports it as running, and acknowledges the update. */
 async function run(framework: TestScheduler, agent: ScriptedAgent, id: string, more: Json = {}): Promise<void> {
   const task = { name: id, task_id: { value: id }, resources: SMALL, command: { value: 'true' }, ...more };
   await framework.launch(await firstOffer(framework), [task], { refuse_seconds: 0 });
@@ -72,7 +73,7 @@ async function describeFramework(id: string): Promise<Json> {
   return { live: answer.frameworks[0], completed: answer.completed_frameworks[0] };
 }
 
-/** The ERROR that answers a SUBSCRIBE; it must be the only event, and the stream must end. */
+/** Sends a SUBSCRIBE and returns the error message. Asserts that ERROR is the only event and that the stream closes. */
 async function errorOf(info: Json, more: Json = {}): Promise<string> {
   const framework_info = { user: 'root', name: 'wrong', ...info };
   const call = { type: 'SUBSCRIBE', framework_id: info.id, subscribe: { framework_info, ...more } };
@@ -86,7 +87,7 @@ async function errorOf(info: Json, more: Json = {}): Promise<string> {
   return event.error.message;
 }
 
-describe('subscriptions that are refused', () => {
+describe('SUBSCRIBE validation', () => {
   const constraint = { selector: { attribute_name: 'a' }, predicate: { exists: {} } };
   const unknown = { attribute_constraints: [{ ...constraint, predicate: { smells: {} } }] };
   const constraints = (role: string, groups: Json) => ({
@@ -118,11 +119,11 @@ describe('subscriptions that are refused', () => {
     ],
     ['negative minimum', { offer_filters: { '*': quantities({ value: -1 }) } }, {}, /cpus/],
     ['infinite minimum', { offer_filters: { '*': quantities({ value: 'Infinity' }) } }, {}, /cpus/],
-  ])('%s', async (_what, info, more, message) => {
+  ])('rejects %s', async (_what, info, more, message) => {
     expect(await errorOf(info, more)).toMatch(message);
   });
 
-  test('a framework that was removed stays removed', async () => {
+  test('rejects a framework that has been removed', async () => {
     const framework = await subscribe();
     expect((await framework.call({ type: 'TEARDOWN' })).status).toBe(202);
     await until('the stream ends', () => framework.closed);
@@ -132,7 +133,7 @@ describe('subscriptions that are refused', () => {
     expect(completed.unregistered_time).toBeGreaterThan(0);
   });
 
-  test('another principal than before', async () => {
+  test('rejects a resubscription with a different principal', async () => {
     const first = await subscribe({ principal: 'alice' });
     expect(await errorOf({ id: first.frameworkId, principal: 'bob' })).toMatch(/principal/);
     expect(first.closed).toBe(false);
@@ -141,7 +142,7 @@ describe('subscriptions that are refused', () => {
 });
 
 describe('framework ids', () => {
-  test('a client may choose its own, and gets offers and tasks under it', async () => {
+  test('a client can choose its own id and receive offers and launch tasks with it', async () => {
     const agent = await addAgent();
     const id = { value: 'Singularity' };
     const framework = await subscribe({ id });
@@ -151,14 +152,14 @@ describe('framework ids', () => {
     expect((await agent.told('run_tasks')).framework_info.id).toEqual(id);
   });
 
-  test('an empty one counts as none', async () => {
+  test('an empty id is treated as unset', async () => {
     const framework = await subscribe({ id: { value: '' } });
     expect(framework.frameworkId.value).toMatch(/-[0-9]{4,}$/);
   });
 });
 
 describe('the second SUBSCRIBE of a framework', () => {
-  test('cuts the first stream with ERROR, discards its offers without RESCIND and makes them anew', async () => {
+  test('closes the first stream with ERROR and reissues its offers without RESCIND', async () => {
     const agent = await addAgent();
     const first = await subscribe({ failover_timeout: 60, user: 'alice', checkpoint: true });
     await run(first, agent, 'kept');
@@ -182,13 +183,13 @@ describe('the second SUBSCRIBE of a framework', () => {
     expect(live.reregistered_time).toBeGreaterThan(0);
     const { framework_info } = await agent.told('update_framework');
     expect(framework_info).toMatchObject({ name: 'renamed', user: 'alice', checkpoint: true });
-    // The old offer is gone for good.
+    // The old offer is no longer valid.
     await second.launch({ ...offer }, [{ name: 'x', task_id: { value: 'x' }, resources: SMALL, command: {} }]);
     const { update } = await second.waitFor('UPDATE');
     expect(update.status).toMatchObject({ state: 'TASK_LOST', reason: 'REASON_INVALID_OFFERS' });
   });
 
-  test('after a disconnection finds the tasks, and hears of what happens from then on', async () => {
+  test('can reconcile and acknowledge a task that finished during the disconnection', async () => {
     const agent = await addAgent();
     const first = await subscribe({ failover_timeout: 60 });
     await run(first, agent, 'survivor');
@@ -220,8 +221,8 @@ describe('the second SUBSCRIBE of a framework', () => {
   });
 });
 
-describe('many at once', () => {
-  test('of many SUBSCRIBEs with one id the last one wins, and the others are told', async () => {
+describe('concurrent calls', () => {
+  test('one of many SUBSCRIBEs with the same id wins, and the others get a failover error', async () => {
     await addAgent();
     const id = { value: 'contested' };
     const rivals = await Promise.all(Array.from({ length: 12 }, () => subscribe({ id, failover_timeout: 60 })));
@@ -237,13 +238,13 @@ describe('many at once', () => {
     await until('the winner has the offer', () => winner?.offers().length === 1);
   });
 
-  test('frameworks that come and go at once leave nothing behind', async () => {
+  test('frameworks that disconnect right after subscribing are removed', async () => {
     await addAgent();
     const call = { type: 'SUBSCRIBE', subscribe: { framework_info: { user: 'root', name: 'hasty' } } };
     const request = rawPost('/api/v1/scheduler', ['Content-Type: application/json'], JSON.stringify(call));
     for (let round = 0; round < 10; round++) {
       const hasty = Array.from({ length: 5 }, () => new RawConnection(cluster.master.port).send(request));
-      // Some leave before they have an answer, some after.
+      // Some disconnect before the response arrives, and some after.
       if (round % 2 === 0) await Promise.all(hasty.map((one) => one.response(({ chunks }) => chunks.length > 0)));
       else await Promise.all(hasty.map((one) => until('it is connected', () => one.socket.bytesWritten > 0)));
       for (const one of hasty) one.close();
@@ -256,7 +257,7 @@ describe('many at once', () => {
     });
   });
 
-  test('a TEARDOWN and what comes with it', async () => {
+  test('a TEARDOWN that races with other calls removes the framework and frees its resources', async () => {
     await addAgent();
     const framework = await subscribe({ failover_timeout: 60 });
     const offer = await firstOffer(framework);
@@ -268,7 +269,7 @@ describe('many at once', () => {
       errorOrStream({ id: framework.frameworkId }),
       framework.call({ type: 'REVIVE' }),
     ]);
-    // Each comes before or after the removal; nothing else may be said, and nothing may be left.
+    // Each call is handled before or after the removal, so only these statuses are possible, and no resources may leak.
     for (const answer of answers) if (typeof answer === 'object') expect([202, 400, 403]).toContain(answer.status);
     await until('it is gone', async () => (await describeFramework(framework.frameworkId.value)).live === undefined);
     const other = await subscribe();
@@ -277,7 +278,7 @@ describe('many at once', () => {
     );
   });
 
-  /** The message of the ERROR, or that it was let in (and left). */
+  /** Subscribes and disconnects. Returns the ERROR message, or a placeholder if the subscription succeeded. */
   const errorOrStream = async (info: Json): Promise<string> => {
     const call = {
       type: 'SUBSCRIBE',
@@ -293,7 +294,7 @@ describe('many at once', () => {
   };
 });
 
-describe('a framework that stays away', () => {
+describe('a disconnected framework', () => {
   test.each([
     ['without a failover timeout is removed at once', undefined, 0],
     ['is removed when its failover timeout is over', 1, 1000],
@@ -304,7 +305,7 @@ describe('a framework that stays away', () => {
     const started = performance.now();
     framework.close();
     await agent.told('shutdown_framework', ({ framework_id }) => framework_id.value === framework.frameworkId.value);
-    // That it takes no longer shows in test/unit/master/subscribe.test.ts.
+    // test/unit/master/subscribe.test.ts checks the upper limit.
     expect(performance.now() - started).toBeGreaterThanOrEqual(atLeastMs - 50);
     const { live, completed } = await until('it is completed', async () => {
       const now = await describeFramework(framework.frameworkId.value);
@@ -313,13 +314,13 @@ describe('a framework that stays away', () => {
     expect(live).toBeUndefined();
     expect(completed.completed_tasks).toMatchObject([{ id: 'orphan', state: 'TASK_KILLED' }]);
     expect(await errorOf({ id: framework.frameworkId })).toBe('Framework has been removed');
-    // What it held is free again.
+    // The framework's resources have been released.
     const other = await subscribe();
     const { resources } = await firstOffer(other);
     expect(resources.find(({ name }: Json) => name === 'cpus').scalar.value).toBe(4);
   });
 
-  test('keeps nobody waiting for its offers', async () => {
+  test('releases its offers to other frameworks', async () => {
     await addAgent();
     const framework = await subscribe({ failover_timeout: 60 });
     await firstOffer(framework);
@@ -331,8 +332,8 @@ describe('a framework that stays away', () => {
 });
 
 describe('offers', () => {
-  test('are rescinded when nobody takes them, and go to the next one', async () => {
-    // A master of its own: in other tests no offer may go while they are slow to take it.
+  test('are rescinded after the offer timeout and offered again', async () => {
+    // Use a separate master, so that the offer timeout cannot rescind offers in other tests that run slowly.
     const timeoutMs = 1000;
     const own = await startMaster('--offer-timeout', `${timeoutMs}ms`);
     const theirs = new Frameworks();
@@ -355,7 +356,7 @@ describe('offers', () => {
     expect(update.status.reason).toBe('REASON_INVALID_OFFERS');
   });
 
-  test('are shared fairly by dominant share: the one who has less is served first', async () => {
+  test('are split evenly between two roles with equal dominant shares', async () => {
     const hog = await subscribe({ role: 'hog' });
     for (let i = 0; i < 4; i++) await addAgent();
     await until('the hog has all', () => hog.offers().length === 4);
@@ -366,7 +367,7 @@ describe('offers', () => {
   });
 });
 
-describe('what goes between schedulers and executors', () => {
+describe('calls between schedulers and executors', () => {
   const executor = (id: string) => ({
     type: 'CUSTOM',
     executor_id: { value: id },
@@ -374,7 +375,7 @@ describe('what goes between schedulers and executors', () => {
     resources: scalars({ cpus: 0.1, mem: 32 }),
   });
 
-  test('MESSAGE both ways, SHUTDOWN, and FAILURE when the executor is gone', async () => {
+  test('forwards MESSAGE in both directions and SHUTDOWN, and sends FAILURE when the executor exits', async () => {
     const agent = await addAgent();
     const framework = await subscribe();
     const agent_id = await agent.id();
@@ -402,7 +403,7 @@ describe('what goes between schedulers and executors', () => {
     expect(failure).toEqual({ ...ids, status: 9 });
   });
 
-  test('messages and shutdowns for agents that are not there are dropped', async () => {
+  test('drops MESSAGE and SHUTDOWN for an unknown agent', async () => {
     const framework = await subscribe();
     const ids = { agent_id: { value: 'nowhere' }, executor_id: { value: 'e' } };
     expect((await framework.call({ type: 'MESSAGE', message: { ...ids, data: 'AA==' } })).status).toBe(202);
@@ -411,7 +412,7 @@ describe('what goes between schedulers and executors', () => {
     expect(framework.events.map(({ type }) => type)).toEqual(['SUBSCRIBED', 'HEARTBEAT']);
   });
 
-  test('a second task may use an executor that runs, if it describes it alike', async () => {
+  test('a second task can use a running executor only with an identical ExecutorInfo', async () => {
     const agent = await addAgent();
     const framework = await subscribe();
     await run(framework, agent, 'one', { executor: executor('e'), command: undefined });
@@ -430,7 +431,7 @@ describe('what goes between schedulers and executors', () => {
     expect(errors().map((event) => event.update.status.task_id.value)).toEqual(['two', 'four', 'five']);
   });
 
-  test('KILL carries its policy to the agent', async () => {
+  test('KILL forwards its kill policy to the agent', async () => {
     const agent = await addAgent();
     const framework = await subscribe();
     await run(framework, agent, 'victim');
@@ -441,32 +442,38 @@ describe('what goes between schedulers and executors', () => {
   });
 });
 
-describe('agents that leave', () => {
+describe('agent removal', () => {
   test.each([
     ['unregistered', [], 'TASK_LOST', 'REASON_AGENT_REMOVED'],
     ['unregistered', ['PARTITION_AWARE'], 'TASK_LOST', 'REASON_AGENT_REMOVED'],
     ['gone', [], 'TASK_LOST', 'REASON_AGENT_REMOVED'],
     ['gone', ['PARTITION_AWARE'], 'TASK_GONE_BY_OPERATOR', 'REASON_AGENT_REMOVED_BY_OPERATOR'],
-  ])('%s, framework %j: %s, and FAILURE for everybody', async (how, capabilities, state, reason) => {
-    const agent = await addAgent();
-    const agent_id = await agent.id();
-    const owner = await subscribe({ capabilities: capabilities.map((type) => ({ type })) });
-    await run(owner, agent, 'lost');
-    const offer = await until('the rest', () => owner.offers()[1]);
-    const stranger = await subscribe({ role: 'stranger' });
-    if (how === 'unregistered') agent.send({ unregister: {} });
-    else await postJson(`${url}/api/v1`, { type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id } });
-    const { update } = await owner.waitFor('UPDATE', (event) => event.update.status.state === state);
-    expect(update.status).toMatchObject({ task_id: { value: 'lost' }, source: 'SOURCE_MASTER', reason, agent_id });
-    expect(update.status.uuid).toBeUndefined();
-    for (const framework of [owner, stranger])
-      expect((await framework.waitFor('FAILURE')).failure).toEqual({ agent_id });
-    expect((await owner.waitFor('RESCIND')).rescind).toEqual({ offer_id: offer.id });
-    await owner.call({ type: 'RECONCILE', reconcile: { tasks: [{ task_id: { value: 'lost' }, agent_id }] } });
-    const answer = await owner.waitFor('UPDATE', ({ update: { status } }) => status.reason === 'REASON_RECONCILIATION');
-    const aware = how === 'gone' ? 'TASK_GONE_BY_OPERATOR' : 'TASK_UNKNOWN';
-    expect(answer.update.status.state).toBe(capabilities.length > 0 ? aware : 'TASK_LOST');
-  });
+  ])(
+    'an agent is %s: a framework with %j gets %s, and all frameworks get FAILURE',
+    async (how, capabilities, state, reason) => {
+      const agent = await addAgent();
+      const agent_id = await agent.id();
+      const owner = await subscribe({ capabilities: capabilities.map((type) => ({ type })) });
+      await run(owner, agent, 'lost');
+      const offer = await until('the rest', () => owner.offers()[1]);
+      const stranger = await subscribe({ role: 'stranger' });
+      if (how === 'unregistered') agent.send({ unregister: {} });
+      else await postJson(`${url}/api/v1`, { type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id } });
+      const { update } = await owner.waitFor('UPDATE', (event) => event.update.status.state === state);
+      expect(update.status).toMatchObject({ task_id: { value: 'lost' }, source: 'SOURCE_MASTER', reason, agent_id });
+      expect(update.status.uuid).toBeUndefined();
+      for (const framework of [owner, stranger])
+        expect((await framework.waitFor('FAILURE')).failure).toEqual({ agent_id });
+      expect((await owner.waitFor('RESCIND')).rescind).toEqual({ offer_id: offer.id });
+      await owner.call({ type: 'RECONCILE', reconcile: { tasks: [{ task_id: { value: 'lost' }, agent_id }] } });
+      const answer = await owner.waitFor(
+        'UPDATE',
+        ({ update: { status } }) => status.reason === 'REASON_RECONCILIATION',
+      );
+      const aware = how === 'gone' ? 'TASK_GONE_BY_OPERATOR' : 'TASK_UNKNOWN';
+      expect(answer.update.status.state).toBe(capabilities.length > 0 ? aware : 'TASK_LOST');
+    },
+  );
 });
 
 test('sends a heartbeat right after SUBSCRIBED, and the next one after the announced interval of 15 s', async () => {

@@ -1,5 +1,5 @@
-// What the scheduler API tests share: a client that shows every HTTP chunk as it came, and an agent that only registers
-// and then says exactly what it is told. The master they talk to is a real daemon.
+// Shared fixture for scheduler API tests against a real master: a client that exposes each HTTP chunk, and a scripted
+// agent.
 import { connect, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll } from 'vitest';
 import { seededRandom } from '../../src/base/random.js';
@@ -12,7 +12,7 @@ import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs'
 import { until } from '../harness/process.mjs';
 import { silentLogger } from '../unit/http/fixture.js';
 
-/** One response as it is on the wire. */
+/** An HTTP response as it appears on the wire. */
 export class RawResponse {
   /** Status line and headers, as sent. */
   head = '';
@@ -20,14 +20,14 @@ export class RawResponse {
   readonly chunks: Buffer[] = [];
   /** Body of a response with Content-Length. */
   body: Buffer = Buffer.alloc(0);
-  /** The response is complete, or the connection is gone. */
+  /** True once the response is complete or the connection has closed. */
   done = false;
 
   get status(): number {
     return Number(this.head.split(' ')[1]);
   }
 
-  /** Values of a header, in order; the name in any case. */
+  /** Returns the values of a header in order. `name` must be lower case and matches any capitalization. */
   header(name: string): readonly string[] {
     const lines = this.head.split('\r\n').slice(1);
     return lines.flatMap((line) => {
@@ -37,7 +37,7 @@ export class RawResponse {
   }
 }
 
-/** A connection that sends bytes and reads one response after the other. */
+/** A TCP connection that sends raw bytes and parses HTTP responses sequentially. */
 export class RawConnection {
   readonly socket: Socket;
   closed = false;
@@ -54,14 +54,14 @@ export class RawConnection {
     });
   }
 
-  /** Begins to read the next response; it fills while one waits for it. */
+  /** Reads the next response until `ready` returns true. Parsing only advances during `response` and `fill`. */
   async response(ready: (response: RawResponse) => boolean = (response) => response.done): Promise<RawResponse> {
     const response = new RawResponse();
     await this.fill(response, ready);
     return response;
   }
 
-  /** Goes on reading a response that `response` returned. */
+  /** Continues reading a response that `response` returned. */
   async fill(response: RawResponse, ready: (response: RawResponse) => boolean): Promise<RawResponse> {
     await until(
       'a response',
@@ -131,7 +131,7 @@ export function rawPost(path: string, headers: readonly string[], body: string |
   return Buffer.concat([Buffer.from(`${lines.join('\r\n')}\r\n\r\n`), payload]);
 }
 
-/** Splits a chunk that must be one RecordIO record; throws when it is not. */
+/** Returns the payload of a chunk. Throws unless the chunk is exactly one RecordIO record. */
 export function recordOf(chunk: Buffer): Buffer {
   const newline = chunk.indexOf(10);
   const length = chunk.subarray(0, newline).toString('latin1');
@@ -141,7 +141,7 @@ export function recordOf(chunk: Buffer): Buffer {
   return record;
 }
 
-/** An agent that registers, answers pings, notes what it is told and sends what it is asked to. */
+/** A fake agent that registers, responds to pings, records received frames and sends frames on demand. */
 export class ScriptedAgent {
   readonly frames: Json[] = [];
   readonly #client: LinkClient;
@@ -181,7 +181,7 @@ export class ScriptedAgent {
     this.#client.send(1, body);
   }
 
-  /** The first frame that has `member`, past or future. */
+  /** Waits for the first matching frame that has the field `member`, and returns that field. Includes past frames. */
   async told(member: string, accept: (value: Json) => boolean = () => true): Promise<Json> {
     const find = () => this.frames.find((frame) => frame[member] !== undefined && accept(frame[member]));
     const frame = await until(`frame ${member}`, find, {
@@ -194,7 +194,7 @@ export class ScriptedAgent {
     return (await this.told('registered')).agent_id;
   }
 
-  /** Sends a status update of a task that this agent was told to run. */
+  /** Sends a status update for a task that the master launched on this agent. */
   update(frameworkId: Json, taskId: string, state: string, more: Json = {}): void {
     const uuid = Buffer.alloc(16, state);
     const status = { task_id: { value: taskId }, state, source: 'SOURCE_EXECUTOR', uuid, ...more };
@@ -206,7 +206,7 @@ export class ScriptedAgent {
   }
 }
 
-/** Frameworks of one test, all torn down after it. */
+/** Tracks a test's frameworks so that they can be torn down afterwards. */
 export class Frameworks {
   readonly #made: TestScheduler[] = [];
 
@@ -225,7 +225,7 @@ export class Frameworks {
   }
 }
 
-/** What a test looks at in an answer. */
+/** Returns the status, body and content type of a response. */
 export function seen({ status, text, headers }: Answer): readonly [number, string, string | undefined] {
   return [status, text, headers['content-type']];
 }
@@ -234,10 +234,10 @@ export const multiRole = { capabilities: [{ type: 'MULTI_ROLE' }] };
 
 export const SMALL: readonly Json[] = scalars({ cpus: 0.1, mem: 32 });
 
-/** Filters that keep nothing away. */
+/** Filters that let resources be offered again immediately. */
 export const NOW = { refuse_seconds: 0 };
 
-/** The offer of that index among all that were made and not rescinded. */
+/** Waits for the offer at `index` among the offers that have not been rescinded. */
 export const nextOffer = (framework: TestScheduler, index = 0): Promise<Json> =>
   until(`offer ${index}`, () => framework.offers()[index]);
 
@@ -276,7 +276,7 @@ export async function runTask(framework: TestScheduler, info: Json, offer?: Json
   return running;
 }
 
-/** Takes one offer or several with these operations. */
+/** Accepts one or more offers with these operations. */
 export function acceptOffers(framework: TestScheduler, offers: Json, operations: readonly Json[]): Promise<Answer> {
   const offer_ids = [offers].flat().map(({ id }) => id);
   return framework.call({ type: 'ACCEPT', accept: { offer_ids, operations, filters: NOW } });
@@ -290,7 +290,7 @@ export interface AgentCluster {
   readonly subscribe: (info?: Json, subscribe?: Json) => Promise<TestScheduler>;
 }
 
-/** One master and one agent for all tests of a file; each test finds the agent with nothing used and nothing offered. */
+/** Starts one master and one agent for the calling file. Each test begins with no used or offered resources. */
 export function agentCluster(resources: string): AgentCluster {
   const frameworks = new Frameworks();
   let cluster: Cluster | undefined;
@@ -321,7 +321,7 @@ export function agentCluster(resources: string): AgentCluster {
   return site;
 }
 
-/** What /metrics/snapshot of Mesos has, less what only a later feature fills. */
+/** The keys of Mesos' /metrics/snapshot, except those that appear only once a feature is used. */
 export const METRICS: readonly { readonly prefix: string; readonly names: string }[] = [
   {
     prefix: 'master/',

@@ -1,5 +1,4 @@
-// Which offers a framework gets, in which format, and how it says that it wants others. A real master and a real agent.
-// See docs/protocol.md#offers-and-filters.
+// Tests offer formats, allocation and filters against a real master and agent. See docs/protocol.md#offers-and-filters.
 
 import { describe, expect, test } from 'vitest';
 import { get, type Json, offered, scalars, type TestScheduler } from '../harness/api.mjs';
@@ -12,7 +11,7 @@ const { subscribe } = site;
 describe('the format of offers', () => {
   const byRole = (offer: Json, role: string) => offer.resources.filter((resource: Json) => resource.role === role);
 
-  test('without capabilities: the old resources, no allocation', async () => {
+  test('uses legacy resources without allocation_info for a framework without capabilities', async () => {
     const framework = await subscribe({ role: 'res' });
     const offer = await nextOffer(framework);
     expect(Object.keys(offer).sort()).toEqual([
@@ -46,7 +45,7 @@ describe('the format of offers', () => {
     expect(ports.ranges).toEqual({ range: [{ begin: 31000, end: 31010 }] });
   });
 
-  test('MULTI_ROLE: the old resources, allocated', async () => {
+  test('uses legacy resources with allocation_info for MULTI_ROLE', async () => {
     const framework = await subscribe({ roles: ['res'], ...multiRole });
     const offer = await nextOffer(framework);
     expect(offer.allocation_info).toEqual({ role: 'res' });
@@ -55,7 +54,7 @@ describe('the format of offers', () => {
     expect(byRole(offer, '*').length).toBeGreaterThan(0);
   });
 
-  test('RESERVATION_REFINEMENT: stacks of reservations and no role', async () => {
+  test('uses reservation stacks instead of role for RESERVATION_REFINEMENT', async () => {
     const framework = await subscribe({ roles: ['res'], ...capable('MULTI_ROLE', 'RESERVATION_REFINEMENT') });
     const offer = await nextOffer(framework);
     for (const resource of offer.resources) {
@@ -69,7 +68,7 @@ describe('the format of offers', () => {
     ]);
   });
 
-  test('nobody sees what is reserved for others; a task may use what is reserved for its role', async () => {
+  test('includes reserved resources only for their role, whose tasks can use them', async () => {
     const other = await subscribe({ role: 'other' });
     expect(offered([await nextOffer(other)], 'cpus')).toBe(4);
     await other.call({ type: 'SUPPRESS' });
@@ -83,8 +82,8 @@ describe('the format of offers', () => {
   });
 });
 
-describe('who is offered what', () => {
-  test('DECLINE keeps an offer away for 5 s by default, a negative time is the default, 0 is not at all', async () => {
+describe('offer allocation and filters', () => {
+  test('DECLINE filters for 5 s by default or with a negative duration, and not at all with 0', async () => {
     const [first, second] = [await subscribe({ role: 'one' }), await subscribe({ role: 'two' })];
     const decline = (framework: TestScheduler, offer: Json, filters?: Json) =>
       framework.call({ type: 'DECLINE', decline: { offer_ids: [offer.id, { value: 'unknown' }], filters } });
@@ -93,7 +92,7 @@ describe('who is offered what', () => {
     const toSecond = await nextOffer(second);
     await decline(second, toSecond, NOW);
     await decline(second, await nextOffer(second, 1), { refuse_seconds: -3 });
-    // Now both refuse it; whose filter ends first gets it.
+    // Both frameworks now have a filter. The one whose filter expires first gets the offer.
     await nextOffer(first, 1);
     // test/unit/master/offers.test.ts checks the exact end of the filter with a fake clock.
     expect(performance.now() - started).toBeGreaterThan(4900);
@@ -101,7 +100,7 @@ describe('who is offered what', () => {
     expect(first.events.filter(({ type }) => type === 'RESCIND')).toEqual([]);
   });
 
-  test('REVIVE ends filters; a filter does not keep away more than was refused', async () => {
+  test('REVIVE clears filters, and a filter does not block a larger offer', async () => {
     const framework = await subscribe();
     const offer = await nextOffer(framework);
     await framework.call({ type: 'DECLINE', decline: { offer_ids: [offer.id], filters: { refuse_seconds: 1e12 } } });
@@ -109,13 +108,13 @@ describe('who is offered what', () => {
     const again = await nextOffer(framework, 1);
     expect(again.id).not.toEqual(offer.id);
     const filters = { refuse_seconds: 3600 };
-    // The running task's resources make the offer larger than the one that was refused.
+    // When the task finishes, its resources make the offer larger than the declined one.
     await framework.launch(again, [taskInfo('t', 'sleep 0.2')], filters);
     await framework.runToEnd('t');
     expect(offered([await nextOffer(framework, 2)], 'cpus')).toBe(0.1 + 3.9);
   });
 
-  test('offers are for their framework alone: nobody else accepts or declines them', async () => {
+  test("a framework cannot accept or decline another framework's offer", async () => {
     const [owner, thief] = [await subscribe(), await subscribe()];
     const offer = await until('an offer', () => [...owner.offers(), ...thief.offers()][0]);
     const [rightful, other] = owner.offers().includes(offer) ? [owner, thief] : [thief, owner];
@@ -125,7 +124,7 @@ describe('who is offered what', () => {
     await runTask(rightful, taskInfo('own'), offer);
   });
 
-  test('offer constraints keep agents away', async () => {
+  test('offer constraints exclude agents that do not match', async () => {
     const groups = (value: string) => {
       const predicate = { text_equals: { value } };
       return [{ attribute_constraints: [{ selector: { attribute_name: 'rack' }, predicate }] }];
@@ -143,7 +142,7 @@ describe('who is offered what', () => {
     await nextOffer(framework);
   });
 
-  test('SUPPRESS and REVIVE, for all roles or some; roles of others spoil the call', async () => {
+  test('SUPPRESS and REVIVE apply to all or some roles, and are dropped if they name an unsubscribed role', async () => {
     const info = { roles: ['one', 'two'], ...multiRole };
     const framework = await subscribe(info, { suppressed_roles: ['one', 'two'] });
     const witness = await subscribe({ role: 'witness' });
@@ -166,7 +165,7 @@ describe('who is offered what', () => {
     expect(framework.offers()).toHaveLength(2);
   });
 
-  test('UPDATE_FRAMEWORK: 200 and new roles at once, or 400 and nothing', async () => {
+  test('UPDATE_FRAMEWORK applies new roles immediately, or responds with 400 and changes nothing', async () => {
     const framework = await subscribe({ roles: ['one'], principal: 'p', ...multiRole });
     const { frameworkId: id } = framework;
     const info = { user: 'root', name: 'test', principal: 'p', id, ...multiRole };
@@ -202,7 +201,7 @@ describe('who is offered what', () => {
     expect(framework.events.filter(({ type }) => type === 'RESCIND')).toHaveLength(1);
   });
 
-  test('offers of two roles cannot be accepted together; both come back', async () => {
+  test('offers of two roles cannot be accepted together, and both are offered again', async () => {
     const framework = await subscribe({ roles: ['one', 'two'], ...multiRole }, { suppressed_roles: ['two'] });
     await runTask(framework, taskInfo('holder'));
     const one = await nextOffer(framework, 1);

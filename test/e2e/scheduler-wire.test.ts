@@ -1,6 +1,6 @@
-// The scheduler API byte by byte: headers, chunks, content types, the order of the checks and what they say.
-// See docs/protocol.md#requests-and-answers and docs/protocol.md#event-streams. The master is a real daemon; bodies are
-// written by hand or by the codec.
+// Tests the scheduler API's wire format against a real master: headers, chunks, content types, validation order and
+// error messages. Bodies are literal or encoded by the codec. See docs/protocol.md#requests-and-answers and
+// docs/protocol.md#event-streams.
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { isRejection } from '../../src/base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../src/wire/codec.js';
@@ -69,7 +69,7 @@ const events = (response: RawResponse): Json[] =>
   response.chunks.map((chunk) => JSON.parse(recordOf(chunk).toString()));
 
 describe('the event stream', () => {
-  test('SUBSCRIBED, HEARTBEAT and OFFERS are a record and a chunk each, the headers exact', async () => {
+  test('has the expected headers and sends SUBSCRIBED, HEARTBEAT and OFFERS as one record per chunk', async () => {
     const headers = [JSON_TYPE, 'Accept: application/json', 'Accept-Encoding: gzip', 'Connection: keep-alive'];
     const response = await raw(rawPost(PATH, headers, SUBSCRIBE)).response(chunks(3));
     expect(response.status).toBe(200);
@@ -96,7 +96,7 @@ describe('the event stream', () => {
     for (const chunk of response.chunks) expect(chunk.toString('latin1').split('\n')).toHaveLength(2);
   });
 
-  test('a burst of events stays one record per chunk', async () => {
+  test('keeps one record per chunk during a burst of events', async () => {
     const connection = raw(rawPost(PATH, [JSON_TYPE], SUBSCRIBE));
     const response = await connection.response(chunks(2));
     const framework_id = events(response)[0].subscribed.framework_id;
@@ -106,7 +106,7 @@ describe('the event stream', () => {
     await connection.fill(response, (now) => events(now).filter(({ type }) => type === 'UPDATE').length === 200);
   });
 
-  test('Connection: close on SUBSCRIBE does not end the stream', async () => {
+  test('stays open if SUBSCRIBE has Connection: close', async () => {
     const connection = raw(rawPost(PATH, [JSON_TYPE, 'Connection: close'], SUBSCRIBE));
     const response = await connection.response(chunks(3));
     expect(response.header('transfer-encoding')).toEqual(['chunked']);
@@ -118,7 +118,7 @@ describe('the event stream', () => {
     ['one Accept', ['Accept: application/x-protobuf']],
     ['two Accept headers', ['Accept: application/x-protobuf', 'Accept: application/x-protobuf']],
     ['a list', ['Accept: application/x-protobuf, application/x-protobuf']],
-  ])('protobuf both ways with %s', async (_what, accept) => {
+  ])('uses protobuf for a protobuf call with %s', async (_what, accept) => {
     const call = encodeProtobuf(scheduler.Call, { type: 'SUBSCRIBE', subscribe: { framework_info: INFO } });
     const headers = ['Content-Type: application/x-protobuf', ...accept];
     const response = await raw(rawPost(PATH, headers, call)).response(chunks(3));
@@ -137,12 +137,12 @@ describe('the event stream', () => {
     ['*/*', ['Accept: */*']],
     ['both', ['Accept: application/x-protobuf, application/json']],
     ['protobuf first, anything else', ['Accept: application/x-protobuf', 'Accept: */*']],
-  ])('Accept %s gives JSON', async (_what, accept) => {
+  ])('uses JSON if Accept is %s', async (_what, accept) => {
     const response = await raw(rawPost(PATH, [JSON_TYPE, ...accept], SUBSCRIBE)).response(chunks(1));
     expect(response.header('content-type')).toEqual(['application/json']);
   });
 
-  test('non-ASCII text is escaped in JSON, so that bytes and characters are the same number', async () => {
+  test('escapes non-ASCII text in JSON, so that byte and character lengths agree', async () => {
     const chunked = raw(rawPost(PATH, [JSON_TYPE], SUBSCRIBE));
     const response = await chunked.response(chunks(2));
     const framework_id = events(response)[0].subscribed.framework_id;
@@ -158,7 +158,7 @@ describe('the event stream', () => {
   const connectionHas = (connection: RawConnection, response: RawResponse, type: string) =>
     connection.fill(response, (now) => events(now).some((event) => event.type === type));
 
-  test('each subscription has a stream id and a framework id of its own', async () => {
+  test('has a unique stream id and framework id for each subscription', async () => {
     const [a, b] = [await frameworks.subscribe(url), await frameworks.subscribe(url)];
     expect(a.streamId).not.toBe(b.streamId);
     expect(a.frameworkId.value).not.toBe(b.frameworkId.value);
@@ -166,7 +166,7 @@ describe('the event stream', () => {
 });
 
 describe('requests', () => {
-  test('a chunked body, in pieces, is a call like any other', async () => {
+  test('accepts a call with a chunked body', async () => {
     const head = `POST ${PATH} HTTP/1.1\r\nHost: 127.0.0.1\r\n${JSON_TYPE}\r\nTransfer-Encoding: chunked\r\n\r\n`;
     const connection = raw(head);
     for (let at = 0; at < SUBSCRIBE.length; at += 40) {
@@ -177,7 +177,7 @@ describe('requests', () => {
     expect(events(await connection.response(chunks(2)))[0].type).toBe('SUBSCRIBED');
   });
 
-  test('calls reuse a connection, and their answers are bare 202s', async () => {
+  test('keeps the connection alive and responds to each call with an empty 202', async () => {
     const framework = await frameworks.subscribe(url);
     const body = JSON.stringify({ type: 'REVIVE', framework_id: framework.frameworkId });
     const headers = [JSON_TYPE, `MESOS-STREAM-ID: ${framework.streamId}`, 'Accept: text/html'];
@@ -191,7 +191,7 @@ describe('requests', () => {
     expect(connection.closed).toBe(false);
   });
 
-  test('every path of the endpoint, and credentials that nobody asked for', async () => {
+  test('accepts every path variant and ignores credentials that are not required', async () => {
     const framework = await frameworks.subscribe(url);
     const body = { type: 'REVIVE', framework_id: framework.frameworkId };
     const headers = { 'mesos-stream-id': framework.streamId, authorization: 'Basic Og==' };
@@ -199,7 +199,7 @@ describe('requests', () => {
       expect([path, (await postJson(url + path, body, headers)).status]).toEqual([path, 202]);
   });
 
-  test('a protobuf call is a bare 202 as well', async () => {
+  test('responds to a protobuf call with an empty 202', async () => {
     const framework = await frameworks.subscribe(url);
     const call = encodeProtobuf(scheduler.Call, { type: 'SUPPRESS', framework_id: framework.frameworkId });
     const headers = ['Content-Type: application/x-protobuf', `Mesos-Stream-Id: ${framework.streamId}`];
@@ -207,7 +207,7 @@ describe('requests', () => {
     expect([response.status, response.body.length, response.header('content-type')]).toEqual([202, 0, []]);
   });
 
-  test('bodies as old clients write them: nulls, blanks, strings for numbers, unknown fields, lone objects', async () => {
+  test("accepts old clients' JSON: nulls, whitespace, quoted numbers, unknown fields, objects for lists", async () => {
     const framework = await frameworks.subscribe(url, {
       hostname: '',
       webui_url: '',
@@ -244,11 +244,11 @@ describe('requests', () => {
   });
 });
 
-describe('the order of the checks', () => {
+describe('the validation order', () => {
   const bad = '{"type":';
   const html = { accept: 'text/html' };
 
-  test('method, content type, body, shape, Accept, stream id', async () => {
+  test('for SUBSCRIBE is method, content type, syntax, schema, Accept, stream id', async () => {
     const connection = raw(`DELETE ${PATH} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n`);
     const method = await connection.response();
     expect([method.status, method.header('allow')]).toEqual([405, ['POST']]);
@@ -268,7 +268,7 @@ describe('the order of the checks', () => {
     ]);
   });
 
-  test('framework, subscription, presence and value of the stream id, type', async () => {
+  test('for other calls is framework, subscription, stream id, call type', async () => {
     const framework = await frameworks.subscribe(url, { failover_timeout: 60 });
     const { frameworkId: framework_id, streamId } = framework;
     const revive = { type: 'REVIVE', framework_id };
@@ -289,7 +289,7 @@ describe('the order of the checks', () => {
   });
 });
 
-describe('the shape of calls', () => {
+describe('required fields of calls', () => {
   const framework_id = { value: 'nobody' };
   const says = (what: string) => `Failed to validate scheduler::Call: ${what}`;
 
@@ -308,7 +308,7 @@ describe('the shape of calls', () => {
     ['REQUEST', 'request'],
     ['UPDATE_FRAMEWORK', 'update_framework'],
     ['SUBSCRIBE', 'subscribe'],
-  ])('%s needs %s, and all but SUBSCRIBE a framework id', async (type, member) => {
+  ])('%s requires %s, and a framework id unless it is SUBSCRIBE', async (type, member) => {
     const missing = await post({ type, ...(type === 'SUBSCRIBE' ? {} : { framework_id }) });
     expect([missing.status, missing.text]).toEqual([400, says(`Expecting '${member}' to be present`)]);
     if (type === 'SUBSCRIBE') return;
@@ -321,7 +321,7 @@ describe('the shape of calls', () => {
     expect((await post({ type, framework_id })).text).toBe('Framework cannot be found');
   });
 
-  test('uuids have 16 bytes, acknowledgements of operations an agent', async () => {
+  test('acknowledgements require a 16-byte uuid, and those of operations also an agent id', async () => {
     const ids = { agent_id: { value: 'a' }, task_id: { value: 't' }, operation_id: { value: 'o' } };
     const short = { ...ids, uuid: Buffer.alloc(15).toString('base64') };
     const right = { ...ids, uuid: Buffer.alloc(16).toString('base64') };
@@ -343,7 +343,7 @@ describe('the shape of calls', () => {
     );
   });
 
-  test('the two framework ids of SUBSCRIBE and UPDATE_FRAMEWORK agree; an empty one counts as none', async () => {
+  test('both framework ids of SUBSCRIBE and UPDATE_FRAMEWORK must match, and an empty id means unset', async () => {
     const info = { ...INFO, id: { value: 'one' } };
     const subscribe = { framework_info: info };
     const differ = says("'framework_id' differs from 'subscribe.framework_info.id'");
@@ -365,7 +365,7 @@ describe('the shape of calls', () => {
   });
 });
 
-describe('documents that clients of the scheduler API read', () => {
+describe('read-only endpoints used by scheduler clients', () => {
   const json = async (path: string, send = get): Promise<Json> => {
     const answer = await send(url + path);
     expect([path, answer.status, answer.headers['content-type']]).toEqual([path, 200, 'application/json']);
@@ -373,7 +373,7 @@ describe('documents that clients of the scheduler API read', () => {
   };
   const posted = (address: string) => postJson(address, '');
 
-  test('paths with and without /master, with slashes and more behind, by GET and POST', async () => {
+  test('accept GET and POST, the /master prefix, and trailing path segments', async () => {
     const { value } = await agent.id();
     for (const prefix of ['', '/master'])
       for (const send of [get, posted]) {
@@ -400,7 +400,7 @@ describe('documents that clients of the scheduler API read', () => {
     expect(values.filter((value) => !Number.isFinite(value))).toEqual([]);
   });
 
-  test('a framework with tasks, as DNS servers, exporters and the command line read it', async () => {
+  test('report the framework and task fields that DNS servers, exporters and the CLI read', async () => {
     const framework = await frameworks.subscribe(url, {
       name: 'web',
       role: 'web',
@@ -446,7 +446,7 @@ describe('documents that clients of the scheduler API read', () => {
     const { roles } = await json('/roles');
     const web = roles.find((role: Json) => role.name === 'web');
     expect(web).toMatchObject({ weight: 1, frameworks: [framework.frameworkId.value] });
-    // Numbers of what is there, ports by their count; this agent has no disk.
+    // Only existing resources are listed, with ports as a count. This agent has no disk.
     const [cpus, mem, ports] = Array(3).fill(expect.any(Number));
     expect(web.resources).toEqual({ cpus, mem, ports });
     const { frameworks: known } = await json('/frameworks');

@@ -1,4 +1,4 @@
-/** A scheduler on the SDK that remembers everything and acknowledges at once. */
+/** An SDK-based scheduler that records every event and acknowledges updates immediately. */
 import { type Access, type mesos, SchedulerClient, type SchedulerEvent, takeScalars } from '../../src/client/index.js';
 import { until } from '../harness/process.mjs';
 
@@ -7,7 +7,7 @@ export class SdkScheduler {
   readonly client: SchedulerClient;
   readonly #offers: mesos.Offer[] = [];
 
-  /** `id`: of a framework that it takes over. */
+  /** `id` identifies an existing framework to take over. */
   constructor(masters: string, name: string, access?: Access, id?: mesos.FrameworkID) {
     const capabilities = [{ type: 'PARTITION_AWARE' as const }, { type: 'RESERVATION_REFINEMENT' as const }];
     const framework = { id, user: 'root', name, failover_timeout: 60, capabilities };
@@ -25,12 +25,12 @@ export class SdkScheduler {
           Number.POSITIVE_INFINITY,
           ...this.#offers.filter(({ id }) => id.value !== event.offerId.value),
         );
-      // The test may be over.
+      // The call fails if the test has already finished.
       if (event.type === 'UPDATE') await this.client.acknowledge(event.status).catch(() => undefined);
     }
   }
 
-  /** One with 1 cpu and 256 MB, which is from then on the caller's. */
+  /** Waits for an offer with at least 1 CPU and 256 MB, and removes it from the available offers. */
   async takeOffer(): Promise<mesos.Offer> {
     const has = ({ resources = [] }: mesos.Offer) => takeScalars(resources, { cpus: 1, mem: 256 }) !== undefined;
     const offer = await until('an offer', () => this.#offers.find(has));

@@ -1,4 +1,4 @@
-// Masters of secured clusters in this process: requests over TLS, and an admin as root of their machine is one.
+// Helpers for an in-process secured master: TLS requests, and an admin client with the rights of local root.
 import type { IncomingHttpHeaders } from 'node:http';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import type { MasterHandle } from '../../src/daemon/master/main.js';

@@ -1,4 +1,4 @@
-// Who a master of a secured cluster lets in, and by what: accounts, tokens, browsers, principals of --credentials.
+// Tests authentication on a secured master with accounts, tokens, browser sessions and --credentials principals.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -54,14 +54,14 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-describe('nobody known', () => {
+describe('an anonymous client', () => {
   test.each([
     ['GET', '/state', 'readonly'],
     ['DELETE', '/state', 'readonly'],
     ['POST', '/api/v1', 'readwrite'],
     ['POST', '/api/mesoctl/v1', 'readwrite'],
     ['POST', '/api/v1/scheduler', 'scheduler'],
-  ])('%s %s is 401', async (method, path, realm) => {
+  ])('gets 401 for %s %s', async (method, path, realm) => {
     const { headers, status, text } = await ask(method, path);
     expect([status, headers['www-authenticate'], text]).toEqual([
       401,
@@ -70,13 +70,13 @@ describe('nobody known', () => {
     ]);
   });
 
-  test('is told what everybody may know', async () => {
+  test('can read the public endpoints', async () => {
     expect((await get('/health')).status).toBe(200);
     expect((await get('/version')).status).toBe(200);
     expect((await get('/redirect')).status).toBe(307);
   });
 
-  test('is asked for a token by a page', async () => {
+  test('gets a Bearer challenge if it is a browser fetch', async () => {
     const { headers } = await get('/state', { 'Sec-Fetch-Mode': 'cors' });
     expect(headers['www-authenticate']).toBe('Bearer realm="mesos-master-readonly"');
   });
@@ -94,15 +94,15 @@ test.each([
   ['a token as the secret of somebody else', () => basic(`vic:${tokens.ann}`), 401],
   ['a token as tools of DC/OS write it', () => ({ Authorization: `token=${tokens.ann}` }), 200],
   ['a password instead of a token', () => basic(`ann:${PASSWORD}`), 401],
-])('/state with %s', async (_what, headers, status) => {
+])('authenticates or rejects a request for /state with %s', async (_what, headers, status) => {
   expect((await get('/state', headers())).status).toBe(status);
 });
 
-test('a method that is none comes after the question who asks', async () => {
+test('an authenticated request with a wrong method gets 405', async () => {
   expect((await ask('DELETE', '/teardown', as('vic'))).status).toBe(405);
 });
 
-test('levels say who may do what', async () => {
+test('account levels determine which calls are allowed', async () => {
   const weights = { update_weights: { weight_infos: [{ role: 'web', weight: 2 }] } };
   const viewer = await call('/api/v1', 'UPDATE_WEIGHTS', as('vic'), weights);
   expect([viewer.status, viewer.text]).toEqual([403, '403 Forbidden.']);
@@ -121,7 +121,7 @@ describe('a browser', () => {
   const login = (user: string, password: string) =>
     ask('POST', '/api/mesoctl/v1/login', json, JSON.stringify({ user, password }));
 
-  test('signs in, and counts with cookie and key together, for its own pages', async () => {
+  test('needs both the session cookie and key, from the same origin, until it logs out', async () => {
     const { headers, status, text } = await login('ann', PASSWORD);
     const [cookie = ''] = headers['set-cookie'] ?? [];
     expect(status).toBe(200);
@@ -132,24 +132,24 @@ describe('a browser', () => {
     expect((await get('/state', shown)).status).toBe(401);
     expect((await get('/state', both)).status).toBe(200);
     expect((await call('/api/v1', 'GET_STATE', { ...both, Origin: 'https://evil.example' })).status).toBe(403);
-    // What is in the cookie is no token.
+    // The cookie's secret is not valid as an access token.
     const secret = /mct_[^;]+/.exec(cookie)?.[0] ?? '';
     expect((await get('/state', { Authorization: `Bearer ${secret}` })).status).toBe(401);
     expect((await ask('POST', '/api/mesoctl/v1/logout', both)).status).toBe(200);
     expect((await get('/state', both)).status).toBe(401);
   });
 
-  test('loads no script with credentials', async () => {
+  test('cannot use JSONP with credentials', async () => {
     expect((await get('/state?jsonp=f', as('vic'))).status).toBe(403);
   });
 
-  test('shows pages to those who may see some of the cluster, each his own', async () => {
+  test('gets a one-time pass at the view and framework levels', async () => {
     const pass = (user: string) => ask('POST', '/api/mesoctl/v1/pass', as(user));
     expect((await pass('vic')).status).toBe(200);
     expect((await pass('fw')).status).toBe(200);
   });
 
-  test('does not guess: ten wrong passwords a minute, for each name', async () => {
+  test('is rate-limited per user name after ten wrong passwords in a minute', async () => {
     const wrong = await Promise.all(Array.from({ length: 10 }, () => login('adm', 'wrong')));
     expect(wrong.map(({ status }) => status)).toEqual(Array(10).fill(401));
     const refused = await login('adm', PASSWORD);
@@ -159,7 +159,7 @@ describe('a browser', () => {
   });
 });
 
-test('the audit log says who did what, and has no secret', async () => {
+test('the audit log records principals and actions, but no secrets', async () => {
   const text = readFileSync(join(workDir, 'audit.log'), 'utf8');
   const lines = text
     .trim()

@@ -1,4 +1,4 @@
-/** Clusters with services, and what a client of Marathon sees of them. */
+/** Starts clusters with services and queries them as a Marathon client does. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { type Cluster, type Daemon, freePorts, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
@@ -7,11 +7,11 @@ import { until } from '../harness/process.mjs';
 export const API_POLL = { pollMs: 100 };
 
 export interface ServicesCluster extends Cluster {
-  /** Of the API beside each master, in their order. */
+  /** The services API URL of each master, in the order of `masters`. */
   readonly apis: readonly string[];
 }
 
-/** Masters with services; each API has a port of its own. */
+/** Starts a cluster whose masters run services, each API on its own port. */
 export async function startServicesCluster({
   agents = 1,
   masterArgs = [],
@@ -21,7 +21,7 @@ export async function startServicesCluster({
   readonly masterArgs?: readonly string[];
   readonly masters?: number;
 } = {}): Promise<ServicesCluster> {
-  // One master keeps its port when it starts again.
+  // With a single master, the API keeps its port across restarts.
   const port = masters === undefined ? (await freePorts(1))[0] : 0;
   const args = ['--services', '--services-port', String(port), ...masterArgs];
   const cluster = await startCluster({ agents, masters, master: { args } });
@@ -29,7 +29,9 @@ export async function startServicesCluster({
   return Object.assign(cluster, { apis });
 }
 
-/** By what its log says last: the port is any, after each start. */
+/**
+ * Waits for the master's services API and returns the URL that was logged last, because the port can change on restart.
+ */
 export function apiBeside(master: Daemon): Promise<string> {
   return until(`services beside ${master.name}`, () => lastApiOf(master), {
     explain: () => master.log(),
@@ -45,7 +47,7 @@ export function dnsPortBeside(master: Daemon): Promise<number> {
   return until(`DNS beside ${master.name}`, find, { explain: () => master.log() }).then(Number);
 }
 
-/** Of the process of services beside a master; undefined: there is none now. */
+/** Returns the pid of the master's services subprocess, or undefined if none is running. */
 export function servicesPid({ pid }: Pick<Daemon, 'pid'>): number | undefined {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -100,7 +102,7 @@ export interface SeenApp {
   readonly deployments: readonly unknown[];
 }
 
-/** Asks until the API answers with a 2xx; what is wrong with a request is told at once. */
+/** Retries a request until the API responds with 2xx. Throws immediately on a client error. */
 export async function ask(
   api: string,
   path: string,
@@ -113,7 +115,7 @@ export async function ask(
       const response = await fetch(`${api}${path}`, {
         method,
         ...(body === undefined ? {} : { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } }),
-        // These must not be sent twice for being slow: the second one would be refused.
+        // POST and DELETE get a long timeout, because the retry of a slow request would be rejected as a duplicate.
         signal: AbortSignal.timeout(method === 'POST' || method === 'DELETE' ? 40_000 : 5_000),
       }).catch(() => undefined);
       if (response === undefined || response.status >= 500) return undefined;
@@ -133,7 +135,7 @@ export async function waitForScheduler(master: Daemon): Promise<string> {
 
 export const SLEEP = { cmd: 'sleep 1000', cpus: 0.01, mem: 32 };
 
-/** Resolves when `count` of its tasks run, and nothing is being deployed. */
+/** Resolves when `count` tasks of the app are running and it has no deployment in progress. */
 export function running(api: string, id: string, count: number): Promise<SeenApp> {
   return until(
     `${count} tasks of ${id}`,
@@ -145,7 +147,9 @@ export function running(api: string, id: string, count: number): Promise<SeenApp
   );
 }
 
-/** What must not change when somebody else schedules: a task that was started again has another id. */
+/**
+ * Returns the app's sorted task ids. A scheduler failover must not change them; a new id means that a task restarted.
+ */
 export function idsOf({ tasks }: SeenApp): readonly string[] {
   return tasks.map(({ id }) => id).sort();
 }

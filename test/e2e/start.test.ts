@@ -1,4 +1,4 @@
-/** Starts are quick because V8 finds its own compiled code, and happen without it as well. */
+/** Tests that the program uses its V8 code cache to start quickly, and also starts without the cache. */
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { projectRoot } from '../harness/process.mjs';
 
-/** A copy of the program, as a package has it. */
+/** A copy of the program with the layout of an installed package. */
 let home: string;
 beforeAll(() => {
   home = mkdtempSync(join(tmpdir(), 'mesoctl-start-'));
@@ -17,7 +17,7 @@ beforeAll(() => {
 });
 afterAll(() => rmSync(home, { recursive: true }));
 
-/** Prints how V8 took the code of each file: false, true where it was refused, null where there was none. */
+/** A script that prints the code cache result of each file: false if accepted, true if rejected, null if missing. */
 const COUNTING = `
   const { scripts, start } = await import(process.argv[1]);
   process.on('exit', () => console.error(JSON.stringify([...scripts.values()].map((one) => one.cachedDataRejected ?? null))));
@@ -30,7 +30,7 @@ function start(): { readonly help: string; readonly refused: ReadonlySet<boolean
   return { help: stdout.split('\n', 1)[0] ?? '', refused: new Set(JSON.parse(stderr)) };
 }
 
-it('V8 takes the code that the build has kept, refuses what is none, and needs none', () => {
+it('the CLI starts with a valid, a corrupt or a missing V8 code cache', () => {
   const help = 'List tasks: problems first, then newest.';
   expect(start()).toEqual({ help, refused: new Set([false]) });
   const kept = readdirSync(join(home, 'dist'), { recursive: true, encoding: 'utf8' }).filter((name) =>

@@ -1,4 +1,4 @@
-// The store of frameworks over real HTTP, by its SDK and by plain calls: what may be written, who has a lease, and what a scheduler may do by one.
+// Tests the framework store over HTTP, through the SDK and raw calls: write limits, leases, and fencing of schedulers.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { SchedulerClient } from '../../src/client/scheduler-client.js';
@@ -27,7 +27,7 @@ function open(namespace: string): Store {
 }
 
 describe('keys and values', () => {
-  test('of two who make the same key one is refused, and told which', async () => {
+  test('rejects creating a key that exists, and names the key', async () => {
     const store = open('twice');
     const revision = await store.write([put('app/web', '1', 0)]);
     await expect(store.write([put('app/web', '2', 0)])).rejects.toMatchObject({
@@ -39,7 +39,7 @@ describe('keys and values', () => {
     ]);
   });
 
-  test('of three changes, one of them stale, none is made', async () => {
+  test('applies no change of a batch if one revision is stale', async () => {
     const store = open('stale');
     const revision = await store.write([put('a', '1'), put('b', '1')]);
     await store.write([put('b', '2')]);
@@ -54,7 +54,7 @@ describe('keys and values', () => {
     ]);
   });
 
-  test('a value may have 256 KiB and not a byte more', async () => {
+  test('limits a value to exactly 256 KiB', async () => {
     const store = open('large');
     await store.write([{ key: 'k', value: Buffer.alloc(256 * 1024, 'x') }]);
     await expect(store.write([{ key: 'k', value: Buffer.alloc(256 * 1024 + 1) }])).rejects.toMatchObject({
@@ -65,14 +65,14 @@ describe('keys and values', () => {
     await store.write([{ key: 'k', value: undefined }]);
   });
 
-  test('a full store refuses more, and can still be read and made smaller', async () => {
+  test('a full store rejects new data but allows reads and deletes', async () => {
     const store = open('full');
     const fill = async () => {
       for (let i = 0; i < 100; i++) await store.write([{ key: `k/${i}`, value: Buffer.alloc(200 * 1024, 'x') }]);
     };
     await expect(fill()).rejects.toMatchObject({ code: 'REFUSED', message: expect.stringContaining('is full') });
     const keys: string[] = [];
-    // More than one answer holds.
+    // The listing spans several responses.
     for await (const { key } of store.list('k/')) keys.push(key);
     expect(keys.length).toBeGreaterThan(8);
     await store.write(keys.map((key) => ({ key, value: undefined })));
@@ -82,7 +82,7 @@ describe('keys and values', () => {
 });
 
 describe('leases', () => {
-  test('one gets it, the next when it is given back', async () => {
+  test('a waiting client acquires a lease when its holder releases it', async () => {
     const store = open('leases');
     const options = { ttlMs: 2_000, value: 'node1:80' };
     const first = await store.lease('leader', { ...options, holder: 'a' });
@@ -101,7 +101,7 @@ describe('leases', () => {
     expect(Number(id.split('/')[2])).toBeGreaterThan(Number(first.id.split('/')[2]));
   });
 
-  test('when its holder dies one of the others gets it, and writes with the old one are refused', async () => {
+  test('an expired lease passes to a waiting client, and writes with the old token are rejected', async () => {
     const options = { ttlMs: 2_000, value: '' };
     const dying = new AbortController();
     const key = { namespace: 'dying', name: 'leader' };
@@ -131,7 +131,7 @@ describe('leases', () => {
     client.close();
   });
 
-  test('a scheduler whose lease somebody else has taken can neither subscribe nor use offers', async () => {
+  test('a scheduler that lost its lease can neither subscribe nor accept offers', async () => {
     const options = { ttlMs: 2_000, value: '' };
     const framework = { user: 'nobody', name: 'leased' };
     const subscribe = async (lease: string) => {
@@ -147,7 +147,7 @@ describe('leases', () => {
     const second = await open('fenced').lease('leader', { ...options, holder: 'b' });
     const refusal = { code: 'REFUSED', message: expect.stringContaining('has gone to somebody else') };
     await expect(scheduler.accept([{ value: 'no offer' }], [])).rejects.toMatchObject(refusal);
-    // What ends something is done all the same.
+    // Calls that terminate something are still accepted.
     await scheduler.teardown();
     await events.return();
     await expect(subscribe(first.id)).rejects.toMatchObject(refusal);
@@ -158,7 +158,7 @@ describe('leases', () => {
   });
 });
 
-test('a watch tells what is there, then what becomes of it', async () => {
+test('a store watch sends a snapshot of its prefix and then the changes', async () => {
   const store = open('watched');
   await store.write([put('a/1', 'x'), put('b/1', 'y')]);
   const seen: StoreEvent[] = [];
@@ -182,7 +182,7 @@ test('a watch tells what is there, then what becomes of it', async () => {
   ]);
 });
 
-test('plain calls in JSON', async () => {
+test('the store accepts raw JSON calls', async () => {
   const client = new OperatorClient({ masters: cluster.master.address, format: 'json' });
   const written = await client.callExtension({
     type: 'STORE_WRITE',

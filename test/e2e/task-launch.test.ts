@@ -1,4 +1,4 @@
-/** `task launch` with resources as Mesos writes them, and variables from files, on a real cluster. */
+/** Tests `task launch` on a real cluster, including Mesos resource syntax and environment files. */
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -28,7 +28,7 @@ afterAll(() => cluster?.stop());
 const launch = (...args: string[]) =>
   commands.run(['task', 'launch', ...args], { MESOCTL_MASTER: cluster.master.address });
 
-it('takes resources of every kind out of an offer', async () => {
+it('task launch allocates reserved, range and custom resources from an offer', async () => {
   const resources = 'cpus(web):1;mem:64;ports:[31003-31004];licences:1';
   const { status, stdout } = await launch(
     '--role',
@@ -67,7 +67,7 @@ it('mounts a persistent volume that is named by its id', async () => {
   expect(await write()).toMatchObject({ status: 0, stdout: 'one\none\n' });
 });
 
-it('reads variables from a pipe', () => {
+it('reads environment variables from stdin with --env-file -', () => {
   const words = ['task', 'launch', '--env-file', '-', '-e', 'B=mine', '--', 'echo "$A-$B"'];
   const { status, stdout } = spawnSync(mesoctlPath, words, {
     encoding: 'utf8',
@@ -77,7 +77,7 @@ it('reads variables from a pipe', () => {
   expect({ status, stdout }).toEqual({ status: 0, stdout: 'one two-mine\n' });
 });
 
-it('ends a task that takes longer than it may', async () => {
+it('kills a task that exceeds --kill-after', async () => {
   const { status, stderr } = await launch('--kill-after', '1s', '--', 'sleep 1000');
   expect({ status, stderr }).toEqual({
     status: 137,
@@ -85,7 +85,7 @@ it('ends a task that takes longer than it may', async () => {
   });
 });
 
-it('launches several instances, shows whose output it is, and ends as the first that fails', async () => {
+it('prefixes the output of several instances and exits with the status of the failed one', async () => {
   const script = 'echo I am $MESOCTL_INSTANCE; [ $MESOCTL_INSTANCE != 2 ] || exit 4';
   const { status, stdout, stderr } = await launch('--instances', '3', '--name', 'web', '--', script);
   expect(status).toBe(4);
@@ -93,7 +93,7 @@ it('launches several instances, shows whose output it is, and ends as the first 
   expect(stderr).toBe('mesoctl: web.2: ended with status 4\n');
 });
 
-it('leaves several instances running, and says how to end them', async () => {
+it('detaches from several instances and prints the command that kills them', async () => {
   const words = ['--instances', '2', '--name', 'pair', '-d'];
   const { stdout, stderr } = await launch(...words, '--', 'sleep 1000');
   expect(stdout).toMatch(/^pair\.1\.\w{8}\npair\.2\.\w{8}\n$/);
@@ -109,7 +109,7 @@ it('leaves several instances running, and says how to end them', async () => {
   });
 });
 
-it('runs a group of a file: all start together, and one that fails ends the others', async () => {
+it('launches a task group from a file and kills the group when one task fails', async () => {
   const file = join(mkdtempSync(join(tmpdir(), 'mesoctl-launch-')), 'group.yaml');
   writeFileSync(
     file,

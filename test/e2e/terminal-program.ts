@@ -1,6 +1,7 @@
 /**
- * A small program on `withTerminal`, for tests of the terminal's life: shows each key, and breaks when told to. Where it
- * cannot be seen, it tells by a file (FLOODED) that it has written more than a terminal takes.
+ * A small `withTerminal` program for terminal lifecycle tests. It displays each key, and crashes on certain keys. It
+ * creates the file named by FLOODED once its output exceeds the terminal's buffer, because the test cannot see the
+ * screen then.
  */
 import { writeFileSync } from 'node:fs';
 import { diffFrame } from '../../src/views/tui/diff-frame.js';
@@ -45,7 +46,7 @@ try {
   process.exit(1);
 }
 
-/** A megabyte; a terminal buffers a few kilobytes. */
+/** Writes about 1 MB. A terminal buffers only a few kilobytes. */
 function flood({ output }: Terminal): void {
   for (let i = 0; i < 2000; i++) output.write(`flood ${i} ${'x'.repeat(500)}`);
   if (process.env.FLOODED !== undefined && !output.isDrained) writeFileSync(process.env.FLOODED, '');

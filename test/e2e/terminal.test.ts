@@ -15,7 +15,7 @@ beforeAll(async () => {
 
 const DONE = /--- after\n([\s\S]*?)\n--- end/;
 
-/** A shell that runs the program between two readings of the terminal's settings. */
+/** Starts a shell that prints the terminal settings before and after running the program. */
 async function startUnderShell(): Promise<PtyProgram> {
   const script = [
     'stty -g > /dev/tty; echo --- before; stty -g',
@@ -27,7 +27,7 @@ async function startUnderShell(): Promise<PtyProgram> {
   return shell;
 }
 
-/** Text as a shell would show it, without control sequences. */
+/** Strips control sequences and carriage returns. */
 function plain(raw: string): string {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what a terminal takes in
   return raw.replace(/\u001b\[[0-9;?<>=]*[A-Za-z]/g, '').replaceAll('\r', '');
@@ -65,7 +65,7 @@ describe('withTerminal', () => {
     ['r', 'failed: a broken promise', 1],
     ['e', '', 7],
     ['mq', 'ended: {"kind":"quit"}', 0],
-  ])('gives the terminal back after %j', async (keys, said, status) => {
+  ])('restores the terminal after the keys %j', async (keys, said, status) => {
     const shell = await startUnderShell();
     for (const key of keys) {
       shell.type(key);
@@ -81,14 +81,14 @@ describe('withTerminal', () => {
     ['SIGHUP', 129],
     ['SIGINT', 130],
     ['SIGQUIT', 131],
-  ] as const)('gives the terminal back on %s', async (signal, status) => {
+  ] as const)('restores the terminal on %s', async (signal, status) => {
     const shell = await startUnderShell();
     process.kill(childOf(shell.pid), signal);
     const text = await expectRestored(shell);
     expect(text).toContain(`--- status ${status}`);
   });
 
-  it('takes the whole screen, hides the cursor, asks for pastes in brackets', async () => {
+  it('uses the alternate screen, hides the cursor and enables bracketed paste', async () => {
     const shell = await startUnderShell();
     expect(shell.emulator.isAlternate).toBe(true);
     expect(shell.emulator.terminal.modes.bracketedPasteMode).toBe(true);
@@ -98,7 +98,7 @@ describe('withTerminal', () => {
     await expectRestored(shell);
   });
 
-  it('lends the terminal to the shell on Ctrl-Z and takes it again', async () => {
+  it('restores the terminal on Ctrl-Z and resumes on fg', async () => {
     const shell = new PtyProgram({ command: 'bash', args: ['--norc', '--noprofile', '-i'], env: { PS1: 'prompt> ' } });
     await shell.waitForText('prompt>');
     shell.type(`stty -g; ${process.execPath} ${program}; echo status $?\r`);
@@ -118,7 +118,7 @@ describe('withTerminal', () => {
     expect(shell.emulator.isAlternate).toBe(false);
   });
 
-  it('comes back by itself where nobody could continue it', async () => {
+  it('resumes automatically after Ctrl-Z if there is no job-control shell', async () => {
     const alone = new PtyProgram({ command: process.execPath, args: [program] });
     await alone.waitForText('ready');
     alone.type('\u001a');
@@ -127,7 +127,7 @@ describe('withTerminal', () => {
     expect((await alone.exited).code).toBe(0);
   });
 
-  it('repaints after a stop that it could not see coming', async () => {
+  it('repaints after SIGSTOP and SIGCONT', async () => {
     const shell = await startUnderShell();
     const pid = childOf(shell.pid);
     process.kill(pid, 'SIGSTOP');
@@ -137,15 +137,16 @@ describe('withTerminal', () => {
     await expectRestored(shell);
   });
 
-  it('ends in order when the terminal is gone', async () => {
+  it('exits without aborting when the terminal hangs up', async () => {
     const alone = new PtyProgram({ command: process.execPath, args: [program] });
     await alone.waitForText('ready');
     alone.hangUp();
-    // A second SIGHUP may meet it on its way out; an abort (signal 6) would be Node failing to set the terminal back.
+    // A second SIGHUP may arrive while the program exits. An abort (signal 6) would mean that Node failed to restore
+    // the terminal.
     expect([null, '1']).toContain((await alone.exited).signal);
   });
 
-  it('hears signals while the terminal does not read', async () => {
+  it('handles signals while terminal output is blocked', async () => {
     const flooded = join(mkdtempSync(join(tmpdir(), 'mesoctl-terminal-')), 'flooded');
     const alone = new PtyProgram({
       command: process.execPath,
@@ -165,7 +166,7 @@ describe('withTerminal', () => {
     }
   });
 
-  it('says its new size at once', async () => {
+  it('reports the new size after a resize', async () => {
     const alone = new PtyProgram({ command: process.execPath, args: [program] });
     await alone.waitForText('80x24');
     alone.resize(101, 33);

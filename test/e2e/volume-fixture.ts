@@ -1,5 +1,5 @@
-// What the tests of volumes share: a framework of one role that reserves disk, makes volumes and runs tasks in them, and
-// real disks to make them on. Nothing here knows the code of the agent.
+// Shared fixture for black-box volume tests: a single-role framework that reserves disk, creates volumes and runs tasks
+// on them, and real filesystems for the volumes.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, rmdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -25,7 +25,7 @@ export function disk(mb: number, { role = ROLE, source }: Pick<VolumeOptions, 'r
   return source === undefined ? plain : { ...plain, disk: { source } };
 }
 
-/** Disk of nobody. */
+/** Unreserved disk. */
 export function freeDisk(mb: number, source?: Json): Json {
   return { ...disk(mb, { source }), reservations: undefined };
 }
@@ -46,7 +46,7 @@ export function volume(id: string, mb: number, options: VolumeOptions = {}): Jso
 export const path = (root: string): Json => ({ type: 'PATH', path: { root } });
 export const mount = (root: string): Json => ({ type: 'MOUNT', mount: { root } });
 
-/** Operations with their name as id: the scheduler hears of their outcome. */
+/** These builders set an operation id, so that the scheduler receives operation feedback. */
 export const reserve = (id: string, ...resources: Json[]): Json => ({
   type: 'RESERVE',
   id: { value: id },
@@ -89,7 +89,7 @@ const CAPABILITIES = [
 export class VolumeFramework {
   readonly #answered = new Set<string>();
   #tasks = 0;
-  /** Events of this stream that `acknowledgeAll` has looked at. */
+  /** The number of events of the current stream that `acknowledgeAll` has processed. */
   #seen = 0;
 
   private constructor(
@@ -109,7 +109,7 @@ export class VolumeFramework {
     return new VolumeFramework(cluster, info, await Framework.subscribe(cluster, info));
   }
 
-  /** As the same framework, on a new stream. */
+  /** Subscribes again with the same framework id on a new stream. */
   async resubscribe(): Promise<void> {
     const { frameworkId } = this.framework.scheduler;
     this.framework.scheduler.close();
@@ -117,7 +117,7 @@ export class VolumeFramework {
     this.#seen = 0;
   }
 
-  /** The next offer that no call answered and that holds all of `needs`; others are given back. */
+  /** Waits for an unused offer that contains all of `needs`, and declines the others. */
   async takeOffer(needs: readonly Json[] = [], min = { cpus: 0.1, mem: 32 }): Promise<Json> {
     const { scheduler } = this.framework;
     const holds = (offer: Json, need: Json) => offer.resources.some((held: Json) => sameDisk(held, need));
@@ -137,7 +137,7 @@ export class VolumeFramework {
     );
   }
 
-  /** Gives back all that is offered. */
+  /** Declines all outstanding offers. */
   async declineAll(): Promise<void> {
     const { scheduler } = this.framework;
     const offers = scheduler.offers().filter((offer) => !this.#answered.has(offer.id.value));
@@ -145,7 +145,7 @@ export class VolumeFramework {
     await scheduler.call({ type: 'DECLINE', decline: { offer_ids: offers.map(({ id }) => id) } });
   }
 
-  /** Operations on one offer. */
+  /** Accepts an offer with these operations. */
   async accept(offer: Json, ...operations: Json[]): Promise<void> {
     const accept = { offer_ids: [offer.id], operations, filters: { refuse_seconds: 0 } };
     const answer = await this.framework.scheduler.call({ type: 'ACCEPT', accept });
@@ -180,7 +180,7 @@ export class VolumeFramework {
       .filter((status) => status?.operation_id?.value === operationId);
   }
 
-  /** The latest status that an operation ends with; not acknowledged. */
+  /** Waits for the operation to complete and returns its latest final status, without acknowledging it. */
   async outcomeOf(operationId: string): Promise<Json> {
     const isOver = ({ state }: Json) => state !== 'OPERATION_PENDING' && state !== 'OPERATION_RECOVERING';
     return until(`operation ${operationId} ends`, () => this.statusesOf(operationId).findLast(isOver), {
@@ -193,7 +193,10 @@ export class VolumeFramework {
     return this.framework.scheduler.call({ type: 'ACKNOWLEDGE_OPERATION_STATUS', acknowledge_operation_status });
   }
 
-  /** Whatever was told so far: an acknowledgement may be lost with the agent, and what is told again needs another. */
+  /**
+   * Acknowledges every operation status so far, including duplicates, because an agent failure can lose an
+   * acknowledgement.
+   */
   async acknowledgeAll(): Promise<void> {
     const { events } = this.framework.scheduler;
     for (; this.#seen < events.length; this.#seen++) {
@@ -202,7 +205,7 @@ export class VolumeFramework {
     }
   }
 
-  /** Ends with OPERATION_FINISHED and is acknowledged. */
+  /** Waits for each operation to reach OPERATION_FINISHED and acknowledges it. Throws on any other outcome. */
   async finished(...operationIds: string[]): Promise<void> {
     for (const id of operationIds) {
       const status = await this.outcomeOf(id);
@@ -211,14 +214,14 @@ export class VolumeFramework {
     }
   }
 
-  /** Ends otherwise; the state and the message. */
+  /** Waits for an operation that is expected to fail, acknowledges it, and returns its state and message. */
   async refused(operationId: string): Promise<readonly [state: string, message: string]> {
     const status = await this.outcomeOf(operationId);
     if (status.uuid !== undefined) await this.acknowledge(status);
     return [status.state, status.message];
   }
 
-  /** The state of an operation as the master tells it. */
+  /** Reconciles an operation and returns the state that the master reports. */
   async reconciled(operationId: string, agentId: Json): Promise<string> {
     const before = this.statusesOf(operationId).length;
     const operations = [{ operation_id: { value: operationId }, agent_id: agentId }];
@@ -227,7 +230,7 @@ export class VolumeFramework {
   }
 }
 
-/** Of the same volume, or of the same disk and as reserved as `need`; no smaller. */
+/** Returns true if `held` has the same role, volume id and disk source as `need`, and is at least as large. */
 function sameDisk(held: Json, need: Json): boolean {
   const key = ({ disk, reservations }: Json) =>
     JSON.stringify([
@@ -239,7 +242,7 @@ function sameDisk(held: Json, need: Json): boolean {
   return held.name === 'disk' && key(held) === key(need) && held.scalar.value >= need.scalar.value;
 }
 
-/** Calls of the operator API. */
+/** A minimal operator API client. */
 export class Operator {
   constructor(readonly master: Daemon) {}
 
@@ -247,7 +250,7 @@ export class Operator {
     return postJson(`${this.master.url}/api/v1`, call);
   }
 
-  /** The one agent; undefined: it is not registered. */
+  /** Returns the cluster's only agent, or undefined if it is not registered. */
   async agent(): Promise<Json> {
     const { text } = await this.call({ type: 'GET_AGENTS' });
     return JSON.parse(text).get_agents.agents?.[0];
@@ -267,13 +270,13 @@ export class Operator {
   }
 }
 
-/** File systems of this test alone. */
+/** Creates and mounts private filesystems for a test. */
 export class RealDisks {
   readonly directory = mkdtempSync(join(tmpdir(), 'mesoctl-disks-'));
   readonly #mounted: string[] = [];
   readonly #frozen = new Set<string>();
 
-  /** Why there can be none here; undefined: there can. */
+  /** Returns the reason why this machine cannot mount test filesystems, or undefined if it can. */
   static missing(): string | undefined {
     if (!isRoot) return 'only root mounts disks';
     const disks = new RealDisks();
@@ -288,7 +291,7 @@ export class RealDisks {
     }
   }
 
-  /** A file in memory with an ext4 in it, mounted. */
+  /** Creates an ext4 image file, loop-mounts it and returns the mount point. */
   ext4(name: string, mb = 16, mkfsOptions: readonly string[] = []): string {
     const image = join(this.directory, `${name}.img`);
     writeFileSync(image, '');
@@ -301,7 +304,7 @@ export class RealDisks {
     return this.#mount(name, ['-t', 'tmpfs', '-o', `size=${mb}m`, 'tmpfs']);
   }
 
-  /** Whoever writes to it waits. */
+  /** Freezes the filesystem, so that writes to it block. */
   freeze(at: string): void {
     execFileSync('fsfreeze', ['--freeze', at], { stdio: 'pipe' });
     this.#frozen.add(at);
@@ -317,7 +320,7 @@ export class RealDisks {
     execFileSync('umount', ['--lazy', at], { stdio: 'pipe' });
   }
 
-  /** An ext4 that was unmounted. */
+  /** Mounts an unmounted ext4 image again. */
   mountAgain(at: string): void {
     execFileSync('mount', ['-o', 'loop', `${at}.img`, at], { stdio: 'pipe' });
     this.#mounted.push(at);

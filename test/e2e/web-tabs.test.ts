@@ -1,4 +1,4 @@
-/** Tabs of the web UI over a generated cluster: socket, thread, model and link together. */
+/** Tests a web UI client against a generated cluster, through the socket, web thread, model and connection together. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { connectByFetch } from '../../src/views/web/live/fetch-transport.js';
 import { MasterConnection } from '../../src/views/web/live/master-connection.js';
@@ -20,7 +20,7 @@ afterAll(async () => {
 
 const soon = { timeout: 60_000, interval: 50 };
 
-test('parts come whole, then follow the cluster', async () => {
+test('web UI subscriptions receive a snapshot and then live updates', async () => {
   const onChange = vi.fn();
   const part = link.open({ part: 'cluster' }, onChange);
   const totals = link.open({ part: 'totals' }, onChange);
@@ -38,7 +38,7 @@ test('parts come whole, then follow the cluster', async () => {
   for (const open of [part, totals, tasks]) open.close();
 });
 
-test('another window, order and filter', async () => {
+test('a table subscription can change its window, sort order and filter', async () => {
   const agents = link.open({ part: 'table', table: 'agents', from: 0, count: 5, columns: ['host'] }, () => undefined);
   await vi.waitFor(() => expect(agents.value?.rows).toHaveLength(5), soon);
   agents.change({
@@ -58,7 +58,7 @@ test('another window, order and filter', async () => {
   agents.close();
 });
 
-test('the map of agents has groups, whose sums are those of the cluster', async () => {
+test('the groups of the agent map add up to the whole cluster', async () => {
   const map = link.open({ part: 'map', by: 'rack' }, () => undefined);
   const totals = link.open({ part: 'totals' }, () => undefined);
   await vi.waitFor(() => expect(map.value?.rows).toHaveLength(20), soon);
@@ -70,7 +70,7 @@ test('the map of agents has groups, whose sums are those of the cluster', async 
   totals.close();
 });
 
-test('questions are answered or refused', async () => {
+test('valid web UI queries get responses, and invalid ones are rejected', async () => {
   const info = await link.ask({ ask: 'mesoctl', call: { type: 'GET_INFO' } });
   expect(info.info?.term).toBeGreaterThan(0);
   const fields = await link.ask({ ask: 'fields', table: 'tasks' });
@@ -80,7 +80,7 @@ test('questions are answered or refused', async () => {
   await expect(link.ask({ ask: 'nothing' } as never)).rejects.toMatchObject({ code: 'BAD_INPUT' });
 });
 
-test('tasks write and use something', async () => {
+test('a running task has log and usage subscriptions', async () => {
   const tasks = link.open(
     { part: 'table', table: 'tasks', from: 0, count: 1, filter: 'state=running' },
     () => undefined,
@@ -94,7 +94,7 @@ test('tasks write and use something', async () => {
   for (const part of [tasks, log, usage]) part.close();
 });
 
-test('without a WebSocket it is the same', async () => {
+test('subscriptions and queries also work without a WebSocket', async () => {
   const other = new MasterConnection((events) => connectByFetch(`http://127.0.0.1:${cluster.port}`, events));
   const totals = other.open({ part: 'totals' }, () => undefined);
   await vi.waitFor(() => expect(totals.value?.agentCount).toBe(20), soon);

@@ -1,4 +1,5 @@
-// Weights over HTTP: GET_WEIGHTS and UPDATE_WEIGHTS as JSON and protobuf, /weights, and every place that shows a weight.
+// Tests weights over HTTP: GET_WEIGHTS and UPDATE_WEIGHTS in JSON and protobuf, /weights, and every response that
+// includes a weight.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { isRejection } from '../../src/base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../src/wire/codec.js';
@@ -38,15 +39,15 @@ async function weights(): Promise<Readonly<Record<string, number>>> {
 }
 
 describe('the operator API', () => {
-  test('answers with what was set, empty at first', async () => {
+  test('returns no weights at first, and then the weights that were set', async () => {
     expect(await weights()).toEqual({});
     const reply = await post(port, '/api/v1', update({ role: 'eng', weight: 2.5 }, { role: 'ops', weight: 3 }));
     expect([reply.status, reply.body]).toEqual([200, '']);
     expect(await weights()).toEqual({ eng: 2.5, ops: 3 });
   });
 
-  // WeightsHandler::_updateWeights trims the role before it looks at it.
-  test('takes no notice of blanks around a role, nor does /weights', async () => {
+  // Mesos' WeightsHandler::_updateWeights trims the role before validating it.
+  test('trims whitespace around a role, as /weights does', async () => {
     expect((await post(port, '/api/v1', update({ role: ' eng ', weight: 5 }))).status).toBe(200);
     expect((await put('[{"role":"\\tops ","weight":6}]')).status).toBe(200);
     expect(await weights()).toEqual({ eng: 5, ops: 6 });
@@ -54,7 +55,7 @@ describe('the operator API', () => {
     expect((await put('[{"role":" ","weight":6}]')).status).toBe(400);
   });
 
-  test('speaks protobuf', async () => {
+  test('sets and returns weights in protobuf', async () => {
     const type = 'application/x-protobuf';
     const call = (message: master.Call) =>
       fetch(`http://127.0.0.1:${port}/api/v1`, {
@@ -93,7 +94,7 @@ describe('the operator API', () => {
       update({ role: 'eng', weight: 9 }, { role: 'hr', weight: 1 }),
       "role 'hr' is not among",
     ],
-  ])('%s is 400 and changes nothing', async (_what, call, text) => {
+  ])('rejects %s with 400 and changes nothing', async (_what, call, text) => {
     const before = await weights();
     const reply = await post(port, '/api/v1', call);
     expect(reply.status).toBe(400);
@@ -101,7 +102,7 @@ describe('the operator API', () => {
     expect(await weights()).toEqual(before);
   });
 
-  test('more than an entry of the log takes is refused, and the master goes on', async () => {
+  test('rejects an update that is too large for a log entry, and accepts the next one', async () => {
     const open = await startTestMaster();
     const many = Array.from({ length: 60_000 }, (_, i) => ({ role: `${'r'.repeat(64)}${i}`, weight: 2 }));
     const reply = await post(open.port, '/api/v1', update(...many));
@@ -113,7 +114,7 @@ describe('the operator API', () => {
 });
 
 describe('/weights', () => {
-  test('PUT and GET speak of the same weights as the operator API, with and without /master', async () => {
+  test('PUT and GET share their weights with the operator API, with and without /master', async () => {
     const reply = await put('[{"role":"eng","weight":7},{"role":"ops","weight":0.5}]');
     expect([reply.status, reply.body]).toEqual([200, '']);
     expect(await weights()).toEqual({ eng: 7, ops: 0.5 });
@@ -135,20 +136,20 @@ describe('/weights', () => {
     ['a weight of 0', '[{"role":"eng","weight":1},{"role":"ops","weight":0}]', 'must be positive'],
     ['no role name', '[{"role":"a b","weight":1}]', 'blanks'],
     ['a role that is not listed', '[{"role":"hr","weight":1}]', "role 'hr'"],
-  ])('a PUT of %s is 400 and changes nothing', async (_what, body, text) => {
+  ])('rejects a PUT of %s with 400 and changes nothing', async (_what, body, text) => {
     const before = await weights();
     const reply = await put(body);
     expect([reply.status, reply.body]).toEqual([400, expect.stringContaining(text)]);
     expect(await weights()).toEqual(before);
   });
 
-  test('other methods are 405', async () => {
+  test('rejects other methods with 405', async () => {
     const reply = await ask(port, { method: 'POST', path: '/weights', headers: JSON_TYPE, body: '[]' });
     expect([reply.status, reply.headers.allow]).toEqual([405, 'GET, PUT']);
   });
 });
 
-test('a change rescinds what is offered, and every view of roles shows it', async () => {
+test('a weight change rescinds offers and appears in every view of roles', async () => {
   const agent = new LinkedAgent(port, 'cpus:4;mem:4096');
   await agent.registered();
   const framework = new Framework(port, { name: 'web', role: 'eng/web' });

@@ -1,4 +1,7 @@
-/** What golden scripts of different agent cores say alike: orders of the master, and time. Their headers name them. */
+/**
+ * Golden script commands that the agent core interpreters share: messages from the master, and time. Each interpreter's
+ * header lists them.
+ */
 import { type CoreHarness, FRAMEWORK_ID } from '../unit/agent/core-harness.js';
 
 const framework_id = { value: FRAMEWORK_ID };
@@ -9,7 +12,7 @@ export const LIMITATION = {
   resources: [],
 } as const;
 
-/** Throws for what is none of these. */
+/** Runs one of the shared commands. Throws if `verb` is unknown. */
 export function performOnAgent(agent: CoreHarness, verb: string, first: string, second: string): void {
   switch (verb) {
     case 'kill':

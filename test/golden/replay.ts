@@ -1,6 +1,6 @@
 /**
- * Golden scripts: blocks of comments, commands, "----" and what came of them. With UPDATE_GOLDEN=1 the traces are written
- * anew; read every changed line before committing it.
+ * Replays golden scripts: blocks of comments, commands, "----" and the expected trace. UPDATE_GOLDEN=1 rewrites the
+ * traces; review every changed line before committing.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
@@ -8,11 +8,11 @@ import { expect, it } from 'vitest';
 export interface GoldenScript {
   /** Performs one command line; returns the trace. */
   run(command: string): readonly string[] | Promise<readonly string[]>;
-  /** Gives back what it holds outside of memory. */
+  /** Releases external resources such as files. */
   close?(): void;
 }
 
-/** One test for each script of `directory`. */
+/** Registers one test for each script in `directory`. */
 export function replayScripts(directory: URL, create: () => GoldenScript): void {
   for (const name of readdirSync(directory).filter((file) => file.endsWith('.txt')))
     it(`replays ${name}`, async () => {

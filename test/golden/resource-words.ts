@@ -1,12 +1,15 @@
 /**
- * How golden scripts write resources, quantities and offer constraints.
+ * Parses resources, quantities and offer constraints in golden scripts.
  *
- *   RESOURCES   `NAME[(STACK)][{MARK}]:VALUE;...` with the values of the agent's --resources.
- *     STACK     `eng` a static reservation; `+eng` a dynamic one, `+eng@ops` by a principal; `eng+eng/web` a refined one.
- *     MARK      REV revocable; PATH:/d, MOUNT:/d, RAW, RAW:id, BLOCK:id the source of a disk; VOLUME:id a persistent volume (VOLUME:id@path in the
- *               task's sandbox), SHARED:id a
- *               shared one, RO after it read only; PROVIDER:id of a resource provider; FOR:role allocated to it. Several marks may follow each other.
- *   CONSTRAINT  NAME exists|absent|=TEXT|!=TEXT|~REGEX|!~REGEX, or @hostname, @region, @zone as NAME; `&` joins, `|` separates groups.
+ *   RESOURCES   `NAME[(STACK)][{MARK}]:VALUE;...`, with values as in the agent's --resources.
+ *     STACK     `eng` is a static reservation, `+eng` a dynamic one, `+eng@ops` one with a principal, and
+ *               `eng+eng/web` a refined one.
+ *     MARK      REV is revocable. PATH:/d, MOUNT:/d, RAW, RAW:id and BLOCK:id set a disk source. VOLUME:id is a
+ *               persistent volume (VOLUME:id@path sets its sandbox path), SHARED:id is a shared one, and a
+ *               following RO makes it read-only. PROVIDER:id sets the resource provider, and FOR:role the
+ *               allocation role. Marks can be combined.
+ *   CONSTRAINT  NAME exists|absent|=TEXT|!=TEXT|~REGEX|!~REGEX, where NAME may be @hostname, @region or @zone.
+ *               `&` joins constraints, and `|` separates groups.
  */
 import { isRejection } from '../../src/base/rejection.js';
 import { Resources } from '../../src/offers/resources/resources.js';
@@ -16,14 +19,14 @@ import type * as scheduler from '../../src/wire/gen/scheduler.js';
 
 const parsedTexts = new Map<string, Resources>();
 
-/** Random scripts name the same ones again and again. */
+/** Parses resources. The result is cached, because random scripts repeat the same texts. */
 export function resourcesOf(text: string): Resources {
   const parsed = parsedTexts.get(text) ?? Resources.of(wireOf(text));
   parsedTexts.set(text, parsed);
   return parsed;
 }
 
-/** As written: nothing is merged, zero amounts stay. */
+/** Parses resources verbatim, without merging entries or dropping zero amounts. */
 export function wireOf(text: string): mesos.Resource[] {
   return text
     .split(';')
@@ -84,7 +87,7 @@ function sourceOf(kind: string, name: string | undefined): mesos.Resource_DiskIn
   }
 }
 
-/** Zero stays: a limit of none is not the same as no limit. */
+/** Parses scalar amounts. Zeros are kept, because a limit of zero differs from no limit. */
 export function amountsOf(text: string | undefined): ReadonlyMap<string, number> {
   const entries = text === undefined ? [] : text.split(';').map((entry) => entry.split(':'));
   return new Map(entries.map(([name = '', amount]) => [name, Number(amount)]));
@@ -94,7 +97,7 @@ export function scalarsOf(text: string): Record<string, mesos.Value_Scalar> {
   return Object.fromEntries([...amountsOf(text)].map(([name, value]) => [name, { value }]));
 }
 
-/** `ROLE/CONSTRAINT`. */
+/** Parses `ROLE/CONSTRAINT`. */
 export function constraintsOf(text: string): scheduler.OfferConstraints {
   const slash = text.lastIndexOf('/');
   const groups = text
@@ -125,12 +128,12 @@ export function listOf(text: string): string[] {
   return text === '' ? [] : text.split(',');
 }
 
-/** Words; a part in double quotes may hold spaces. */
+/** Splits a line into words. Text in double quotes may contain spaces. */
 export function splitLine(line: string): string[] {
   return (line.match(/(?:"[^"]*"|\S)+/g) ?? []).map((word) => word.replaceAll('"', ''));
 }
 
-/** `name=value`. */
+/** Returns true for a word of the form `name=value`. */
 export function isNamed(word: string): boolean {
   return /^[a-z-]+=/.test(word);
 }

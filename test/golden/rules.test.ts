@@ -1,6 +1,7 @@
 /**
- * Holds RULES.md to the scripts and tests it names: no rule without a script, no script without a rule, no section forgotten.
- * Where the specification lies beside the project, no sentence of it is without a rule either.
+ * Checks RULES.md against the scripts and tests that it names: every rule has a script, every script has a rule, and no
+ * section is missing. If a copy of the specification is next to the project, each of its sentences must also have a
+ * rule.
  */
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -9,16 +10,16 @@ import { describe, expect, it } from 'vitest';
 const directory = import.meta.dirname;
 const root = join(directory, '../..');
 const SECTIONS = ['5', '6'].flatMap((page) => Array.from({ length: 10 }, (_, i) => `${page}.${i + 1}`));
-/** Where the scripts of a part lie. */
+/** The script directory of each component. */
 const SCRIPTS: ReadonlyMap<string, string> = new Map([
   ['allocator', 'allocator'],
   ['resources', 'resources/scripts'],
   ['master', 'master/scripts'],
   ['agent', 'agent/scripts'],
 ]);
-/** All scripts of these parts are about rules. */
+/** The components whose scripts must all appear in RULES.md. */
 const PARTS_OF_RULES = ['allocator', 'resources', 'agent'];
-/** What no core can show alone has tests only, and says so. */
+/** Marks a rule that cannot be demonstrated on a core alone, and therefore has tests but no script. */
 const ON_A_MACHINE = '(on a real machine)';
 const RULES_ON_A_MACHINE = 2;
 const PAGES = ['05-resources.md', '06-allocator.md'];
@@ -31,7 +32,7 @@ interface Proof {
 interface Rule {
   readonly id: string;
   readonly what: string;
-  /** Of sentences of the specification. */
+  /** Excerpts from the sentences of the specification that this rule covers. */
   readonly quotes: readonly string[];
   readonly proofs: readonly Proof[];
 }
@@ -73,11 +74,11 @@ function pathOf(proof: Proof): string {
 }
 
 describe('the table of rules', () => {
-  it('has every section of both pages', () => {
+  it('covers every section of both specification pages', () => {
     expect([...new Set(rules.map(({ id }) => id.split('-')[0]))]).toEqual(SECTIONS);
   });
 
-  it('counts the rules of each section without a gap', () => {
+  it('numbers the rules of each section consecutively', () => {
     const counts = new Map<string, number>();
     for (const { id } of rules) {
       const [section = '', number] = id.split('-');
@@ -86,12 +87,15 @@ describe('the table of rules', () => {
     }
   });
 
-  it.each(rules.map((rule) => [rule.id, rule] as const))('%s is shown by what it names', (_, { proofs }) => {
-    expect(proofs).not.toEqual([]);
-    for (const proof of proofs) expect(readFileSync(pathOf(proof), 'utf8'), proof.name).toContain(proof.words);
-  });
+  it.each(rules.map((rule) => [rule.id, rule] as const))(
+    'cites existing scripts or tests for rule %s',
+    (_, { proofs }) => {
+      expect(proofs).not.toEqual([]);
+      for (const proof of proofs) expect(readFileSync(pathOf(proof), 'utf8'), proof.name).toContain(proof.words);
+    },
+  );
 
-  it('has a script for every rule that a core can show', () => {
+  it('has a script for every rule that does not need a real machine', () => {
     const without = rules.filter(({ proofs }) => !proofs.some(isScript));
     expect(without.filter(({ what }) => !what.endsWith(ON_A_MACHINE)).map(({ id }) => id)).toEqual([]);
     expect(without).toHaveLength(RULES_ON_A_MACHINE);
@@ -117,7 +121,7 @@ interface Sentence {
   readonly text: string;
 }
 
-/** Parts of sentences, too: what a full stop or a semicolon ends. */
+/** Splits a page into sentences, also at semicolons. */
 function sentencesOf(page: string): readonly Sentence[] {
   const sentences: Sentence[] = [];
   let section: string | undefined;
@@ -131,7 +135,7 @@ function sentencesOf(page: string): readonly Sentence[] {
 }
 
 describe.skipIf(specification === undefined)('the specification (needs a copy of the protocol specification)', () => {
-  // Skipped or not, this is read.
+  // This code runs even if the suite is skipped.
   const pages = specification === undefined ? [] : PAGES.map((page) => readFileSync(join(specification, page), 'utf8'));
   const sentences = pages.flatMap(sentencesOf);
   const quotes = [
@@ -146,7 +150,7 @@ describe.skipIf(specification === undefined)('the specification (needs a copy of
     expect(uncovered.map(({ section, text }) => `${section}: ${text}`)).toEqual([]);
   });
 
-  it('says what the table quotes', () => {
+  it('contains every quotation in the table', () => {
     const isThere = ({ section, words }: (typeof quotes)[number]) =>
       sentences.some((sentence) => sentence.section === section && sentence.text.includes(words));
     expect(quotes.filter((quote) => !isThere(quote))).toEqual([]);

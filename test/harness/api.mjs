@@ -1,5 +1,5 @@
-// A scheduler of a few lines for tests: plain JSON over node:http, no code of the project, so that a bug in a codec
-// cannot hide itself. Collects every event; `waitFor` looks at those already there first. Types in api.d.mts.
+// A minimal test scheduler that sends plain JSON over node:http. It uses no product code, so that a codec bug cannot
+// mask itself. It collects every event, and `waitFor` also matches past events. Types are in api.d.mts.
 import { request } from 'node:http';
 import { until } from './process.mjs';
 
@@ -40,9 +40,9 @@ export class TestScheduler {
   closed = false;
   /** How the stream closed: `complete`, `cut` (a FIN without the last chunk) or `reset`. Undefined while it is open. */
   ending;
-  /** Set by benchmarks: takes every further event at once, instead of the list. */
+  /** If set, receives each new event immediately, and `events` no longer collects them. Benchmarks use this. */
   onEvent;
-  /** Set by benchmarks: an http.Agent that keeps the connections of calls. */
+  /** An optional keep-alive http.Agent for calls. Benchmarks use this. */
   callAgent = false;
   #call;
   #url;
@@ -166,13 +166,12 @@ export class TestScheduler {
     return statuses;
   }
 
-  /** Ends the stream from this side; the framework stays for its failover timeout. */
+  /** Closes the stream. The framework remains registered until its failover timeout expires. */
   close() {
     this.#call.destroy();
   }
 }
 
-/** States after which nothing follows. */
 export const TERMINAL_STATES = new Set([
   'TASK_FINISHED',
   'TASK_FAILED',
@@ -184,12 +183,12 @@ export const TERMINAL_STATES = new Set([
   'TASK_GONE_BY_OPERATOR',
 ]);
 
-/** cpus and mem as a list of Resource. */
+/** Converts amounts such as `{cpus: 1, mem: 32}` into a list of scalar resources. */
 export function scalars(quantities) {
   return Object.entries(quantities).map(([name, value]) => ({ name, type: 'SCALAR', scalar: { value } }));
 }
 
-/** How much of a scalar some offers hold together. */
+/** Returns the total amount of a scalar resource in these offers. */
 export function offered(offers, name) {
   const resources = offers.flatMap((offer) => offer.resources).filter((resource) => resource.name === name);
   return resources.reduce((sum, resource) => sum + resource.scalar.value, 0);

@@ -1,6 +1,6 @@
-// Real daemons for tests: `startMaster`, `startAgent`, `startCluster` run bin/run.js as its users do, on free ports, in
-// one scratch directory that `stop` removes together with every process that names it. A failure carries the daemons'
-// last output. Needs a built dist/. Types in cluster.d.mts.
+// Starts real daemons for tests. `startMaster`, `startAgent` and `startCluster` run bin/run.js on free ports in one
+// scratch directory. `stop` removes the directory and kills every process that refers to it. Errors include the
+// daemons' latest output. Requires a built dist/. Types are in cluster.d.mts.
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -22,8 +22,9 @@ export function cgroupV2Controllers() {
 }
 
 /**
- * The strongest --isolation value that works here without asking the daemon: undefined (its default) where cgroup v2
- * has the controllers and we are root, namespaces with accounting where we are root, a user namespace with accounting otherwise.
+ * Returns the strongest --isolation value that works on this machine. For root, that is undefined (the agent's default)
+ * if cgroup v2 has the controllers, and otherwise namespaces with accounting. Other users get a user namespace with
+ * accounting.
  */
 export function testIsolation() {
   if (process.getuid?.() !== 0) return UNPRIVILEGED_ISOLATION;
@@ -117,19 +118,19 @@ class Daemon {
   signal(signal) {
     this.#process.signal(signal);
   }
-  /** SIGTERM: an agent leaves its tasks running. */
+  /** Stops the daemon with SIGTERM. An agent leaves its tasks running. */
   stop(deadlineMs) {
     return this.#process.end('SIGTERM', deadlineMs);
   }
-  /** SIGKILL. */
+  /** Kills the daemon with SIGKILL. */
   kill() {
     return this.#process.end('SIGKILL');
   }
-  /** SIGUSR1: the agent kills its tasks, unregisters and ends. */
+  /** Sends SIGUSR1, which makes an agent kill its tasks, unregister and exit. */
   unregister(deadlineMs) {
     return this.#process.end('SIGUSR1', deadlineMs);
   }
-  /** Starts the ended daemon again, on the same port and work directory. */
+  /** Restarts the daemon on the same port and work directory, stopping it first if necessary. */
   async restart(extraArgs) {
     if (this.running) await this.stop();
     return this.start(extraArgs);
@@ -137,13 +138,14 @@ class Daemon {
 }
 
 /**
- * Whoever wants apps and jobs says --services. By the environment, because masters of earlier versions do not know the flag.
+ * Disables apps and jobs unless a test passes --services. This uses the environment because older masters do not know
+ * the flag.
  */
 export const WITHOUT_SERVICES = { MESOS_SERVICES: 'false' };
 
 /**
- * Environment of a daemon under test: nothing of the caller's that would change its settings, and no certificates, which Node would read at every
- * start.
+ * Returns the environment for a daemon under test. It omits inherited variables that would change the daemon's
+ * settings, and extra CA certificates, which Node would parse at every start.
  */
 export function cleanEnvironment(extra) {
   const kept = Object.entries(process.env).filter(
@@ -178,7 +180,10 @@ function daemonSpec(kind, command, options) {
   };
 }
 
-/** A master alone. Without `scratchDir` a directory is made that the caller removes with `sweep(master.scratchDir)`. */
+/**
+ * Starts a single master. Without `scratchDir`, it creates a directory that the caller must remove with
+ * `sweep(master.scratchDir)`.
+ */
 export async function startMaster(options = {}) {
   const spec = daemonSpec('master', ['master', 'start'], options);
   const master = new Daemon(spec);
@@ -252,7 +257,7 @@ export function freePorts(count) {
   return reservation;
 }
 
-/** `count` masters m1, m2, ... of one cluster, in one scratch directory. None needs to lead when this resolves. */
+/** Starts `count` masters m1, m2, ... as one cluster in one scratch directory. Does not wait for a leader. */
 export async function startMasters(count, options = {}) {
   const scratchDir = options.scratchDir ?? createScratchDir();
   const ports = await freePorts(2 * count);
@@ -273,7 +278,7 @@ export async function startMasters(count, options = {}) {
   return started.map(({ value }) => value);
 }
 
-/** An agent of the masters named in `master` (HOST:PORT[,HOST:PORT...]). */
+/** Starts an agent that joins the masters in `master` (HOST:PORT[,HOST:PORT...]). */
 export async function startAgent(options) {
   const spec = daemonSpec('agent', ['agent', 'join', options.master], options);
   const isolation = 'isolation' in options ? options.isolation : testIsolation();
@@ -287,7 +292,7 @@ export async function startAgent(options) {
   return agent.start();
 }
 
-/** `masters` masters and `agents` agents in one scratch directory; `stop` ends all of it, tasks included. */
+/** Starts `masters` masters and `agents` agents in one scratch directory. `stop` terminates them and their tasks. */
 export async function startCluster(options = {}) {
   const scratchDir = createScratchDir();
   const cluster = { scratchDir, agents: [], masters: [], master: undefined };

@@ -1,6 +1,6 @@
 /**
- * The seed of random tests: of the commit that is tested, so that every commit meets new cases and each run can be repeated.
- * MESOCTL_SEED gives another; without git it is 1. `offset` is added unless MESOCTL_SEED is set.
+ * Returns the seed for random tests. It is derived from the HEAD commit, so that each commit tests new cases
+ * reproducibly, and is 1 without git. MESOCTL_SEED overrides it. `offset` is added unless MESOCTL_SEED is set.
  */
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';

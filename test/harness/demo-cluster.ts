@@ -1,6 +1,7 @@
 /**
- * A cluster with something of everything, for the pages of the web UI: three real masters, emulated agents, frameworks that wait, hold,
- * decline and are silent, quotas, windows of maintenance. Run it in a network of its own, because its agents name addresses that are nobody's:
+ * A populated cluster for the web UI: three real masters, emulated agents, quotas, maintenance windows, and frameworks
+ * that hold, decline or suppress offers. Run it in its own network namespace, because its agents advertise fake
+ * addresses:
  *
  *   unshare --net sh -c 'ip link set lo up; node --import tsx test/harness/demo-cluster.ts'
  */
@@ -79,10 +80,10 @@ async function setQuotas(leader: Daemon): Promise<void> {
 interface Behaviour {
   readonly name: string;
   readonly role: string;
-  /** Tasks that it starts, one an offer, of this size. */
+  /** The number of tasks of `size` to launch, one per offer. */
   readonly tasks: number;
   readonly size: { readonly cpus: number; readonly mem: number };
-  /** What it does with all other offers. */
+  /** How the framework handles all other offers. */
   readonly besides: 'hold' | 'decline' | 'suppress';
 }
 
@@ -93,7 +94,7 @@ const BEHAVIOURS: readonly Behaviour[] = [
   { name: 'jobs', role: 'batch', tasks: 2, size: { cpus: 2, mem: 2048 }, besides: 'hold' },
 ];
 
-/** One after the other, so that each finds what the ones before have left. */
+/** Starts the frameworks sequentially, so that each is offered what the earlier ones left. */
 async function startFrameworks(leader: Daemon): Promise<readonly TestScheduler[]> {
   const schedulers: TestScheduler[] = [];
   for (const behaviour of BEHAVIOURS) schedulers.push(await startFramework(leader, behaviour));

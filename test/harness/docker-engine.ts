@@ -1,7 +1,9 @@
 /**
- * Debian's Docker, really started: in the network of a fake host, with directories of its own, and in a cgroup of its own that it takes for the whole
- * tree, so limits are there as far as the machine has controllers of cgroup v2 for it. Invariant: all that it made, containers too, ends with it, or
- * with the test's process, however that ends.
+ * Runs Debian's real Docker daemon in a fake host's network, with private directories and its own cgroup as the root of
+ * the cgroup tree. Limits work to the extent that the machine has cgroup v2 controllers.
+ *
+ * Invariant: everything that the daemon created, including containers, is removed on `close` or when the test process
+ * exits for any reason.
  */
 import { type ChildProcess, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
@@ -24,10 +26,13 @@ import type { FakeHost } from './fake-host.js';
 import { cgroupMount, until } from './process.mjs';
 
 const BUSYBOX = '/bin/busybox';
-/** In a guest all of it takes twenty times as long. */
+/** This deadline is long because everything is twenty times slower in the QEMU guest. */
 const DEADLINE_MS = 300_000;
 
-/** $1: the cgroup; $2: the directory. Prints the pid of a process in whose mounts the cgroup is the root, and cleans up when its input ends. */
+/**
+ * A script that holds the namespaces. $1 is the cgroup and $2 the directory. It prints the pid of a process that sees
+ * the cgroup as the root, and cleans up when stdin closes.
+ */
 const HOLDER = `
 mkdir "$1" "$2/etc"
 sh -c 'echo $$ >"$1/cgroup.procs" && exec unshare --mount --cgroup sh -c "$3" sh "$2"' sh "$1" "$2" '
@@ -44,7 +49,7 @@ until find "$1" -depth -type d -exec rmdir {} ";" 2>/dev/null; [ ! -d "$1" ]; do
 rm -rf "$2"`;
 
 export class DockerEngine {
-  /** Has a shell and the usual programs. */
+  /** An image with a shell and the standard utilities. */
   readonly image = 'test:latest';
   readonly directory = mkdtempSync(join(tmpdir(), 'mesoctl-docker-'));
   readonly socketPath = join(this.directory, 'docker.sock');
@@ -59,7 +64,7 @@ export class DockerEngine {
     this.#host = host;
   }
 
-  /** `args`: for dockerd. */
+  /** Starts containerd and dockerd and imports the test image. `args` are passed to dockerd. */
   static async start(host: Pick<FakeHost, 'start'>, ...args: readonly string[]): Promise<DockerEngine> {
     const engine = new DockerEngine(host);
     try {
@@ -74,7 +79,7 @@ export class DockerEngine {
     }
   }
 
-  /** Starts the daemon, which `end` ended. */
+  /** Starts dockerd, also again after `end`. */
   async boot(...args: readonly string[]): Promise<void> {
     const { directory } = this;
     const daemon = this.#run('dockerd', [
@@ -93,7 +98,7 @@ export class DockerEngine {
     });
   }
 
-  /** Only the daemon: containers run on if it was started with `--live-restore`, or is killed. */
+  /** Stops only dockerd. Containers keep running if it was started with `--live-restore` or is killed with SIGKILL. */
   async end(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
     const daemon = this.#daemon;
     if (daemon === undefined || daemon.exitCode !== null || daemon.signalCode !== null) return;
@@ -102,7 +107,10 @@ export class DockerEngine {
     await ended;
   }
 
-  /** What its client has no need for. Returns what it says; throws where it refuses. */
+  /**
+   * Sends a raw API request, for endpoints that the product's client lacks. Returns the response body, or throws on an
+   * error.
+   */
   async ask(method: string, path: string, headers: OutgoingHttpHeaders = {}, body?: Buffer): Promise<string> {
     const asked = request({ socketPath: this.socketPath, method, path, headers });
     asked.end(body);
@@ -149,7 +157,10 @@ export class DockerEngine {
     if (this.#holderPid === '') throw new Error(`a cgroup for Docker cannot be made here: ${this.log()}`);
   }
 
-  /** By itself, as Debian has it: Docker waits for one of its own only so long, which is too short for a busy machine. */
+  /**
+   * Starts containerd separately, as Debian does. Docker's timeout for its own containerd is too short for a busy
+   * machine.
+   */
   async #startContainerd(): Promise<void> {
     const { directory } = this;
     const config = join(directory, 'containerd.toml');
@@ -165,12 +176,12 @@ export class DockerEngine {
     await this.#until('containerd listens', () => existsSync(this.#containerdSocket));
   }
 
-  /** In the engine's cgroup, with its view of the machine. */
+  /** Runs a program in the Docker daemon's cgroup and namespaces. */
   #run(program: string, args: readonly string[]): ChildProcess {
     const log = openSync(this.#logPath, 'a');
     const enter = ['nsenter', `--mount=/proc/${this.#holderPid}/ns/mnt`, `--cgroup=/proc/${this.#holderPid}/ns/cgroup`];
     const join = `echo $$ >${this.#cgroup}/engine/cgroup.procs && exec "$@"`;
-    // The machine gets no modules of the kernel by a test.
+    // A stub modprobe comes first in PATH, so that tests never load kernel modules.
     const env = { ...process.env, PATH: `${this.directory}/bin:${process.env.PATH}` };
     const child = this.#host.start('sh', ['-c', join, 'sh', ...enter, '--', program, ...args], {
       stdio: ['ignore', log, log],

@@ -1,4 +1,4 @@
-/** A terminal emulator as a test sees it: what stands in each cell, in which style. */
+/** A terminal emulator that exposes the content and style of each cell to tests. */
 import xterm from '@xterm/headless';
 
 export class Emulator {
@@ -8,7 +8,7 @@ export class Emulator {
     this.terminal = new xterm.Terminal({ cols: columns, rows, allowProposedApi: true, scrollback: 1000 });
   }
 
-  /** Resolves when the text has been taken in. */
+  /** Resolves when the emulator has processed the text. */
   write(text: string | Uint8Array): Promise<void> {
     return new Promise((resolve) => this.terminal.write(text, resolve));
   }
@@ -17,7 +17,7 @@ export class Emulator {
     this.terminal.resize(columns, rows);
   }
 
-  /** Visible text, one string a row, without blanks at the end. */
+  /** Returns the visible text, one string per row, without trailing spaces. */
   lines(): string[] {
     const { active } = this.terminal.buffer;
     return Array.from({ length: this.terminal.rows }, (_, row) => {
@@ -33,7 +33,7 @@ export class Emulator {
     return this.terminal.buffer.active.type === 'alternate';
   }
 
-  /** Everything that the eye could tell apart: characters and attributes of each cell. */
+  /** Returns the characters and visible attributes of each cell, one string per row. */
   cells(): string[] {
     const { active } = this.terminal.buffer;
     const cell = active.getNullCell();

@@ -1,4 +1,4 @@
-/** The side of the fake engine that is HTTP: it remembers what it was asked, and refuses, hangs, dies and comes back when a test wants it. */
+/** The HTTP server of the fake Docker daemon. It records requests, and can fail, hang, stop and restart on demand. */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
@@ -6,16 +6,16 @@ import type { Socket } from 'node:net';
 
 export interface EngineCall {
   readonly method: string;
-  /** Without the version, as `/containers/create`. */
+  /** The path without its version prefix, such as `/containers/create`. */
   readonly path: string;
-  /** undefined: the call names none. */
+  /** The API version in the path. Undefined if the path has none. */
   readonly version: string | undefined;
   readonly query: Readonly<Record<string, string>>;
   readonly headers: IncomingHttpHeaders;
   readonly body: unknown;
 }
 
-/** `lose`: does it, and cuts the connection in place of the answer. */
+/** An injected fault. `lose` applies the call and then closes the connection instead of responding. */
 export type Misbehaviour = 'hang' | 'cut' | 'lose' | { readonly status: number; readonly message: string };
 
 export class EngineRefusal extends Error {
@@ -27,7 +27,7 @@ export class EngineRefusal extends Error {
   }
 }
 
-/** The way back to whoever asked. */
+/** Writes the response to one request. */
 export class Reply {
   constructor(
     readonly socket: Socket,
@@ -43,7 +43,7 @@ export class Reply {
     this.begin(status, 'application/json').end(body === undefined ? '' : JSON.stringify(body));
   }
 
-  /** For an answer that comes in pieces. */
+  /** Sends the headers of a streamed response and returns the stream for its body. */
   begin(status: number, type: string): ServerResponse | Socket {
     if (this.isLost) this.socket.destroy();
     if (this.response === undefined) {
@@ -54,7 +54,7 @@ export class Reply {
     return this.response;
   }
 
-  /** The connection becomes the stream of a program. */
+  /** Upgrades the connection so that it can carry a process's standard streams. */
   upgrade(): Socket {
     if (this.response !== undefined) throw new EngineRefusal(400, 'this client asks for no upgrade');
     if (this.isLost) this.socket.destroy();
@@ -75,7 +75,7 @@ export abstract class EngineServer {
 
   constructor(readonly socketPath: string) {}
 
-  /** Throws EngineRefusal, or whatever is an error of the engine. */
+  /** Handles one call. Throws `EngineRefusal` for a specific status; any other error becomes a 500. */
   protected abstract carryOut(call: EngineCall, reply: Reply): Promise<void>;
 
   async listen(): Promise<void> {
@@ -97,7 +97,7 @@ export abstract class EngineServer {
     this.#server = server;
   }
 
-  /** Nobody answers any more; `listen` brings it back. */
+  /** Stops listening and closes all connections. `listen` restarts the server. */
   async die(): Promise<void> {
     if (!this.#server.listening) return;
     const closed = once(this.#server, 'close');
@@ -110,7 +110,7 @@ export abstract class EngineServer {
     for (const socket of this.#connections) socket.destroy();
   }
 
-  /** What was to change something, as `POST /containers/create`. */
+  /** The mutating requests so far, formatted like `POST /containers/create`. */
   get changes(): readonly string[] {
     return this.calls.filter(({ method }) => method !== 'GET').map(({ method, path }) => `${method} ${path}`);
   }
@@ -146,10 +146,10 @@ function callOf({ headers, method = '', url = '' }: IncomingMessage, body: Buffe
   };
 }
 
-/** Node leaves it to us where the connection is to become something else. */
+/** Reads the body of an upgrade request, which Node leaves to the application. */
 async function readBody(request: IncomingMessage, socket: Socket, head: Buffer): Promise<Buffer> {
   const length = Number(request.headers['content-length'] ?? 0);
-  // Node 26 reads it as that of any request; older ones leave it in the connection.
+  // Node 26 reads the body as for any request; older versions leave it in the socket.
   let bytes = Buffer.concat([...((await request.toArray()) as Buffer[]), head]);
   while (bytes.length < length) bytes = Buffer.concat([bytes, (await once(socket, 'data'))[0] as Buffer]);
   socket.pause();

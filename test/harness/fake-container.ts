@@ -1,4 +1,4 @@
-/** A container of the fake engine: what it was made of, its program, and a log as Docker keeps it. */
+/** A container of the fake Docker daemon: its configuration, its process and a Docker-style log. */
 import { randomBytes } from 'node:crypto';
 import { EventEmitter, once } from 'node:events';
 import type { EngineContainer, EngineContainerConfig } from '../../src/runtime/docker/engine/engine.js';
@@ -24,7 +24,7 @@ interface ContainerEvents {
 }
 
 const NEVER = '0001-01-01T00:00:00Z';
-/** Docker cuts longer lines there. */
+/** Docker splits log lines at this length. */
 const LONGEST_ENTRY_BYTES = 16 << 10;
 const NEWLINE = 10;
 const BRIDGE_ADDRESS = '172.17.0.2';
@@ -35,7 +35,7 @@ export class FakeContainer extends EventEmitter<ContainerEvents> {
   program: FakeProgram | undefined;
   #startedAt = NEVER;
   #finishedAt = NEVER;
-  /** What the log has not taken yet, as its line has no end. */
+  /** Incomplete lines that have not been added to the log yet. */
   readonly #unfinished: Record<StreamName, Buffer> = { stdout: Buffer.alloc(0), stderr: Buffer.alloc(0) };
 
   constructor(
@@ -74,7 +74,7 @@ export class FakeContainer extends EventEmitter<ContainerEvents> {
     this.emit('start');
   }
 
-  /** Settles when it has ended. */
+  /** Sends a signal and resolves when the container has exited. */
   async kill(signalNumber: number): Promise<void> {
     if (!this.isRunning) return;
     const ended = once(this, 'end');
@@ -82,7 +82,10 @@ export class FakeContainer extends EventEmitter<ContainerEvents> {
     await ended;
   }
 
-  /** One more program in it. Volumes are where the machine has them, so only the working directory is found. */
+  /**
+   * Starts a process in the container. Volumes are not mounted, so only the working directory is mapped to its host
+   * path.
+   */
   run(
     argv: readonly string[],
     {

@@ -1,4 +1,4 @@
-// A framework on the old scheduler driver, as a master meets it: it says what it is told to, in the old messages.
+// A scripted framework that talks to a master in the v0 scheduler driver protocol.
 import { createHmac } from 'node:crypto';
 import { userInfo } from 'node:os';
 import { isRejection } from '../../src/base/rejection.js';
@@ -16,14 +16,14 @@ export interface FakeDriverOptions extends PeerOptions {
 
 export class FakeDriver {
   info: mesos.FrameworkInfo;
-  /** `master@ip:port` */
+  /** The master's libprocess PID, `master@ip:port`. */
   master: string;
-  /** false: the test acknowledges. */
+  /** Set to false if the test acknowledges status updates itself. */
   acknowledges = true;
-  /** Those that it holds, by id: neither answered nor rescinded. */
+  /** Outstanding offers by id. */
   readonly offers = new Map<string, mesos.Offer>();
 
-  /** `address`: ip:port of a master. It listens, and has said nothing yet. */
+  /** Starts a driver that listens but has not sent anything. `address` is the ip:port of a master. */
   static async start(address: string, options: FakeDriverOptions = {}): Promise<FakeDriver> {
     return new FakeDriver(await LibprocessPeer.start(options), address, options.info);
   }
@@ -46,7 +46,7 @@ export class FakeDriver {
     return this.info.id ?? { value: '' };
   }
 
-  /** Names of all messages that have come, without their package. */
+  /** The names of all received messages, without their package. */
   get heard(): string[] {
     return this.peer.received.map(({ name }) => name.replace('mesos.internal.', ''));
   }
@@ -55,25 +55,25 @@ export class FakeDriver {
     this.peer.send(this.master, type, message);
   }
 
-  /** As drivers from Mesos 0.22 on. */
+  /** Sends a `Call` message, as drivers do since Mesos 0.22. */
   call(call: Omit<scheduler.Call, 'framework_id'>): void {
     this.peer.send(this.master, scheduler.Call, { framework_id: this.id, ...call }, 'mesos.scheduler.Call');
   }
 
-  /** Once: with an id as a successor does, unless `failover` is false. */
+  /** Sends one registration request. With a framework id it reregisters, as a failover unless `failover` is false. */
   askToRegister(failover = true): void {
     if (this.info.id === undefined) this.send(internal.RegisterFrameworkMessage, { framework: this.info });
     else this.send(internal.ReregisterFrameworkMessage, { framework: this.info, failover });
   }
 
-  /** Of a master that leads: waits for FrameworkRegisteredMessage. */
+  /** Registers with the leading master and waits for FrameworkRegisteredMessage. */
   async register(failover = true): Promise<this> {
     this.askToRegister(failover);
     await this.peer.next(internal.FrameworkRegisteredMessage);
     return this;
   }
 
-  /** Begins an exchange of SASL. `by`: a process at another port, as mesos-go has one. */
+  /** Starts a SASL exchange and returns the challenge. `by` can be a process on another port, as in mesos-go. */
   async challenge(by: LibprocessPeer = this.peer): Promise<Uint8Array> {
     by.send(this.master, internal.AuthenticateMessage, { pid: this.pid });
     const { mechanisms = [] } = await by.next(internal.AuthenticationMechanismsMessage);
@@ -81,7 +81,7 @@ export class FakeDriver {
     return (await by.next(internal.AuthenticationStepMessage)).data;
   }
 
-  /** Resolves with what the master says to the answer: `Completed`, `Failed` or `Error`. */
+  /** Responds to the challenge and resolves with the outcome: `Completed`, `Failed` or `Error`. */
   answer(challenge: Uint8Array, principal: string, secret: string, by = this.peer): Promise<string> {
     const before = by.received.length;
     const digest = createHmac('md5', secret).update(challenge).digest('hex');
@@ -101,12 +101,12 @@ export class FakeDriver {
     return (await this.peer.next(internal.FrameworkErrorMessage)).message;
   }
 
-  /** One that it holds; waits for it. */
+  /** Waits for a matching outstanding offer. */
   offer(matches: (offer: mesos.Offer) => boolean = () => true): Promise<mesos.Offer> {
     return until(`an offer at ${this.pid}`, () => [...this.offers.values()].find(matches), { pollMs: 5 });
   }
 
-  /** No tasks: declines. */
+  /** Launches tasks on the offers. An empty task list declines them. */
   launch(offers: readonly mesos.Offer[], tasks: mesos.TaskInfo[], refuseSeconds = 0): void {
     const offer_ids = offers.map(({ id }) => id);
     for (const { value } of offer_ids) this.offers.delete(value);
@@ -118,7 +118,7 @@ export class FakeDriver {
     this.send(internal.KillTaskMessage, { framework_id: this.id, task_id: { value: taskId } });
   }
 
-  /** The next one of that task and state that no call of this has returned before. */
+  /** Waits for the next update with this task and state that has not been returned before. */
   update(taskId: string, state: mesos.TaskState): Promise<internal.StatusUpdateMessage> {
     return this.peer.next(
       internal.StatusUpdateMessage,
@@ -135,12 +135,12 @@ export class FakeDriver {
     this.send(internal.StatusUpdateAcknowledgementMessage, { framework_id, slave_id, task_id: status.task_id, uuid });
   }
 
-  /** As `stop()`: the framework ends with its tasks. */
+  /** Removes the framework and its tasks, like the driver's `stop()`. */
   unregister(): void {
     this.send(internal.UnregisterFrameworkMessage, { framework_id: this.id });
   }
 
-  /** As the end of its process. */
+  /** Closes all sockets, as if the process had exited. */
   close(): Promise<void> {
     return this.peer.close();
   }

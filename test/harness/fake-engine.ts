@@ -1,6 +1,7 @@
 /**
- * A Docker engine without Docker: it speaks the Engine API over a socket, as far as mesoctl does, and runs the programs of its containers as ordinary
- * processes of this machine. They see the machine's files; only a working directory that is a volume is where the volume is.
+ * A fake Docker daemon. It serves the part of the Docker Engine API that mesoctl uses, and runs container commands as
+ * ordinary host processes. They see the host's files; only a working directory that is a volume is mapped to the
+ * volume's source.
  */
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:os';
@@ -9,7 +10,10 @@ import { type EngineCall, EngineRefusal, EngineServer, type Reply } from './engi
 import { FakeContainer, type FakeImage, type FakeLogEntry } from './fake-container.js';
 import type { FakeProgram, StreamName } from './fake-program.js';
 
-/** What a registry has. Each layer comes in two halves, and after the first half of the last one it may go wrong. */
+/**
+ * An image in the fake registry. Each layer downloads in two halves, and `trouble` occurs halfway through the last
+ * layer.
+ */
 export interface FakePull {
   readonly image?: FakeImage;
   readonly layerBytes?: readonly number[];
@@ -65,7 +69,7 @@ const ROUTES: readonly (readonly [call: RegExp, Handler])[] = [
 ];
 
 export class FakeEngine extends EngineServer {
-  /** By name with tag. */
+  /** Local images, by name and tag. */
   readonly images = new Map<string, FakeImage>([['test:latest', {}]]);
   readonly registry = new Map<string, FakePull>();
   readonly containers: FakeContainer[] = [];
@@ -75,20 +79,20 @@ export class FakeEngine extends EngineServer {
   stats: unknown = {};
   onCreated: (container: FakeContainer) => void = () => undefined;
 
-  /** One that listens. */
+  /** Creates a fake daemon that listens on `socketPath`. */
   static async start(socketPath: string): Promise<FakeEngine> {
     const engine = new FakeEngine(socketPath);
     await engine.listen();
     return engine;
   }
 
-  /** As `die`, and its containers end with it, as they do without Docker's `live-restore`. */
+  /** Calls `die` and also kills the containers, as Docker does without `live-restore`. */
   async stop(): Promise<void> {
     await this.die();
     await Promise.all(this.containers.map((container) => container.kill(SIGKILL)));
   }
 
-  /** By name, by id, or by the beginning of one. */
+  /** Finds a container by name, id or id prefix. */
   find(name: string): FakeContainer {
     const found = this.containers.find((one) => one.name === name || one.id.startsWith(name));
     if (found === undefined) throw new EngineRefusal(404, `No such container: ${name}`);
@@ -122,7 +126,10 @@ export class FakeEngine extends EngineServer {
       .map(({ config, id, name }) => ({ Id: id, Names: [...this.#linksTo(name), `/${name}`], Labels: config.Labels }));
   }
 
-  /** What others call it: a name as well, and in front of its own by the alphabet. */
+  /**
+   * Returns the aliases under which other containers link to this one. Docker lists them as names too, and they can
+   * sort before the real name.
+   */
   #linksTo(name: string): readonly string[] {
     return this.containers.flatMap(({ config, name: other }) => {
       const { Links = [] } = config.HostConfig as { readonly Links?: readonly string[] };
@@ -211,7 +218,10 @@ function tagged(name: string): string {
   return /[:@][^/]*$/.test(name) ? name : `${name}:latest`;
 }
 
-/** Docker takes what it cannot read for nothing. */
+/**
+ * Compares the X-Registry-Auth header with the expected credentials. Like Docker, it treats an undecodable header as
+ * missing.
+ */
 function isSame(wanted: NonNullable<FakePull['credentials']>, header: string | string[] | undefined): boolean {
   if (!/^([\w-]{4})*([\w-]{2}==|[\w-]{3}=)?$/.test(String(header))) return false;
   const given = JSON.parse(Buffer.from(String(header ?? ''), 'base64url').toString() || '{}') as Partial<typeof wanted>;
@@ -262,7 +272,7 @@ function resize(program: FakeProgram | undefined, { h, w }: EngineCall['query'],
   reply.json(200);
 }
 
-/** Works before the program starts as well. */
+/** Attaches to the container's streams. This also works before the container starts. */
 function attach(container: FakeContainer, reply: Reply): void {
   const socket = reply.upgrade();
   const joinNow = () => join(socket, container.program as FakeProgram, container.hasTerminal);
@@ -285,7 +295,7 @@ function inspectExec({ program }: FakeExec): object {
   };
 }
 
-/** The connection is the program's standard streams from now on. */
+/** Connects the socket to the program's standard streams. */
 function join(socket: Reply['socket'], program: FakeProgram, hasTerminal: boolean): void {
   program.on('output', (name, data) => socket.write(hasTerminal ? data : frame(name, data)));
   program.once('end', () => socket.end());

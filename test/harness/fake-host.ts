@@ -1,7 +1,9 @@
 /**
- * The network of a machine, as a test needs one: a network namespace of its own, with nothing but `lo` in it. Whatever makes interfaces, routes,
- * rules or settings of the kernel runs in one, never in that of the machine. It has its own mounts as well, so namespaces that an agent keeps as
- * files go with it. Invariant: nothing of it outlives the test's process, however that ends, but the processes that were started in it.
+ * Simulates a machine's network with a private network namespace that contains only `lo`. Tests that change interfaces,
+ * routes, firewall rules or kernel settings must run in one, never in the real host's namespace. It also has a private
+ * mount namespace, so that namespaces which an agent bind-mounts disappear with it.
+ *
+ * Invariant: only processes that were started in it can outlive the test process, however that exits.
  */
 import { type ChildProcess, type SpawnOptions, spawn, spawnSync } from 'node:child_process';
 import { readlinkSync } from 'node:fs';
@@ -18,7 +20,7 @@ function defaultEnvironment(): NodeJS.ProcessEnv {
 }
 
 export interface Ran {
-  /** undefined: killed by a signal, or at the deadline. */
+  /** The exit status. Undefined if the process was killed by a signal or timed out. */
   readonly status: number | undefined;
   readonly stdout: string;
   readonly stderr: string;
@@ -34,7 +36,7 @@ export class FakeHost {
   /** Needs root and iproute2. */
   static async open(): Promise<FakeHost> {
     if (process.geteuid?.() !== 0) throw new Error('a test of networks needs root');
-    // Plugins remember addresses there. It ends when nobody holds the other end of its input any more.
+    // CNI plugins store addresses in /var/lib/cni. The holder exits when its stdin closes.
     const script =
       'mkdir -p /var/lib/cni && mount -t tmpfs cni /var/lib/cni && ip link set lo up && echo ready && exec cat';
     const holder = spawn('unshare', ['--net', '--mount', 'sh', '-c', script], { stdio: ['pipe', 'pipe', 'inherit'] });
@@ -49,7 +51,7 @@ export class FakeHost {
     return host;
   }
 
-  /** For `ip link ... netns PID`, among others. */
+  /** The pid of the process that holds the namespaces, for commands such as `ip link ... netns PID`. */
   get pid(): number {
     return this.#holder.pid as number;
   }
@@ -58,7 +60,7 @@ export class FakeHost {
     return `/proc/${this.pid}/ns/net`;
   }
 
-  /** In front of a program with its arguments; what `startAgent` and `startMaster` take as `launcher`. */
+  /** A command prefix that runs a program on this host. Pass it as `launcher` to `startAgent` or `startMaster`. */
   get launcher(): readonly string[] {
     return [
       'nsenter',
@@ -69,7 +71,7 @@ export class FakeHost {
     ];
   }
 
-  /** Runs a program in it to its end; whatever comes of it is a result. */
+  /** Runs a program on this host and returns its result, even if it fails. */
   try(program: string, args: readonly string[] = [], input = ''): Ran {
     const [command = '', ...before] = this.launcher;
     const { error, status, stderr, stdout } = spawnSync(command, [...before, program, ...args], {
@@ -83,25 +85,25 @@ export class FakeHost {
     return { status: status ?? undefined, stdout, stderr };
   }
 
-  /** As `try`, and throws unless it succeeded. Returns what it printed. */
+  /** Runs a program and returns its stdout. Throws unless it succeeds. */
   run(program: string, args: readonly string[] = [], input = ''): string {
     const { status, stderr, stdout } = this.try(program, args, input);
     if (status === 0) return stdout;
     throw new Error(`${[program, ...args].join(' ')}: exit status ${status}\n${stdout}${stderr}`);
   }
 
-  /** As `run`, a line of a shell. */
+  /** Runs a shell command with `run`. */
   shell(script: string): string {
     return this.run('sh', ['-c', script]);
   }
 
-  /** A program that goes on beside the test, which is to end it. */
+  /** Starts a background process, which the test must stop. */
   start(program: string, args: readonly string[] = [], options: SpawnOptions = {}): ChildProcess {
     const [command = '', ...before] = this.launcher;
     return spawn(command, [...before, program, ...args], { env: defaultEnvironment(), ...options });
   }
 
-  /** A cable to another one; each end is an interface with that address (192.0.2.1/24), which is up. */
+  /** Connects two hosts with a veth pair and brings both ends up with the given addresses, such as 192.0.2.1/24. */
   connect(other: FakeHost, name: string, own: string, theirs: string): void {
     this.run('ip', ['link', 'add', name, 'type', 'veth', 'peer', 'name', name, 'netns', `${other.pid}`]);
     for (const [host, address] of [
@@ -113,7 +115,7 @@ export class FakeHost {
     }
   }
 
-  /** What runs in it still is to be ended by whoever started it. */
+  /** Releases the namespaces. The caller must stop any processes that it started in them. */
   async close(): Promise<void> {
     const { exitCode, signalCode } = this.#holder;
     if (exitCode !== null || signalCode !== null) return;

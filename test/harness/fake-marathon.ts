@@ -1,11 +1,11 @@
 /**
- * A Marathon and a Metronome that only tell what they have: an app of every kind that Marathon knows, as its versions 1.4 and 1.11 write them.
+ * A read-only fake of Marathon and Metronome. It lists one app of every kind, in the formats of Marathon 1.4 and 1.11.
  */
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 
 const SMALL = { cmd: 'sleep 1000', cpus: 0.01, mem: 16, instances: 1 };
-/** What is told of every app. */
+/** The status fields that Marathon reports for every app. */
 const TOLD = {
   tasksStaged: 0,
   tasksRunning: 1,
@@ -29,7 +29,7 @@ const GROUPS = {
   apps: [
     app('/host', { networks: [{ mode: 'host' }], portDefinitions: [{ port: 10_010, name: 'http', protocol: 'tcp' }] }),
     app('/files', { instances: 0, fetch: [{ uri: 'http://files.lan/a.tgz', extract: true }] }),
-    // As 1.4 writes it: old and new keys beside one another.
+    // The format of Marathon 1.4, which has both old and new keys.
     app('/old', {
       instances: 0,
       args: null,
@@ -147,7 +147,7 @@ export interface FakeMarathon {
   close(): Promise<void>;
 }
 
-/** `login`: USER:PASSWORD that it wants. */
+/** Starts the fake server. `login` is the USER:PASSWORD that it requires. */
 export async function startFakeMarathon(login: string): Promise<FakeMarathon> {
   const asked: string[] = [];
   const server = createServer((request, response) => {

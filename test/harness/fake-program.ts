@@ -1,4 +1,7 @@
-/** A program of a fake container: an ordinary process of this machine, with a terminal or without, and all that it starts ends with it. */
+/**
+ * The process of a fake container: an ordinary host process, with or without a terminal. Its process group is killed
+ * when it exits.
+ */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { closeSync, constants, openSync } from 'node:fs';
@@ -26,10 +29,10 @@ process.once('exit', () => {
 
 export abstract class FakeProgram extends EventEmitter<ProgramEvents> {
   abstract readonly pid: number;
-  /** 128 + number of the signal that ended it; undefined: it runs. */
+  /** The exit code, or 128 plus the signal number. Undefined while the process runs. */
   exitCode: number | undefined;
 
-  /** Throws where there is no such program. */
+  /** Starts the program. Throws if it does not exist. */
   static async start(options: ProgramOptions): Promise<FakeProgram> {
     const program = options.hasTerminal ? new TerminalProgram(options) : await PipedProgram.spawn(options);
     running.add(program);
@@ -58,7 +61,7 @@ export abstract class FakeProgram extends EventEmitter<ProgramEvents> {
     try {
       process.kill(pid, signalNumber);
     } catch {
-      // It is gone.
+      // The process has already exited.
     }
   }
 }
@@ -99,14 +102,17 @@ class PipedProgram extends FakeProgram {
 
 class TerminalProgram extends FakeProgram {
   readonly #pty: IPty;
-  /** The program's side, kept open: once nobody has it, Node takes the first pause for the end of what was written. */
+  /**
+   * The program's end of the pty. It stays open, because otherwise Node would treat the first pause in output as end of
+   * file.
+   */
   readonly #otherSide: number;
 
   constructor({ argv: [program = '', ...args], cwd, env }: ProgramOptions) {
     super();
     this.#pty = spawnInTerminal(program, args, { cwd, env, encoding: null });
     this.#otherSide = openSync(Reflect.get(this.#pty, 'ptsName') as string, constants.O_RDWR | constants.O_NOCTTY);
-    // Without an encoding it gives bytes.
+    // Without an encoding, node-pty emits buffers.
     this.#pty.onData((data: unknown) => this.emit('output', 'stdout', data as Buffer));
     this.#pty.onExit(({ exitCode, signal = 0 }) => {
       closeSync(this.#otherSide);

@@ -1,4 +1,7 @@
-/** What runs apps, as far as views ask it: answers of `/mesoctl/v1`, and the changes that were asked for. Its apps stand in every way in which apps can. */
+/**
+ * A fake services API for view tests. It serves `/mesoctl/v1` and records change requests. Its sample apps cover every
+ * app state.
+ */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { appFilter, compareApps } from '../../src/services/client/app-order.js';
@@ -13,9 +16,9 @@ export class FakeServices {
   readonly apps = new Map<string, AppReport>();
   readonly jobs = new Map<string, JobReport>();
   problems: ProblemsReport = { total: 0, problems: [] };
-  /** `PUT /v2/apps/shop/web?force=false {"instances":3}` */
+  /** The mutating requests so far, formatted like `PUT /v2/apps/shop/web?force=false {"instances":3}`. */
   readonly changes: string[] = [];
-  /** Of the next change. */
+  /** If set, the error response to the next mutating request. */
   refusal: { readonly status: number; readonly body: object } | undefined;
   readonly #server = createServer((request, response) => void this.#answer(request, response));
 
@@ -119,7 +122,9 @@ export function instanceOf(appId: string, index: number, more: Partial<Instance>
   };
 }
 
-/** One that waits for room, one that is being changed, one that keeps failing, two that run; a job that failed. */
+/**
+ * Adds sample data: a waiting app, a deploying app, a failing app, two running apps, a failed job and a successful job.
+ */
 export function fillServices(services: FakeServices): void {
   const now = Date.now();
   const offers = {

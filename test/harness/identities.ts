@@ -1,4 +1,4 @@
-/** Identities of nodes for tests: one authority, and certificates of it or of another one. */
+/** Creates test CAs and node identities signed by them. */
 import { randomUUID } from 'node:crypto';
 import { KeyRing } from '../../src/net/key-ring.js';
 import {
@@ -15,9 +15,9 @@ export function newAuthority(): CertificateAuthority {
 
 export interface IdentityOptions {
   readonly id?: string | undefined;
-  /** Of the certificate: negative ones have expired. */
+  /** The certificate's lifetime in days. A negative value creates an expired certificate. */
   readonly days?: number | undefined;
-  /** Whom it believes; default: whoever signed it. */
+  /** The CA certificates that the node trusts. The default is its own issuer. */
   readonly authorities?: readonly string[] | undefined;
 }
 

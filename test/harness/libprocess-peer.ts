@@ -1,5 +1,5 @@
-// A process of libprocess as drivers have one: it listens, and writes messages in the form of a real sender. It shares no code with the product's
-// transport: what comes is read by node:http's parser.
+// A libprocess process like the one in a driver. It listens, and sends messages in the wire format of a real
+// implementation. It shares no code with the product's transport, and parses incoming messages with node:http.
 import { once } from 'node:events';
 import { createServer, type Server } from 'node:http';
 import { type AddressInfo, connect, type Socket } from 'node:net';
@@ -8,7 +8,10 @@ import { decodeProtobuf, encodeProtobuf } from '../../src/wire/codec.js';
 import type { MessageType } from '../../src/wire/schema.js';
 import { until } from './process.mjs';
 
-/** libmesos to 0.21 and pymesos; libmesos 0.22 to 1.11; mesos-go and jesos; pesos. */
+/**
+ * The wire format to imitate. In order: libmesos up to 0.21 and pymesos; libmesos 0.22 to 1.11; mesos-go and jesos;
+ * pesos.
+ */
 export type SenderForm = 'libmesos-0.21' | 'libmesos' | 'mesos-go' | 'pesos';
 
 export interface Received {
@@ -16,7 +19,7 @@ export interface Received {
   readonly from: string;
   readonly name: string;
   readonly body: Buffer;
-  /** Counts the connections that were taken, from 1. */
+  /** The number of the inbound connection that carried the message, starting at 1. */
   readonly connection: number;
 }
 
@@ -25,9 +28,9 @@ export interface PeerOptions {
   readonly form?: SenderForm;
   readonly ip?: string;
   readonly port?: number;
-  /** false: as mesos-go and pymesos, which answer nothing. */
+  /** Set to false to send no HTTP responses, like mesos-go and pymesos. */
   readonly answers?: boolean;
-  /** Makes what is sent and what comes something else than plain TCP. */
+  /** `dial` and `createServer` replace plain TCP, for example with TLS. */
   readonly dial?: (host: string, port: number) => Socket;
   readonly createServer?: () => Server;
 }
@@ -53,13 +56,13 @@ export function requestBytes(form: SenderForm, pids: { from: string; to: string 
 }
 
 export class LibprocessPeer {
-  /** All that has come, in order. */
+  /** All received messages, in order. */
   readonly received: Received[] = [];
-  /** Statuses of the answers to what was sent. */
+  /** The HTTP statuses of the responses to sent messages. */
   readonly answers: number[] = [];
-  /** Is told of each message when it comes. */
+  /** Called for each received message. */
   onMessage: (message: Received) => void = () => undefined;
-  /** Connections that were taken so far. */
+  /** The number of inbound connections accepted so far. */
   connections = 0;
   readonly #options: PeerOptions;
   readonly #server: Server;
@@ -97,7 +100,8 @@ export class LibprocessPeer {
         if (options.answers !== false) response.writeHead(to === this.#pid.split('@')[0] ? 202 : 404).end();
         this.onMessage(message);
       };
-      // The end of a request is told a turn later, so one without a body would overtake the one before it.
+      // Node emits the end of a body one tick later, so a request without a body would otherwise overtake the previous
+      // one.
       this.#inOrder = this.#inOrder
         .then(async () => {
           for await (const piece of request) pieces.push(piece as Buffer);
@@ -115,7 +119,7 @@ export class LibprocessPeer {
     return Number(this.#pid.split(':')[1]);
   }
 
-  /** Connections that are open now: those that others have dialled, and ours. */
+  /** The numbers of open inbound and outbound connections. */
   get open(): { readonly inbound: number; readonly outbound: number } {
     return { inbound: this.#inbound.size, outbound: this.#outbound.size };
   }
@@ -128,7 +132,7 @@ export class LibprocessPeer {
     this.socketTo(to).write(requestBytes(this.#options.form ?? 'libmesos', { from: this.#pid, to }, name, body));
   }
 
-  /** One for each address; another when it has closed. */
+  /** Returns the cached connection to the recipient's address, reconnecting if it has closed. */
   socketTo(to: string): Socket {
     const address = to.slice(to.indexOf('@') + 1);
     const known = this.#outbound.get(address);
@@ -148,12 +152,12 @@ export class LibprocessPeer {
     return socket;
   }
 
-  /** All of a type that have come. */
+  /** Returns all received messages of a type. */
   all<T extends object>(type: MessageType<T>): T[] {
     return this.received.filter(({ name }) => name === type.fullName).map(({ body }) => decoded(type, body));
   }
 
-  /** The first of a type that `matches` and that no call of this has returned before; waits for it. */
+  /** Waits for the first matching message of a type that has not been returned before. */
   async next<T extends object>(type: MessageType<T>, matches: (message: T) => boolean = () => true): Promise<T> {
     const isIt = (one: Received) =>
       one.name === type.fullName && !this.#taken.has(one) && matches(decoded(type, one.body));
@@ -165,12 +169,12 @@ export class LibprocessPeer {
     return decoded(type, found.body);
   }
 
-  /** Closes what others have dialled; the port goes on taking connections. */
+  /** Closes all inbound connections but keeps listening. */
   dropInbound(): void {
     for (const socket of this.#inbound.keys()) socket.destroy();
   }
 
-  /** As the end of its process. */
+  /** Closes all sockets, as if the process had exited. */
   async close(): Promise<void> {
     const closed = new Promise((resolve) => this.#server.close(resolve));
     this.dropInbound();

@@ -1,4 +1,7 @@
-/** A checkpoint without a disk, for simulation and tests. Holds encoded rows, so that nothing in it is shared. */
+/**
+ * An in-memory checkpoint store for simulations and tests. It holds encoded rows, so that it shares no objects with
+ * callers.
+ */
 import { MesoError } from '../../src/base/error.js';
 import type { CheckpointStore } from '../../src/daemon/agent/checkpoint/checkpoint-store.js';
 import {
@@ -24,7 +27,7 @@ export class MemoryCheckpointStore implements CheckpointStore {
     return Promise.resolve().then(() => this.read());
   }
 
-  /** What `load` answers, at any time. */
+  /** Returns the result of `load` synchronously. */
   read(): CheckpointState {
     const recordsOf = (name: TableName) => [...this.#table(name).values()].sort(byKey).map((row) => row.record);
     return decodeRecords({
@@ -81,7 +84,7 @@ function textOf(key: RowKey): string {
   return JSON.stringify(key);
 }
 
-/** As SQLite orders them: text by bytes (which is by code points), numbers by value. */
+/** Compares keys as SQLite does: text by UTF-8 bytes (which is code point order), numbers by value. */
 function byKey({ key: left }: Row, { key: right }: Row): number {
   for (let i = 0; i < left.length; i++) {
     const order = compareParts(left[i] ?? '', right[i] ?? '');

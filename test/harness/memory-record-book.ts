@@ -1,4 +1,4 @@
-/** Records without a log: of a cluster of one master that always leads. */
+/** An in-memory record store without a Raft log. It behaves like a single master that is always the leader. */
 import type { RegistryResult } from '../../src/daemon/master/core/protocol.js';
 import { changeRecords } from '../../src/daemon/master/registry/record-operations.js';
 import {
@@ -10,7 +10,7 @@ import {
 
 export class MemoryRecordBook extends RecordCache implements RecordStore {
   async change(changes: readonly RecordValue[], expected: readonly RecordValue[] = []): Promise<RegistryResult> {
-    // As with a log: others may be faster.
+    // Yield, so that another change can win the race, as with a real log.
     await Promise.resolve();
     const changed: RecordValue[] = [];
     const result = changeRecords(

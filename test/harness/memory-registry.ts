@@ -1,6 +1,6 @@
 /**
- * A registry without a disk and without members: for tests and simulations. The same rules as the durable one, except that
- * nothing outlives the `MemoryRegistryStore`.
+ * An in-memory, unreplicated registry for tests and simulations. It follows the rules of the durable registry, but its
+ * data lasts only as long as the `MemoryRegistryStore`.
  */
 
 import type { Deactivation, RegistryResult, RegistryState } from '../../src/daemon/master/core/protocol.js';
@@ -35,7 +35,7 @@ class MemoryRecords implements RecordTable {
     else this.#records.set(`${kind}/${id}`, { kind, id, value });
   }
 
-  /** In the order of their bytes, as SQLite has it. */
+  /** Encodes all records in byte order, as SQLite returns them. */
   encodeAll(): Uint8Array {
     const records = [...this.#records.values()].sort(
       (a, b) =>
@@ -46,10 +46,13 @@ class MemoryRecords implements RecordTable {
   }
 }
 
-/** As the store of frameworks keeps it; counted anew each time, so that whoever keeps counts can be held against it. */
+/**
+ * In-memory tables of the framework store. Totals are recomputed on each call, as a reference for implementations that
+ * cache them.
+ */
 export class MemoryStore implements StoreTables {
   readonly owners = new Map<string, string>();
-  /** By namespace and key. */
+  /** Entries by `namespace/key`. */
   readonly entries = new Map<string, { readonly key: string; readonly value: Uint8Array; readonly revision: number }>();
   readonly leases = new Map<string, store.Lease>();
   #revision = 0;
@@ -101,7 +104,7 @@ export class MemoryStore implements StoreTables {
   }
 }
 
-/** What a disk would hold. */
+/** The registry tables that would otherwise be on disk. */
 export class MemoryRegistryStore implements RegistryTables {
   readonly records = new MemoryRecords();
   readonly store = new MemoryStore();
@@ -190,7 +193,7 @@ export class MemoryRegistryStore implements RegistryTables {
     }
   }
 
-  /** A copy: later operations do not show in it. */
+  /** Returns a copy of the state, which later operations do not affect. */
   state(): RegistryState {
     return withMinimumCapabilities({
       agents: new Map(this.#agents),

@@ -1,9 +1,9 @@
-/** A directory that looks like a machine with GPUs of NVIDIA, for whoever looks below it. */
+/** Builds a fake root directory with the files of a machine that has NVIDIA GPUs. */
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Of its character devices; there is no driver behind them. */
+/** The major number of NVIDIA's character devices. No driver backs them in tests. */
 const MAJOR = 195;
 const CONTROL_MINOR = 255;
 
@@ -11,7 +11,10 @@ export function uuidOf(index: number): string {
   return `GPU-0000000${index}-0000-4000-8000-000000000000`;
 }
 
-/** `areReal`: with devices, which takes root; else links to one that every machine has. */
+/**
+ * Creates the tree for `count` GPUs. With `areReal` it creates device nodes, which needs root; otherwise symlinks to
+ * /dev/null.
+ */
 export function makeNvidiaTree(root: string, count: number, areReal: boolean): void {
   mkdirSync(join(root, 'dev'), { recursive: true });
   const addDevice = (name: string, minor: number) => {

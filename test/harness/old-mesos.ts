@@ -1,6 +1,6 @@
 /**
- * Clusters of Apache Mesos as their documents show them: `/flags`, `/state`, `/slaves` as versions 1.0 to 1.11 write them, with the frameworks
- * that people ran there; and a server on loopback that answers with them.
+ * Fake Apache Mesos clusters with typical frameworks: the `/flags`, `/state` and `/slaves` responses of versions 1.0 to
+ * 1.11, and a loopback server that serves them.
  */
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -13,7 +13,7 @@ export interface OldCluster {
   readonly slaves: Json;
   readonly quota?: Json;
   readonly weights?: readonly Json[];
-  /** Of all agents. */
+  /** The flags that every agent reports. */
   readonly agentFlags: Json;
 }
 
@@ -59,7 +59,7 @@ export function task(framework: number, number: number, more: Json = {}): Json {
   };
 }
 
-/** `pid`: of the old driver. */
+/** Builds a framework entry. A `pid` in `more` marks a framework that uses the v0 driver. */
 export function framework(number: number, name: string, tasks: readonly Json[], more: Json = {}): Json {
   return {
     id: `${ID}-000${number}`,
@@ -89,7 +89,7 @@ export function framework(number: number, name: string, tasks: readonly Json[], 
 
 export const oldDriver = (number: number): Json => ({ pid: `scheduler-${number}b2d7c1e@10.0.0.9:4100${number}` });
 
-/** What Marathon asks for an application in a container of Docker. */
+/** The ContainerInfo that Marathon sends for a Docker app. */
 export const DOCKER_CONTAINER: Json = {
   type: 'DOCKER',
   volumes: [{ container_path: '/data', host_path: '/srv/data', mode: 'RW' }],
@@ -113,7 +113,7 @@ export const HTTP_CHECK: Json = {
   grace_period_seconds: 300,
 };
 
-/** What every master since 1.0 has in `/flags` when nobody gave any. */
+/** The default `/flags` of a master since Mesos 1.0. */
 export const MASTER_DEFAULTS: Json = {
   agent_ping_timeout: '15secs',
   agent_reregister_timeout: '10mins',
@@ -293,7 +293,7 @@ export function cluster(
 
 const ids = (count: number) => Array.from({ length: count }, (_, at) => at);
 
-/** Marathon and Chronos of 2016, with a password in the address of ZooKeeper and names of flags with "slave" in them. */
+/** A Mesos 1.0 cluster from 2016 with Marathon and Chronos, a password in the ZooKeeper URL, and "slave" flag names. */
 export function clusterOf10(): OldCluster {
   const web = ids(6).map((n) => task(1, n, { container: DOCKER_CONTAINER }));
   const jobs = ids(2).map((n) => task(2, n));
@@ -318,7 +318,7 @@ export function clusterOf10(): OldCluster {
   };
 }
 
-/** Singularity, which has an executor of its own and speaks HTTP. */
+/** A Mesos 1.4 cluster with Singularity, which uses the HTTP API and a custom executor. */
 export function clusterOf14(): OldCluster {
   const executors = ids(2).map((n) => ({
     executor_id: `deploy-${n}`,
@@ -344,7 +344,10 @@ export function clusterOf14(): OldCluster {
   ]);
 }
 
-/** A framework of today: HTTP, command tasks, groups, images, networks, volumes, GPUs, reservations. */
+/**
+ * A Mesos 1.9 cluster with an HTTP framework that uses command tasks, task groups, images, networks, volumes, GPUs and
+ * reservations.
+ */
 export function clusterOf19(): OldCluster {
   const containers: readonly Json[] = [
     { type: 'MESOS', mesos: { image: { type: 'DOCKER', docker: { name: 'python:3.12-slim' }, cached: true } } },
@@ -415,7 +418,7 @@ export function clusterOf19(): OldCluster {
   );
 }
 
-/** DC/OS: modules, authentication, isolators of its own; Aurora and Spark beside it. */
+/** A DC/OS cluster on Mesos 1.11 with modules, authentication and custom isolators, running Aurora and Spark. */
 export function clusterOf111(): OldCluster {
   const csi = { container_path: 'v', mode: 'RW', source: { type: 'CSI_VOLUME', csi_volume: { plugin_name: 'ebs' } } };
   return cluster(
@@ -447,9 +450,12 @@ export function clusterOf111(): OldCluster {
   );
 }
 
-/** A master and all agents of a cluster, which has no address but theirs: nobody else is asked. */
+/**
+ * Serves a fake master and its agents. Their addresses are rewritten to these servers, so that clients contact no other
+ * host.
+ */
 export class OldMesos {
-  /** What the master was asked for. */
+  /** The method and path of each request to the master. */
   readonly asked: string[] = [];
   readonly #servers: readonly Server[];
 

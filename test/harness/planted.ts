@@ -1,6 +1,6 @@
 /**
- * A copy of some sources with some texts changed: a bug that a test has to find. The sources themselves know nothing of it. A text that is not
- * there (any more) is an error, so no bug can silently vanish.
+ * Mutation testing: copies source files and replaces text in the copy, to plant a bug that a test must detect. The real
+ * sources need no hooks. Text that no longer matches is an error, so a planted bug cannot vanish silently.
  */
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -12,14 +12,14 @@ import { transformSync } from 'esbuild';
 const SOURCES = fileURLToPath(new URL('../../src', import.meta.url));
 
 export interface SourceChange {
-  /** Below src. */
+  /** The path relative to src/. */
   readonly file: string;
   readonly from: string;
   readonly to: string;
 }
 
 export interface PlantedSources {
-  /** A module of the copy, by its name below src: "raft/core/raft-core.js". */
+  /** Loads a module of the copy by its path relative to src/, such as "raft/core/raft-core.js". */
   load(file: string): Promise<unknown>;
   /** Deletes the copy. */
   remove(): void;

@@ -1,4 +1,4 @@
-/** A call that is answered much later, and has to have arrived before the test goes on. */
+/** Sends a long-running call and waits until the server has received it, without waiting for the response. */
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
@@ -9,7 +9,10 @@ function send(url: string, call: object) {
   return { left: once(sent.end(JSON.stringify(call)), 'finish'), answer };
 }
 
-/** Connections are read in the order in which they came: when a later call is answered, this one is being worked on. */
+/**
+ * The server reads connections in arrival order, so the response to a later health call proves that this call is in
+ * progress.
+ */
 export async function postAhead(url: string, call: object): Promise<{ readonly answer: Promise<string> }> {
   const { answer, left } = send(url, call);
   await left;

@@ -1,5 +1,6 @@
-// Processes of a test: started with their output in a file, waited for with a deadline, ended by pid. Ends only what it
-// started itself. Plain JavaScript, because the guest and interop tiers run it without a compiler; types in process.d.mts.
+// Manages test processes: logs their output to a file, waits with deadlines, and kills by pid only what the test
+// started. It is plain JavaScript because the guest and interop tiers run it without a compiler. Types are in
+// process.d.mts.
 import { spawn } from 'node:child_process';
 import {
   closeSync,
@@ -48,7 +49,7 @@ function pollIntervalAfter(waitedMs) {
   return Math.min(Math.max(waitedMs / 10, POLL_MS), 8 * POLL_MS);
 }
 
-/** Whether a process exists that can still run (a zombie cannot). */
+/** Returns true if the process exists and is not a zombie. */
 export function isAlive(pid) {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
@@ -59,7 +60,7 @@ export function isAlive(pid) {
   }
 }
 
-/** Pids whose command line or environment holds `text`, this process excepted. */
+/** Returns the pids of other processes whose command line or environment contains `text`. */
 export function findProcesses(text) {
   return readdirSync('/proc')
     .filter((name) => /^\d+$/.test(name))
@@ -80,7 +81,7 @@ function holds(pid, file, text) {
 const live = new Set();
 let hooked = false;
 
-/** A process that a failing test forgot must not outlive the test run. */
+/** Kills the process when the test process exits, in case a failing test did not stop it. */
 function endWithUs(started) {
   live.add(started);
   if (hooked) return;
@@ -90,9 +91,7 @@ function endWithUs(started) {
   });
 }
 
-/**
- * One started process. `exited` resolves, never rejects, with {code, signal}.
- */
+/** A child process. `exited` resolves with {code, signal} and never rejects. */
 export class StartedProcess {
   #child;
 
@@ -125,18 +124,18 @@ export class StartedProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** The end of what it wrote to stdout and stderr. */
+  /** Returns the tail of the process's stdout and stderr. */
   log() {
     if (!existsSync(this.logPath)) return '';
     return readFileSync(this.logPath, 'utf8').slice(-LOG_TAIL_CHARS);
   }
 
-  /** Sends a signal; a process that ended is left alone. */
+  /** Sends a signal unless the process has exited. */
   signal(signal) {
     if (this.running) this.#child.kill(signal);
   }
 
-  /** Sends `signal`, waits, sends SIGKILL at the deadline. */
+  /** Sends `signal` and waits for the exit. Sends SIGKILL at the deadline. */
   async end(signal = 'SIGTERM', deadlineMs = 45_000) {
     this.signal(signal);
     const timer = setTimeout(() => this.signal('SIGKILL'), deadlineMs);
@@ -146,7 +145,7 @@ export class StartedProcess {
   }
 }
 
-/** Reads a ready file once it is there and complete. */
+/** Waits for a complete ready file and parses it. Throws if the process exits first. */
 export async function readReadyFile(started, path, deadlineMs) {
   const explain = () => `--- ${started.name}, last output:\n${started.log()}`;
   let ended;
@@ -174,7 +173,7 @@ function parseReady(path) {
 }
 
 /**
- * Kills (-9, by pid) everything that names `dir` in its command line or environment, then removes `dir` and the cgroups
+ * Sends SIGKILL to every process that has `dir` in its command line or environment, then removes `dir` and the cgroups
  * that are named after it.
  */
 export async function sweep(dir) {
@@ -194,7 +193,7 @@ export async function sweep(dir) {
   for (const name of readdirSync(mount)) if (name.startsWith(`${basename(dir)}-`)) removeCgroup(join(mount, name));
 }
 
-/** What agents with work directories in `dir` keep in memory: <work dir>/runtime links to it. */
+/** Removes the in-memory runtime directories of the agents in `dir`. <work dir>/runtime is a symlink to each. */
 function removeRuntimeDirs(dir) {
   if (!existsSync(dir)) return;
   for (const entry of readdirSync(dir, { withFileTypes: true })) {
@@ -205,7 +204,7 @@ function removeRuntimeDirs(dir) {
   }
 }
 
-/** Where cgroup v2 is mounted. */
+/** Returns the cgroup v2 mount point, or undefined if there is none. */
 export function cgroupMount() {
   const line = readFileSync('/proc/self/mountinfo', 'utf8')
     .split('\n')
@@ -213,7 +212,7 @@ export function cgroupMount() {
   return line?.split(' ')[4];
 }
 
-/** Deepest first; one that still has processes is an error, since everything was killed. */
+/** Removes a cgroup tree depth-first. Throws if a cgroup still has processes, which should all have been killed. */
 export function removeCgroup(path) {
   for (const entry of readdirSync(path, { withFileTypes: true }))
     if (entry.isDirectory()) removeCgroup(join(path, entry.name));

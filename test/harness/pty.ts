@@ -1,6 +1,6 @@
 /**
- * A program in a pseudo terminal, as a person sees it: an emulator shows what it painted, keys go in, and everything that
- * it sent is kept. Waits are conditions with a deadline.
+ * Runs a program in a pseudoterminal. Tests can type keys, read the emulated screen or the raw output, and wait for
+ * conditions with a deadline.
  */
 import { spawn } from 'node-pty';
 import { Emulator } from './emulator.js';
@@ -18,7 +18,7 @@ export interface PtyOptions {
 const DEADLINE_MS = 60_000;
 const running = new Set<PtyProgram>();
 
-/** Nothing of the caller's that would change what the program does on a terminal. */
+/** Returns the environment without inherited variables that would change the program's terminal behaviour. */
 function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): Record<string, string> {
   const kept = Object.entries(process.env).filter(
     ([name, value]) =>
@@ -31,7 +31,7 @@ function cleanEnvironment(extra: Readonly<Record<string, string>> = {}): Record<
 }
 
 export class PtyProgram {
-  /** Everything that it sent. */
+  /** The program's complete raw output. */
   raw = '';
   readonly emulator: Emulator;
   readonly exited: Promise<Exit>;
@@ -83,7 +83,7 @@ export class PtyProgram {
     this.#pty.resize(columns, rows);
   }
 
-  /** Nobody reads the terminal until `resumeReading`. */
+  /** Stops reading the terminal's output until `resumeReading`. */
   stopReading(): void {
     this.#pty.pause();
   }
@@ -96,7 +96,7 @@ export class PtyProgram {
     if (this.#isRunning) process.kill(this.pid, signal);
   }
 
-  /** The terminal goes away, as when a window is closed. */
+  /** Hangs up the terminal, as when its window is closed. */
   hangUp(): void {
     (this.#pty as unknown as { destroy(): void }).destroy();
   }
@@ -106,7 +106,7 @@ export class PtyProgram {
     return this.emulator.text();
   }
 
-  /** Resolves with the screen once it fits. */
+  /** Resolves with the screen text once `fits` returns true for it. */
   waitFor(what: string, fits: (screen: string) => boolean, deadlineMs: number = DEADLINE_MS): Promise<string> {
     return until(
       what,
@@ -125,14 +125,14 @@ export class PtyProgram {
     return this.waitFor(`"${text}" on the screen`, (screen) => screen.includes(text), deadlineMs);
   }
 
-  /** Ends it if it still runs. */
+  /** Kills the program if it is still running, and waits for its exit. */
   async end(): Promise<Exit> {
     if (this.#isRunning) this.#pty.kill('SIGKILL');
     return this.exited;
   }
 }
 
-/** For afterEach: nothing outlives its test. */
+/** Kills all running programs. Call it in `afterEach`. */
 export async function endAllPrograms(): Promise<void> {
   await Promise.all([...running].map((program) => program.end()));
 }

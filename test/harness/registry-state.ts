@@ -1,4 +1,4 @@
-/** The whole registry as a new leader reads it, and entries of its log, made from their parts. */
+/** Encodes registry log entries, and the full registry state as a new leader reads it. */
 
 import type { RegistryState } from '../../src/daemon/master/core/protocol.js';
 import { ENTRY_VERSION, encodeStoredState } from '../../src/daemon/master/registry/registry-codec.js';

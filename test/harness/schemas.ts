@@ -1,6 +1,6 @@
 /**
- * JSON against the schemas that docs/schemas publishes. Stricter than they are: a field that a schema does not name is an
- * error here, so that none is printed before it is documented.
+ * Validates JSON against the schemas in docs/schemas. Unlike the published schemas, it rejects unlisted fields, so that
+ * no field is printed without being documented.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -16,7 +16,7 @@ export const SCHEMA_NAMES: readonly string[] = readdirSync(DIRECTORY)
   .filter((name) => name.endsWith('.json'))
   .map((name) => name.slice(0, -'.json'.length));
 
-/** What is wrong with `value`; empty: nothing. */
+/** Returns the validation errors of `value`, or an empty list if it is valid. */
 export function schemaErrors(name: string, value: unknown): readonly string[] {
   let validate = validators.get(name);
   if (validate === undefined) {
@@ -30,7 +30,7 @@ export function schemaErrors(name: string, value: unknown): readonly string[] {
   );
 }
 
-/** Objects with named fields take no others. */
+/** Returns a copy of the schema in which objects with declared properties allow no others. */
 function closed(schema: unknown): unknown {
   if (Array.isArray(schema)) return schema.map(closed);
   if (typeof schema !== 'object' || schema === null) return schema;

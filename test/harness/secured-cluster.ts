@@ -1,4 +1,7 @@
-/** A secured cluster of real daemons on loopback, and access to it as whoever a test wants to be. Its first account is made as root on a master can. */
+/**
+ * A secured cluster of real daemons on loopback, with access as any principal. It creates the first account with the
+ * rights of root on a master.
+ */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import type { IncomingHttpHeaders } from 'node:http';
 import { tmpdir } from 'node:os';
@@ -15,11 +18,13 @@ import { type Cluster, type Daemon, startCluster } from './cluster.mjs';
 import { newAuthority } from './identities.js';
 import { until } from './process.mjs';
 
-/** For all masters together. On a busy machine a TLS handshake can take longer than the client's default of 1.5 s. */
+/**
+ * The total timeout for trying all masters. On a busy machine a TLS handshake can exceed the client's default of 1.5 s.
+ */
 const CONNECT_TIMEOUT_MS = 15_000;
 
 export interface SecuredClusterOptions {
-  /** undefined: one, which is told of no others. */
+  /** The number of masters. Undefined starts a single master without peers. */
   readonly masters?: number;
   readonly masterArgs?: readonly string[];
   readonly agents?: number;
@@ -32,7 +37,7 @@ export class SecuredCluster {
 
   private constructor(
     readonly daemons: Cluster,
-    /** In place of --token. */
+    /** The file with the agents' join token, for --token-file. */
     readonly tokenFile: string,
   ) {}
 
@@ -43,7 +48,7 @@ export class SecuredCluster {
       : found(masters, args));
     const cluster = new SecuredCluster(daemons, join(daemons.scratchDir, 'join-token'));
     try {
-      // On a busy machine an election takes longer than a client waits.
+      // On a busy machine an election can take longer than the client's timeout.
       if (masters !== undefined)
         await until('a leader', () => cluster.administer({ type: 'LIST_NODES' }).catch(() => undefined));
       const created = await cluster.administer({ type: 'CREATE_TOKEN', create_token: { join: 'AGENT' } });
@@ -61,7 +66,7 @@ export class SecuredCluster {
     return this.daemons.master;
   }
 
-  /** Of all masters, as clients take them. */
+  /** The comma-separated addresses of all masters. */
   get addresses(): string {
     return this.daemons.masters.map(({ address }) => address).join(',');
   }
@@ -74,7 +79,7 @@ export class SecuredCluster {
     return this.daemons.addAgent({ resources, args: ['--token-file', this.tokenFile, ...args] });
   }
 
-  /** As a ticket for the masters, or for the agent of that id, says it. */
+  /** Issues a ticket for `caller`. `audience` is the masters by default, or an agent id. */
   async ticket(
     caller: Omit<Caller, 'proof'>,
     audience = MASTERS_AUDIENCE,
@@ -84,7 +89,7 @@ export class SecuredCluster {
     return (await issueTicket({ proof: 'ticket', ...caller }, { audience, identity, nowMs })).ticket;
   }
 
-  /** By an access token of a new account. */
+  /** Creates an account and returns credentials with its access token. */
   async accessOf(user: SetUser): Promise<Access> {
     await this.administer({ type: 'SET_USER', set_user: { create: true, ...user } });
     const { created_token } = await this.administer({ type: 'CREATE_TOKEN', create_token: { user: user.name } });
@@ -103,7 +108,7 @@ export class SecuredCluster {
     return this.operator({ authorities: this.authorities, authorization: () => authorization }).callExtension(call);
   }
 
-  /** One request with nothing but what a test says; `body` is sent as JSON. */
+  /** Sends one request with no implicit credentials. `body` is sent as JSON. */
   ask(
     { ip, kind, port }: Daemon,
     path: string,
@@ -135,7 +140,10 @@ export class SecuredCluster {
   }
 }
 
-/** The file of their authority is read at the first start only. */
+/**
+ * Bootstraps several masters with a shared CA. The CA file can then be deleted, because masters read it only at their
+ * first start.
+ */
 async function found(masters: number, args: readonly string[]): Promise<Cluster> {
   const folder = mkdtempSync(join(tmpdir(), 'mesoctl-authority-'));
   const [file, authority] = [join(folder, 'cluster.pem'), newAuthority()];

@@ -1,4 +1,4 @@
-/** The web UI of a master, without the master. */
+/** Serves the web UI outside a master process. */
 import pino from 'pino';
 import { systemClock } from '../../src/base/system/clock.js';
 import { MasterAuthenticator } from '../../src/daemon/master/auth/master-authenticator.js';
@@ -15,11 +15,11 @@ export interface WebServer {
 
 export interface WebServerOptions {
   readonly port?: number;
-  /** A file as of --credentials: whoever comes has to be in it. */
+  /** A file in the format of --credentials. If set, clients must authenticate against it. */
   readonly credentials?: string;
 }
 
-/** Over the master at `masterPort` of this machine. */
+/** Serves the web UI for the local master at `masterPort`. */
 export async function serveWebUi(masterPort: number, options: WebServerOptions = {}): Promise<WebServer> {
   const { credentials, port = 0 } = options;
   const router = new Router([]);

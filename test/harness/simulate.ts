@@ -1,4 +1,4 @@
-/** A whole simulation at once. */
+/** Runs a simulation to completion. */
 import type { SimulationResult } from '../../src/simulator/result.js';
 import type { Scenario } from '../../src/simulator/scenario.js';
 import { Simulation } from '../../src/simulator/simulation.js';

@@ -1,4 +1,7 @@
-/** All agents of a generated cluster at one address of this machine: their tasks write logs that grow, and use what they were given in part. */
+/**
+ * One local server that acts as every agent of a generated cluster. Its tasks have growing logs and use part of their
+ * resources.
+ */
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { isRejection } from '../../src/base/rejection.js';
@@ -11,7 +14,7 @@ import type * as mesos from '../../src/wire/gen/mesos.js';
 const MB = 1024 * 1024;
 const LINES_PER_SECOND = 4;
 const FIRST_LINES = 2_000;
-/** Every line is as long, so that any part of the file can be written at once. */
+/** All lines have this length, so that any range of the file can be generated directly. */
 const LINE_BYTES = 64;
 
 const LINES: Readonly<Record<string, (second: string, number: number) => string>> = {
@@ -20,15 +23,15 @@ const LINES: Readonly<Record<string, (second: string, number: number) => string>
   log: (time, number) => `{"time":"${time}","level":"info","msg":"launched web.${number}"}`,
 };
 
-/** What agents know of tasks. */
+/** The source of the tasks that the fake agents report. */
 export interface StreamTasks {
   live(): Iterable<api.Task>;
   ended(): Iterable<api.Task>;
-  /** Of a container, by `containerIdOf`. */
+  /** Finds a task by the container id that `containerIdOf` returns. */
   find(containerId: string): api.Task | undefined;
 }
 
-/** They have one each. */
+/** Returns the id of a task's container. Each generated task has exactly one. */
 export function containerIdOf({ framework_id, task_id }: Pick<api.Task, 'framework_id' | 'task_id'>): string {
   return `${framework_id.value}/${task_id.value}`;
 }
@@ -153,7 +156,7 @@ function executorOf({ framework_id, task_id }: api.Task): mesos.ExecutorInfo {
   return { executor_id: task_id, framework_id, source: task_id.value, command };
 }
 
-/** Memory that grows until now, or until its task ended. */
+/** Generates usage samples with growing memory, from the task's launch until now or until it terminated. */
 function usageOver({ launched_at = 0, resources = {}, since = 0, state }: api.Task): extension.UsagePoint[] {
   const end = state === 'TASK_RUNNING' ? Date.now() / 1000 : since;
   const { cpus = 1, mem_mb = 64 } = resources;

@@ -1,6 +1,7 @@
 /**
- * A master that is nothing but the extension API over a generated cluster: SUBSCRIBE, FIND, KILL_TASK, WHY, GET_INFO. Several
- * may subscribe; all hear the same. Its agents are one server of this machine, so nobody else is ever asked. For what shows a cluster, at sizes that no test could run for real.
+ * A fake master that serves the extension API (SUBSCRIBE, FIND, KILL_TASK, WHY, GET_INFO) for a generated cluster. All
+ * subscribers receive the same events. One local server acts as all agents, so clients contact no other host. Use it to
+ * test views with clusters that are too large to run for real.
  */
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
@@ -16,18 +17,21 @@ import { containerIdOf, StreamAgent } from './stream-agent.js';
 const STEP_MS = 50;
 
 export interface StreamMasterOptions extends ClusterStreamOptions {
-  /** So much of its life is over when it starts, and nothing happens any more but heartbeats and what is published: the same each time. */
+  /**
+   * Freezes the cluster at this age in ms, for reproducible tests. It then emits only heartbeats and explicitly
+   * published events.
+   */
   readonly stillAfterMs?: number | undefined;
 }
 
 export class StreamMaster {
   readonly stream: ClusterStream;
-  /** Calls other than SUBSCRIBE, as they came. */
+  /** The received calls other than SUBSCRIBE, in order. */
   readonly calls: api.Call[] = [];
-  /** Says when an event was written, by its serial number. */
+  /** Called after each event has been written to the subscribers. */
   onEvent: ((event: api.Event) => void) | undefined;
   subscriptions = 0;
-  /** HOST:PORT of what runs apps; undefined: the cluster has no services. */
+  /** The HOST:PORT of the services API. Undefined if the cluster has no services. */
   servicesAt: string | undefined;
   readonly #subscribers = new Set<ServerResponse>();
   readonly #sockets = new Set<Socket>();
@@ -49,7 +53,7 @@ export class StreamMaster {
     });
   }
 
-  /** `port` 0: any free one. */
+  /** Starts the master. Port 0 selects a free port. */
   static async start(options: Partial<StreamMasterOptions> = {}, port = 0): Promise<StreamMaster> {
     const agent = await StreamAgent.start({
       live: () => master.stream.allLive(),
@@ -70,7 +74,7 @@ export class StreamMaster {
     return master;
   }
 
-  /** Where it listens, or did. */
+  /** The listening port. It remains available after `die`. */
   get port(): number {
     return this.#port;
   }
@@ -88,7 +92,7 @@ export class StreamMaster {
     this.#timer = setInterval(() => this.#step(), STEP_MS);
   }
 
-  /** One event to everybody, out of turn. */
+  /** Sends an event to all subscribers immediately. */
   publish(event: api.Event): void {
     const record = encodeRecord(encodeProtobuf(api.Event, event));
     for (const response of this.#subscribers) response.write(record);
@@ -96,7 +100,7 @@ export class StreamMaster {
     this.#lastBeatMs = Date.now();
   }
 
-  /** As kill -9 looks from outside: every connection is gone, nobody listens. */
+  /** Simulates kill -9 by closing all connections and the listener. Returns the port. */
   async die(): Promise<number> {
     clearInterval(this.#timer);
     const closed = new Promise((resolve) => this.#server.close(resolve));
@@ -142,7 +146,7 @@ export class StreamMaster {
   #subscribe({ snapshot_only }: api.Call_Subscribe, response: ServerResponse): void {
     this.subscriptions += 1;
     response.writeHead(200, { 'Content-Type': 'application/x-protobuf' });
-    // What happened before is in the snapshot.
+    // Catch up first, so that the snapshot includes all earlier events.
     this.#advance();
     for (const event of this.stream.subscribe()) response.write(encodeRecord(encodeProtobuf(api.Event, event)));
     if (snapshot_only === true) {
@@ -183,7 +187,10 @@ export class StreamMaster {
   }
 }
 
-/** The tasks of Mesos' `/state`, which its pages ask for again and again; agents and frameworks come on top of that. */
+/**
+ * Serializes the tasks of Mesos' `/state`, which the Mesos web UI polls. The real response also includes agents and
+ * frameworks.
+ */
 function writeState(tasks: readonly api.Task[]): string {
   return JSON.stringify({ frameworks: [{ tasks: tasks.map((task) => describeTask(detailOf(task), '*')) }] });
 }

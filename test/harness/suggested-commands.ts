@@ -11,7 +11,7 @@ const START = /(?:^|(?<=[\s'`(]))mesoctl (?=-|[a-z])/g;
 const END = /[,.:;)'](?:\s|$)|\n| {2}/;
 const QUOTING = new Set(['shellCommand', 'shellWord']);
 
-/** `commands`: the first words of all commands. */
+/** Returns the unquoted interpolations in `text`. `commands` contains the first word of every command. */
 export function findUnquotedCommands(text: string, file: string, commands: ReadonlySet<string>): UnquotedCommand[] {
   const source = ts.createSourceFile(file, text, ts.ScriptTarget.Latest, true);
   const found: UnquotedCommand[] = [];

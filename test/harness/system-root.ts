@@ -1,15 +1,13 @@
-/** The root file system of a small system with an init of its own, as tests of LXC need one: busybox, which needs no libraries. */
+/** Builds a minimal root filesystem with its own init for LXC tests, from a statically linked busybox. */
 import { copyFileSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
 const PROGRAMS = 'cat echo grep hostname id ls mknod mount ps readlink sh sleep tail touch'.split(' ');
-/** What the init runs; the words in its output. */
+/** The messages that init prints at boot and at shutdown. */
 export const BOOTED = 'system is up';
 export const HALTED = 'going down';
 
-/** One that needs no libraries: Debian's busybox-static. */
-
-/** `service`: a line of a shell. */
+/** Creates the root filesystem in `dir` from Debian's busybox-static. `service` is the shell command that init runs. */
 export function makeSystemRoot(dir: string, service = 'exec sleep 1000'): void {
   for (const name of ['bin', 'sbin', 'etc', 'tmp']) mkdirSync(join(dir, name), { recursive: true });
   copyFileSync('/bin/busybox', join(dir, 'bin/busybox'));

@@ -1,13 +1,13 @@
 /**
- * A driver of volumes that speaks Docker's protocol over a socket of its own, for tests. Its volumes are directories; it counts mounts by their ids
- * as real ones do, remembers every call, and fails or falls silent when it is told to.
+ * A fake Docker volume plugin on its own socket. Its volumes are directories. It tracks mounts by id as real plugins
+ * do, records every call, and can fail or hang on demand.
  */
 import { mkdirSync, rmSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { dirname, join } from 'node:path';
 
 export interface PluginCall {
-  /** Without `VolumeDriver.`. */
+  /** The method name without the `VolumeDriver.` prefix. */
   readonly name: string;
   readonly question: Readonly<Record<string, unknown>>;
 }
@@ -17,7 +17,7 @@ export interface FakeVolume {
   readonly mounts: Set<string>;
 }
 
-/** What to do in place of the ordinary: an answer, silence, or any bytes. */
+/** Intercepts a call to send any response, or none. Returns true if it handled the call. */
 export type Misbehaviour = (call: PluginCall, response: ServerResponse) => boolean;
 
 export class VolumePlugin {
@@ -26,10 +26,10 @@ export class VolumePlugin {
   misbehave: Misbehaviour = () => false;
   readonly #server = createServer((request, response) => void this.#answer(request, response));
 
-  /** `dataDir`: where its volumes are. */
+  /** `dataDir` is the directory that contains the volumes. */
   constructor(readonly dataDir: string) {}
 
-  /** A path of a socket, or a port of 127.0.0.1 (0: any). Resolves with the port. */
+  /** Listens on a Unix socket path or on a port of 127.0.0.1 (0 for any). Resolves with the port. */
   async listen(place: string | number): Promise<number> {
     if (typeof place === 'string') {
       mkdirSync(dirname(place), { recursive: true });
@@ -48,7 +48,7 @@ export class VolumePlugin {
     await new Promise((resolve) => this.#server.close(resolve));
   }
 
-  /** Names of the calls, without greetings and questions. */
+  /** The mutating calls so far, each as its method and volume name. */
   get changes(): readonly string[] {
     return this.calls
       .filter(({ name }) => ['Create', 'Mount', 'Unmount', 'Remove'].includes(name))

@@ -1,6 +1,7 @@
 /**
- * A web UI over a generated cluster, for whoever works on its pages: `node --import tsx test/harness/web-cluster.ts --port 5080 --tasks 2000`.
- * All but the cluster is what a master runs.
+ * Serves the real web UI for a generated cluster, for UI development:
+ *
+ *   node --import tsx test/harness/web-cluster.ts --port 5080 --tasks 2000
  */
 import { pathToFileURL } from 'node:url';
 import { parseArgs } from 'node:util';

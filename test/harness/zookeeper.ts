@@ -1,4 +1,4 @@
-/** A real ZooKeeper server, Debian's package zookeeper: alone, on loopback, in a scratch directory. */
+/** Runs a standalone ZooKeeper server from Debian's `zookeeper` package, on loopback and in a scratch directory. */
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -8,7 +8,7 @@ import { StartedProcess, sweep, until } from './process.mjs';
 
 const JAR = '/usr/share/java/zookeeper.jar';
 const CLASS_PATH = `${JAR}:/usr/share/java/slf4j-simple.jar`;
-/** It starts in half the time, and leaves no files and threads for what nobody looks at. */
+/** JVM options that halve the startup time and avoid unneeded files and threads. */
 const JAVA_OPTIONS = [
   '-Xmx128m',
   '-XX:+UseSerialGC',
@@ -22,7 +22,7 @@ export class ZooKeeperServer {
   readonly #directory = mkdtempSync(join(tmpdir(), 'mesoctl-test-zookeeper-'));
   #process: StartedProcess | undefined;
 
-  /** Resolves when it serves. */
+  /** Starts a server and resolves once it serves requests. */
   static async start(): Promise<ZooKeeperServer> {
     const [port = 0] = await freePorts(1);
     const server = new ZooKeeperServer(port);
@@ -41,7 +41,7 @@ export class ZooKeeperServer {
       `dataDir=${join(this.#directory, 'data')}`,
       'clientPortAddress=127.0.0.1',
       `clientPort=${port}`,
-      // Sessions last as long as their clients ask, from 0.4 s to 10 min.
+      // These settings allow session timeouts from 0.4 s to 10 min.
       'tickTime=200',
       'maxSessionTimeout=600000',
       'maxClientCnxns=0',
@@ -58,7 +58,7 @@ export class ZooKeeperServer {
     return `127.0.0.1:${this.port}`;
   }
 
-  /** As `--zk` and drivers take it. `credentials`: `user:password`. */
+  /** Returns a URL for `--zk` and drivers. `credentials` is `user:password`. */
   url(path: string, credentials?: string): string {
     return `zk://${credentials === undefined ? '' : `${credentials}@`}${this.address}${path}`;
   }
@@ -67,17 +67,17 @@ export class ZooKeeperServer {
     return this.#process?.log() ?? '';
   }
 
-  /** SIGSTOP freezes it, SIGCONT lets it go on. */
+  /** Sends a signal, such as SIGSTOP to freeze the server or SIGCONT to resume it. */
   signal(signal: NodeJS.Signals): void {
     this.#process?.signal(signal);
   }
 
-  /** Its nodes and sessions stay on the disk. */
+  /** Kills the server. Its znodes and sessions remain on disk. */
   async kill(): Promise<void> {
     await this.#process?.end('SIGKILL');
   }
 
-  /** On the same port, with the same nodes and sessions; kills it first if need be. */
+  /** Restarts the server with the same port, znodes and sessions, killing it first if necessary. */
   async restart(): Promise<void> {
     await this.kill();
     const main = 'org.apache.zookeeper.server.ZooKeeperServerMain';
@@ -96,14 +96,14 @@ export class ZooKeeperServer {
     await until('ZooKeeper serves', serves, { pollMs: 100, explain: () => this.log() });
   }
 
-  /** Ends it and removes its directory. */
+  /** Kills the server and removes its directory. */
   async stop(): Promise<void> {
     await this.kill();
     await sweep(this.#directory);
   }
 }
 
-/** One of ZooKeeper's four-letter words. */
+/** Sends one of ZooKeeper's four-letter commands and returns the response. */
 export function askZooKeeper(port: number, word: string): Promise<string> {
   return new Promise((resolve, reject) => {
     const socket = createConnection(port, '127.0.0.1', () => socket.write(word));

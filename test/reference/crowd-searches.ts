@@ -2,12 +2,15 @@
 import { CROWD, crowds, INTERRUPTED_CROWD } from './events.js';
 import type { Search } from './trial.js';
 
-/** No name is excluded from shares: without cpus or mem, another total changes the order of hardly anybody. */
+/**
+ * Builds allocator options. No resource is excluded from fair sharing, because without cpus or mem a change in the
+ * cluster total would rarely change the order.
+ */
 function optionsOf(seed: number, choices: readonly string[]): string {
   return `seed=${seed} ${choices[seed % choices.length]}`.trim();
 }
 
-/** None is shrunk: one try takes about a second, and shrinking takes thousands. */
+/** Failures are not shrunk, because one run takes about a second and shrinking needs thousands. */
 export const CROWD_SEARCHES = {
   'decides as the reference does': {
     sequences: crowds(CROWD),

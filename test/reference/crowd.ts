@@ -1,23 +1,30 @@
 /**
- * Events of a crowded cluster, in the language of the golden scripts. The books of the allocator change their ways with size: bits
- * take a second word at 32, columns grow at 64 slots and with further scalars, and among more than 128 siblings their number
- * decides how an order follows the cluster's total. The few agents and frameworks of the other events get to none of this.
+ * Generates events for large clusters as golden script commands. The allocator's data structures change behaviour with
+ * size: bitsets need a second word at 32, columns grow at 64 slots and with additional scalars, and above 128 siblings
+ * their count determines how the sort order tracks the cluster total. The small clusters of the other events reach none
+ * of these thresholds.
  */
 import { type Random, seededRandom, shuffle } from '../../src/base/random.js';
 import type { Event, Numbers, Situation } from './situation.js';
 
-/** Who is the sibling of whom: roles at the top, roles below one, or frameworks in one role. */
+/** Sibling layouts: top-level roles, subroles of one role, or frameworks in one role. */
 const LAYOUTS = ['r0', 'eng/r0', 'eng'];
-/** Enough for the rows of the share table to be widened twice. */
+/** The number of custom scalars. It is enough to widen the rows of the share table twice. */
 const OWN_SCALARS = 8;
-/** Most agents are full: the reference takes long over each that is not. */
+/**
+ * The free resources of generated agents. Most are full, because the reference allocator is slow on agents that are
+ * not.
+ */
 const FREE_PARTS = [
   ...Array<Amounts>(12).fill({}),
   { cpus: 4, mem: 1024 },
   { cpus: 1, mem: 8192 },
   { cpus: 2, mem: 2048, gpus: 1 },
 ];
-/** About as much of one name as all others have: whoever had most of that one has most of the other then. */
+/**
+ * Huge agents with about as much of one resource as the rest of the cluster. Adding one changes the frameworks'
+ * dominant resource.
+ */
 const GIANT_PARTS: readonly Amounts[] = [
   { cpus: 2000, mem: 1024 },
   { cpus: 1, mem: 2_000_000 },
@@ -25,7 +32,7 @@ const GIANT_PARTS: readonly Amounts[] = [
 
 type Amounts = Readonly<Record<string, number>>;
 
-/** One such event is many lines, so its three numbers are a seed. */
+/** Wraps an event that generates many lines, using its three numbers as a random seed. */
 function drawn(lines: (random: Random, situation: Situation) => readonly string[]): Event {
   return ([first, second, third]: Numbers, situation) =>
     lines(seededRandom((first << 16) | (second << 8) | third), situation);
@@ -39,14 +46,17 @@ function oneOf<T>(random: Random, items: readonly T[]): T | undefined {
   return items[between(random, 0, items.length - 1)];
 }
 
-/** The lowest ones, so that those of whoever left come again. */
+/** Returns the lowest unused ids, so that the ids of removed agents and frameworks are reused. */
 function freeIds(prefix: string, taken: { has(id: string): boolean }, count: number): string[] {
   const ids: string[] = [];
   for (let number = 0; ids.length < count; number++) if (!taken.has(prefix + number)) ids.push(prefix + number);
   return ids;
 }
 
-/** They are laid out as those that are there. Some take GPUs and some want a rack: an agent then goes far down the order. */
+/**
+ * Adds frameworks in the existing layout. Some accept GPUs and some require a rack, so that an agent may go to a
+ * framework far down the order.
+ */
 function frameworkLines(random: Random, { frameworks }: Situation, count: number): string[] {
   const [[layout = oneOf(random, LAYOUTS) ?? ''] = []] = frameworks.values();
   return freeIds('f', frameworks, count).map((id) => {
@@ -56,7 +66,10 @@ function frameworkLines(random: Random, { frameworks }: Situation, count: number
   });
 }
 
-/** Frameworks that have nothing come first: only where all have something do shares decide who is next. */
+/**
+ * Orders the owners of new tasks with idle frameworks first, because shares decide the order only once every framework
+ * has an allocation.
+ */
 function ownersOf(random: Random, { frameworks, holdings }: Situation): string[] {
   const busy = new Set(holdings.filter(({ launched }) => !launched.isEmpty).map(({ frameworkId }) => frameworkId));
   return shuffle([...frameworks], random)
@@ -64,7 +77,7 @@ function ownersOf(random: Random, { frameworks, holdings }: Situation): string[]
     .map(([id, [role]]) => `${id}/${role}`);
 }
 
-/** It comes with a task of each of `owners`, all of other proportions, and has `free` besides. */
+/** Adds an agent with one randomly sized task for each of `owners`, plus `free` resources. */
 function agentLine(random: Random, id: string, owners: readonly string[], free: Amounts): string {
   const total = { ...free };
   const used = owners.map((owner) => {
@@ -94,7 +107,7 @@ export const CROWD_EVENTS = {
   manyAgents: drawn((random, situation) => agentLines(random, situation, between(random, 22, 25))),
   newcomers: drawn((random, situation) => frameworkLines(random, situation, between(random, 1, 3))),
   busyAgents: drawn((random, situation) => agentLines(random, situation, between(random, 1, 3))),
-  /** It joins, or leaves if it is there. With its tasks few or many shares change at the same time as all totals. */
+  /** Adds a huge agent, or removes it if present. Its tasks change few or many shares together with all totals. */
   giant: drawn((random, situation) => {
     const which = between(random, 0, GIANT_PARTS.length - 1);
     const id = `giant${which}`;

@@ -1,7 +1,7 @@
 /**
- * Random event sequences in the language of the golden scripts. A sequence is drawn as plain numbers, which shrink well; what a
- * number means is settled when it is its turn, from what is there then (the third of the offers that are out), so whatever is
- * left of a shrunk sequence still makes sense.
+ * Generates random event sequences as golden script commands. A sequence is drawn as plain numbers, which shrink well.
+ * Each number is interpreted against the current state when its event runs (such as "the third outstanding offer"), so
+ * a shrunk sequence is still valid.
  */
 import fc from 'fast-check';
 import type { Holding } from '../golden/allocator/interpreter.js';
@@ -127,7 +127,10 @@ function about(word: string, { frameworkId, agentId }: Readonly<Holding>, what: 
   return [word, frameworkId, agentId, what, `role=${role}`].filter((part) => part !== '').join(' ');
 }
 
-/** Part of the firm scalars: `number` of up to 4 quarters of each, in whole units. */
+/**
+ * Returns one to four quarters of each unreserved, non-revocable scalar in whole units, or `all`, depending on
+ * `number`.
+ */
 function partOf(holding: Readonly<Holding>, which: 'offered' | 'launched', number: number): string {
   const quarters = (number % 4) + 1;
   const amounts = Array.from(holding[which].filter(isFirm).scalars(), ([name, amount]) => ({
@@ -138,7 +141,7 @@ function partOf(holding: Readonly<Holding>, which: 'offered' | 'launched', numbe
   return some.length === 0 || number % 3 === 0 ? 'all' : some.join(';');
 }
 
-/** What the launched part of the holding is, as an agent reports it when it comes back. */
+/** Formats the launched part of an allocation, as a reregistering agent reports it. */
 function usedOf({ frameworkId, role, launched }: Readonly<Holding>): string[] {
   const firm = Array.from(launched.filter(isFirm).scalars(), ([name, amount]) => `${name}:${amount}`);
   return firm.length === 0 ? [] : [`${frameworkId}/${role}/${firm.join(';')}`];
@@ -180,7 +183,7 @@ const EVENTS = {
     (id, [, place]) => `update-agent ${id} attributes=${['rack:r1', 'rack:r2', 'level:3'][place % 3]}`,
   ),
   resizeAgent: withAgent((id, [, shape]) => `update-agent ${id} total=${pick(SHAPES, shape)}`),
-  /** Removed as lost, and back with its tasks and whatever it is now. */
+  /** Removes an agent as lost and adds it again with its tasks and a new configuration. */
   returnAgent: ([which, shape, place], { agents, holdings }) => {
     const id = pick([...agents], which);
     if (id === undefined) return [];
@@ -189,14 +192,14 @@ const EVENTS = {
     if (used.length > 0) words.push(`used=${used.join(',')}`);
     return [`remove-agent ${id}`, words.filter((word) => word !== '').join(' ')];
   },
-  /** Restarted with other resources, attributes and region while the master knew it. */
+  /** Changes the resources, attributes and region of a registered agent, as after a restart. */
   reregister: withAgent(
     (id, [, shape, place]) =>
       `update-agent ${id} total=${pick(SHAPES, shape)} attributes=${['rack:r1', 'rack:r2', 'level:3'][place % 3]} region=${['east', 'west'][(place >> 2) % 2]}`,
   ),
   moveRegion: withAgent((id, [, region]) => `update-agent ${id} region=${['east', 'west'][region % 2]}`),
   agentCapabilities: withAgent((id, [, on]) => `update-agent ${id} capabilities=${on % 2 === 0 ? 'all' : 'none'}`),
-  /** GPUs, other regions, shared and revocable ones: as before in everything else. */
+  /** Changes a framework's capabilities for GPUs, regions, and shared and revocable resources, keeping its roles. */
   changeCapabilities: withFramework(
     (id, [, some], roles) =>
       `update-framework ${id} ${roles.join()}${some % 6 === 0 ? '' : ` can=${CAPABILITIES[some % 6]}`}`,
@@ -220,7 +223,7 @@ const EVENTS = {
     const can = refines % 4 === 0 ? '' : ' can=RESERVATION_REFINEMENT';
     return frameworks.has(id) ? [] : [`framework ${id} ${roles}${can}`];
   },
-  /** A subrole reserves for itself what is reserved for a role above it. */
+  /** Refines an ancestor role's reservation to a subrole. */
   refine: ([which], { holdings }) => {
     const refinable = holdings.flatMap((holding) =>
       holding.offered.entries
@@ -279,18 +282,18 @@ const EVENTS = {
 
 export type Kind = keyof typeof EVENTS;
 
-/** How often each kind of event is drawn; the first ones are what a failure shrinks to. */
+/** Expands event weights into a list to draw from. Failures shrink towards the first kinds. */
 function family(weights: Partial<Record<Kind, number>>): readonly Kind[] {
   return (Object.entries(weights) as [Kind, number][]).flatMap(([kind, weight]) => Array<Kind>(weight).fill(kind));
 }
 
-/** What is drawn first, to have something to share, and what is drawn then. */
+/** An event distribution. `setting` events populate the cluster first, and `kinds` events follow. */
 export interface Family {
   readonly setting: readonly Kind[];
   readonly kinds: readonly Kind[];
 }
 
-/** Everything that can happen. */
+/** A broad mix of event kinds. */
 export const EVERYTHING: Family = {
   setting: family({ agent: 3, framework: 3, plainAgent: 1, plainFramework: 1, weight: 1 }),
   kinds: family({
@@ -327,7 +330,7 @@ export const EVERYTHING: Family = {
   }),
 };
 
-/** What operators, and agents that come and go, do to a cluster with tasks. */
+/** Operator actions and agent churn in a cluster with tasks. */
 export const OPERATIONS: Family = {
   setting: family({ agent: 3, framework: 3, plainAgent: 2, plainFramework: 2 }),
   kinds: family({
@@ -353,7 +356,7 @@ export const OPERATIONS: Family = {
   }),
 };
 
-/** Reservations below reservations. */
+/** Refined reservations. */
 export const RESERVED: Family = {
   setting: family({ reservedAgent: 1, reservedFramework: 1 }),
   kinds: family({
@@ -371,7 +374,10 @@ export const RESERVED: Family = {
   }),
 };
 
-/** Roles lose their frameworks and get new ones while other things keep them known; most shares are 0, so ties decide. */
+/**
+ * Roles lose and gain frameworks while weights, quota or reservations keep them alive. Most shares are 0, so
+ * tie-breaking decides.
+ */
 export const TURNOVER: Family = {
   setting: family({ reservedAgent: 2, agent: 1, plainAgent: 1, plainFramework: 3, reservedFramework: 1 }),
   kinds: family({
@@ -382,7 +388,7 @@ export const TURNOVER: Family = {
   }),
 };
 
-/** Runs in slices, and everything that can come in between. */
+/** Sliced allocation runs, interleaved with every kind of event. */
 export const INTERRUPTED: Family = {
   setting: family({ agent: 2, framework: 2, plainAgent: 3, plainFramework: 3, quota: 2 }),
   kinds: family({
@@ -397,7 +403,7 @@ export const INTERRUPTED: Family = {
 const EXCLUDED = ['', '', 'mem', '', 'cpus', '', 'cpus,gpus'];
 const FRACTIONS = ['', '', '', '0.5', '', '0.25'];
 
-/** Options of an allocator, drawn by a number; 0: all at their defaults. */
+/** Derives allocator options from a number. 0 selects the defaults. */
 export function optionsOf(seed: number, more = ''): string {
   const excluded = pick(EXCLUDED, seed) ?? '';
   const fraction = pick(FRACTIONS, Math.floor(seed / EXCLUDED.length)) ?? '';
@@ -411,7 +417,7 @@ export function optionsOf(seed: number, more = ''): string {
   return words.filter((word) => word !== '').join(' ');
 }
 
-/** Only what leaves every framework free to take anything: the shares are then bounded. */
+/** Only events that leave every framework eligible for every resource, so that the fairness bound applies. */
 export const PLAIN: Family = {
   setting: family({ plainAgent: 1, plainFramework: 1 }),
   kinds: family({
@@ -428,7 +434,7 @@ export const PLAIN: Family = {
   }),
 };
 
-/** Quota at several levels, hardly anything else in the way. */
+/** Hierarchical quota with few other restrictions. */
 export const QUOTA: Family = {
   setting: family({ plainAgent: 2, plainFramework: 2, quota: 1 }),
   kinds: family({
@@ -496,14 +502,17 @@ function moves(kinds: readonly Kind[]): fc.Arbitrary<Move> {
     .map(([kind, drawn]) => ({ kind: kinds[kind] ?? 'allocate', numbers: drawn }));
 }
 
-/** Without the bias of fast-check to small numbers: they are no simpler here, and most kinds of event would be rare. */
+/**
+ * Generates event sequences. It disables fast-check's bias towards small numbers, which are no simpler here and would
+ * make most event kinds rare.
+ */
 export function sequences({ setting, kinds }: Family): fc.Arbitrary<readonly Move[]> {
   const first = fc.array(moves(setting), { minLength: 4, maxLength: 14, size: 'max' });
   const then = fc.array(moves(kinds), { minLength: 8, maxLength: 36, size: 'max' });
   return fc.noBias(fc.tuple(first, then)).map((parts) => parts.flat());
 }
 
-/** A cluster that is set up first and then lives through rounds of offers. */
+/** Generates a cluster setup followed by several rounds of offers. */
 export function clusters(): fc.Arbitrary<readonly Move[]> {
   const setting = fc.array(moves(SETTING), { minLength: 8, maxLength: 16, size: 'max' });
   const rounds = fc.array(fc.array(moves(ROUND), { minLength: 1, maxLength: 6, size: 'max' }), {
@@ -517,16 +526,16 @@ export function clusters(): fc.Arbitrary<readonly Move[]> {
     .map(([first, later]) => [...first, offers, ...later.flatMap((round) => [...round, offers])]);
 }
 
-/** What happens in a crowd between two runs. */
+/** The events between two allocation runs in a large cluster. */
 export const CROWD = family({
   ...{ giant: 8, busyAgents: 3, removeAgent: 3, newcomers: 2, removeFramework: 2, crowdWeight: 1 },
   ...{ launch: 2, hand: 2, decline: 3, finish: 3, suppress: 1, revive: 1, connection: 1, moveAgent: 1 },
 });
 
-/** The same while a run is open, and quota. */
+/** The events of `CROWD` plus quota changes, interleaved with the slices of a run. */
 export const INTERRUPTED_CROWD = [...CROWD, ...family({ slice: 24, declineAll: 3, quota: 3 })];
 
-/** 150 to 300 frameworks on some 70 agents, then rounds of a few of `kinds` and a run. */
+/** Generates 150 to 300 frameworks on about 70 agents, then rounds of a few `kinds` events and an allocation run. */
 export function crowds(kinds: readonly Kind[]): fc.Arbitrary<readonly Move[]> {
   const setting: readonly Kind[] = [
     ...(['manyFrameworks', 'manyFrameworks', 'manyAgents'] as const),

@@ -1,6 +1,6 @@
 /**
- * What must hold for any allocator, whatever it decides: checked on the offers of a run against the plain facts that the
- * reference keeps, as they were before the run. None of these looks at how the allocator arrives at an offer.
+ * Invariants that any allocator must satisfy. They check a run's offers against the reference allocator's state before
+ * the run, and do not depend on how the offers were computed.
  */
 import type {
   AllocatorAgent,
@@ -25,10 +25,10 @@ import {
   rolesOf,
 } from './rules.js';
 
-/** Broken laws, each as a sentence. */
+/** Descriptions of violated invariants. */
 export type Complaints = readonly string[];
 
-/** Offers of one run, or of one slice of it, over `agentIds` at `nowMs`. */
+/** Checks the offers of one run, or of one slice of a run, over `agentIds` at `nowMs`. */
 export function judgeOffers(
   before: ReferenceAllocator,
   offers: readonly OfferDecision[],
@@ -78,7 +78,7 @@ function judgeOffer(
   return filter === undefined ? [] : complaint(`refused until ${filter.untilMs}, and it is ${nowMs}`);
 }
 
-/** `--max-offer-fraction`. */
+/** Checks that no offer exceeds `--max-offer-fraction`. */
 function judgeParts(before: ReferenceAllocator, offers: readonly OfferDecision[]): Complaints {
   return offers.flatMap(({ agentId, frameworkId, role, resources }) => {
     const agent = before.agents.get(agentId);
@@ -117,7 +117,7 @@ function judgeFreeness(before: ReferenceAllocator, offers: readonly OfferDecisio
   });
 }
 
-/** A limit below what is consumed already takes nothing away, but nothing may be added beyond it. */
+/** Checks quota limits. A limit below current consumption revokes nothing, but no offer may add to the excess. */
 function judgeLimits(before: ReferenceAllocator, offers: readonly OfferDecision[]): Complaints {
   return [...before.quotas].flatMap(([role, { limits }]) => {
     const given = Resources.sum(
@@ -148,9 +148,11 @@ function judgeBound(
 }
 
 /**
- * Guarantees come first, in whatever order the roles are served. After a run nobody is left who is short of a guarantee and
- * could be given of it what is free; and what was given beyond the guarantees left enough for all that are open. Where
- * guarantees are nested, a run serves the lower first and may leave the upper to the next, and one gift may count for several.
+ * Checks that guarantees take priority, in any role order. After a run, no role with an unmet guarantee could still be
+ * served from free resources, and offers beyond guarantees have left enough headroom for all unmet ones.
+ *
+ * With nested guarantees, a run serves the subrole first and may leave its ancestor to the next run, and one offer may
+ * count towards several guarantees.
  */
 export function judgeGuarantees(
   before: { readonly required: Amounts; readonly available: Amounts },
@@ -182,8 +184,9 @@ export function judgeGuarantees(
 }
 
 /**
- * A run leaves nothing that somebody could have had. What is free afterwards was free when the agent was visited, so whoever could
- * be offered it now could be offered it then. `required`: what guarantees needed before the run; they need no more since.
+ * Checks that a run leaves no resources that a framework could have been offered. Resources that are free afterwards
+ * were also free when the agent was visited, so a framework that is eligible now was eligible then. `required` is the
+ * headroom needed before the run; it cannot have grown since.
  */
 export function judgeLeftovers(
   required: Amounts,
@@ -202,7 +205,10 @@ export function judgeLeftovers(
   });
 }
 
-/** A framework that takes part, and what it may see on an agent of the run. Shared volumes may have been offered already. */
+/**
+ * A participating framework and the free resources that it is eligible for on one agent. Shared volumes are excluded,
+ * because they may have been offered already.
+ */
 interface Candidate {
   readonly agent: AllocatorAgent;
   readonly framework: AllocatorFramework;
@@ -226,7 +232,7 @@ function leftOver(
     return takingPart(after).flatMap(({ frameworkId, role }) => {
       const framework = after.frameworks.get(frameworkId);
       const isServed = offers.some((o) => o.agentId === agent.id && o.frameworkId === frameworkId && o.role === role);
-      // One offer holds a part of the agent only: who had one waits for the next run.
+      // With a maximum offer fraction, a framework that already got an offer for this agent waits for the next run.
       if (isServed && after.options.maxOfferFraction !== undefined) return [];
       if (framework === undefined || after.isAtBound(frameworkId)) return [];
       if (!fits(agent, framework, role, after.options)) return [];
@@ -250,8 +256,8 @@ function shrunk(scalars: Resources, most: (name: string) => number): Resources {
 }
 
 /**
- * What the master gave away and what the books call free make up each agent, after every event. While a run is open, the books may
- * hold more than the master knows of: what was decided and not said yet.
+ * Checks after every event that each agent's total equals the master's allocations plus the allocator's free resources.
+ * During an unfinished run, the allocator may hold additional offers that it has not reported yet.
  */
 export function judgeBooks(
   snapshot: AllocatorSnapshot,
@@ -274,7 +280,7 @@ export function judgeBooks(
     if (!books.total.equals(total)) complaints.push(`${id} has ${total}, not ${books.total}`);
     if (!books.offeredOrAllocated.equals(known) && !(isRunOpen && held.contains(known)))
       complaints.push(`${id}: ${known} is out, but the books say ${books.offeredOrAllocated}`);
-    // A total that was lowered below what is out leaves nothing free of it, and nothing to make up.
+    // If the total was lowered below the allocated amount, that resource is not free and the sum cannot match.
     const isCovered = total.nonShared().contains(plain);
     const sum = books.available.nonShared().add(plain);
     if (isCovered ? !sum.equals(total.nonShared()) : !books.available.equals(total.subtract(plain)))
@@ -284,8 +290,9 @@ export function judgeBooks(
 }
 
 /**
- * Fair sharing is off by one offer at most: whoever got something was the lowest of its siblings just before its last offer.
- * Holds where everybody may have everything; says nothing elsewhere. `after`: the books with the offers in them.
+ * Checks that fair sharing is off by at most one offer: each recipient had the lowest share among its siblings just
+ * before its last offer. This applies only if every framework is eligible for every resource. `after` is the state
+ * including the offers.
  */
 export function judgeFairness(after: ReferenceAllocator, offers: readonly OfferDecision[]): Complaints {
   if (!isPlain(after)) return [];
@@ -313,7 +320,7 @@ interface Sibling {
   owns(holding: Pick<Holding, 'frameworkId' | 'role'>): boolean;
 }
 
-/** Whoever competes with one another, of those that take part. */
+/** Groups the participating roles and frameworks that compete with each other. */
 function siblingGroups(reference: ReferenceAllocator): Sibling[][] {
   const taking = takingPart(reference);
   const leaves = [...new Set(taking.map(({ role }) => role))];
@@ -351,7 +358,7 @@ function takingPart(reference: ReferenceAllocator): readonly { readonly framewor
   );
 }
 
-/** Nothing but shares decides who is offered what. */
+/** Returns true if only dominant shares determine the offers. */
 function isPlain(reference: ReferenceAllocator): boolean {
   const { agents, frameworks, quotas, filters, whitelist, inactiveAgents, options } = reference;
   if (options.roleSorter !== 'drf' || options.frameworkSorter !== 'drf') return false;

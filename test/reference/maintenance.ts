@@ -1,12 +1,15 @@
 /**
- * Inverse offers once more (docs/protocol.md#inverse-offers), as a plain list of what was said: which framework was asked about
- * which agent, and what it answered. Nobody is asked twice while an inverse offer is out or the filter of an answer lasts.
+ * The reference implementation of inverse offers (docs/protocol.md#inverse-offers), as a plain list of states per
+ * framework and agent. A framework gets no second inverse offer while one is outstanding or its response's filter is
+ * active.
  */
 import type { InverseOfferDecision } from '../../src/offers/allocator/allocator.js';
 import type * as wire from '../../src/wire/gen/allocator.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 
-/** Asked, and not answered yet; or answered, and not to be asked again before `untilMs`. */
+/**
+ * The inverse offer state of one framework and agent: outstanding (`isOut`), or answered and filtered until `untilMs`.
+ */
 interface Word {
   readonly frameworkId: string;
   readonly agentId: string;
@@ -19,14 +22,14 @@ export class ReferenceMaintenance {
   readonly scheduled = new Map<string, mesos.Unavailability>();
   #words: readonly Word[] = [];
 
-  /** Whatever was said of another time counts no more. */
+  /** Changes an agent's unavailability and discards its earlier inverse offers and responses. */
   update(agentId: string, unavailability: mesos.Unavailability | undefined): void {
     this.#words = this.#words.filter((word) => word.agentId !== agentId);
     if (unavailability === undefined) this.scheduled.delete(agentId);
     else this.scheduled.set(agentId, unavailability);
   }
 
-  /** An answer to what was not asked is none. */
+  /** Completes an outstanding inverse offer. Ignores a response if none is outstanding. */
   settle(
     frameworkId: string,
     agentId: string,
@@ -47,14 +50,17 @@ export class ReferenceMaintenance {
     this.#words = this.#words.filter((word) => word.frameworkId !== frameworkId);
   }
 
-  /** Of every agent under maintenance. */
+  /** Returns the inverse offer responses for every agent with scheduled maintenance. */
   statuses(): ReadonlyMap<string, readonly wire.InverseOfferStatus[]> {
     const ofAgent = (agentId: string) =>
       this.#words.flatMap((word) => (word.agentId === agentId && word.status !== undefined ? [word.status] : []));
     return new Map([...this.scheduled.keys()].map((agentId) => [agentId, ofAgent(agentId)]));
   }
 
-  /** Whom to ask of those `candidates` that hold something there; they are asked. */
+  /**
+   * Returns the inverse offers that are due for `candidates`, which hold resources on their agents, and marks them as
+   * outstanding.
+   */
   ask(
     candidates: readonly { readonly frameworkId: string; readonly agentId: string }[],
     nowMs: number,

@@ -1,13 +1,12 @@
 /**
- * The allocator once more, slow and obviously right: the oracle that the fast one is compared with. Every sum, share and
- * order is worked out from who holds what whenever it is asked for; nothing is remembered that follows from something else.
- * Written from the rules of Mesos (test/golden/RULES.md) and the deviations of src/offers/DESIGN.md; it shares the resource
- * algebra with the allocator and none of its books.
+ * A slow but obviously correct allocator, used as the oracle for the real one. It recomputes every sum, share and order
+ * from the allocations on demand, and caches no derived state. It follows the rules of Mesos (test/golden/RULES.md) and
+ * the deviations in src/offers/DESIGN.md, and shares only the resource algebra with the real allocator.
  *
- * Order: agents are shuffled by the same seeded generator, listed by the place they took when they were added (a place that was
- * left is taken again, the last left first). So every offer of a DRF cluster is comparable. Random sorters are not drawn here,
- * and what events between the slices of a run come to is not worked out: of those it keeps the facts, for the laws.
- * Questions that change nothing (`explain`, `roles`, `totals`) are left out.
+ * Agents are listed by slot (the most recently freed slot is reused first) and shuffled with the same seeded generator,
+ * so every offer of a DRF cluster is comparable. It does not predict offers with random sorters, or with events between
+ * the slices of a run; in those cases it only tracks state for the invariants. Read-only queries (`explain`, `roles`,
+ * `totals`) are omitted.
  */
 import { type Random, seededRandom, shuffle } from '../../src/base/random.js';
 import { type Rejection, reject } from '../../src/base/rejection.js';
@@ -38,7 +37,7 @@ import {
   rolesOf,
 } from './rules.js';
 
-/** What a framework has under a role on an agent, offered or allocated; tagged with the role. */
+/** The resources offered or allocated to a framework for one role on one agent, tagged with that role. */
 export interface Holding {
   readonly frameworkId: string;
   readonly role: string;
@@ -69,7 +68,9 @@ export class ReferenceAllocator {
   holdings: readonly Holding[] = [];
   filters: readonly Filter[] = [];
 
-  /** Allocations made to `framework role`, to a role's own frameworks (`role/.`) and to a role with all below it. */
+  /**
+   * Allocation counts, keyed by `framework role`, by `role/.` for a role's own frameworks, and by role for its subtree.
+   */
   #allocations = new Map<string, number>();
   readonly #places: (string | undefined)[] = [];
   readonly #freePlaces: number[] = [];
@@ -186,9 +187,9 @@ export class ReferenceAllocator {
     this.whitelist = hostnames;
   }
 
-  // Who has what.
+  // Allocations.
 
-  /** Offered or allocated is the same to the rules. */
+  /** Does nothing, because the rules treat offered and allocated resources alike. */
   transitionOfferedToAllocated(): void {}
 
   addAllocated(frameworkId: string, agentId: string, resources: Resources): void {
@@ -252,7 +253,7 @@ export class ReferenceAllocator {
     return { offers, inverseOffers: this.decideInverseOffers(agentIds, nowMs), more: false };
   }
 
-  /** Books offers that another allocator made in place of an own run. */
+  /** Records another allocator's offers instead of running an allocation. */
   adopt(offers: readonly OfferDecision[]): void {
     for (const { frameworkId, agentId, resources } of offers) {
       this.#allocate(frameworkId, agentId, resources);
@@ -264,7 +265,7 @@ export class ReferenceAllocator {
     this.#dropFilters(({ untilMs }) => untilMs <= nowMs);
   }
 
-  /** Every framework that holds something of an agent under maintenance is asked once. */
+  /** Sends one inverse offer to each framework with resources on an agent that has scheduled maintenance. */
   decideInverseOffers(agentIds: ReadonlySet<string> | undefined, nowMs: number): readonly InverseOfferDecision[] {
     const candidates = this.holdings.filter(
       ({ frameworkId, agentId }) =>
@@ -300,7 +301,7 @@ export class ReferenceAllocator {
     };
   }
 
-  /** Total minus what is held; a shared volume is free all the same. */
+  /** Returns the agent's total minus its offered and allocated resources. Shared volumes always remain free. */
   free(agentId: string): Resources {
     return this.#agent(agentId).total.subtract(Resources.sum(this.#heldOn(agentId)).unallocated().nonShared());
   }
@@ -330,7 +331,10 @@ export class ReferenceAllocator {
     this.offers.set(frameworkId, (this.offers.get(frameworkId) ?? 0) + 1);
   }
 
-  /** Firm resources held below the role, and everything reserved there. */
+  /**
+   * Returns the quota consumption of the role's subtree, in thousandths: its unreserved, non-revocable allocations plus
+   * its reservations.
+   */
   consumed(role: string, name: string): number {
     const isWithin = (other: string): boolean => other === role || isAncestor(role, other);
     let milli = 0;
@@ -344,7 +348,7 @@ export class ReferenceAllocator {
     return milli;
   }
 
-  /** What is missing to the guarantee of the role. */
+  /** Returns the unmet part of the role's guarantee. */
   missing(role: string): Amounts {
     const lacks = [...(this.quotas.get(role)?.guarantees ?? [])].map(
       ([name, milli]) => [name, milli - this.consumed(role, name)] as const,
@@ -352,7 +356,7 @@ export class ReferenceAllocator {
     return new Map(lacks.filter(([, milli]) => milli > 0));
   }
 
-  // One run (6.4).
+  // Allocation runs (section 6.4 of test/golden/RULES.md).
 
   #run(agentIds: ReadonlySet<string> | undefined): OfferDecision[] {
     const order = this.#places.filter((id): id is string => {
@@ -370,7 +374,7 @@ export class ReferenceAllocator {
     return mergedByRole(run.offers);
   }
 
-  /** Stage 1. */
+  /** Stage 1: serves quota guarantees. */
   #serveGuarantees(agent: AllocatorAgent, run: Run): void {
     if (this.free(agent.id).isEmpty) return;
     for (const role of this.#rolesInOrder())
@@ -404,7 +408,7 @@ export class ReferenceAllocator {
     replace(run.required, this.requiredHeadroom());
   }
 
-  /** Stage 2. */
+  /** Stage 2: shares the remaining resources fairly. */
   #serveFairShare(agent: AllocatorAgent, run: Run): void {
     if (this.free(agent.id).isEmpty) return;
     for (const role of this.#rolesInOrder())
@@ -430,7 +434,7 @@ export class ReferenceAllocator {
     );
   }
 
-  /** `--max-offer-fraction`: one offer holds a part of the agent at most, what stage 1 gave already included. */
+  /** Applies `--max-offer-fraction`, counting what stage 1 has already put into the offer. */
   #withinFraction(agent: AllocatorAgent, frameworkId: string, role: string, run: Run): Resources {
     const visible = this.#visible(agent, frameworkId, role, run);
     const framework = this.frameworks.get(frameworkId);
@@ -447,7 +451,7 @@ export class ReferenceAllocator {
     const framework = this.frameworks.get(frameworkId);
     if (framework === undefined || !isLargeEnough(offer, framework, role, this.options)) return false;
     if (this.isFiltered(frameworkId, role, agent.id, offer)) return false;
-    // More of an agent in one run makes its offer larger, not another one.
+    // Further resources of the same agent in one run enlarge the existing offer.
     const grows = run.offers.some((o) => o.frameworkId === frameworkId && o.role === role && o.agentId === agent.id);
     if (!grows && this.isAtBound(frameworkId)) return false;
     if (!grows) this.#countOffer(frameworkId);
@@ -460,7 +464,7 @@ export class ReferenceAllocator {
 
   // Quota.
 
-  /** What is missing to the nearest guarantee at or above the role that is not met; undefined: all are met. */
+  /** Returns the shortfall of the nearest unmet guarantee at or above the role, or undefined if all are met. */
   guaranteeOf(role: string): Amounts | undefined {
     for (const at of lineage(role)) {
       const missing = this.missing(at);
@@ -469,7 +473,7 @@ export class ReferenceAllocator {
     return undefined;
   }
 
-  /** What must be kept for guarantees. A role's guarantee covers those below it. */
+  /** Returns the headroom that unmet guarantees need. A role's guarantee covers those of its subroles. */
   requiredHeadroom(): Amounts {
     const names = new Set([...this.quotas.values()].flatMap(({ guarantees }) => [...guarantees.keys()]));
     const amounts = [...names].map((name) => [name, this.#requiredBelow(undefined, name)] as const);
@@ -483,7 +487,7 @@ export class ReferenceAllocator {
     return role === undefined ? ofChildren : Math.max(ofChildren, this.missing(role).get(name) ?? 0);
   }
 
-  /** Firm resources of all agents that nobody holds. */
+  /** Returns the cluster's unreserved, non-revocable scalars that are neither offered nor allocated. */
   availableHeadroom(): Amounts {
     const out: Amounts = new Map();
     const count = (resources: Resources, sign: 1 | -1): void => {
@@ -495,7 +499,10 @@ export class ReferenceAllocator {
     return out;
   }
 
-  /** By name; absent: not limited. Limits of all ancestors hold. */
+  /**
+   * Returns the amount left under the limits of the role and its ancestors, by resource name. A missing name is
+   * unlimited.
+   */
   remainingLimits(role: string): Amounts {
     const out: Amounts = new Map();
     for (const at of lineage(role))
@@ -506,7 +513,7 @@ export class ReferenceAllocator {
     return out;
   }
 
-  // Order (6.3).
+  // Sort order (section 6.3).
 
   #rolesInOrder(): string[] {
     const taking = this.#clients().filter(({ frameworkId, role }) => this.isTakingPart(frameworkId, role));
@@ -573,9 +580,9 @@ export class ReferenceAllocator {
     return this.weights.get(role) ?? 1;
   }
 
-  // Who is known (6.1).
+  // Known roles and frameworks (section 6.1).
 
-  /** Frameworks under the roles they are subscribed to or hold something under. */
+  /** Returns each framework with each role that it subscribes to or holds resources for. */
   #clients(): readonly { readonly frameworkId: string; readonly role: string }[] {
     const subscribed = [...this.frameworks.values()].flatMap((framework) =>
       rolesOf(framework).map((role) => ({ frameworkId: framework.id, role })),
@@ -592,7 +599,7 @@ export class ReferenceAllocator {
     return framework !== undefined && rolesOf(framework).includes(role);
   }
 
-  /** Roles that say something, and their ancestors. */
+  /** Returns the roles that have frameworks, a weight, quota or reservations, and their ancestors. */
   #knownRoles(): string[] {
     const weighted = [...this.weights].filter(([, weight]) => weight !== 1).map(([role]) => role);
     const reserved = [...this.agents.values()].flatMap(({ total }) =>
@@ -612,13 +619,16 @@ export class ReferenceAllocator {
         this.#allocations.set(path, (this.#allocations.get(path) ?? 0) + 1);
   }
 
-  /** The sorters know frameworks, and roles that have any (6.1). Whoever has left them begins anew should it come again. */
+  /**
+   * Drops the allocation counts of frameworks and roles that have left the sorters (section 6.1), so that they restart
+   * at zero.
+   */
   #forget(): void {
     const known = new Set(this.#clients().flatMap(({ frameworkId, role }) => countedAs(frameworkId, role)));
     this.#allocations = new Map([...this.#allocations].filter(([path]) => known.has(path)));
   }
 
-  // Small things.
+  // Helpers.
 
   #heldOn(agentId: string): Resources[] {
     return this.holdings.filter((holding) => holding.agentId === agentId).map(({ resources }) => resources);
@@ -668,12 +678,18 @@ export class ReferenceAllocator {
   }
 }
 
-/** An allocation counts for the framework, the role's own frameworks, and the role with all above it. */
+/**
+ * Returns the counters that an allocation increments: the framework, the role's own frameworks, and the role and its
+ * ancestors.
+ */
 function countedAs(frameworkId: string, role: string): string[] {
   return [`${frameworkId} ${role}`, `${role}/.`, ...lineage(role)];
 }
 
-/** Scalars chopped to a target; each name occurs once among firm resources of the tests' agents. */
+/**
+ * Caps each scalar at its target. Assumes that each name occurs once among an agent's unreserved, non-revocable
+ * resources.
+ */
 function shrink(scalars: Resources, target: (name: string) => number): Resources {
   return scalars.shrinkEach((entry) => {
     const milli = Math.min(entry.milli, Math.max(0, target(entry.kind.name)));
@@ -681,13 +697,13 @@ function shrink(scalars: Resources, target: (name: string) => number): Resources
   });
 }
 
-/** What may be given away without touching what guarantees need. */
+/** Returns the amount that can be offered without using the headroom for guarantees. */
 function spare({ required, available }: Run, name: string): number {
   if (required.size === 0) return Number.POSITIVE_INFINITY;
   return Math.max(0, Math.max(0, available.get(name) ?? 0) - (required.get(name) ?? 0));
 }
 
-/** One offer for each agent, framework and role. */
+/** Merges allocations into one offer per agent, framework and role. */
 function mergedByRole(offers: readonly Holding[]): OfferDecision[] {
   const out = new Map<string, Holding>();
   for (const offer of offers) {

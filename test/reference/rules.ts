@@ -1,13 +1,13 @@
 /**
- * The rules about one framework and one agent (docs/protocol.md#allocation-runs), each as a plain function over plain
- * facts. Written from the page, not from the allocator: nothing here is shared with `src/offers/allocator`.
+ * The eligibility rules for one framework and one agent (docs/protocol.md#allocation-runs), as pure functions. They are
+ * written from the documentation and share no code with `src/offers/allocator`.
  */
 import type { AllocatorAgent, AllocatorFramework, AllocatorOptions } from '../../src/offers/allocator/allocator.js';
 import type { ResourceEntry, Resources } from '../../src/offers/resources/resources.js';
 import type * as mesos from '../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../src/wire/gen/scheduler.js';
 
-/** Refused resources are kept away from the framework under the role on the agent until then. */
+/** An offer filter. It withholds the `refused` resources of an agent from a framework's role until `untilMs`. */
 export interface Filter {
   readonly frameworkId: string;
   readonly role: string;
@@ -42,12 +42,12 @@ export function lineage(role: string): string[] {
   return parent === undefined ? [role] : [role, ...lineage(parent)];
 }
 
-/** Unreserved, not revocable, scalar: what quota is about. */
+/** Returns true for an unreserved, non-revocable scalar, the kind of resource that quota applies to. */
 export function isFirm({ kind }: ResourceEntry): boolean {
   return kind.type === 'SCALAR' && kind.reservations.length === 0 && !kind.revocable;
 }
 
-/** Whether the agent is one for the framework under the role at all, whatever is free there. */
+/** Returns true if the framework's role is eligible for the agent, regardless of its free resources. */
 export function fits(
   agent: AllocatorAgent,
   framework: AllocatorFramework,
@@ -74,7 +74,7 @@ export function maySee(framework: AllocatorFramework, role: string, { kind }: Re
   return kind.reservations.length < 2 || can(framework, 'RESERVATION_REFINEMENT');
 }
 
-/** Whether an offer is worth making. */
+/** Returns true if the offer meets the minimum allocatable resources. */
 export function isLargeEnough(
   offer: Resources,
   framework: AllocatorFramework,
@@ -90,8 +90,8 @@ export function isLargeEnough(
 }
 
 /**
- * How much of each name one offer may hold of the firm resources of the agent; undefined: all. Whatever an alternative of the
- * minimum asks for is not denied.
+ * Returns the maximum of each unreserved, non-revocable scalar in one offer, or undefined if there is no limit. The
+ * maximum is never below any alternative of the minimum allocatable resources.
  */
 export function largestParts(
   agent: AllocatorAgent,
@@ -138,7 +138,7 @@ function meetsConstraint(agent: mesos.AgentInfo, { selector, predicate }: schedu
   if (name === undefined) return meetsPredicate(pseudoAttribute(agent, selector.pseudoattribute_type), predicate);
   const attribute = (agent.attributes ?? []).find((candidate) => candidate.name === name);
   if (attribute === undefined || attribute.type === 'TEXT') return meetsPredicate(attribute?.text?.value, predicate);
-  // Something that is no text exists, and passes every test of text.
+  // A non-text attribute exists and passes every text predicate.
   return predicate.not_exists === undefined;
 }
 
@@ -151,7 +151,10 @@ function pseudoAttribute(
   return type === 'REGION' ? place?.region.name : place?.zone.name;
 }
 
-/** `value` undefined: there is no such attribute. Expressions of the tests mean the same in RE2 and here. */
+/**
+ * Evaluates a predicate. `value` is undefined if the attribute is missing. The tests' patterns behave the same in RE2
+ * and JavaScript.
+ */
 function meetsPredicate(value: string | undefined, predicate: scheduler.AttributeConstraint_Predicate): boolean {
   const matches = (regex: string): boolean => value !== undefined && new RegExp(`^(?:${regex})$`).test(value);
   if (predicate.exists !== undefined) return value !== undefined;

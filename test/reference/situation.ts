@@ -1,17 +1,17 @@
-/** What an event of a random sequence is made from. */
+/** The inputs from which random events are generated. */
 import type { Holding } from '../golden/allocator/interpreter.js';
 
-/** What is there when an event is chosen. */
+/** The cluster state at the time an event is generated. */
 export interface Situation {
   readonly agents: ReadonlySet<string>;
   readonly frameworks: ReadonlyMap<string, readonly string[]>;
   readonly holdings: readonly Readonly<Holding>[];
-  /** Agents. */
+  /** The ids of agents with scheduled maintenance. */
   readonly underMaintenance: readonly string[];
-  /** Ids of the volumes on all agents: none is made twice. */
+  /** The ids of all existing volumes, to avoid creating duplicates. */
   readonly volumes: ReadonlySet<string>;
 }
 
 export type Numbers = readonly [first: number, second: number, third: number];
-/** The command lines of an event; none: there is nothing to do it with. */
+/** Generates an event's command lines. Returns none if the event does not apply to the current state. */
 export type Event = (numbers: Numbers, situation: Situation) => readonly string[];

@@ -1,8 +1,8 @@
 /**
- * A trial plays one sequence of events on the allocator, on a second one whose runs are cut into slices, and on the reference,
- * and stops at the first event after which they disagree or a law is broken. What it stopped at is a golden script: the
- * commands so far, each with the right answer as far as the reference knows it. Where it does not, the wrong answer is named as
- * one that must not be, so that the script fails until the right one is written down.
+ * A trial runs one event sequence on the allocator, on a second allocator with sliced runs, and on the reference. It
+ * stops at the first disagreement or violated invariant, and reports the commands so far as a golden script with the
+ * reference's output. Where the reference has no output, the script marks the actual output as wrong, so that it fails
+ * until it is corrected.
  */
 import fc from 'fast-check';
 import { isRejection } from '../../src/base/rejection.js';
@@ -32,7 +32,7 @@ import { ReferenceAllocator } from './reference-allocator.js';
 import { rolesOf } from './rules.js';
 import type { Situation } from './situation.js';
 
-/** A step, and of what kind the move was that it came of; undefined: it sets the options. */
+/** A step and the kind of move that produced it. `kind` is undefined for the step that sets the options. */
 export interface Played extends Step {
   readonly kind: Kind | undefined;
 }
@@ -40,11 +40,12 @@ export interface Played extends Step {
 /** Which of the comparisons a trial makes. */
 export interface Terms {
   readonly create?: (options: AllocatorOptions) => Allocator;
-  /** Of `allocate` for the sliced allocator; undefined: there is none. */
+  /** The `allocate` budget of the sliced allocator. Undefined if the trial has no sliced allocator. */
   readonly budget?: number | undefined;
   /**
-   * Offers: the reference decides as well. Roles: it only keeps the facts, as with random sorters or events between slices, and
-   * what is known of the roles follows from those. Nothing: the laws alone.
+   * What to compare. With `offers`, the reference also allocates. With `roles`, it only tracks state (as needed for
+   * random sorters or events between slices), and the derived role data is compared. With `nothing`, only invariants
+   * apply.
    */
   readonly compares: 'offers' | 'roles' | 'nothing';
   readonly judges: boolean;
@@ -66,7 +67,7 @@ class Violation extends Error {
   }
 }
 
-/** Throws a `Violation` if `moves` lead to one. Returns the script that was played, with its answers. */
+/** Runs `moves` and returns the resulting script steps with their output. Throws a `Violation` if one occurs. */
 export function play(moves: readonly Move[], terms: Terms): readonly Played[] {
   const trial = new Trial(terms);
   if (terms.options !== undefined) trial.run(`options ${terms.options}`, undefined);
@@ -74,7 +75,7 @@ export function play(moves: readonly Move[], terms: Terms): readonly Played[] {
   return trial.steps;
 }
 
-/** Throws a `Violation` as playing the moves did that led to the lines of `script`, if they still lead to one. */
+/** Replays a script that a failed trial produced. Throws a `Violation` if the failure still occurs. */
 export function playScript(script: string, terms: Terms): void {
   const trial = new Trial({ ...terms, options: undefined });
   for (const line of commandsOf(script)) trial.run(line, undefined);
@@ -84,15 +85,15 @@ export interface Search {
   readonly sequences: fc.Arbitrary<readonly Move[]>;
   readonly runs: number;
   readonly terms: (budget: number, seed: number) => Terms;
-  /** Of fast-check; undefined: another each time. */
+  /** The fast-check seed. Undefined uses fast-check's default. */
   readonly seed?: number;
-  /** Whether a failure is made as small as it gets. */
+  /** Whether to shrink a failure to a minimal sequence. */
   readonly shrinks: boolean;
   /** Stops before `runs` when the CPU time budget of random tests is spent. */
   readonly hasBudget?: boolean;
 }
 
-/** Plays random sequences until one leads to a violation, which is then shrunk and told as a golden script. */
+/** Runs random sequences until one fails, and returns the failure as a golden script. Returns undefined if all pass. */
 export function findViolation({ sequences, runs, terms, seed, shrinks, hasBudget }: Search): string | undefined {
   const property = fc.property(sequences, fc.integer({ min: 1, max: 9 }), fc.nat(1000), (moves, budget, ownSeed) => {
     play(moves, terms(budget, ownSeed));
@@ -159,7 +160,7 @@ function wrong(answer: readonly string[]): readonly string[] {
   return (answer.length === 0 ? ['ok'] : answer).map((line) => `${MUST_NOT_BE} ${line}`);
 }
 
-/** Hands every call to all allocators; answers as the one under trial does. */
+/** Forwards every call to all allocators and returns the result of the allocator under test. */
 class SideBySide {
   readonly fast: Allocator;
   readonly reference: ReferenceAllocator;
@@ -178,12 +179,12 @@ class SideBySide {
     this.reference = new ReferenceAllocator(options);
   }
 
-  /** What the reference answered to the last run, as a script says it. */
+  /** The reference's result for the last run, as script output. */
   get rightAnswer(): readonly string[] | undefined {
     return this.#rightAnswer;
   }
 
-  /** The allocator may have decided what it has not said yet. */
+  /** True during an unfinished run, when the allocator may hold offers that it has not reported yet. */
   get isRunOpen(): boolean {
     return this.#open !== undefined;
   }
@@ -202,7 +203,7 @@ class SideBySide {
           this.#rightAnswer = undefined;
           const answer = invoke(fast, name, args);
           const ofSliced = invoke(this.#sliced, name, args);
-          // What is decided and not said yet is free for the reference only.
+          // The reference still sees the resources of unreported offers as free.
           const isRefused = isRejection(answer);
           const ofReference = isRefused && this.isRunOpen ? answer : invoke(this.reference, name, args);
           if (
@@ -233,7 +234,7 @@ class SideBySide {
     return { ...whole, more: false };
   }
 
-  /** Without a run of the reference to compare with: what must hold after one in whatever order it went. */
+  /** Records a run that the reference does not repeat, and checks the invariants that hold in any order. */
   #adoptRun(whole: Decisions, agentIds: ReadonlySet<string> | undefined, nowMs: number): void {
     const { reference, terms } = this;
     reference.dropExpiredFilters(nowMs);
@@ -247,7 +248,7 @@ class SideBySide {
     this.#compareInverse(whole.inverseOffers, reference.decideInverseOffers(agentIds, nowMs));
   }
 
-  /** One slice of a run between whose slices other things happen: each is held to the facts of its time. */
+  /** Runs one slice of an interrupted run, and checks it against the state at that time. */
   #allocateSlice(
     agentIds: ReadonlySet<string> | undefined,
     nowMs: number,
@@ -293,7 +294,7 @@ class SideBySide {
   }
 }
 
-/** A run that is not over: what it is about, and what it offered so far. */
+/** An unfinished run: its agents and its offers so far. */
 interface OpenRun {
   readonly agentIds: ReadonlySet<string> | undefined;
   readonly offers: readonly OfferDecision[];
@@ -331,7 +332,7 @@ function allSlices(
   return { offers, inverseOffers };
 }
 
-/** As the interpreter answers `allocate`. */
+/** Formats decisions like the output of the interpreter's `allocate`. */
 function tell({ offers, inverseOffers }: Decisions): readonly string[] {
   const lines = offers.map(
     ({ agentId, frameworkId, role, resources }) => `${agentId} -> ${frameworkId} (${role}): ${resources.unallocated()}`,
@@ -343,7 +344,7 @@ function tell({ offers, inverseOffers }: Decisions): readonly string[] {
   return lines.length + inverse.length === 0 ? ['no offers'] : [...lines, ...inverse].sort();
 }
 
-/** The order of offers, and of the entries of one, says nothing. */
+/** Compares decisions, ignoring the order of offers and of the resources within an offer. */
 function areSame(some: Decisions, others: Decisions): boolean {
   const inOrder = (decisions: Decisions): string =>
     tell(decisions)

@@ -1,6 +1,6 @@
 /**
- * What makes a simulated directory a member: the real Bootstrap of its process and, while it leads, the real Admission, with
- * connections as simple as they can be: everybody can reach everybody, and says who it is until it is a member.
+ * Drives a simulated member's real `Bootstrap` and, while it leads, its real `Admission`. The connection model is
+ * minimal: every process can reach every other, and announces itself until it is a member.
  */
 import type { Rejection } from '../../src/base/rejection.js';
 import { type Admission, createAdmission } from '../../src/raft/core/bootstrap/admission.js';
@@ -19,7 +19,10 @@ import type {
 import type { Configuration, MemberId } from '../../src/raft/core/configuration.js';
 import type { Member } from './member.js';
 
-/** What travels besides Raft messages. `process`: which run of its sender; its connections close when that ends. */
+/**
+ * A network message other than a Raft message. `process` identifies the sender's process, whose connections close when
+ * it exits.
+ */
 export type Packet = { readonly from: MemberId; readonly to: MemberId; readonly process: number } & (
   | { readonly kind: 'introduction'; readonly introduction: PeerAnnouncement }
   | { readonly kind: 'bootstrap'; readonly introduction: PeerAnnouncement; readonly message: BootstrapMessage }
@@ -27,17 +30,20 @@ export type Packet = { readonly from: MemberId; readonly to: MemberId; readonly 
 
 export interface BelongingHost {
   createBootstrap(options: Omit<BootstrapOptions, 'newClusterId' | 'timing' | 'features'>): Bootstrap;
-  /** Everybody that runs, except the one who asks. */
+  /** Returns all running members except `id`. */
   others(id: MemberId): readonly MemberId[];
   sendPacket(packet: Packet): void;
-  /** Leaders find nobody ready to be a voter for now. */
+  /** True while follower progress is hidden from leaders, so that they promote no learner. */
   readonly hidesProgress: boolean;
   onGaveUp(member: Member, code: BootstrapFailureCode, word: BootstrapMessage | undefined): void;
   onAnswer(requestId: number, rejection: Rejection | undefined): void;
   onStanding(member: Member, standing: BootstrapState, configuration: Configuration | undefined): void;
 }
 
-/** Of the simulation: short, so that much happens. Connections of the dead linger for less than `duplicateMs`. */
+/**
+ * Simulation timeouts are short, to exercise more cases. A dead process's connections linger for less than
+ * `duplicateMs`.
+ */
 export const LINGER_MS = 3_000;
 export const BOOTSTRAP_TIMING = { retryMs: 200, duplicateMs: 6_000, quietMs: 1_500 } as const;
 export const REQUEST_MS = 3_000;
@@ -49,7 +55,7 @@ export class Belonging {
   #hasFollowers = false;
   readonly #introductions = new Map<MemberId, { readonly process: number; readonly introduction: PeerAnnouncement }>();
   readonly #gone = new Set<number>();
-  /** What it is being told. */
+  /** The bootstrap message that is currently being handled. */
   #heard: BootstrapMessage | undefined;
 
   constructor(
@@ -83,7 +89,7 @@ export class Belonging {
 
   receive(packet: Packet): void {
     const { from, process, introduction } = packet;
-    // What an earlier run of it sent is older than what is known of it.
+    // Ignore stale packets from an earlier process of the sender.
     if (this.#gone.has(process) || process < (this.#introductions.get(from)?.process ?? 0)) return;
     const isNew = this.#introductions.get(from)?.process !== process;
     this.#introductions.set(from, { process, introduction });
@@ -99,7 +105,7 @@ export class Belonging {
     this.stepAdmission([{ kind: 'introduction', introduction }]);
   }
 
-  /** The connections with that run of a member closed. */
+  /** Handles the closing of the connections to one process of a member. */
   disconnect(id: MemberId, process: number): void {
     this.#gone.add(process);
     if (this.#introductions.get(id)?.process !== process) return;
@@ -172,7 +178,7 @@ export class Belonging {
     this.member.later(BOOTSTRAP_TIMING.retryMs * (0.5 + this.member.random.next()), () => {
       this.step([{ kind: 'tick' }]);
       if (!this.member.isUp) return;
-      // Connections bring introductions by themselves; here they may be lost and are said again.
+      // Real connections always deliver the handshake. Simulated handshakes can be lost, so they are repeated.
       if (this.#bootstrap.introduction.standing !== 'member' || this.member.random.next() < 0.1) this.#greetAll();
       this.#keepTime();
     });

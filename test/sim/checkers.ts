@@ -1,15 +1,16 @@
 /**
- * What must hold after every step (thesis, figure 3.2), checked against everything that any member ever did. Each checker
- * looks only at what the step changed; together they are exact:
- *   log matching       an (index, term) names one entry with one predecessor, whoever wrote it
- *   election safety    a term has one leader
- *   leader completeness  who comes to lead holds every entry that was committed in an earlier term
- *   state machine safety  an index is applied with one entry everywhere
- *   one vote           an id votes once in a term, and never before a configuration named it a voter
- *   one cluster        no two directories that exist are members of different clusters, and only one cluster ever commits
- *   durable election   who leads a term has that term and its own vote on its disk (thesis, figure 3.1)
- *   no early word      nobody is told that it is in or was removed by a configuration that is not committed
- *   progress           a snapshot that its receiver needs no more is not sent again and again; one that it needs is sent on
+ * The invariants that must hold after every step (Raft thesis, figure 3.2), checked against the full history of all
+ * members. Each checker inspects only what the step changed; together they are exact.
+ *
+ * - Log matching: an (index, term) pair identifies one entry with one predecessor in every log.
+ * - Election safety: a term has at most one leader.
+ * - Leader completeness: a new leader has every entry that was committed in an earlier term.
+ * - State machine safety: all members apply the same entry at an index.
+ * - One vote: a member votes once per term, and only after a configuration has named it a voter.
+ * - One cluster: all existing directories belong to the same cluster, and only one cluster ever commits.
+ * - Durable election: a leader has its term and its own vote on disk (thesis, figure 3.1).
+ * - "No early word": admission and removal are announced only after their configuration is committed.
+ * - Progress: an obsolete snapshot is not resent indefinitely, and a needed transfer does not stall.
  */
 import { assert } from '../../src/base/assert.js';
 import type { BootstrapMessage, BootstrapState } from '../../src/raft/core/bootstrap/protocol.js';
@@ -29,22 +30,22 @@ interface Known {
 export class Checkers {
   readonly #leaders = new Map<number, string>();
   readonly #entries = new Map<number, Map<number, Known>>();
-  /** Of the directories that exist. */
+  /** The cluster id of each existing directory. */
   readonly #memberships = new Map<Member, string>();
   /** Every id that any configuration ever named a voter. */
   readonly #voters = new Set<string>();
   readonly #votes = new Map<string, string>();
   #committedCluster: string | undefined;
   readonly snapshots = new SnapshotChecker();
-  /** The newest that somebody applied; undefined: the first is in force. */
+  /** The latest configuration that any member applied. Undefined while the initial one is in effect. */
   #configuration: { readonly index: number; readonly configuration: Configuration } | undefined;
-  /** Who was told that it was removed, by the newest configuration of which index. */
+  /** For each member that was sent a removal notice, the index of the sender's configuration. */
   readonly #farewells = new Map<string, number>();
-  /** What a member was told although a newer configuration than the speaker's had it. */
+  /** Rejections sent to a member that belongs to a newer configuration than the sender's. */
   readonly #lies = new Set<BootstrapMessage>();
-  /** Term of the entry at each index that somebody applied. */
+  /** The term of each applied entry, by index. */
   readonly committed: number[] = [0];
-  /** Of each entry, the term in which it was committed, or a later one. */
+  /** For each entry, an upper bound of the term in which it was committed. */
   readonly #committedIn: number[] = [0];
 
   get elections(): number {
@@ -67,7 +68,7 @@ export class Checkers {
     }
   }
 
-  /** A directory is what it says from now on, whatever happens, short of its loss. */
+  /** Records a directory's durable cluster membership, which lasts until its disk is lost. */
   onStanding(member: Member, standing: BootstrapState, configuration: Configuration | undefined): void {
     if (standing.kind !== 'member') return;
     for (const [other, clusterId] of this.#memberships)
@@ -104,14 +105,20 @@ export class Checkers {
     if (message.kind === 'refuse') this.#farewells.set(to, index);
   }
 
-  /** It believed that. Who was not expected may be by the time it hears so; who was removed stays so. */
+  /**
+   * Checks a member that gave up after a rejection. A `not-expected` rejection may become outdated in transit, but a
+   * removal is permanent.
+   */
   onRefused({ id }: Member, word: BootstrapMessage | undefined): void {
     const isNews = word?.kind === 'refuse' && word.code === 'not-expected' && !this.#lies.has(word);
     if (!isNews && this.#isMemberAfter(this.#farewells.get(id) ?? 0, id))
       throw new Violation(`no early word: ${id} is sent away, and is a member`);
   }
 
-  /** What is committed may not be applied yet, so only a newer configuration than that of `index` proves anything. */
+  /**
+   * Returns true if a configuration newer than `index` contains `id`. Older ones prove nothing, because a committed
+   * change may not be applied yet.
+   */
   #isMemberAfter(index: number, id: MemberId): boolean {
     return (
       this.#configuration !== undefined &&
@@ -129,7 +136,8 @@ export class Checkers {
       throw new Violation(`election safety: ${known} and ${member.id} both lead term ${term}`);
     if (known !== undefined) return;
     this.#leaders.set(term, member.id);
-    // Votes may have been under way for long: there are leaders of later terms by then, and this one knows nothing of what they did.
+    // Delayed votes can elect a leader after later terms have begun. It need not have the entries that those terms
+    // committed.
     for (let index = member.disk.baseIndex + 1; index < this.committed.length; index++)
       if ((this.#committedIn[index] ?? 0) <= term && member.disk.termAt(index) !== this.committed[index])
         throw new Violation(
@@ -158,11 +166,11 @@ export class Checkers {
   }
 }
 
-/** A leader that was answered often enough that a snapshot is obsolete knows it. */
+/** How often a leader may resend a snapshot that the follower has reported as obsolete. */
 const MAX_NEEDLESS_SNAPSHOTS = 5;
 
 class SnapshotChecker {
-  /** By leadership and follower: the snapshot that is being sent, and the newest that was answered as obsolete. */
+  /** The snapshot being sent and the latest obsolete one, both keyed by leader, term and follower. */
   readonly #sent = new Map<string, { readonly id: string; readonly index: number }>();
   readonly #obsolete = new Map<string, { readonly index: number; times: number }>();
 

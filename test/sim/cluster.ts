@@ -1,6 +1,6 @@
 /**
- * A simulated cluster: real Raft cores on simulated clocks, disks and network, clients, faults, and checkers after every step.
- * Everything follows from the seed. `run` throws a Violation, or what a core asserted.
+ * A simulated cluster: real Raft cores with simulated clocks, disks, network, clients and faults, and invariant checks
+ * after every step. The seed determines everything. `run` throws a `Violation` or a core's assertion error.
  */
 import { assert, present } from '../../src/base/assert.js';
 import { type Random, seededRandom } from '../../src/base/random.js';
@@ -25,14 +25,14 @@ import { Workload } from './workload.js';
 
 export interface ClusterOptions {
   readonly seed: number;
-  /** Steps of all cores together. */
+  /** The total number of steps to run, across all cores. */
   readonly steps: number;
-  /** The core that is tested; planted bugs bring another one. */
+  /** Overrides the core under test, for planted bugs. */
   readonly createCore?: ((options: RaftOptions) => RaftCore) | undefined;
   readonly createBootstrap?: ((options: BootstrapOptions) => Bootstrap) | undefined;
-  /** An empty directory gets the id of the one that was lost, as if ids were made of names. */
+  /** A planted bug: a wiped directory keeps its old id, as if ids were derived from names. */
   readonly wipedKeepsId?: boolean | undefined;
-  /** Acknowledges before the disk has it. */
+  /** A planted bug: members acknowledge writes before they are durable. */
   readonly acknowledgesEarly?: boolean | undefined;
 }
 
@@ -46,13 +46,13 @@ export interface Report {
   readonly reads: number;
   readonly snapshots: number;
   readonly memberships: number;
-  /** Requests of operators that were done, and directories that took the place of lost ones. */
+  /** The number of successful operator requests. `replacements` counts voters that replaced a lost directory. */
   readonly requests: number;
   readonly replacements: number;
   readonly simulatedMs: number;
 }
 
-/** Small, so that every bound is met often. */
+/** Small limits, so that the simulation reaches each of them often. */
 const LIMITS: RaftLimits = {
   maxEntryBytes: 1_000,
   maxUncommittedBytes: 4_000,
@@ -65,14 +65,14 @@ const LIMITS: RaftLimits = {
   maxWaitingReads: 50,
   maxPromotionLag: 20,
 };
-/** An operator never has more. */
+/** The simulated operator never grows the cluster beyond this size. */
 const MAX_MEMBERS = 6;
-/** Longer than an operator's request waits. */
+/** The minimum time between a disk loss and a member removal. It exceeds the timeout of an operator request. */
 const SHRINK_MS = REQUEST_MS + 1_000;
 
 interface Isolation {
   readonly isOneWay: boolean;
-  /** As where a firewall resets connections: the others know at once, the leader does not. */
+  /** Simulates a firewall that resets connections: the followers notice immediately, but the leader does not. */
   readonly isReset: boolean;
 }
 
@@ -93,19 +93,19 @@ export class Cluster implements MemberHost {
   #snapshots = 0;
   #memberships = 0;
   #requests = 0;
-  /** When a disk was lost, and when somebody was asked to leave, last. */
+  /** The times of the latest disk loss and of the latest removal request. */
   #wipedMs = Number.NEGATIVE_INFINITY;
   #shrunkMs = Number.NEGATIVE_INFINITY;
-  /** Voters that took the place of a lost directory. */
+  /** Voters that replaced a lost directory. */
   readonly #replacements = new Set<MemberId>();
   #clusterIds = 0;
-  /** Faults that were aimed. */
+  /** The number of faults that were injected at critical moments. */
   #targeted = 0;
-  /** When runs of members ended: their connections linger. */
+  /** The exit time of each member process, whose connections linger afterwards. */
   readonly #ended = new Map<number, number>();
   readonly #malice: number;
   readonly #isAboutElections: boolean;
-  /** Learners gather, and become voters together when several change at once. */
+  /** If true, learners accumulate and are promoted together in one membership change. */
   readonly #keepsLearners: boolean;
   readonly #usualDelayMs: number;
   #leaders = new Set<MemberId>();
@@ -119,7 +119,7 @@ export class Cluster implements MemberHost {
     this.roster = new Roster(this, size, options.wipedKeepsId ?? false);
     this.workload = new Workload(this.schedule, this.random, this.roster.members);
     this.nemesis = new Nemesis(this, this.random);
-    // A third of the seeds are about elections: few clients, and hardly a leader that is left in peace.
+    // A third of the seeds focus on elections, with little client traffic and faults on almost every leader.
     this.#isAboutElections = this.random.next() < 0.35;
     this.#keepsLearners = this.random.next() < 0.4;
     this.#malice = this.#isAboutElections ? 1.2 : this.random.next();
@@ -201,12 +201,12 @@ export class Cluster implements MemberHost {
     if (endedMs === undefined || this.schedule.nowMs < endedMs + LINGER_MS) member.belonging.receive(packet);
   }
 
-  /** What leaders hold. */
+  /** The configuration that a leader reported most recently. */
   get configuration(): Configuration {
     return this.#configuration;
   }
 
-  /** The first of those that believe to lead, if its core agrees. */
+  /** The first member that reported leadership, if its core is still in the leader role. */
   get leader(): Member | undefined {
     const id = [...this.#leaders][0];
     const member = id === undefined ? undefined : this.roster.members.get(id);
@@ -254,7 +254,7 @@ export class Cluster implements MemberHost {
     this.network.send(message);
   }
 
-  /** The moments that matter most: a vote was just given, a leader was just elected. */
+  /** May crash or isolate a member at a critical moment: right after it voted or was elected. */
   #strike(id: MemberId, probability: number, withinMs: number): void {
     if (this.nemesis.isStopped || this.random.next() >= probability) return;
     const isCrash = this.random.next() < (this.#isAboutElections ? 0.2 : 0.4);
@@ -317,7 +317,7 @@ export class Cluster implements MemberHost {
     this.workload.onDown(member);
     const { id, process } = member;
     this.#ended.set(process, this.schedule.nowMs);
-    // Most connections close at once, some only when nothing comes any more.
+    // Most connections are reset immediately; the others close only after a timeout.
     for (const { id: other } of this.roster.running()) {
       const isReset = this.random.next() < 0.7;
       this.schedule.after(isReset ? this.random.next() * 2 : this.random.next() * LINGER_MS, () => {
@@ -416,14 +416,14 @@ export class Cluster implements MemberHost {
   disturbClock(): boolean {
     const member = this.#anyUp();
     if (member === undefined) return false;
-    // Within what leases are promised: two clocks differ by less than a fifth.
+    // Stay within the drift that leases assume: two clock rates differ by less than a fifth.
     const rate = 0.92 + this.random.next() * 0.16;
     const jumpMs = this.#reads === 'quorum' && this.random.next() < 0.3 ? this.random.next() * 5_000 : 0;
     member.disturbClock(rate, jumpMs);
     return true;
   }
 
-  /** A connection closes although both its ends live. */
+  /** Closes a connection between two running members. */
   disconnect(): boolean {
     const member = this.#anyUp();
     const id = this.#anyUp()?.id;
@@ -447,7 +447,7 @@ export class Cluster implements MemberHost {
     return true;
   }
 
-  /** Several come and go at once: the two majorities may have nobody in common. */
+  /** Promotes and removes several members at once, so that the old and new majorities may be disjoint. */
   changeMembership(): boolean {
     const leader = this.#anyOf(this.#leaders);
     const { voters, learners } = this.#configuration;
@@ -466,7 +466,7 @@ export class Cluster implements MemberHost {
     return true;
   }
 
-  /** As `mesoctl master add`; the new master is started before or after. */
+  /** Simulates `mesoctl master add`. The new master starts before or after the request. */
   add(): boolean {
     const leader = this.#leading();
     const members = new Set(this.#configuration.members.map(({ name }) => name));
@@ -483,7 +483,7 @@ export class Cluster implements MemberHost {
     return true;
   }
 
-  /** As `mesoctl master remove`. */
+  /** Simulates `mesoctl master remove`. */
   remove(): boolean {
     const leader = this.#leading();
     const { members, voters } = this.#configuration;
@@ -494,7 +494,7 @@ export class Cluster implements MemberHost {
     return true;
   }
 
-  /** Nobody shrinks a cluster in the very moment in which it loses a disk; a leader notices only after a while. */
+  /** Forbids removing members right after a disk loss, which the leader takes a while to notice. */
   #mayShrink(): boolean {
     if (this.schedule.nowMs - this.#wipedMs < SHRINK_MS) return false;
     this.#shrunkMs = this.schedule.nowMs;
@@ -508,7 +508,7 @@ export class Cluster implements MemberHost {
     return leading.sort((a, b) => b.core.status.term - a.core.status.term)[0];
   }
 
-  /** A disk is lost. An empty directory of the same name takes its place. */
+  /** Loses a member's disk and replaces it with an empty directory of the same name. */
   wipe(): boolean {
     const member = this.#anyUp();
     if (member === undefined || !this.#maySpare(member)) return false;
@@ -517,8 +517,8 @@ export class Cluster implements MemberHost {
   }
 
   /**
-   * A cluster that loses a majority of its disks is lost, whatever it does: that comes at the end only. Whichever
-   * configuration of those in the logs prevails, a majority must be left; and none that shrinks may be on its way.
+   * Returns true if the cluster can survive losing this member's disk. Every configuration in the logs must keep a
+   * majority, and no removal may be in progress. Losing a majority is unrecoverable, so that is tested only at the end.
    */
   #maySpare(member: Member): boolean {
     if (this.schedule.nowMs - this.#shrunkMs < SHRINK_MS) return false;
@@ -533,7 +533,9 @@ export class Cluster implements MemberHost {
     );
   }
 
-  /** `command`: with which the new directory starts. Returns it. */
+  /**
+   * Wipes a member's disk and returns the replacement. `command` selects the flags that the replacement starts with.
+   */
   wipeNode(name: string, withinMs: number, command: 'as before' | 'as advised' = 'as advised'): Member {
     this.#wipedMs = this.schedule.nowMs;
     const member = this.roster.wipe(name, command);
@@ -543,7 +545,7 @@ export class Cluster implements MemberHost {
 
   /* ------------------------------------------------------------ details */
 
-  /** What leaders hold counts: others may hold what is taken back. */
+  /** Tracks only leaders' configurations, because a follower may hold one that is later truncated. */
   #onConfigured(member: Member, configuration: Configuration): void {
     if (member.core.status.role !== 'leader') return;
     this.#configuration = configuration;
@@ -556,7 +558,7 @@ export class Cluster implements MemberHost {
     this.schedule.after(durationMs, () => this.roster.maybeStart(member));
   }
 
-  /** Calm again, as far as it is up to the world. */
+  /** Clears all network and disk faults. */
   calm(): void {
     this.network.heal();
     this.#calmNetwork();

@@ -1,6 +1,6 @@
 /**
- * A member's disk: transactions become durable in order and after a while; a crash loses some or all of those that are not,
- * from the last one backwards (a torn one is rolled back, as SQLite does). The state machine's checkpoints lie here too.
+ * A member's simulated disk. Transactions become durable in order, after a delay. A crash loses a random suffix of the
+ * pending ones; a torn transaction is rolled back, as in SQLite. The disk also stores the state machine's checkpoints.
  */
 import { assert, present } from '../../src/base/assert.js';
 import type { Random } from '../../src/base/random.js';
@@ -8,7 +8,7 @@ import type { BootstrapState } from '../../src/raft/core/bootstrap/protocol.js';
 import { type Configuration, EMPTY_CONFIGURATION } from '../../src/raft/core/configuration.js';
 import type { Entry, HardState, PersistBatch, SnapshotInfo, StoredState } from '../../src/raft/core/protocol.js';
 
-/** What the state machine holds. */
+/** The state machine's contents and last applied entry. */
 export interface MachineState {
   readonly applied: number;
   readonly term: number;
@@ -21,7 +21,7 @@ interface Contents {
   base: { index: number; term: number; configuration: Configuration };
   /** Entries after the base. */
   entries: Entry[];
-  /** The newest durable picture of the state machine; never older than the base. */
+  /** The latest durable checkpoint of the state machine. It is never older than the base. */
   machine: MachineState;
   chunk: { id: string; parts: Uint8Array[]; bytes: number } | undefined;
 }
@@ -29,11 +29,11 @@ interface Contents {
 const NOTHING: MachineState = { applied: 0, term: 0, values: new Map() };
 
 export class Disk {
-  /** What a crash leaves. */
+  /** The contents that survive a crash. */
   #durable: Contents;
-  /** Asked for, not durable yet. */
+  /** Submitted batches that are not durable yet. */
   #pending: PersistBatch[] = [];
-  /** All entries that were given to it: what the member believes its log to be. */
+  /** The log as the member sees it, including entries that are not durable yet. */
   #entries: Entry[];
   #base: Contents['base'];
   #pendingStanding:
@@ -87,7 +87,7 @@ export class Disk {
     this.#durable.base = this.#base;
   }
 
-  /** Of the log as the member sees it. */
+  /** Returns a log entry, whether or not it is durable. */
   entryAt(index: number): Entry | undefined {
     return this.#entries[index - this.#base.index - 1];
   }
@@ -96,7 +96,7 @@ export class Disk {
     return index === this.#base.index ? this.#base.term : this.entryAt(index)?.term;
   }
 
-  /** Of the log that a crash would leave. */
+  /** Returns the term of an entry in the durable log. */
   durableTermAt(index: number): number | undefined {
     const { base, entries } = this.#durable;
     return index === base.index ? base.term : entries[index - base.index - 1]?.term;
@@ -112,13 +112,13 @@ export class Disk {
     this.#entries = replaced(this.#entries, this.#base.index, batch.entries);
   }
 
-  /** The oldest pending batch is durable; returns what it installed. */
+  /** Makes the oldest pending batch durable. Returns it and the snapshot state that it installed, if any. */
   sync(): { readonly batch: PersistBatch; readonly installed: MachineState | undefined } {
     const batch = present(this.#pending.shift(), 'a batch is pending');
     return { batch, installed: this.#write(batch) };
   }
 
-  /** Power fails: of the pending batches a random number, the oldest first, had made it. */
+  /** Simulates a power failure, which only a random prefix of the pending batches survives. */
   crash(random: Random): void {
     const kept = Math.floor(random.next() * (this.#pending.length + 1));
     for (const batch of this.#pending.splice(0, kept)) this.#write(batch);
@@ -131,7 +131,7 @@ export class Disk {
     this.#durable.chunk = undefined;
   }
 
-  /** A durable picture of the state machine, and maybe the end of what it makes superfluous. */
+  /** Stores a checkpoint of the state machine if its last applied entry is durable. */
   checkpoint(machine: MachineState): void {
     assert(machine.applied >= this.#durable.machine.applied, 'checkpoints go forward');
     if (this.durableTermAt(machine.applied) === machine.term) this.#durable.machine = machine;
@@ -167,7 +167,7 @@ export class Disk {
     };
   }
 
-  /** The newest that it is known to be in, and those that may take its place. */
+  /** Returns the latest configurations in the log, any of which may end up in effect. */
   configurations(): readonly Configuration[] {
     const inLog = (entries: readonly Entry[]) =>
       entries.flatMap(({ body }) => (body.kind === 'configuration' ? [body.configuration] : []));

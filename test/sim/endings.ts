@@ -1,6 +1,7 @@
 /**
- * How every simulation ends: all faults stop and the members must agree again; then some clusters lose their disks. What is left
- * must wait for people, or take the empty directories back; it must not found another cluster.
+ * The final phases of every simulation. First all faults stop, and the members must converge. Then some clusters lose
+ * their disks. The survivors must wait for an operator or readmit the empty directories; no second cluster may be
+ * bootstrapped.
  */
 import type { Random } from '../../src/base/random.js';
 import type { MemberId } from '../../src/raft/core/configuration.js';
@@ -9,17 +10,22 @@ import type { Cluster } from './cluster.js';
 import type { Member } from './member.js';
 
 const SETTLE_MS = 60_000;
-/** From then on everybody has been up for a while, and must know who leads but for this long at a time. */
+/**
+ * After `CALM_MS`, all members have been up for a while, and none may be without a known leader for more than
+ * `IGNORANCE_MS`.
+ */
 const CALM_MS = 10_000;
 const IGNORANCE_MS = 5_000;
-/** How long members whose cluster lost its disks are watched. */
+/** How long the simulation continues after the cluster has lost its disks. */
 const DOOM_MS = 15_000;
-/** Those that keep their disks are there for so long, and find the others so late. */
+/**
+ * Members that keep their disks run for `FAREWELL_MS`, and their links to the others are delayed by up to `LATE_MS`.
+ */
 const FAREWELL_MS = 7_500;
 const LATE_MS = 1_000;
 
 export class Endings {
-  /** Since when somebody does not know the leader. */
+  /** The time since which each member has not known the leader. */
   readonly #ignorantSinceMs = new Map<MemberId, number>();
 
   constructor(
@@ -27,7 +33,7 @@ export class Endings {
     private readonly random: Random,
   ) {}
 
-  /** All faults end: the cluster must agree again, and everything committed must be everywhere. */
+  /** Stops all faults and checks that the members converge and apply every committed entry. */
   settle(): void {
     const { cluster } = this;
     const { schedule, roster } = cluster;
@@ -63,7 +69,10 @@ export class Endings {
     }
   }
 
-  /** Everybody that counts is there, votes, holds everything and knows the leader; who lost a disk has been replaced. */
+  /**
+   * Returns true if every member is running, is a voter, is up to date and knows the leader, and all lost disks are
+   * replaced.
+   */
   #isSettled(): boolean {
     const { leader, roster, checkers } = this.cluster;
     if (leader === undefined) return false;
@@ -90,7 +99,10 @@ export class Endings {
     else this.#loseMost();
   }
 
-  /** All listed members lose their disks and start as they always did; those that were added are there, late, and then go. */
+  /**
+   * Wipes all initial peers and restarts them with their original flags. Members that were added later become reachable
+   * after a delay, and then crash.
+   */
   #loseListed(added: readonly Member[]): void {
     const { cluster, random } = this;
     const lateMs = random.next() < 0.5 ? 0 : random.next() * LATE_MS;
@@ -107,7 +119,7 @@ export class Endings {
     this.#watch();
   }
 
-  /** A majority of the listed members loses its disks at once, the coordinator among them. */
+  /** Wipes a majority of the initial peers at once, including the bootstrap coordinator. */
   #loseMost(): void {
     const { cluster, random } = this;
     const { roster } = cluster;

@@ -1,6 +1,6 @@
 /**
- * The first hour: members start together or one after the other, over a network and on disks that may be bad, crash, and lose
- * their disks in the middle of it. However bad it was, a cluster must be founded soon after the trouble is over.
+ * The bootstrap phase. Members start together or staggered, and may suffer network faults, slow disks, crashes and disk
+ * loss. A cluster must form soon after the faults stop.
  */
 import type { Random } from '../../src/base/random.js';
 import type { BootstrapMessage } from '../../src/raft/core/bootstrap/protocol.js';
@@ -14,9 +14,9 @@ const PATIENCE_MS = 40_000;
 
 export class Founding {
   #isOver = false;
-  /** How often the moments that matter most are struck. */
+  /** Scales the probability of a fault at a critical moment. */
   readonly #malice: number;
-  /** They may lose their disks, as often as it happens: too few to lose a cluster. */
+  /** The members that may lose their disks, any number of times. They are a minority, so the cluster survives. */
   readonly #fragile: readonly string[];
 
   constructor(
@@ -25,7 +25,7 @@ export class Founding {
   ) {
     const names = cluster.roster.peers.map(({ name }) => name);
     const most = Math.floor((names.length - 1) / 2);
-    // Mostly the coordinator: nobody else decides anything.
+    // Prefer the coordinator, because it makes all bootstrap decisions.
     const offset = random.next() < 0.7 ? 0 : Math.floor(random.next() * names.length);
     this.#fragile = Array.from({ length: most }, (_, i) => names[(offset + i) % names.length] ?? '');
     this.#malice = random.next() < 0.4 ? 0 : random.next();
@@ -57,16 +57,16 @@ export class Founding {
     cluster.calm();
   }
 
-  /** A promise was just given, a proposal just made. */
+  /** May inject a fault right after a member has sent a promise or a proposal. */
   onMessage(from: MemberId, message: BootstrapMessage): void {
     if (message.kind === 'promise' && message.isGranted) this.#strike(from, 0.15);
     else if (message.kind === 'prepare') this.#strike(from, 0.05);
   }
 
-  /** It has just become a member, and maybe nobody knows. */
+  /** May inject a fault right after a process has become a member, possibly before any peer knows. */
   onMember({ id }: Member): void {
     const { cluster, random } = this;
-    // What it says of it may come late, when another directory has its name.
+    // Delay its announcements, so that they may arrive after another directory has taken its name.
     if (!this.#isOver && random.next() < this.#malice)
       for (const { id: other } of cluster.roster.running())
         if (other !== id && random.next() < 0.7) cluster.clogLink(id, other, random.next() * 1_500);

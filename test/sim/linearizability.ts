@@ -1,19 +1,20 @@
 /**
- * Whether a history of reads and writes of registers is linearizable: Wing and Gong's search with memory of what was tried
- * (Lowe), one register at a time, since registers are independent (Herlihy and Wing, locality). Exact: it never guesses.
+ * Checks whether a history of register reads and writes is linearizable, using Wing and Gong's search with Lowe's
+ * memoization. Registers are checked separately, because linearizability is local (Herlihy and Wing). The result is
+ * exact.
  */
 
 export interface Operation {
   readonly key: string;
   readonly kind: 'write' | 'read';
-  /** What was written, or what was read; undefined: the register was read empty. */
+  /** The value that was written or read. Undefined for a read of an empty register. */
   readonly value: string | undefined;
   readonly calledAt: number;
-  /** undefined: nobody knows whether it happened; only writes may be so. */
+  /** The response time. Undefined if the outcome is unknown, which is allowed only for writes. */
   readonly returnedAt: number | undefined;
 }
 
-/** The key whose history cannot be explained, with that history; undefined: all can. */
+/** Returns the first key whose history is not linearizable, with that history, or undefined if there is none. */
 export function findViolation(history: readonly Operation[]): { key: string; operations: Operation[] } | undefined {
   const byKey = new Map<string, Operation[]>();
   for (const operation of history) {
@@ -25,7 +26,7 @@ export function findViolation(history: readonly Operation[]): { key: string; ope
   return undefined;
 }
 
-/** Of one register that begins empty. */
+/** Checks the history of a single register that is initially empty. */
 export function isLinearizable(history: readonly Operation[]): boolean {
   const operations = usefulOf(history).sort((a, b) => a.calledAt - b.calledAt);
   const needed = operations.filter(({ returnedAt }) => returnedAt !== undefined).length;
@@ -36,7 +37,7 @@ export function isLinearizable(history: readonly Operation[]): boolean {
     const state = `${done.join('')}/${value ?? ''}`;
     if (tried.has(state)) return false;
     tried.add(state);
-    // Whatever is next must have been called before every other open operation returned.
+    // The next operation must have been called before any other remaining operation returned.
     let latestCall = Number.POSITIVE_INFINITY;
     for (let i = 0; i < operations.length; i++)
       if (done[i] === 0) latestCall = Math.min(latestCall, operations[i]?.returnedAt ?? Number.POSITIVE_INFINITY);
@@ -55,7 +56,7 @@ export function isLinearizable(history: readonly Operation[]): boolean {
   return search(undefined, needed);
 }
 
-/** A write that may or may not have happened and that nobody ever read explains nothing: it is left out. */
+/** Drops writes with an unknown outcome whose value was never read, because they cannot affect the result. */
 function usefulOf(history: readonly Operation[]): Operation[] {
   const read = new Set(history.flatMap(({ kind, value }) => (kind === 'read' ? [value] : [])));
   return history.filter(({ returnedAt, value }) => returnedAt !== undefined || read.has(value));

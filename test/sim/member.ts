@@ -1,6 +1,6 @@
 /**
- * The shell of one simulated member: drives a real Raft core, carries its effects out on a simulated disk and network, applies
- * what is committed to a map of registers. It keeps the promises of core/protocol.ts and does nothing else.
+ * The shell of one simulated member. It drives a real Raft core, executes its effects on a simulated disk and network,
+ * and applies committed entries to a map of registers. It implements exactly the contract in core/protocol.ts.
  */
 import { assert, present } from '../../src/base/assert.js';
 import type { Random } from '../../src/base/random.js';
@@ -20,15 +20,15 @@ import { Belonging, type BelongingHost } from './belonging.js';
 import type { Disk, MachineState } from './disk.js';
 import type { Schedule } from './schedule.js';
 
-/** What the rest of the simulation hears of a member, and gives to it. */
+/** The services and callbacks that the simulation provides to a member. */
 export interface MemberHost extends BelongingHost {
   readonly schedule: Schedule;
   readonly random: Random;
   createCore(options: Omit<RaftOptions, 'timing' | 'limits' | 'reads' | 'leaseDrift'>): RaftCore;
   send(message: Message): void;
-  /** A planted bug: what should wait for the disk does not. */
+  /** A planted bug: messages that should wait for a disk write are sent immediately. */
   readonly acknowledgesEarly: boolean;
-  /** How long a transaction takes now. Ms. */
+  /** Returns the current duration of a disk transaction, in ms. */
   diskDelayMs(): number;
   nextProcess(): number;
   nextRequestId(): number;
@@ -37,24 +37,24 @@ export interface MemberHost extends BelongingHost {
   onEffect(member: Member, effect: RaftEffect): void;
   onApplied(member: Member, entry: Entry): void;
   onInstalled(member: Member, machine: MachineState): void;
-  /** What was read of a snapshot leads to nothing: the transfer stands still. */
+  /** Called when a snapshot transfer stalls: a chunk was read, but the core neither sent it nor read another. */
   onIdleSnapshot(member: Member, to: MemberId): void;
   onDown(member: Member): void;
 }
 
 const CHECKPOINT_INTERVAL = 40;
-/** Of the reads of snapshots, and how long they take at most. */
+/** The fraction of snapshot reads that are slow. `SLOW_READ_MS` is their maximum duration. */
 const SLOW_READS = 0.3;
 const SLOW_READ_MS = 1_500;
 
-/** One directory: a name, an id of its own, a disk. */
+/** One work directory, with a name, a unique id and a disk. */
 export class Member {
-  /** Of the run that is under way, or of the last one. */
+  /** The id of the current or most recent process. */
   process = 0;
   #belonging: Belonging | undefined;
   #configuration: Configuration = EMPTY_CONFIGURATION;
   #configurationIndex = 0;
-  /** The change of membership that the Raft core was asked for by this member's Admission. */
+  /** The request id of the pending membership change from this member's `Admission`. */
   #change: number | undefined;
   #core: RaftCore | undefined;
   #lastBatch = 0;
@@ -64,13 +64,13 @@ export class Member {
   #timerMs = Number.POSITIVE_INFINITY;
   #incarnation = 0;
   #snapshots = new Map<string, Uint8Array>();
-  /** The one of which something was read or sent last. */
+  /** The id of the snapshot that was read or sent most recently. */
   #usedSnapshot: string | undefined;
   #snapshotCount = 0;
   #values = new Map<string, string>();
   #applied = 0;
   #appliedTerm = 0;
-  /** Its monotonic clock: `skewMs + rate * simulated time`. */
+  /** The member's monotonic clock is `skewMs + rate * simulated time`. */
   #rate = 1;
   #skewMs = 0;
   steps = 0;
@@ -79,7 +79,7 @@ export class Member {
     readonly id: MemberId,
     readonly name: string,
     readonly disk: Disk,
-    /** undefined: it joins a cluster that is there. */
+    /** The initial peers. Undefined if the member joins an existing cluster. */
     readonly peers: readonly Peer[] | undefined,
     private readonly host: MemberHost,
   ) {}
@@ -93,11 +93,11 @@ export class Member {
   get isUp(): boolean {
     return this.#belonging !== undefined;
   }
-  /** Its Raft core runs. */
+  /** True while the Raft core is running. */
   get isMember(): boolean {
     return this.#core !== undefined;
   }
-  /** The newest in its log. */
+  /** The latest configuration in the member's log. */
   get configuration(): Configuration {
     return this.#configuration;
   }
@@ -125,7 +125,7 @@ export class Member {
     this.#belonging.start();
   }
 
-  /** It is a member now: its Raft core begins. */
+  /** Starts the Raft core once the process has become a member. */
   startCore(): void {
     this.host.onStanding(this, this.disk.standing, this.disk.stored().base.configuration);
     this.#lastBatch = 0;
@@ -147,7 +147,7 @@ export class Member {
     this.later(0, () => this.step([{ kind: 'tick' }]));
   }
 
-  /** Power fails. */
+  /** Simulates a power failure. */
   crash(): void {
     if (!this.isUp) return;
     this.#core = undefined;
@@ -158,7 +158,7 @@ export class Member {
     this.host.onDown(this);
   }
 
-  /** Asked for by its Admission. */
+  /** Passes a membership change from `Admission` to the Raft core. */
   changeMembership(changes: readonly MembershipChange[]): void {
     this.later(0, () => {
       const requestId = this.host.nextRequestId();
@@ -171,12 +171,12 @@ export class Member {
     return this.host.diskDelayMs();
   }
 
-  /** The connections with that run of a member closed. */
+  /** Handles the closing of the connections to one process of a member. */
   disconnect(id: MemberId, process: number): void {
     this.#belonging?.disconnect(id, process);
   }
 
-  /** Its clock runs at another speed from now on, and may jump ahead, as after a suspension. */
+  /** Changes the clock rate and optionally jumps ahead, as after a suspend. */
   disturbClock(rate: number, jumpMs: number): void {
     const nowMs = this.nowMs;
     this.#rate = rate;
@@ -199,7 +199,7 @@ export class Member {
     return this.#skewMs + this.#rate * this.host.schedule.nowMs;
   }
 
-  /** Unless its process ends before. */
+  /** Schedules an action, which is dropped if the process exits first. */
   later(delayMs: number, action: () => void): void {
     const incarnation = this.#incarnation;
     this.host.schedule.after(delayMs, () => {
@@ -287,7 +287,7 @@ export class Member {
     if (!this.#isSyncing) this.#syncNext();
   }
 
-  /** Everything that waits becomes durable together (group commit). */
+  /** Makes all pending batches durable together (group commit). */
   #syncNext(): void {
     this.#isSyncing = this.disk.hasPending;
     if (!this.#isSyncing) return;
@@ -332,7 +332,7 @@ export class Member {
     }
   }
 
-  /** Drops most of what the last checkpoint made superfluous. */
+  /** Compacts most of the log entries that the last checkpoint covers. */
   compact(): void {
     const keep = Math.floor(this.host.random.next() * 20);
     const index = this.disk.machine.applied - keep;
@@ -360,7 +360,10 @@ export class Member {
     this.step([{ kind: 'snapshot-opened', to, snapshot: opened?.info }]);
   }
 
-  /** A large file is not in memory: some reads take longer than the follower needs to answer. */
+  /**
+   * Returns the duration of a snapshot read. A large file is not cached, so some reads take longer than the follower's
+   * response.
+   */
   #snapshotReadMs(): number {
     const { random } = this.host;
     return random.next() < SLOW_READS ? random.next() * SLOW_READ_MS : this.host.diskDelayMs();

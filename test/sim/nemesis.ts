@@ -1,4 +1,7 @@
-/** What goes wrong, when, and for how long: drawn from the seed. Every fault heals after a while, others may come before. */
+/**
+ * Injects faults whose kind, time and duration derive from the seed. Every fault heals eventually, and faults may
+ * overlap.
+ */
 import type { Random } from '../../src/base/random.js';
 import type { Cluster } from './cluster.js';
 
@@ -34,7 +37,7 @@ export class Nemesis {
     private readonly cluster: Cluster,
     private readonly random: Random,
   ) {
-    // Every seed has its own taste: some faults often, some never.
+    // Each seed has its own weights, so some faults are frequent and others almost absent.
     this.#weights = (Object.keys(FAULTS) as Fault[]).map((fault) => [fault, FAULTS[fault] * random.next() ** 2]);
   }
 
@@ -51,7 +54,8 @@ export class Nemesis {
   }
 
   #plan(): void {
-    // Calm and storm take turns: some bugs need many faults within one election, others a long healthy stretch.
+    // Alternate between calm periods and bursts: some bugs need many faults within one election, others a long healthy
+    // period.
     const pauseMs = this.#isStormy ? this.random.next() * 60 : 20 + this.random.next() * 1_000;
     if (this.random.next() < 0.08) this.#isStormy = !this.#isStormy;
     this.cluster.schedule.after(pauseMs, () => {

@@ -1,6 +1,7 @@
 /**
- * A network that may lose, delay, reorder and duplicate, with links that may be cut in one direction or both, or clogged so
- * that what is sent arrives late and all at once. Connections are not modelled; that they close is told by the cluster.
+ * A simulated network that can drop, delay, reorder and duplicate messages. A link can be cut in one or both
+ * directions, or clogged so that its messages arrive late in a burst. Connections are not modelled; the cluster reports
+ * their closing.
  */
 import type { Random } from '../../src/base/random.js';
 import type { Schedule } from './schedule.js';
@@ -71,7 +72,7 @@ export class Network<Message extends Addressed> {
     if (clogged > 0) this.counts.clogged += 1;
     const delayMs = Math.max(0, clogged) + minDelayMs + this.random.next() * (maxDelayMs - minDelayMs);
     this.schedule.after(delayMs, () => {
-      // What is on its way when a link is cut is lost as well.
+      // Cutting a link also drops the messages in flight.
       if (this.#isCut(link)) this.counts.blocked += 1;
       else this.deliver(message);
     });

@@ -1,4 +1,7 @@
-/** The simulator bites: each planted bug is found within some seeds, and the sound core passes the seed that found it. */
+/**
+ * Mutation tests for the simulator: some seed must detect each planted bug, and the unmodified core must pass that
+ * seed.
+ */
 import { describe, expect, it } from 'vitest';
 import { Cluster, type ClusterOptions } from './cluster.js';
 import { PLANTED_BUGS, type PlantedBug, plant } from './planted-bugs.js';
@@ -7,7 +10,7 @@ const STEPS = 20_000;
 const MAX_SEEDS = 400;
 const DEADLINE_MS = 300_000;
 
-/** What the seed finds; undefined: nothing. */
+/** Runs one seed. Returns its failure, or undefined if it passes. */
 function play(seed: number, options: Partial<ClusterOptions>): string | undefined {
   try {
     new Cluster({ seed, steps: STEPS, ...options }).run();
@@ -17,7 +20,7 @@ function play(seed: number, options: Partial<ClusterOptions>): string | undefine
   }
 }
 
-/** The seed that found it last comes first: those before it are many, and find nothing again. */
+/** Searches for a seed that detects the bug. Tries the known seed first, to skip the many seeds that miss it. */
 async function hunt(bug: PlantedBug): Promise<{ readonly seed: number; readonly found: string } | undefined> {
   const planted = bug.change === undefined ? undefined : await plant(bug.change);
   const seeds = Array.from({ length: MAX_SEEDS }, (_, index) => index + 1);
@@ -34,7 +37,7 @@ async function hunt(bug: PlantedBug): Promise<{ readonly seed: number; readonly 
 
 describe('planted bugs', () => {
   it.each(PLANTED_BUGS.map((bug) => [bug.name, bug] as const))(
-    '%s: is found',
+    'the Raft simulation detects: %s',
     async (_name, bug) => {
       const catchOf = await hunt(bug);
       expect(catchOf?.found).toMatch(/^(Violation|AssertionError): /);

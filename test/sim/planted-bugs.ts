@@ -9,10 +9,10 @@ import type { ClusterOptions } from './cluster.js';
 
 export interface PlantedBug {
   readonly name: string;
-  /** In src/raft/core, with the text that is replaced; undefined: the bug is in how the core is driven. */
+  /** The file in src/raft/core and the text to replace. Undefined if the bug is in the code that drives the core. */
   readonly change?: { readonly file: string; readonly from: string; readonly to: string } | undefined;
   readonly options?: Partial<ClusterOptions> | undefined;
-  /** The first seed that finds it, where that is not 1. */
+  /** The first seed that detects the bug. The default is 1. */
   readonly foundBy?: number;
 }
 
@@ -167,7 +167,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   },
 ];
 
-/** The factory of a core with that bug; `remove` deletes what was written for it. */
+/** Returns factories for a core with the bug. `remove` deletes the temporary source copy. */
 export async function plant(change: NonNullable<PlantedBug['change']>): Promise<{
   readonly createCore: typeof createRaftCore;
   readonly createBootstrap: typeof createBootstrap;

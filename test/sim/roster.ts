@@ -1,6 +1,6 @@
 /**
- * The machines of a simulated cluster: each has a name and, one after the other, directories with ids of their own. Those
- * of the first hour are started with the list of all, later ones join.
+ * The machines of a simulated cluster. Each has a name and a succession of work directories with unique ids. The
+ * initial machines start with the full peer list, and later ones join.
  */
 import { assert, present } from '../../src/base/assert.js';
 import type { Peer } from '../../src/raft/core/bootstrap/protocol.js';
@@ -10,12 +10,12 @@ import { Disk } from './disk.js';
 import { Member } from './member.js';
 
 export class Roster {
-  /** Every directory that ever was. */
+  /** Every directory that has ever existed, by id. */
   readonly members = new Map<MemberId, Member>();
   readonly peers: readonly Peer[];
   readonly #current = new Map<string, Member>();
   readonly #lost = new Set<MemberId>();
-  /** They were removed and know it. */
+  /** Members that have learned of their removal. */
   readonly #left = new Set<Member>();
   readonly #births = new Map<string, number>();
 
@@ -32,12 +32,12 @@ export class Roster {
     return this.#current.get(name);
   }
 
-  /** Those that run, in order of their names. */
+  /** Returns the running members. */
   running(): readonly Member[] {
     return [...this.#current.values()].filter((member) => member.isUp);
   }
 
-  /** Those that exist, whether they run or not. */
+  /** Returns each machine's current directory, running or not. */
   directories(): readonly Member[] {
     return [...this.#current.values()];
   }
@@ -46,7 +46,7 @@ export class Roster {
     return this.#lost.has(id);
   }
 
-  /** Not the first directory of its machine. */
+  /** Returns true if the directory is not its machine's first. */
   isReplacement(id: MemberId): boolean {
     return !id.endsWith('.1');
   }
@@ -55,7 +55,7 @@ export class Roster {
     this.#left.add(member);
   }
 
-  /** Of machines that are not there yet or whose master was removed, or never was a member. */
+  /** Returns the names of machines that do not exist yet, were removed, or have never been members. */
   freeNames(most: number): readonly string[] {
     return Array.from({ length: most }, (_, i) => `n${i + 1}`).filter((name) => {
       const member = this.#current.get(name);
@@ -63,22 +63,23 @@ export class Roster {
     });
   }
 
-  /** A directory to be added: what is there if it never was a member, otherwise a new one. */
+  /** Returns the directory to add under `name`: the existing one if it was never a member, otherwise a new one. */
   newcomer(name: string): Member {
     const member = this.#current.get(name);
     if (member === undefined) return this.#bear(name, undefined);
     return this.#left.has(member) ? this.#replace(member, undefined) : member;
   }
 
-  /** Its disk is lost; returns the empty directory that takes its place, and is not started yet. */
+  /** Loses the machine's disk. Returns the empty replacement directory, which is not started yet. */
   wipe(name: string, command: 'as before' | 'as advised'): Member {
     const member = present(this.#current.get(name), 'a machine');
-    // Where nobody can be reached it would found a cluster of one again: who has grown from one is to join (DESIGN.md).
+    // A master that began as a cluster of one must now join (DESIGN.md), or it would bootstrap a new cluster if it
+    // reached no peer.
     const isAdvised = command === 'as advised' && this.peers.length === 1;
     return this.#replace(member, isAdvised ? undefined : member.peers);
   }
 
-  /** Unless it runs, or is no more. */
+  /** Starts the member unless it is running or has been replaced. */
   maybeStart(member: Member): void {
     if (!member.isUp && this.#current.get(member.name) === member) member.start();
   }

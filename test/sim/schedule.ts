@@ -1,4 +1,7 @@
-/** Simulated time: what happens next, in an order that depends on the seed alone. A binary heap by (time, insertion). */
+/**
+ * The event queue of simulated time: a binary heap ordered by (time, insertion), so that only the seed determines the
+ * order.
+ */
 export class Schedule {
   nowMs = 0;
   readonly #times: number[] = [];
@@ -27,7 +30,7 @@ export class Schedule {
     }
   }
 
-  /** Runs the next action; false: there is none. */
+  /** Runs the next action. Returns false if the queue is empty. */
   run(): boolean {
     const action = this.#actions[0];
     if (action === undefined) return false;

@@ -1,6 +1,6 @@
 /**
- * Clients that write and read registers through whatever member they take for the leader, one operation at a time each, and
- * remember what they were told. What they were not told may or may not have happened.
+ * Simulated clients that read and write registers through the member that they believe is the leader, one operation at
+ * a time, and record the history. An operation without a response may or may not have taken effect.
  */
 import type { Random } from '../../src/base/random.js';
 import type { MemberId } from '../../src/raft/core/configuration.js';
@@ -22,7 +22,7 @@ interface Call {
   readonly calledAt: number;
   readonly member: Member;
   readonly requestId: number;
-  /** Of a write: where it stands in the log. Of a read: where it may be read. */
+  /** The log index of a write, or the read index of a read. */
   index: number | undefined;
   term: number;
 }
@@ -30,14 +30,14 @@ interface Call {
 export class Workload {
   readonly history: Operation[] = [];
   readonly counts = { writes: 0, reads: 0, unknown: 0, refused: 0 };
-  /** At most between two operations of a client. */
+  /** The maximum pause between two operations of a client. */
   pauseMs = 80;
   readonly #open = new Map<number, Call>();
   #requestId = 0;
   #operations = 0;
   #stopped = false;
   #leader: MemberId | undefined;
-  /** Who served each client last. */
+  /** The member that last served each client. */
   readonly #served = new Map<number, Member>();
 
   constructor(
@@ -109,7 +109,7 @@ export class Workload {
     const up = [...this.members.values()].filter((member) => member.isMember);
     const known = this.#leader === undefined ? undefined : this.members.get(this.#leader);
     const any = up[Math.floor(this.random.next() * up.length)];
-    // Some clients stay where they were served, also when others know of a newer leader.
+    // Half of the clients stay with their last member, even when there is a newer leader.
     const usual = client % 2 === 0 ? known : this.#served.get(client);
     const member = usual?.isMember === true && this.random.next() < 0.8 ? usual : any;
     if (member === undefined) {
@@ -139,7 +139,7 @@ export class Workload {
     if (outcome === 'refused') this.counts.refused += 1;
     else if (outcome === 'unknown') {
       this.counts.unknown += 1;
-      // A read that nobody saw the answer of means nothing.
+      // A read without a response does not constrain the history.
       if (kind === 'write') this.history.push({ key, kind, value, calledAt, returnedAt: undefined });
     } else {
       this.counts[kind === 'write' ? 'writes' : 'reads'] += 1;

@@ -1,4 +1,5 @@
-// What holds for every call of an operator API, master's or agent's: one table has a good call of each type, and these are the questions.
+// Checks that apply to every call of the master's and the agent's operator API. Each test file has a table with one
+// valid call of each type.
 import { expect } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
@@ -11,12 +12,12 @@ const PROTOBUF_TYPE = 'application/x-protobuf';
 // biome-ignore lint/suspicious/noExplicitAny: payloads of any shape, as a client in a scripting language sends them.
 export type Json = any;
 
-/** A good call: its payload, if it has one, and the status it gets; 200 with a message, if left out. */
+/** A valid call: its payload, if any, and the expected status. The default is 200 with a response message. */
 export interface GoodCall {
   readonly payload?: Json;
-  /** `empty`: 200 without a body. 501: the daemon has not got it. */
+  /** Expected status. `empty` is 200 without a body; 501 means that the daemon does not implement the call. */
   readonly answer?: 'empty' | number;
-  /** What it says is not the same a moment later. */
+  /** True if the response differs from one request to the next. */
   readonly changes?: boolean;
 }
 
@@ -27,7 +28,7 @@ export class CallsOf {
     readonly response: AnyMessage,
   ) {}
 
-  /** All but UNKNOWN. */
+  /** All call types except UNKNOWN. */
   get types(): readonly string[] {
     return typesOf(this.call);
   }
@@ -36,12 +37,12 @@ export class CallsOf {
     return fetch(this.url(), { method, headers, ...(method === 'POST' ? { body: body as BodyInit } : {}) });
   }
 
-  /** JSON both ways. */
+  /** Sends a call as JSON and requests a JSON response. */
   ask(call: Json): Promise<Response> {
     return this.send(JSON.stringify(call), { 'content-type': JSON_TYPE, accept: JSON_TYPE });
   }
 
-  /** The answer fits the schema, field by field, and says the same as protobuf. */
+  /** Asserts that the JSON response matches the schema field by field and equals the protobuf response. */
   async isGood(type: string, { payload, answer, changes }: GoodCall): Promise<void> {
     const call = { type, ...(payload === undefined ? {} : { [type.toLowerCase()]: payload }) };
     const reply = await this.ask(call);
@@ -61,7 +62,7 @@ export class CallsOf {
     if (changes !== true) expect(JSON.parse(encodeJson(this.response, message))).toEqual(JSON.parse(text));
   }
 
-  /** Without what it needs, and with a payload that is something else. */
+  /** Asserts that the call is rejected if its payload is missing, has the wrong type or lacks a required field. */
   async isRefusedWhenBad(type: string, { payload }: GoodCall): Promise<void> {
     const name = type.toLowerCase();
     const field = this.call.byName.get(name);
@@ -82,7 +83,7 @@ export class CallsOf {
     }
   }
 
-  /** Methods, types of content, and calls that there are not. */
+  /** Asserts the error statuses for wrong methods, wrong content types, and malformed or unknown calls. */
   async hasItsManners(): Promise<void> {
     const health = '{"type":"GET_HEALTH"}';
     const statusOf = async (body: string, headers: Record<string, string>, method = 'POST') =>
@@ -96,7 +97,7 @@ export class CallsOf {
   }
 }
 
-/** Of a message that says what it is. */
+/** Returns the values of the message's `type` enum, except UNKNOWN. */
 export function typesOf(message: AnyMessage): readonly string[] {
   const field = message.byName.get('type');
   return field?.kind === 'enum' ? [...field.enum.numberOf.keys()].filter((type) => type !== 'UNKNOWN') : [];

@@ -1,4 +1,4 @@
-// A master with a little of everything to tell: two agents that are only links, a framework with two tasks, volumes, a log.
+// A master with sample state of every kind: two link-only fake agents, a framework with two tasks, volumes and a log.
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -19,17 +19,17 @@ export const reserved = (name: string, value: number, more: Json = {}): Json =>
 export const volume = (id: string): Json =>
   reserved('disk', 100, { disk: { persistence: { id }, volume: { container_path: 'v', mode: 'RW' } } });
 
-/** What the agent has from before; nobody carries out what it is told now. */
+/** The agent's checkpointed resources. The fake agent does not apply new operations. */
 const CHECKPOINTED = [reserved('cpus', 1), reserved('disk', 500), ...['grows', 'shrinks', 'goes'].map(volume)];
 
 export class ContractMaster {
-  /** Of the agent with the tasks; known when it has started, as the others. */
+  /** The id of the agent that has the tasks. Like the other ids, it is set by `start`. */
   readonly agentId = { value: '' };
-  /** Of one that may go. */
+  /** The id of an agent that tests may remove. */
   readonly leavingId = { value: '' };
   readonly frameworkId = { value: '' };
   port = 0;
-  /** Hears all that happens, from before there was anything. */
+  /** An operator API subscriber that connects first and therefore receives every event. */
   subscriber: Subscriber | undefined;
   readonly #logDir = mkdtempSync(join(tmpdir(), 'mesoctl-log-'));
   #master: TestMaster | undefined;
@@ -53,7 +53,7 @@ export class ContractMaster {
     await this.#launch(agent);
   }
 
-  /** A command, and a program of an executor. */
+  /** Launches a command task and a task with a custom executor. */
   async #launch(agent: LinkedAgent): Promise<void> {
     const framework = new Framework(this.port, { name: 'web', role: 'eng' });
     this.#framework = framework;
@@ -80,7 +80,7 @@ export class ContractMaster {
     });
     await until('the launch', () => agent.frames.some((frame) => frame.run_tasks !== undefined));
     const framework_info = { id: framework.id, user: 'root', name: 'site', role: 'eng' };
-    // No agent has that.
+    // No agent has this attribute.
     const constraint = { selector: { attribute_name: 'rack' }, predicate: { exists: {} } };
     const offer_constraints = { role_constraints: { eng: { groups: [{ attribute_constraints: [constraint] }] } } };
     await framework.call({ type: 'UPDATE_FRAMEWORK', update_framework: { framework_info, offer_constraints } });

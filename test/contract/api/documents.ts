@@ -1,4 +1,4 @@
-// The documents of the older endpoints, key by key, as Mesos writes them: what is not named here must not be there.
+// Strict schemas for the responses of the pre-v1 endpoints, as Mesos writes them. Unlisted keys are errors.
 import { z } from 'zod';
 import * as maintenance from '../../../src/wire/gen/maintenance.js';
 import * as mesos from '../../../src/wire/gen/mesos.js';
@@ -12,7 +12,7 @@ const texts = z.array(text);
 const amounts = z.record(text, number);
 const labels = z.array(z.strictObject({ key: text, value: text.optional() }));
 
-/** A part that is a message of the v1 API. */
+/** Returns a schema for a value that is a v1 API message. */
 export const message = (type: AnyMessage) =>
   z.unknown().superRefine((value, context) => {
     for (const fault of schemaFaults(type, value)) context.addIssue(fault);
@@ -225,7 +225,7 @@ const registry = z.strictObject({
   quota_configs: z.array(message(quota.QuotaConfig)),
 });
 
-/** Of both daemons, by path. */
+/** Schemas of the endpoints that both daemons serve, by path. */
 export const SHARED_DOCUMENTS = {
   '/flags': z.strictObject({ flags }),
   '/version': version,
@@ -241,7 +241,7 @@ export const SHARED_DOCUMENTS = {
   '/files/debug': z.record(text, text),
 } as const;
 
-/** Of masters, by path and query. */
+/** Schemas of the master's endpoints, by path and query. */
 export const MASTER_DOCUMENTS = {
   ...SHARED_DOCUMENTS,
   '/state': state,
@@ -285,7 +285,7 @@ const container = {
   statistics: message(mesos.ResourceStatistics),
 };
 
-/** More than in Mesos, which leaves out what tasks are run with. */
+/** Has more keys than in Mesos, which omits how the executor is launched. */
 const agentExecutor = executor.omit({ slave_id: true }).extend({
   id: text,
   source: text,
@@ -336,7 +336,7 @@ const agentState = z.strictObject({
   completed_frameworks: z.array(agentFramework),
 });
 
-/** Of agents, by path and query. */
+/** Schemas of the agent's endpoints, by path and query. */
 export const AGENT_DOCUMENTS = {
   ...SHARED_DOCUMENTS,
   '/state': agentState,

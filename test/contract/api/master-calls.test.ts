@@ -1,6 +1,7 @@
 /**
- * Every call of the master's operator API, good and bad, in JSON and protobuf, answers held against the schema field by field. What the
- * calls do is tested elsewhere (test/e2e/operator-*.test.ts). See docs/protocol.md#operator-calls.
+ * Sends every call of the master's operator API, valid and invalid, in JSON and protobuf, and validates the responses
+ * against the schema. The effects of the calls are tested in test/e2e/operator-*.test.ts. See
+ * docs/protocol.md#operator-calls.
  */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import * as master from '../../../src/wire/gen/master.js';
@@ -15,7 +16,7 @@ const { agentId, frameworkId, leavingId } = running;
 const machines = [{ hostname: 'other.example' }];
 const windows = [{ machine_ids: machines, unavailability: { start: { nanoseconds: 4e18 } } }];
 
-/** In this order: some need what others did. */
+/** The order matters: some calls depend on earlier ones. */
 const GOOD: Readonly<Record<Exclude<master.Call_Type, 'UNKNOWN' | 'SUBSCRIBE'>, GoodCall>> = {
   GET_HEALTH: {},
   GET_FLAGS: {},
@@ -63,11 +64,11 @@ const GOOD: Readonly<Record<Exclude<master.Call_Type, 'UNKNOWN' | 'SUBSCRIBE'>, 
 beforeAll(() => running.start());
 afterAll(() => running.stop());
 
-test('every call of the schema is here', () => {
+test('the table covers every call type of the schema', () => {
   expect(Object.keys(GOOD).concat('SUBSCRIBE').sort()).toEqual(calls.types.toSorted());
 });
 
-test('what does not fit the schema is found', () => {
+test('the schema check reports invalid, missing and unknown fields', () => {
   const answer = { type: 'GET_NOTHING', get_health: {}, get_version: { version_info: { version: 1 } }, more: true };
   expect(schemaFaults(master.Response, answer, 'it')).toEqual([
     'it.type: GET_NOTHING is no mesos.v1.master.Response.Type',
@@ -77,7 +78,7 @@ test('what does not fit the schema is found', () => {
   ]);
 });
 
-test('SUBSCRIBE brings events that fit the schema', async () => {
+test('SUBSCRIBE streams events that match the schema', async () => {
   const subscriber = new Subscriber(running.port, '/api/v1', { type: 'SUBSCRIBE' });
   await subscriber.waitFor('HEARTBEAT');
   expect(subscriber.events.flatMap((event) => schemaFaults(master.Event, event))).toEqual([]);
@@ -85,17 +86,17 @@ test('SUBSCRIBE brings events that fit the schema', async () => {
   subscriber.disconnect();
 });
 
-test('methods and types of content are checked, and there is no call UNKNOWN', () => calls.hasItsManners());
+test('rejects wrong methods, wrong content types and the call type UNKNOWN', () => calls.hasItsManners());
 
 test.each(Object.entries(GOOD))('%s', async (type, good) => {
   await calls.isRefusedWhenBad(type, good);
   await calls.isGood(type, good);
   if (type !== 'DRAIN_AGENT') return;
-  // The master records the end of the drain by itself, and rejects other changes of the agent until it has.
+  // The master records the completion of the drain asynchronously, and rejects other changes to the agent until then.
   await expect.poll(async () => (await calls.ask({ type: 'GET_AGENTS' })).text()).toContain('"DRAINED"');
 });
 
-test('every event of the schema came meanwhile, and fits it', async () => {
+test('the subscriber received every event type, and all events match the schema', async () => {
   const { events = [] } = running.subscriber ?? {};
   // An agent is removed when its machine is taken down.
   const machine = { hostname: 'agent.example' };

@@ -1,6 +1,6 @@
 /**
- * Every endpoint of a master from before the v1 API: documents key by key, with and without the name of the process and as a script, and
- * what they say to bad input. See docs/protocol.md#older-endpoints.
+ * Tests every pre-v1 endpoint of the master: the keys of each response, with and without the `/master` prefix and as
+ * JSONP, and the responses to invalid input. See docs/protocol.md#older-endpoints.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { ask, post } from '../../e2e/bad-input-fixture.js';
@@ -13,7 +13,7 @@ afterAll(() => running.stop());
 
 const get = (path: string) => ask(running.port, { method: 'GET', path });
 
-describe('documents', () => {
+describe('JSON response schemas', () => {
   test.each(Object.entries(MASTER_DOCUMENTS))('%s', async (path, document) => {
     for (const prefix of ['', '/master']) {
       const reply = await get(`${prefix}${path}`);
@@ -31,8 +31,8 @@ describe('documents', () => {
   });
 });
 
-describe('what is no document', () => {
-  test('/health is empty, /redirect leads to the leader, /help names the endpoints', async () => {
+describe('diagnostic, file and logging endpoints', () => {
+  test('/health is empty, /redirect redirects to the leader, and /help lists the endpoints', async () => {
     expect(await get('/health')).toMatchObject({ status: 200, body: '' });
     expect(await get('/redirect')).toMatchObject({
       status: 307,
@@ -41,7 +41,7 @@ describe('what is no document', () => {
     expect((await get('/help')).body).toContain('/state (GET, POST)\n');
   });
 
-  test('/allocator/offer_constraints_debug names the agents that a framework does not want', async () => {
+  test("/allocator/offer_constraints_debug lists the agents that a framework's constraints exclude", async () => {
     const { frameworks } = JSON.parse((await get('/allocator/offer_constraints_debug')).body);
     expect(frameworks[running.frameworkId.value]).toEqual({
       suppressed_roles: [],
@@ -49,7 +49,7 @@ describe('what is no document', () => {
     });
   });
 
-  test('/registrar(1)/registry has what operators changed', async () => {
+  test('/registrar(1)/registry reflects operator changes', async () => {
     const agent_id = running.leavingId;
     const machine_ids = [{ hostname: 'other.example' }];
     const schedule = { windows: [{ machine_ids, unavailability: { start: { nanoseconds: 4e18 } } }] };
@@ -97,9 +97,9 @@ describe('what is no document', () => {
     ['/files/read?path=/master/log/tomorrow', 404],
     ['/files/download', 400],
     ['/files/download?path=/master/log', 400],
-  ])('%s is %i', async (path, status) => expect((await get(path)).status).toBe(status));
+  ])('%s responds with %i', async (path, status) => expect((await get(path)).status).toBe(status));
 
-  test('/logging/toggle tells the level, sets it for a while, and refuses what is none', async () => {
+  test('/logging/toggle reports and sets the level, and rejects invalid parameters', async () => {
     const level = async () => (await get('/logging/toggle')).body;
     expect(await level()).toBe('0\n');
     expect(await get('/logging/toggle?level=2&duration=1hrs')).toMatchObject({ status: 200, body: '' });
@@ -120,14 +120,14 @@ describe('what is no document', () => {
   });
 });
 
-describe('what changes something', () => {
+describe('mutating endpoints', () => {
   const machines = [{ hostname: 'other.example' }];
   const windows = [{ machine_ids: machines, unavailability: { start: { nanoseconds: 4e18 } } }];
   const form = (name: string, list: unknown) => () =>
     `slaveId=${running.agentId.value}&${name}=${encodeURIComponent(JSON.stringify(list))}`;
   const json = (value: unknown) => () => JSON.stringify(value);
 
-  /** In this order: some need what others did. */
+  /** The order matters: some requests depend on earlier ones. */
   test.each<[request: string, body: () => string, status: number]>([
     ['PUT /weights', json([{ role: 'ops', weight: 3 }]), 200],
     ['POST /quota', json({ role: 'ops', guarantee: [scalar('cpus', 1)] }), 200],
@@ -140,14 +140,14 @@ describe('what changes something', () => {
     ['POST /create-volumes', form('volumes', [volume('comes')]), 202],
     ['POST /destroy-volumes', form('volumes', [volume('goes')]), 202],
     ['POST /teardown', () => `frameworkId=${running.frameworkId.value}`, 200],
-  ])('%s refuses nonsense, then does it', async (request, body, status) => {
+  ])('%s rejects invalid bodies and accepts a valid request', async (request, body, status) => {
     const [method = '', path = ''] = request.split(' ');
     const send = (text: string) => ask(running.port, { method, path: `/master${path}`, body: text });
     const bad = method === 'DELETE' ? [] : ['', 'nonsense', '{"', '[{}]', 'slaveId=&resources=[]'];
     for (const text of bad) expect([text, (await send(text)).status]).toEqual([text, 400]);
     const reply = await send(body());
     expect([reply.status, reply.body]).toEqual([status, '']);
-    // Of a change nobody can ask for by a link.
+    // GET is rejected, so that following a link cannot change anything.
     if (!['/weights', '/quota/ops', '/maintenance/schedule', '/quota'].includes(path))
       expect((await get(path)).status).toBe(405);
   });

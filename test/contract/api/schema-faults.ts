@@ -1,11 +1,11 @@
-// What a JSON answer has that its message has not, and the other way round. Strict where the decoders of clients may be lenient.
+// Validates a JSON response against its protobuf message type, more strictly than client decoders may.
 import { isWrittenWhenEmpty, jsonFieldOf } from '../../../src/wire/json-state-fields.js';
 import type { Field, MessageType } from '../../../src/wire/schema.js';
 
 // biome-ignore lint/suspicious/noExplicitAny: messages of every shape.
 export type AnyMessage = MessageType<any>;
 
-/** Each as `path: what is wrong`. */
+/** Returns the schema violations, each formatted as `path: problem`. */
 export function schemaFaults(type: AnyMessage, value: unknown, at = type.fullName): readonly string[] {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return [`${at}: no object`];
   const missing = type.fields

@@ -1,4 +1,4 @@
-/** What the client makes of engines that are away, of another version, or at fault. */
+/** Tests the Docker client against daemons that are unreachable, have another API version, or misbehave. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -29,8 +29,8 @@ function impatient(): DockerEngineClient {
   return new DockerEngineClient({ socket: engine.socketPath }, { answerMs: 100, pullMs: 100 });
 }
 
-describe('an engine that is away', () => {
-  test('is named with its place', async () => {
+describe('an unavailable Docker daemon', () => {
+  test('is reported with its socket path', async () => {
     await engine.die();
     await expect(client.info()).rejects.toMatchObject({
       code: 'ENGINE_AWAY',
@@ -40,7 +40,7 @@ describe('an engine that is away', () => {
     await client.info();
   });
 
-  test('or hangs, keeps nobody waiting', async () => {
+  test('causes a timeout if it hangs', async () => {
     engine.misbehave = ({ path }) => (path === '/info' ? 'hang' : undefined);
     await expect(impatient().info()).rejects.toMatchObject({
       code: 'ENGINE_AWAY',
@@ -48,7 +48,7 @@ describe('an engine that is away', () => {
     });
   });
 
-  test('in the middle of a call, may have done it', async () => {
+  test('may have applied a call whose connection was lost', async () => {
     engine.misbehave = () => 'lose';
     const config = { code: 'ENGINE_AWAY', message: expect.stringContaining('the connection was cut') };
     await expect(client.create('name', CONFIG)).rejects.toMatchObject(config);
@@ -57,7 +57,7 @@ describe('an engine that is away', () => {
     expect((await client.findContainer('name'))?.State.Status).toBe('created');
   });
 
-  test('does not end containers for those who wait, read or are attached', async () => {
+  test('fails waits, log reads and attachments without stopping the container', async () => {
     await client.create('name', CONFIG);
     await client.start('name');
     const attached = await client.attach('name');
@@ -75,10 +75,10 @@ describe('an engine that is away', () => {
   });
 });
 
-describe('versions of the API', () => {
+describe('the Docker API version', () => {
   const versionOf = () => engine.calls.at(-1)?.version;
 
-  test('are the newest that both know', async () => {
+  test('is the newest that both sides support', async () => {
     await client.info();
     expect(versionOf()).toBe('1.41');
     Object.assign(engine.versions, { ApiVersion: '1.99', MinAPIVersion: '1.44' });
@@ -86,7 +86,7 @@ describe('versions of the API', () => {
     expect(versionOf()).toBe('1.55');
   });
 
-  test('change with the engine', async () => {
+  test("is renegotiated when the daemon's version changes", async () => {
     Object.assign(engine.versions, { ApiVersion: '1.51' });
     await client.info();
     expect(versionOf()).toBe('1.51');
@@ -101,7 +101,7 @@ describe('versions of the API', () => {
   test.each([
     [{ ApiVersion: '1.40' }, /too old: .* 1\.40 .* 1\.41 is needed \(Docker 20\.10 or later\)/],
     [{ ApiVersion: '2.3', MinAPIVersion: '2.0' }, /too new: .* 2\.0 .* up to 1\.55/],
-  ])('may have nothing in common: %o', async (versions, message) => {
+  ])('causes an error if the supported ranges do not overlap: %o', async (versions, message) => {
     Object.assign(engine.versions, versions);
     await expect(client.info()).rejects.toMatchObject({
       code: 'ENGINE_REFUSED',
@@ -110,10 +110,10 @@ describe('versions of the API', () => {
   });
 });
 
-describe('a pull', () => {
+describe('an image pull', () => {
   const pull = (more: Partial<EnginePull> = {}, signal = never) => client.pull({ image: 'a/b', ...more }, signal);
 
-  test('tells how far it is', async () => {
+  test('reports its progress', async () => {
     engine.registry.set('a/b:latest', { layerBytes: [1000, 3000] });
     const seen: Parameters<NonNullable<EnginePull['onProgress']>>[0][] = [];
     await pull({ onProgress: (progress) => seen.push(progress) });
@@ -121,7 +121,7 @@ describe('a pull', () => {
     expect(await client.findImage('a/b')).toMatchObject({ RepoTags: ['a/b:latest'] });
   });
 
-  test('has the credentials for the registry', async () => {
+  test('sends the registry credentials', async () => {
     // Characters that differ between the two alphabets of base64, and a length that needs padding.
     const credentials = { username: 'me', password: 'ÿÿþ>>??~~' };
     engine.registry.set('a/b:latest', { credentials });
@@ -132,7 +132,7 @@ describe('a pull', () => {
     await pull({ credentials: { ...credentials, server: 'registry.lan' } });
   });
 
-  test('that fails names its image', async () => {
+  test('names the image in its error', async () => {
     engine.misbehave = ({ method }) =>
       method === 'POST' ? { status: 500, message: 'Get "https://r/v2/": no route to host' } : undefined;
     await expect(pull()).rejects.toThrow('the Docker engine cannot pull a/b: Get "https://r/v2/": no route to host');
@@ -142,13 +142,13 @@ describe('a pull', () => {
     [{ error: 'toomanyrequests: slow down' }, 'ENGINE_REFUSED', /cannot pull a\/b: toomanyrequests: slow down$/],
     ['hang', 'ENGINE_AWAY', /it says nothing for 0.1s$/],
     ['cut', 'ENGINE_AWAY', /the connection was cut$/],
-  ] as const)('may fail in its midst: %o', async (trouble, code, message) => {
+  ] as const)('reports a failure in mid-transfer: %o', async (trouble, code, message) => {
     engine.registry.set('a/b:latest', { trouble });
     if (trouble === 'hang') client = impatient();
     await expect(pull()).rejects.toMatchObject({ code, message: expect.stringMatching(message) });
   });
 
-  test('ends when nobody wants it any more', async () => {
+  test('is rejected when its signal is aborted', async () => {
     engine.registry.set('a/b:latest', { trouble: 'hang' });
     const abort = new AbortController();
     await expect(
@@ -158,7 +158,7 @@ describe('a pull', () => {
   });
 });
 
-test('an engine is reached by an address as well, and one that talks nonsense is at fault', async () => {
+test('connects to a Docker daemon over TCP and reports a non-JSON response as a protocol error', async () => {
   const sockets = new Set<import('node:net').Socket>();
   const server = createServer((socket) => {
     sockets.add(socket.on('error', () => undefined));

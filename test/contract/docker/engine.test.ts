@@ -2,4 +2,4 @@ import { describe } from 'vitest';
 import { describeEngine } from './engine.js';
 import { startFake } from './engines.js';
 
-describe('the fake engine', () => describeEngine(startFake));
+describe('the fake Docker daemon', () => describeEngine(startFake));

@@ -1,4 +1,4 @@
-/** What mesoctl relies on in every Docker engine; engine.test.ts runs it against Docker itself and against the fake one. */
+/** The Docker daemon behaviour that mesoctl relies on. This suite runs against both Docker and the fake daemon. */
 import { once } from 'node:events';
 import type { Duplex } from 'node:stream';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -12,7 +12,7 @@ import { readFrames } from '../../../src/runtime/docker/engine/frames.js';
 
 export interface EngineUnderTest {
   readonly client: DockerEngine;
-  /** Has a shell and the usual programs. */
+  /** An image with a shell and the standard utilities. */
   readonly image: string;
   close(): Promise<void>;
 }
@@ -151,7 +151,7 @@ export function describeEngine(start: () => Promise<EngineUnderTest>): void {
       ['stdout', 'one\n'],
       ['stdout', 'three\n'],
     ]);
-    // The engine stamps a line when it reads it, and reads the two streams in any order.
+    // The Docker daemon timestamps a line when it reads it, and reads the two streams in any order.
     const since = whole.find(({ data }) => String(data) === 'three\n')?.time ?? '';
     const later = await logOf(name, since);
     expect(later).toEqual(whole.filter(({ time }) => time >= since));
@@ -228,7 +228,7 @@ export function describeEngine(start: () => Promise<EngineUnderTest>): void {
   });
 
   test('says why an image cannot be pulled', async () => {
-    // Nobody listens there: the engine has a network of its own.
+    // Nothing listens on this port, because the Docker daemon has its own network namespace.
     const pulled = engine.pull({ image: '127.0.0.1:9/some/image:1' }, never);
     await expect(pulled).rejects.toMatchObject({ code: 'ENGINE_REFUSED' });
   });

@@ -1,4 +1,4 @@
-/** The engines that tests of containers run against: an agent must not see a difference. */
+/** Starts the real and the fake Docker daemon for container tests. Both must look the same to an agent. */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -21,7 +21,7 @@ export async function startFake(): Promise<EngineUnderTest> {
   };
 }
 
-/** `args`: for dockerd. */
+/** Starts a real Docker daemon. `args` are passed to dockerd. */
 export async function startDocker(
   ...args: readonly string[]
 ): Promise<EngineUnderTest & { readonly docker: DockerEngine; readonly host: FakeHost }> {

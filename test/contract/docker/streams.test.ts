@@ -2,4 +2,4 @@ import { describe } from 'vitest';
 import { startFake } from './engines.js';
 import { describeStreams } from './streams.js';
 
-describe('streams of the fake engine', () => describeStreams(startFake));
+describe('container streams of the fake Docker daemon', () => describeStreams(startFake));

@@ -1,4 +1,4 @@
-/** What flows in and out of containers of a Docker engine; streams.test.ts runs it against Docker itself and against the fake one. */
+/** Tests the input and output of Docker containers. This suite runs against both Docker and the fake daemon. */
 import { randomInt, randomUUID } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -88,7 +88,7 @@ export function describeStreams(start: () => Promise<EngineUnderTest>): void {
     return until('the program has ended', () => ends.get(containerId));
   }
 
-  /** What a command in the container prints. */
+  /** Runs a script in the container and returns its stdout. */
   async function ask(container: ContainerInit, script: string): Promise<string> {
     const spec = specOf(script);
     await execs.launch(spec, container, () => Promise.resolve());

@@ -1,4 +1,4 @@
-/** Debian's `docker-registry`, run for a test on a port of its own, and filled by its HTTP interface. */
+/** Runs Debian's `docker-registry` on a free port and uploads images through its HTTP API. */
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
@@ -23,12 +23,12 @@ export class DockerRegistry {
     this.#authorization = authorization;
   }
 
-  /** `auth`: that part of its configuration; `authorization`: what we say of ourselves. */
+  /** Starts the registry. `auth` is that section of its configuration; `authorization` is the header for uploads. */
   static async start(dir: string, { auth, authorization }: { auth?: object; authorization?: string } = {}) {
     mkdirSync(dir, { recursive: true });
     const name = `127.0.0.1:${await findPort()}`;
     const config = { version: '0.1', storage: { filesystem: { rootdirectory: dir } }, http: { addr: name }, auth };
-    // JSON is YAML.
+    // JSON is valid YAML.
     writeFileSync(join(dir, 'config.yml'), JSON.stringify(config));
     const child = spawn('docker-registry', ['serve', join(dir, 'config.yml')], { stdio: 'ignore' });
     const registry = new DockerRegistry(child, name, authorization);

@@ -1,4 +1,4 @@
-/** Makes images as `docker save` and others write them, from the tars of their layers. */
+/** Builds image archives in the `docker save` and other formats from layer tars. */
 import { createHash } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import type { TarEntry } from '../../unit/fetcher/archives.js';
@@ -8,7 +8,7 @@ export function digestOf(data: Buffer): string {
 }
 
 export interface ImageParts {
-  /** Plain tars, the base first. */
+  /** Uncompressed tars, base layer first. */
   readonly layers: readonly Buffer[];
   readonly config?: object;
   readonly created?: string;
@@ -19,7 +19,7 @@ export function configOf({ config = {}, created = '2024-01-02T03:04:05Z', layers
   return Buffer.from(JSON.stringify({ architecture: 'amd64', os: 'linux', created, config, rootfs }));
 }
 
-/** The files of an archive with several images, by their names. */
+/** Returns the files of a `docker save` archive. `images` is keyed by image name. */
 export function savedFiles(images: Readonly<Record<string, ImageParts>>): TarEntry[] {
   const files = new Map<string, Buffer>();
   const list = Object.entries(images).map(([name, image]) => {
@@ -34,7 +34,7 @@ export function savedFiles(images: Readonly<Record<string, ImageParts>>): TarEnt
   return Array.from(files, ([path, data]) => ({ path, data }));
 }
 
-/** An image layout of OCI, by tags. */
+/** Returns the files of an OCI image layout. `images` is keyed by tag. */
 export function ociFiles(images: Readonly<Record<string, ImageParts>>): TarEntry[] {
   const blobs = new Map<string, Buffer>();
   const put = (bytes: Buffer, mediaType: string) => {
@@ -52,7 +52,7 @@ export function ociFiles(images: Readonly<Record<string, ImageParts>>): TarEntry
   return [...Array.from(blobs, ([path, data]) => ({ path, data })), { path: 'index.json', data: index }];
 }
 
-/** Before there were manifests: every layer knows the one below it. */
+/** Returns the files of the legacy format without a manifest, in which each layer names its parent. */
 export function oldFiles(repository: string, tag: string, { config, layers }: ImageParts): TarEntry[] {
   const idOf = (i: number) => (i < 0 ? '' : `${i}`.repeat(64));
   const files = layers.flatMap((data, i) => [

@@ -1,4 +1,4 @@
-/** Registries that speak TLS: whose certificate counts, and where they cannot lead. */
+/** Tests TLS registries: which certificates are trusted, and which redirects are rejected. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -33,8 +33,8 @@ async function startSecure({
   return registry;
 }
 
-// One test: a process reads once whom its machine trusts.
-test('a secure registry is trusted by its certificate, and leads to secure places only', async () => {
+// This is a single test because a process reads the system trust store only once.
+test("verifies a TLS registry's certificate and rejects redirects and token realms without TLS", async () => {
   vi.stubEnv('NODE_EXTRA_CA_CERTS', undefined);
   vi.stubEnv('SSL_CERT_FILE', join(scratch, 'known'));
   const ca = newAuthority();

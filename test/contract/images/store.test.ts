@@ -26,7 +26,7 @@ import {
 createScratchPerTest();
 
 describe('an image', () => {
-  test('shares its layers, and goes with those that no other has when nobody uses it', async () => {
+  test('shares layers, and is pruned with its unshared layers once it is unused', async () => {
     const other = tar([{ path: 'other', data: 'other' }]);
     save('app', app);
     save('other', { layers: [base, other] });
@@ -49,7 +49,7 @@ describe('an image', () => {
     await vi.waitFor(() => expect(inStore('trash')).toEqual([]), { timeout: 60_000 });
   });
 
-  test('is asked for anew where the task wants that, and the old one stays for who uses it', async () => {
+  test('is pulled again if a task disables caching, and the old version stays while in use', async () => {
     save('app', { layers: [base] });
     const images = await open();
     const old = await images.provide(request('c1', 'app'), never);
@@ -64,14 +64,14 @@ describe('an image', () => {
     ]);
   });
 
-  test('stays with the containers that outlive an agent, and with no others', async () => {
+  test('stays attached only to the containers that survive an agent restart', async () => {
     save('app', app);
     const first = await open();
     const provided = await first.provide(request(LIVES, 'app'), never);
     await first.provide(request(ENDED, 'app'), never);
     mkdirSync(join(scratch, 'store/staging', randomUUID(), 'tree'), { recursive: true });
     mkdirSync(join(scratch, 'store/layers', 'a'.repeat(64), 'tree'), { recursive: true });
-    // Of somebody who has more in these directories.
+    // Unrelated files in these directories must survive recovery.
     const theirs = ['store/layers', 'store/staging', 'store/trash', 'work/provisioner/roots'].map((dir) =>
       join(scratch, dir, 'mine'),
     );
@@ -91,7 +91,7 @@ describe('an image', () => {
     expect(theirs.filter(existsSync)).toEqual(theirs);
   });
 
-  test('is pulled again when somebody emptied the store', async () => {
+  test('is pulled again if the store was emptied externally', async () => {
     save('app', app);
     const images = await open();
     await images.provide(request('c1', 'app'), never);
@@ -109,7 +109,7 @@ describe('an image', () => {
     );
   });
 
-  test('that the disk may not have had when the machine stopped is pulled again', async () => {
+  test('is discarded if it was not flushed to disk before a reboot', async () => {
     save('app', app);
     await (await open()).pull({ name: 'app', cached: true }, never);
     expect(await (await open()).list()).toHaveLength(1);
@@ -119,7 +119,7 @@ describe('an image', () => {
     expect(inStore('layers')).toEqual([]);
   });
 
-  test('makes room for others when the disk gets full, unless it is in use', async () => {
+  test('is evicted when disk space is low, unless it is in use', async () => {
     for (const name of ['one', 'two', 'three']) save(name, { layers: [tar([{ path: name }])] });
     const all = await open({ diskHeadroom: 1 });
     for (const name of ['one', 'two', 'three']) await all.provide(request(name, name), never);
@@ -129,7 +129,7 @@ describe('an image', () => {
     expect((await all.list()).map(({ names }) => names)).toEqual([['three']]);
   });
 
-  test('that is not what it says leaves nothing behind', async () => {
+  test('leaves no files behind if a layer does not match its digest', async () => {
     const files = savedFiles({ app: { layers: [base, upper] } });
     const wrong = files.map((file) => (file.data === upper ? { ...file, data: base } : file));
     writeFileSync(join(scratch, 'archives/app.tar'), tar(wrong));
@@ -156,7 +156,7 @@ describe('an archive', () => {
   });
 });
 
-describe('a pull', () => {
+describe('an image pull', () => {
   let registry: FakeRegistry;
 
   beforeEach(async () => {
@@ -166,7 +166,7 @@ describe('a pull', () => {
 
   const asked = (what: string) => registry.asked.filter((line) => line.includes(what)).length;
 
-  test('serves all who wait for the image, and brings a layer that two images have once', async () => {
+  test('is shared by concurrent requests, and downloads a common layer only once', async () => {
     registry.putImage('app', 'latest', [base.toString(), upper.toString()]);
     registry.putImage('other', 'latest', [base.toString(), tar([{ path: 'other' }]).toString()]);
     const images = await open({ registry: `http://${registry.name}` });
@@ -181,7 +181,7 @@ describe('a pull', () => {
     expect(inStore('layers')).toHaveLength(3);
   });
 
-  test('that nobody waits for any more ends, and what it had is there for the next', async () => {
+  test('is cancelled when its last waiter aborts, and keeps completed layers for the next pull', async () => {
     const image = registry.putImage('app', 'latest', [base.toString(), upper.toString()]);
     const slow = `/v2/app/blobs/${image.layers[1]?.digest}`;
     const begun = new Promise<void>((resolve) => {
@@ -206,12 +206,12 @@ describe('a pull', () => {
     expect(asked(`/blobs/${image.layers[0]?.digest}`)).toBe(1);
   });
 
-  test('says what is wrong with a layer, and keeps nothing of it', async () => {
+  test('reports a corrupt layer and discards it', async () => {
     const image = registry.putImage('app', 'latest', [base.toString()]);
     const { bytes = Buffer.alloc(0), digest = '' } = image.layers[0] ?? {};
     const images = await open({ registry: `http://${registry.name}` });
     const cases: readonly (readonly [served: Buffer, complaint: RegExp])[] = [
-      // Another time in its header: it unpacks to the same.
+      // A different timestamp in the gzip header changes the digest but not the content.
       [Buffer.from(bytes).fill(1, 4, 5), /^image app has a layer sha256:\w+ that is sha256:/],
       [Buffer.concat([bytes.subarray(0, 40), Buffer.alloc(bytes.length - 40, 'x')]), /^image app has a layer/],
       [Buffer.alloc(bytes.length, 'x'), /^image app has a layer that cannot be unpacked/],

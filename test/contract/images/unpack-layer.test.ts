@@ -1,4 +1,4 @@
-/** Layers of images, right ones and such as somebody made to reach out of the layer. */
+/** Tests unpacking image layers, both valid ones and ones crafted to escape the layer directory. */
 import {
   existsSync,
   lstatSync,
@@ -49,7 +49,7 @@ const extended = (records: Readonly<Record<string, string>>): TarEntry => ({
 });
 
 describe('a layer', () => {
-  test('keeps names that are no text, and names that are long', async () => {
+  test('preserves non-UTF-8 and long file names', async () => {
     const long = `${'d'.repeat(150)}/${'f'.repeat(200)}`;
     const archive = tar([{ path: 'caf?', data: '1' }, extended({ path: long }), { path: 'short', data: '2' }]);
     const name = archive.indexOf('caf?');
@@ -64,7 +64,7 @@ describe('a layer', () => {
     expect(readFileSync(join(layer, long), 'utf8')).toBe('2');
   });
 
-  test('deletes what lies below it, but never what it brings itself, whatever comes first', async () => {
+  test('applies whiteouts only to lower layers, regardless of entry order', async () => {
     const { opaque } = await unpack(
       tar([
         { path: '.wh.file' },
@@ -86,7 +86,7 @@ describe('a layer', () => {
     expect(readdirSync(layer).sort()).toEqual(['anew', 'dir', 'file', 'hiding', 'old']);
   });
 
-  test('replaces what came earlier under the same name', async () => {
+  test('replaces an earlier entry that has the same path', async () => {
     const facts = await unpack(
       tar([
         { path: 'gone/', type: '5' },
@@ -163,7 +163,7 @@ describe('layer variants that containerd accepts', () => {
   });
 });
 
-describe('an archive that is made to do harm changes nothing outside of its layer', () => {
+describe('confinement of a malicious archive to its layer', () => {
   test.each<[string, readonly TarEntry[], RegExp | undefined]>([
     ['a name that climbs', [{ path: '../outside/new', data: 'x' }], /leads out of the layer/],
     ['a name that climbs later', [{ path: 'a/../../outside/kept', data: 'x' }], /leads out of the layer/],
@@ -228,7 +228,7 @@ describe('an archive that is made to do harm changes nothing outside of its laye
     expect(existsSync(join(scratch, '..', 'new'))).toBe(false);
   });
 
-  test('an image does without attributes that its disk or its user cannot have', async () => {
+  test('skips extended attributes that the filesystem does not support or the user cannot set', async () => {
     const getuid = vi.spyOn(process, 'getuid').mockReturnValue(1000);
     const refusal = { code: 'EPERM' };
     const nodes = { setAttribute: () => Promise.reject(Object.assign(new Error('EPERM: no, x'), refusal)) };
@@ -247,7 +247,7 @@ describe('an archive that is made to do harm changes nothing outside of its laye
     }
   });
 
-  test('disks of the machine are left out, and attributes that lead an overlay elsewhere', async () => {
+  test('drops host device nodes and overlayfs attributes', async () => {
     const { attributes } = await unpack(
       tar([
         { path: 'disk', type: '4', device: { major: 8, minor: 0 }, mode: 0o666 },

@@ -1,4 +1,4 @@
-/** Members as processes: started, driven and ended by a test. Every answer has a deadline. */
+/** Starts, controls and stops Raft member processes for a test. Every request has a deadline. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -40,12 +40,12 @@ export class MemberProcess {
     return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
-  /** What it said last of leadership. */
+  /** The member's latest leadership report. */
   get leadership(): Extract<FromMember, { kind: 'leadership' }> | undefined {
     return this.messages.findLast((message) => message.kind === 'leadership');
   }
 
-  /** Terms in which it led. */
+  /** The terms in which this member was the leader. */
   get termsLed(): ReadonlySet<number> {
     return new Set(
       this.messages.flatMap((message) =>
@@ -54,7 +54,7 @@ export class MemberProcess {
     );
   }
 
-  /** Everything that it said. */
+  /** All messages from the member, as JSON lines. */
   get log(): string {
     return this.messages.map((message) => JSON.stringify(message)).join('\n');
   }
@@ -86,7 +86,7 @@ export class MemberProcess {
     }
   }
 
-  /** Its answer, which must be no failure. */
+  /** Sends a request and returns the response. Throws if the request failed. */
   async must(question: Question): Promise<FromMember> {
     const answer = await this.ask(question);
     if (answer.kind === 'failed') throw new Error(`${this.name}: ${question.kind}: ${answer.code}: ${answer.message}`);
@@ -104,7 +104,7 @@ export class MemberGroup {
     this.#timing = timing;
   }
 
-  /** m1, m2, ... that found a cluster together. */
+  /** Starts members m1, m2, ..., which bootstrap a cluster together. */
   async start(count: number): Promise<void> {
     const names = Array.from({ length: count }, (_, at) => `m${at + 1}`);
     const ports = await freePorts(count);
@@ -118,7 +118,7 @@ export class MemberGroup {
     return this.addressOf(name);
   }
 
-  /** A cluster of one on a port that another group had. */
+  /** Starts a single-member cluster on a port that another group used. */
   startAt(name: string, port: number): MemberProcess {
     this.#ports.set(name, port);
     return this.startOne(name);
@@ -155,7 +155,7 @@ export class MemberGroup {
     };
   }
 
-  /** One more directory and port under a name that is taken. */
+  /** Starts a member with a duplicate name, on its own directory and port. */
   startDouble(name: string, join: string): MemberProcess {
     const settings = { ...this.#settingsOf(name, { join: this.addressOf(join) }), port: 0 };
     const member = new MemberProcess(name, settings, this.fileOf(`${name}-double`));
@@ -163,14 +163,14 @@ export class MemberGroup {
     return member;
   }
 
-  /** Starts one that ended again, on the same port and directory. */
+  /** Restarts an exited member on the same port and directory. */
   restart(name: string): MemberProcess {
     const old = this.members.get(name);
     const peers = old?.settings.peers?.map((peer) => peer.name);
     return this.startOne(name, peers === undefined ? {} : { peers });
   }
 
-  /** The one that leads and is ready. */
+  /** Waits for a ready leader and returns it. */
   leader(deadlineMs = 60_000): Promise<MemberProcess> {
     return until('a member leads', () => this.#findLeader(), { deadlineMs, explain: () => this.explain() });
   }

@@ -1,4 +1,4 @@
-// The log thread of a member in tests: the toy state machine of keys and values.
+// The log thread of a test member, with a simple key-value state machine.
 import type { MessagePort } from 'node:worker_threads';
 import { workerData } from 'node:worker_threads';
 import { randomUuid } from '../../../src/base/system/random.js';

@@ -1,4 +1,4 @@
-/** Between a test and its member processes. */
+/** IPC messages between a test and its member processes. */
 import type { RaftMembersView } from '../../../src/raft/node/protocol.js';
 
 export type ToMember =
@@ -8,7 +8,7 @@ export type ToMember =
   | { readonly kind: 'add'; readonly id: number; readonly name: string; readonly address: string }
   | { readonly kind: 'remove'; readonly id: number; readonly name: string }
   | { readonly kind: 'transfer'; readonly id: number; readonly name: string }
-  /** Does not answer anybody for so long. */
+  /** Blocks the member's main thread for `ms`. */
   | { readonly kind: 'block'; readonly id: number; readonly ms: number }
   | { readonly kind: 'close'; readonly id: number };
 

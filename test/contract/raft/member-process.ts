@@ -1,6 +1,6 @@
 /**
- * One Raft member as a process of its own, driven over IPC: what a master is, without anything on top. The parent may block
- * or hang its main thread, which is what these tests are about. Arguments: settings as JSON, the database file.
+ * A bare Raft member in its own process, controlled over IPC. The parent can block or hang the member's main thread to
+ * test the effect. The arguments are the settings as JSON and the database file.
  */
 import { openWorker } from '../../../src/base/system/worker.js';
 import type { LeadershipView } from '../../../src/raft/node/protocol.js';

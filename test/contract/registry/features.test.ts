@@ -1,4 +1,4 @@
-// A cluster of two versions: what one of its masters could not apply is not proposed.
+// In a mixed-version cluster, the leader does not propose an operation that some master cannot apply.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -30,7 +30,7 @@ function temporary(): string {
   return directory;
 }
 
-/** A master of an older version: it announces less than it could do. */
+/** Simulates an older master by announcing a lower feature level. */
 function openOlderMember(name: string, joined: string, features: number): RaftMember {
   const member = new RaftMember({
     settings: {
@@ -59,7 +59,7 @@ function openOlderMember(name: string, joined: string, features: number): RaftMe
   return member;
 }
 
-test('a leader does not propose what a member does not know, and goes on with the rest', async () => {
+test('the leader rejects an operation that a member does not support and applies the rest', async () => {
   const leader = new SoloRegistry(temporary(), { id: 'm', ip: 16777343, port: 5050 });
   closing.push(leader);
   await leader.lead();
@@ -71,7 +71,7 @@ test('a leader does not propose what a member does not know, and goes on with th
   const older = openOlderMember('m2', await leader.address(), 1);
   const { raftAddress } = await older.opened();
   await leader.addMember('m2', raftAddress);
-  // Each on its own: what came along with it is done.
+  // Only the unsupported operation fails; the others in the batch are applied.
   expect(await leader.propose([admit('b'), drain, admit('c')])).toEqual([
     { ok: true },
     { ok: false, message: expect.stringContaining('m2') as unknown },
@@ -80,7 +80,7 @@ test('a leader does not propose what a member does not know, and goes on with th
   expect(await leader.propose([admit('b')])).toEqual([{ ok: false, message: 'Agent b is admitted already' }]);
 });
 
-test('as long as a master of the first release is there nobody can have an account, and it is named', async () => {
+test('creating an account fails and names the master that still runs the first release', async () => {
   const leader = new SoloRegistry(temporary(), { id: 'm', ip: 16777343, port: 5050 });
   closing.push(leader);
   await leader.lead();
@@ -95,7 +95,7 @@ test('as long as a master of the first release is there nobody can have an accou
   expect(accounts.users()).toEqual([]);
 });
 
-test('as long as a master of the first release is there nothing can be stored, it is named, and can still read snapshots', async () => {
+test('store writes fail and snapshots keep their format while a master runs the first release', async () => {
   const leader = new SoloRegistry(temporary(), { id: 'm', ip: 16777343, port: 5050 });
   closing.push(leader);
   await leader.lead();
@@ -122,7 +122,7 @@ test('as long as a master of the first release is there nothing can be stored, i
   ]);
 });
 
-test('an operation that no entry can hold is refused without its neighbours', async () => {
+test('rejects an operation that is too large for a log entry and applies the rest of the batch', async () => {
   const leader = new SoloRegistry(temporary(), { id: 'm', ip: 16777343, port: 5050 });
   closing.push(leader);
   await leader.lead();

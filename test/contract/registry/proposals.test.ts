@@ -1,4 +1,4 @@
-// What a proposal takes along to the Raft thread, which keeps up to 100,000 of them.
+// Tests how much memory a proposal passes to the Raft thread, which retains up to 100,000 proposals.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,7 +7,7 @@ import { expect, test } from 'vitest';
 import type { HostRequest } from '../../../src/raft/node/protocol.js';
 import { SoloRegistry } from './solo-registry.js';
 
-test('a small entry travels without the pool of buffers that it was made in', async () => {
+test('a small entry is sent to the Raft thread without its pooled backing buffer', async () => {
   const surplusBytes: number[] = [];
   const watch = (worker: Worker) => {
     const post = worker.postMessage.bind(worker);
@@ -20,7 +20,7 @@ test('a small entry travels without the pool of buffers that it was made in', as
   const workDir = mkdtempSync(join(tmpdir(), 'mesoctl-registry-'));
   const solo = new SoloRegistry(workDir, { id: 'm', ip: 16_777_343, port: 5050 });
   try {
-    // Its address is the first entry of a leader.
+    // A leader's first entry is its address.
     await solo.lead();
     expect(surplusBytes).toEqual([0]);
   } finally {

@@ -1,4 +1,4 @@
-// Records on real masters: every one of them has them in memory, whoever leads, and whatever way they came.
+// Tests records on real masters. Every master has them in memory, whether leader or follower, restarted or restored.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -42,7 +42,7 @@ function usersOf(book: RecordStore): Record<string, string> {
   return Object.fromEntries(Array.from(book.all('user'), ([id, value]) => [id, Buffer.from(value).toString()]));
 }
 
-test('a change is seen when it is answered, all of it or nothing, and is there after a restart', async () => {
+test('a record change is atomic, visible once acknowledged, and survives a restart', async () => {
   const workDir = temporary();
   const first = open(workDir, MASTER);
   await first.lead();
@@ -57,7 +57,7 @@ test('a change is seen when it is answered, all of it or nothing, and is there a
   });
   expect(await records.change([user('vic'), user('ann', '1')], [user('ann', '1')])).toEqual({ ok: true });
   expect(usersOf(records)).toEqual({ ann: '1' });
-  // Written again is no change.
+  // Rewriting the same value is not reported as a change.
   expect(heard).toEqual([
     [
       { kind: 'user', id: 'ann' },
@@ -71,7 +71,7 @@ test('a change is seen when it is answered, all of it or nothing, and is there a
   expect(usersOf(again.records)).toEqual({ ann: '1' });
 });
 
-test('of two who change the same at once one is refused', async () => {
+test('only the first of several conflicting concurrent changes succeeds', async () => {
   const registry = open(temporary(), MASTER);
   await registry.lead();
   const results = await Promise.all(
@@ -81,7 +81,7 @@ test('of two who change the same at once one is refused', async () => {
   expect(usersOf(registry.records)).toEqual({ ann: 'a' });
 });
 
-test('a master that follows has them and hears of changes, and cannot change them', async () => {
+test('a follower replicates records but cannot change them', async () => {
   const leader = open(temporary(), MASTER);
   await leader.lead();
   await leader.records.change([user('ann', '1')]);

@@ -1,4 +1,4 @@
-/** The registry of a master that is alone, on its real threads and disk, for tests that want to lead and propose. */
+/** A single master's registry with real threads and a real disk, for tests that propose operations as the leader. */
 import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import type { RegistryResult } from '../../../src/daemon/master/core/protocol.js';
@@ -18,10 +18,10 @@ export class SoloRegistry {
   readonly records: RecordStore;
   readonly #leading: Promise<Leading>;
   readonly opened: Promise<OpenedMember>;
-  /** From the election to the registry in memory, ms. */
+  /** Time from the election until the registry was loaded into memory, in ms. */
   recoveredInMs = Number.NaN;
 
-  /** `join`: HOST:PORT of the Raft port of another one; then it only follows. */
+  /** `join` is the Raft HOST:PORT of another registry, which this one then follows. */
   constructor(
     workDir: string,
     masterInfo: mesos.MasterInfo,
@@ -67,7 +67,7 @@ export class SoloRegistry {
     return this.#registry.propose(operations);
   }
 
-  /** HOST:PORT of its Raft port. */
+  /** Returns the Raft address as HOST:PORT. */
   async address(): Promise<string> {
     const [self] = (await this.#registry.members()).members;
     return self?.address ?? '';

@@ -1,4 +1,4 @@
-// The store of frameworks on real masters: it comes with a snapshot, to a new cluster as to a master that was away.
+// Tests the framework store on real masters. Snapshots carry it to a new cluster or to a master that was down.
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -47,14 +47,14 @@ test.each([
   expect(readSnapshot(file).isSecured).toBe(isSecured);
 });
 
-test('after a snapshot is restored elsewhere there are the same keys, and revisions go on', async () => {
+test('a restored snapshot has the same keys and continues the revision sequence', async () => {
   const first = open(temporary());
   await first.lead();
   await first.propose([write('a'), write('b'), { write_store: { ...about, changes: [{ key: 'b', delete: true }] } }]);
   const file = join(temporary(), 'saved');
   await first.saveSnapshot(file);
   const snapshot = readSnapshot(file);
-  // Of an open cluster, although it has what only this version reads.
+  // The cluster is unsecured, although its snapshot has data that only this version reads.
   expect(snapshot.isSecured).toBe(false);
   const workDir = temporary();
   snapshot.restore({ workDir, name: 'm1', raftAddress: '127.0.0.1:1' });
@@ -67,7 +67,7 @@ test('after a snapshot is restored elsewhere there are the same keys, and revisi
   expect(await second.propose([write('c')])).toEqual([{ ok: true, revision: 4 }]);
 });
 
-test('a snapshot tells whether services have scheduled in its cluster', async () => {
+test('a snapshot reports whether its cluster has run services', async () => {
   const registry = open(temporary());
   await registry.lead();
   const hasServicesAfter = async (namespace: string) => {
@@ -77,6 +77,6 @@ test('a snapshot tells whether services have scheduled in its cluster', async ()
     return readSnapshot(file).hasServices;
   };
   expect([await hasServicesAfter('other'), await hasServicesAfter(SERVICES_NAMESPACE)]).toEqual([false, true]);
-  // Snapshots that exist have it under this name.
+  // Existing snapshots use this namespace name.
   expect(SERVICES_NAMESPACE).toBe('services');
 });

@@ -1,7 +1,11 @@
 /**
- * Aurora 0.22.0 (apache/aurora) with its default driver, libmesos 1.6; it acknowledges by itself. Its executor Thermos is on libmesos, too. Read in
- * src/main/java/org/apache/aurora/scheduler: mesos/{CommandLineDriverSettingsModule,SchedulerDriverService,MesosTaskFactory},
- * configuration/executor/ExecutorModule, resources/AcceptedOffer, reconciliation/TaskReconciler; in src/main/python/apache: aurora/executor/aurora_executor,
+ * Aurora 0.22.0 (apache/aurora) with its default driver, libmesos 1.6, and explicit acknowledgements. Its executor,
+ * Thermos, also uses libmesos.
+ *
+ * Sources in src/main/java/org/apache/aurora/scheduler:
+ * mesos/{CommandLineDriverSettingsModule,SchedulerDriverService,MesosTaskFactory},
+ * configuration/executor/ExecutorModule, resources/AcceptedOffer, reconciliation/TaskReconciler. In
+ * src/main/python/apache: aurora/executor/aurora_executor,
  * aurora/executor/common/{sandbox,executor_detector,path_detector}, thermos/monitoring/disk.
  */
 import { basename } from 'node:path';
@@ -19,16 +23,18 @@ export const INFO: mesos.FrameworkInfo = {
 
 export const TASK_ID = 'www-data-prod-hello-0-7c9e6679-7425-40de-944b-e07fc1f90ae7';
 export const SOURCE = 'www-data.prod.hello.0';
-/** In place of the task in Thrift's binary form: no text. */
+/** A placeholder for the Thrift-encoded task. It is deliberately not valid text. */
 export const DATA = Uint8Array.of(0x0b, 0x00, 0x01, 0x00, 0x00, 0x00, 0x02, 0xff, 0xfe, 0x00);
 
-/** Thermos gives its sandbox to the user of the job, and runs the processes as that one in a directory of their own. */
+/**
+ * The job's user. Thermos makes it the owner of the sandbox and runs the processes as this user in their own directory.
+ */
 export const USER = 'nobody';
 
-/** Where the observer looks for what Thermos writes, below its `--mesos-root`. */
+/** The paths below `--mesos-root` in which the observer looks for Thermos' files. */
 export const OBSERVED = /^slaves\/[^/]+\/frameworks\/[^/]+\/executors\/thermos-[^/]+\/runs\/[^/]+$/;
 
-/** `executorPath`: `-thermos_executor_path`, a file of the agent's machine. */
+/** Builds a task. `executorPath` is Aurora's `-thermos_executor_path`, a file on the agent's machine. */
 export function task(offer: mesos.Offer, executorPath: string): mesos.TaskInfo {
   const port = firstPort(offer);
   return {
@@ -41,7 +47,7 @@ export function task(offer: mesos.Offer, executorPath: string): mesos.TaskInfo {
     ],
     labels: labels({ 'org.apache.aurora.tier': 'preemptible' }),
     data: DATA,
-    // Without a type, and without the id of the framework.
+    // Aurora sets neither the executor type nor the framework id.
     executor: {
       executor_id: { value: `thermos-${TASK_ID}` },
       name: 'AuroraExecutor',
@@ -56,7 +62,7 @@ export function task(offer: mesos.Offer, executorPath: string): mesos.TaskInfo {
   };
 }
 
-/** Its resources are those of the offer with other amounts. */
+/** Copies resources from the offer and replaces their amounts, as Aurora does. */
 function cut(offer: mesos.Offer, amounts: Readonly<Record<string, number>>): mesos.Resource[] {
   return Object.entries(amounts).map(([name, value]) => ({ ...offered(offer, name), scalar: { value } }));
 }
@@ -67,7 +73,7 @@ function offered({ resources = [] }: mesos.Offer, name: string): mesos.Resource 
   return found;
 }
 
-/** Of the executor. */
+/** The container configurations of the executor. */
 export const CONTAINERS: Readonly<Record<string, mesos.ContainerInfo>> = {
   Docker: { type: 'DOCKER', docker: { image: 'python:2.7' } },
   'an image, as a volume': {

@@ -1,6 +1,9 @@
 /**
- * Chronos 3.0.2 (mesos/chronos), on libmesos 1.0 or newer, which acknowledges for it. Read in src/main/scala/org/apache/mesos/chronos/scheduler:
- * mesos/{SchedulerDriverBuilder,MesosJobFramework,MesosTaskBuilder}, jobs/{TaskUtils,TaskManager}, config/SchedulerConfiguration.
+ * Chronos 3.0.2 (mesos/chronos), on libmesos 1.0 or newer with implicit acknowledgements.
+ *
+ * Sources in src/main/scala/org/apache/mesos/chronos/scheduler:
+ * mesos/{SchedulerDriverBuilder,MesosJobFramework,MesosTaskBuilder}, jobs/{TaskUtils,TaskManager},
+ * config/SchedulerConfiguration.
  */
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { environment, scalars } from './parts.js';
@@ -18,7 +21,7 @@ export const INFO: mesos.FrameworkInfo = {
 export const NEEDS = { cpus: 0.1, mem: 128, disk: 256 };
 const DUE_MS = 1_767_232_800_000;
 
-/** It looks at the first resource of each name, and at no other. */
+/** Returns the offered amount as Chronos reads it: only from the first unreserved resource with that name. */
 export function amountIn({ resources = [] }: mesos.Offer, name: string): number {
   return resources.find((one) => one.name === name && (one.role ?? '*') === '*')?.scalar?.value ?? 0;
 }
@@ -30,7 +33,9 @@ export interface Job {
   readonly shell?: boolean;
 }
 
-/** The id has the arguments in it, blanks and all, and ends in a colon without any. */
+/**
+ * Builds the task of a job run. Its id includes the arguments with their spaces, or ends in a colon if there are none.
+ */
 export function run(offer: mesos.Offer, job: Job): mesos.TaskInfo {
   const { arguments: given = [], command, name, shell = true } = job;
   const id = `ct:${DUE_MS}:0:${name}:${given.join(' ')}`;

@@ -1,14 +1,20 @@
 /**
- * Marathon 1.10.26 (mesosphere/marathon), on libmesos 1.5 or newer; it acknowledges by itself. Read in src/main/scala/mesosphere:
- * marathon/{MarathonSchedulerDriver,MarathonScheduler,MarathonSchedulerActor}, marathon/core/heartbeat/MesosHeartbeatMonitor,
- * marathon/core/launchqueue/impl/ReviveOffersActor, marathon/core/launcher/{InstanceOp,impl/TaskLabels}, marathon/core/health/HealthCheck,
- * marathon/core/matcher/base/util/OfferOperationFactory, marathon/api/serialization/ContainerSerializer, mesos/{LibMesos,TaskBuilder,TaskGroupBuilder}.
+ * Marathon 1.10.26 (mesosphere/marathon), on libmesos 1.5 or newer with explicit acknowledgements.
+ *
+ * Sources in src/main/scala/mesosphere: marathon/{MarathonSchedulerDriver,MarathonScheduler,MarathonSchedulerActor},
+ * marathon/core/heartbeat/MesosHeartbeatMonitor, marathon/core/launchqueue/impl/ReviveOffersActor,
+ * marathon/core/launcher/{InstanceOp,impl/TaskLabels}, marathon/core/health/HealthCheck,
+ * marathon/core/matcher/base/util/OfferOperationFactory, marathon/api/serialization/ContainerSerializer,
+ * mesos/{LibMesos,TaskBuilder,TaskGroupBuilder}.
  */
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../../src/wire/gen/scheduler.js';
 import { environment, firstPort, labels, portResource, scalars } from './parts.js';
 
-/** `--mesos_role` and `--mesos_authentication_principal`, without which it makes no volumes. The role is also that of our own apps with volumes. */
+/**
+ * `--mesos_role` and `--mesos_authentication_principal`, which Marathon needs to create volumes. mesoctl's own apps
+ * with volumes use the same role.
+ */
 export const ROLE = 'marathon';
 const PRINCIPAL = 'marathon';
 const UUID = '5e1c7a52-0b1c-11eb-8f3a-0242ac110002';
@@ -25,25 +31,28 @@ export const INFO: mesos.FrameworkInfo = {
   capabilities: [{ type: 'PARTITION_AWARE' }, { type: 'REGION_AWARE' }, { type: 'MULTI_ROLE' }],
 };
 
-/** With any other it ends itself. */
+/** Returns true if Marathon supports this Mesos version. Marathon exits on any other. */
 export function takesVersion(version = ''): boolean {
   const [, major = 0, minor = 0] = (/^(\d+)\.(\d+)\.\d+/.exec(version) ?? []).map(Number);
   return major > 1 || (major === 1 && minor >= 5);
 }
 
-/** How it asks for offers and stops them: never by SUPPRESS. */
+/** Builds the call with which Marathon revives or suppresses offers. Marathon never sends SUPPRESS. */
 export function wantOffers(id: mesos.FrameworkID, isWanted: boolean): scheduler.Call {
   const update_framework = { framework_info: { ...INFO, id }, suppressed_roles: isWanted ? [] : [ROLE] };
   return { type: 'UPDATE_FRAMEWORK', update_framework };
 }
 
-/** Asked for after 15 s of silence. Five times without an answer, and it gives the master up. */
+/**
+ * The fake task that Marathon reconciles after 15 s of silence. After five missed responses, it considers the master
+ * lost.
+ */
 export const PULSE = {
   task_id: { value: `fake-marathon-pacemaker-task-${UUID}` },
   agent_id: { value: `fake-marathon-pacemaker-agent-${UUID}` },
 };
 
-/** By which it tells the answer from an update of a task. */
+/** The fields by which Marathon distinguishes the heartbeat response from a task's status update. */
 export const PULSE_ANSWER = { ...PULSE, source: 'SOURCE_MASTER', reason: 'REASON_RECONCILIATION' };
 
 const instanceOf = (name: string) => `${name}.instance-${UUID}`;
@@ -57,7 +66,7 @@ export function app(offer: mesos.Offer, cmd: string): mesos.TaskInfo {
     name: 'web.shop',
     task_id: { value: id },
     agent_id: offer.agent_id,
-    // Not a word of the role that they were offered to.
+    // Marathon omits the role that the resources were allocated to.
     resources: [...scalars({ cpus: 1, mem: 128 }, '*'), portResource(port, '*')],
     command: { value: cmd, environment: environment(variables) },
     labels: labels({ HAPROXY_GROUP: 'external' }),
@@ -79,7 +88,10 @@ export function app(offer: mesos.Offer, cmd: string): mesos.TaskInfo {
   };
 }
 
-/** What it does in one ACCEPT for an app with the persistent volume `data`. The task follows on the offer that has all of it. */
+/**
+ * Builds the operations of one ACCEPT for an app with the persistent volume `data`. Marathon launches the task on a
+ * later offer that contains all of these resources.
+ */
 export function reserve(frameworkId: mesos.FrameworkID): mesos.Offer_Operation[] {
   const marks = labels({ marathon_framework_id: frameworkId.value, marathon_task_id: instanceOf('db') });
   const reserved = (amounts: Readonly<Record<string, number>>) =>
@@ -94,7 +106,7 @@ export function reserve(frameworkId: mesos.FrameworkID): mesos.Offer_Operation[]
   ];
 }
 
-/** It finds its reservations by their labels, in the form from before reservations were refined. */
+/** Finds Marathon's reservations by their labels, in the format that predates reservation refinement. */
 export function reservedIn({ framework_id, resources = [] }: mesos.Offer): mesos.Resource[] {
   const isOurs = ({ key, value }: mesos.Label) => key === 'marathon_framework_id' && value === framework_id.value;
   return resources.filter(({ reservation, role }) => role === ROLE && reservation?.labels?.labels?.some(isOurs));
@@ -121,7 +133,7 @@ export function unreserve(offer: mesos.Offer): mesos.Offer_Operation[] {
 
 export const memberId = (container: string): string => `${instanceOf('pod')}.${container}.1`;
 
-/** A pod on the network of the host, whose containers, given by name with their commands, have the ephemeral volume `shared`. */
+/** Builds a pod with host networking and the ephemeral volume `shared`. `commands` maps container names to commands. */
 export function pod(offer: mesos.Offer, commands: Readonly<Record<string, string>>): mesos.Offer_Operation {
   const executorId = `instance-pod.${UUID}`;
   const linux_info = { share_cgroups: false };

@@ -1,10 +1,11 @@
 /**
- * What the files of this folder are made of. Each of them says, in our words, which messages one framework sends with its default settings, field by
- * field as its source sets them: what it leaves unset is unset here. test/containers/known-frameworks.test.ts replays them.
+ * Shared builders for this folder. Each other file reproduces the messages that one framework sends with its default
+ * settings, setting exactly the fields that the framework's source sets. test/containers/known-frameworks.test.ts
+ * replays them.
  */
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 
-/** Without a role where none is given. */
+/** Builds scalar resources. The role stays unset unless it is given. */
 export function scalars(amounts: Readonly<Record<string, number>>, role?: string): mesos.Resource[] {
   return Object.entries(amounts).map(([name, value]) => ({ name, type: 'SCALAR', scalar: { value }, role }));
 }

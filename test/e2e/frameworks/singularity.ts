@@ -1,13 +1,15 @@
 /**
- * Singularity 1.5.0 (HubSpot/Singularity): its scheduler speaks the v1 API in protobuf, its executor is on libmesos. Read in SingularityService:
- * mesos/{SingularityMesosSchedulerClient,SingularityMesosTaskBuilder,SingularityStartup,SingularityMesosExecutorInfoSupport}, helpers/MesosUtils,
- * data/SandboxManager, scheduler/{SingularityUsageHelper,SingularityTaskReconciliation}; SingularityMesosClient; com/hubspot/mesos/json of SingularityBase;
- * SingularityExecutor.
+ * Singularity 1.5.0 (HubSpot/Singularity). Its scheduler uses the v1 API with protobuf, and its executor uses libmesos.
+ *
+ * Sources in SingularityService:
+ * mesos/{SingularityMesosSchedulerClient,SingularityMesosTaskBuilder,SingularityStartup,SingularityMesosExecutorInfoSupport},
+ * helpers/MesosUtils, data/SandboxManager, scheduler/{SingularityUsageHelper,SingularityTaskReconciliation}. Also
+ * SingularityMesosClient, com/hubspot/mesos/json of SingularityBase, and SingularityExecutor.
  */
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { environment, firstPort, labels, portResource, scalars } from './parts.js';
 
-/** The id is one of its settings: it has it before any master knows of it. */
+/** The framework id comes from Singularity's configuration, so it is set before any master knows it. */
 export const INFO: mesos.FrameworkInfo = {
   id: { value: 'Singularity' },
   name: 'Singularity',
@@ -16,12 +18,15 @@ export const INFO: mesos.FrameworkInfo = {
   checkpoint: true,
 };
 
-/** Where it asks for `/master/state` before it schedules: by the number `ip`, lowest byte first. */
+/**
+ * Returns the address from which Singularity fetches `/master/state` before scheduling. It decodes `ip` as
+ * little-endian.
+ */
 export function masterAddress({ ip, port }: mesos.MasterInfo): string {
   return `${[0, 8, 16, 24].map((shift) => (ip >>> shift) & 0xff).join('.')}:${port}`;
 }
 
-/** Of an agent's `/metrics/snapshot`: it places tasks by them. */
+/** The keys of an agent's `/metrics/snapshot` that Singularity uses for placement. */
 export const AGENT_METRICS = [
   'system/cpus_total',
   'system/mem_total_bytes',
@@ -40,7 +45,7 @@ function common(offer: mesos.Offer, request: string) {
     name: request,
     task_id: { value: id },
     agent_id: offer.agent_id,
-    // No role, and a disk of nothing unless the deploy names one.
+    // The role is unset, and disk is 0 unless the deploy specifies it.
     resources: [portResource(port), ...scalars({ cpus: 1, mem: 64, disk: 0 })],
     labels: {},
   };
@@ -52,7 +57,10 @@ export function commandTask(offer: mesos.Offer, value: string): mesos.TaskInfo {
   return { ...task, command: { value, environment } };
 }
 
-/** `value`: the deploy's `customExecutorCmd`. The executor has no resources unless the deploy gives it some; its source is the id of the task. */
+/**
+ * Builds a task with a custom executor. `value` is the deploy's `customExecutorCmd`. The executor has no resources
+ * unless the deploy specifies them, and its source is the task id.
+ */
 export function executorTask(offer: mesos.Offer, value: string): mesos.TaskInfo {
   const { environment, id, task } = common(offer, 'service');
   return {

@@ -1,7 +1,10 @@
 /**
- * Spark 3 (apache/spark), on libmesos 1.4 or newer, which acknowledges for it: the scheduler of an application, coarse-grained, and the dispatcher of
- * `--deploy-mode cluster`. Read in resource-managers/mesos/src/main/scala/org/apache/spark/scheduler/cluster/mesos: MesosCoarseGrainedSchedulerBackend
- * (of 3.1 or later), MesosClusterScheduler (commit 3b8ddecc), MesosSchedulerUtils (062c9fdd), MesosSchedulerBackendUtil (da4385ec).
+ * Spark 3 (apache/spark), on libmesos 1.4 or newer with implicit acknowledgements. Covers an application's
+ * coarse-grained scheduler and the dispatcher of `--deploy-mode cluster`.
+ *
+ * Sources in resource-managers/mesos/src/main/scala/org/apache/spark/scheduler/cluster/mesos:
+ * MesosCoarseGrainedSchedulerBackend (3.1 or later), MesosClusterScheduler (commit 3b8ddecc), MesosSchedulerUtils
+ * (062c9fdd), MesosSchedulerBackendUtil (da4385ec).
  */
 import { basename } from 'node:path';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -14,24 +17,27 @@ export const DISPATCHER: mesos.FrameworkInfo = {
   name: 'Spark Cluster',
   webui_url: 'http://scheduler-1:8081',
   checkpoint: true,
-  // 68 years: in milliseconds more than a timer of Node holds.
+  // 68 years, which overflows a Node timer when converted to milliseconds.
   failover_timeout: 2 ** 31 - 1,
 };
 
 export const SUBMISSION = 'driver-20260101020000-0001';
 
-/** One that the dispatcher has started comes with an id that no master has given. */
+/** Builds an application's FrameworkInfo. If the dispatcher started it, it has an id that no master assigned. */
 export function application(dispatcher?: mesos.FrameworkID): mesos.FrameworkInfo {
   const id = dispatcher && { value: `${dispatcher.value}-${SUBMISSION}` };
   return { ...HOST, id, name: 'Spark Pi', webui_url: 'http://scheduler-1:4040', failover_timeout: 0 };
 }
 
-/** It changes into the archive's directory by a pattern that fits the archive as well. `archive`: `spark.executor.uri`. */
+/**
+ * Builds a command that enters the unpacked directory with a glob that also matches the archive. `archive` is
+ * `spark.executor.uri`.
+ */
 function unpacked(archive: string, program: string): mesos.CommandInfo {
   return { value: `cd ${basename(archive).split('.')[0]}*;  ${program}`, uris: [{ value: archive, cache: false }] };
 }
 
-/** An executor of Spark is a command task. They are numbered from 0 in every application, and always have a container. */
+/** Builds a Spark executor, which is a command task with a container. Task ids start at 0 in every application. */
 export function executor(offer: mesos.Offer, archive: string): mesos.TaskInfo {
   const words = `--executor-id 0 --cores 1 --app-id ${offer.framework_id.value} --hostname ${offer.hostname}`;
   return {

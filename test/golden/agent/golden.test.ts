@@ -1,4 +1,7 @@
-/** Golden scripts of the agent core: reservations and volumes that it remembers; see ../replay.ts and the commands in script.ts. */
+/**
+ * Golden scripts for the agent core's checkpointed reservations and volumes. See ../replay.ts and the commands in
+ * script.ts.
+ */
 import { replayScripts } from '../replay.js';
 import { Script } from './script.js';
 

@@ -1,14 +1,14 @@
 /**
- * Runs the commands of a golden script on an agent core: what it writes down, in the order of its effects, and what it says.
+ * Runs golden script commands on an agent core, and prints its checkpoint writes and messages in effect order.
  *
- *   agent RESOURCES                     before everything else: what it is configured with
- *   apply OPERATION                     of the master; see ../master/operator-words.ts
- *   volumes changed|MESSAGE             the shell made or destroyed the directories, or could not
- *   task NAME RESOURCES   end TASK      a container with them
- *   acknowledge                         every outcome of an operation
- *   restart                             a new process on the same checkpoint
- *   unregister                          it leaves, and begins anew on the same checkpoint
- *   total
+ *   agent RESOURCES                  configures the agent; must come first
+ *   apply OPERATION                  sends an operation from the master; see ../master/operator-words.ts
+ *   volumes changed|MESSAGE          reports that the shell created or destroyed the directories, or why it failed
+ *   task NAME RESOURCES   end TASK   starts or terminates a task's container
+ *   acknowledge                      acknowledges every operation status
+ *   restart                          starts a new agent process on the same checkpoint
+ *   unregister                       unregisters the agent and restarts it on the same checkpoint
+ *   total                            prints the agent's total resources
  */
 import { present } from '../../../src/base/assert.js';
 import type { AgentEffect } from '../../../src/daemon/agent/core/protocol.js';
@@ -23,7 +23,7 @@ export class Script {
   #resources: readonly mesos.Resource[] = [];
   #agent = new CoreHarness();
   readonly #containers = new Map<string, string>();
-  /** Told and not acknowledged. */
+  /** Operation updates that were sent but not yet acknowledged. */
   #outcomes: link.OperationUpdate[] = [];
   #operations = 0;
 

@@ -1,7 +1,9 @@
 /**
- * Runs every *.txt script of this directory and compares what the allocator answers with what is written after `----`.
- * `UPDATE_GOLDEN=1 npx vitest run test/golden/allocator` rewrites the answers: read every changed line before committing.
- * A script is blocks separated by empty lines: comment lines (#), command lines, `----`, the lines of the answer.
+ * Runs every *.txt script in this directory and compares the allocator's output with the lines after `----`.
+ * `UPDATE_GOLDEN=1 npx vitest run test/golden/allocator` rewrites the expected output; review every changed line before
+ * committing.
+ *
+ * A script consists of blocks separated by empty lines: comments (#), commands, `----`, and the expected output.
  */
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -12,7 +14,7 @@ const directory = import.meta.dirname;
 const scripts = readdirSync(directory).filter((name) => name.endsWith('.txt'));
 
 describe('golden scripts of the allocator', () => {
-  it('are there', () => {
+  it('exist', () => {
     expect(scripts.length).toBeGreaterThan(0);
   });
 

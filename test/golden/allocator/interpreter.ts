@@ -1,23 +1,29 @@
 /**
- * The language of the allocator's golden scripts: one command a line, each answers with the lines it prints.
- * The interpreter plays the master: it remembers what was offered and launched, and gives it back when told to.
+ * Interprets the allocator's golden scripts. Each line is one command, which returns lines of output. The interpreter
+ * acts as the master: it tracks offered and launched resources, and recovers them on command.
  *
- *   options [sorter=drf|random] [frameworks=drf|random] [seed=N] [min=cpus:1|mem:64] [exclude=gpus,...] [region=R] [gpus=offer-to-all] [fraction=0.5] [bound=N]   a cluster without anything
- *   agent ID RESOURCES [host=H] [region=R] [attributes=k:v;...] [capabilities=none] [used=FRAMEWORK/ROLE/RESOURCES,...]
- *   framework ID ROLES [can=CAP,...] [suppressed=ROLES] [min=ROLE/RESOURCES|ROLE/any] [where=ROLE/CONSTRAINT] [inactive]
- *   update-framework (as framework)   remove-framework ID   deactivate ID   activate ID   back-pressure ID on|off
- *   update-agent ID [total=RESOURCES] [host=H] [region=R] [attributes=...] [capabilities=none|all]   (what is not named: as before)
+ *   options [sorter=drf|random] [frameworks=drf|random] [seed=N] [min=cpus:1|mem:64] [exclude=gpus,...] [region=R]
+ *       [gpus=offer-to-all] [fraction=0.5] [bound=N]   (starts an empty cluster)
+ *   agent ID RESOURCES [host=H] [region=R] [attributes=k:v;...] [capabilities=none]
+ *       [used=FRAMEWORK/ROLE/RESOURCES,...]
+ *   framework ID ROLES [can=CAP,...] [suppressed=ROLES] [min=ROLE/RESOURCES|ROLE/any] [where=ROLE/CONSTRAINT]
+ *       [inactive]
+ *   update-framework (like framework)   remove-framework ID   deactivate ID   activate ID   back-pressure ID on|off
+ *   update-agent ID [total=RESOURCES] [host=H] [region=R] [attributes=...] [capabilities=none|all]
+ *       Omitted settings keep their values.
  *   remove-agent ID   deactivate-agent ID   activate-agent ID
  *   allocate [agents=ID,...] [budget=N] [slices=N] [times=N]   now +MS
- *       times: each run declined at once, and only how many offers each had is told; slices: no more of them than that
- *   maintenance AGENT START|none   answer-inverse FRAMEWORK AGENT accept|decline [refuse=MS]   inverse-gone FRAMEWORK AGENT
- *   decline FRAMEWORK AGENT [role=R] [refuse=MS]   decline-all [refuse=MS]   launch FRAMEWORK AGENT RESOURCES|all [role=R]   (the rest stays offered)
+ *       `times` repeats the run, declines every offer and prints only offer counts. `slices` limits the slices.
+ *   maintenance AGENT START|none   inverse-gone FRAMEWORK AGENT
+ *   answer-inverse FRAMEWORK AGENT accept|decline [refuse=MS]
+ *   decline FRAMEWORK AGENT [role=R] [refuse=MS]   decline-all [refuse=MS]
+ *   launch FRAMEWORK AGENT RESOURCES|all [role=R]   (the rest stays offered)
  *   finish FRAMEWORK AGENT RESOURCES|all [role=R]   reserve FRAMEWORK AGENT RESOURCES [role=R]
  *   create-shared FRAMEWORK AGENT ID MB [role=R]   operator-reserve AGENT ROLE RESOURCES
  *   suppress ID [ROLES]   revive ID [ROLES]   weight ROLE N   quota ROLE [guarantee=RESOURCES] [limit=RESOURCES]
  *   whitelist HOSTS|everybody   pause   resume   explain [framework=ID] [role=R] RESOURCES   shares   agents
  *
- * RESOURCES and CONSTRAINT: see ../resource-words.ts.
+ * See ../resource-words.ts for the syntax of RESOURCES and CONSTRAINT.
  */
 import { isRejection } from '../../../src/base/rejection.js';
 import type { Allocator, AllocatorFramework, AllocatorOptions } from '../../../src/offers/allocator/allocator.js';
@@ -27,14 +33,14 @@ import { Resources } from '../../../src/offers/resources/resources.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { amountsOf, constraintsOf, isNamed, listOf, resourcesOf, splitLine, splitNamed } from '../resource-words.js';
 
-/** What a framework has under a role on an agent, as the master knows it. */
+/** The master's record of a framework's allocation for one role on one agent. */
 export interface Holding {
   readonly frameworkId: string;
   readonly agentId: string;
   readonly role: string;
   offered: Resources;
   launched: Resources;
-  /** Outstanding: what is offered of an agent at different times is offered apart. */
+  /** The number of outstanding offers. Resources offered at different times form separate offers. */
   offers: number;
 }
 
@@ -48,10 +54,10 @@ export class Interpreter {
   #allocator: Allocator | undefined;
   #holdings: Holding[] = [];
   #nowMs = 0;
-  /** Of the agents that are there, as they were described last. */
+  /** The latest named arguments of each agent, by agent id. */
   readonly #agentWords = new Map<string, ReadonlyMap<string, string>>();
 
-  /** `create`: what makes the allocator that the script drives. */
+  /** `create` constructs the allocator under test. */
   constructor(private readonly create: (options: AllocatorOptions) => Allocator = createAllocator) {}
 
   get holdings(): readonly Readonly<Holding>[] {
@@ -419,7 +425,7 @@ function minimumOf(text: string): mesos.OfferFilters_ResourceQuantities[] {
   return [{ quantities: Object.fromEntries(entries) }];
 }
 
-/** One more reservation on top of those that are there. */
+/** Pushes a dynamic reservation for `role` onto each resource's reservation stack. */
 function reservedTo(role: string, resources: Resources): Resources {
   const reserved = resources.toWire().map(
     (resource): mesos.Resource => ({

@@ -1,16 +1,16 @@
 /**
- * The text of a golden script: blocks separated by empty lines, each of comment lines (#), command lines, `----` and the lines
- * of the answer. Here a text is replayed, and a list of commands with their answers becomes a text.
+ * Replays and formats golden scripts. A script consists of blocks separated by empty lines: comments (#), commands,
+ * `----`, and the output.
  */
 import { Interpreter } from './interpreter.js';
 
-/** A command of a script and what it answered. */
+/** A script command and its output. */
 export interface Step {
   readonly line: string;
   readonly answer: readonly string[];
 }
 
-/** The same script with the answers that `interpreter` gives. */
+/** Returns the script with its expected output replaced by the output of `interpreter`. */
 export function replay(text: string, interpreter = new Interpreter()): string {
   const blocks = text.trim().split(/\n\n+/);
   const replayed = blocks.map((block) => {
@@ -24,7 +24,7 @@ export function replay(text: string, interpreter = new Interpreter()): string {
   return `${replayed.join('\n\n')}\n`;
 }
 
-/** Its command lines alone. */
+/** Returns only the command lines of a script. */
 export function commandsOf(text: string): readonly string[] {
   return text
     .trim()
@@ -33,7 +33,7 @@ export function commandsOf(text: string): readonly string[] {
     .filter((line) => !line.startsWith('#') && line.trim() !== '');
 }
 
-/** A block ends with each command that answers something. */
+/** Formats steps as a script. Each command that has output closes a block. */
 export function formatScript(comment: string, steps: readonly Step[]): string {
   const blocks: string[] = [];
   let lines: string[] = comment.split('\n').map((line) => `# ${line}`);

@@ -1,21 +1,22 @@
 /**
- * Plays a script on a few directories and writes down all they do. Time stands still unless a command moves it; messages and
- * disks wait until they are told to go on. Ids are made of a name and the number of its directory: m1.1, m1.2.
+ * Runs a script on simulated masters and traces their effects. Time, message delivery and disk writes advance only on
+ * command. An id consists of a master's name and the number of its work directory: m1.1, m1.2.
  *
- *   start m1 peers m1 m2 m3   a directory begins, or begins again; `join` instead of peers: it waits for a leader
- *   quiet MS                  who is started from now on looks around for that long before it founds a cluster
- *   second m1 ...            another directory of a name that runs begins
- *   meet [m1.1 ...]           these (everybody) introduce themselves to each other
- *   deliver [m1.1>m2.1 ...] [drop]   messages of these links (all links), once; with `drop` they are lost
- *   persist [m1.1 ...]        what these disks were asked for is durable
- *   stabilize                 deliver and persist until nothing is left
- *   elapse MS                 time passes for all
- *   crash m1.1 | wipe m1      the process ends; the disk of the newest m1 is lost, the next start makes another directory
- *   lead m1.1                 its Raft core says that it leads, with the configuration of its disk
- *   add m4                    an operator announces a master to the leader
- *   hear m2.1 ...             the leader has just heard of these, and of nobody else
- *   changed m3.2 ...          the leader's change is committed; learners and voters are then as asked for
- *   show                      standings
+ *   start m1 peers m1 m2 m3   starts or restarts a master; with `join` instead of peers, it waits for a leader
+ *   quiet MS                  sets how long masters started later search for a cluster before bootstrapping one
+ *   second m1 ...             starts a master with a new directory under a name that is already running
+ *   meet [m1.1 ...]           exchanges handshakes between these masters (default: all)
+ *   deliver [m1.1>m2.1 ...] [drop]   delivers or drops the queued messages of these links (default: all)
+ *   persist [m1.1 ...]        completes the pending disk writes of these masters
+ *   stabilize                 delivers and persists until nothing is pending
+ *   elapse MS                 advances time for all masters
+ *   crash m1.1                kills the process
+ *   wipe m1                   also erases the latest m1's disk, so that its next start creates a new directory
+ *   lead m1.1                 makes this master the leader, with the configuration on its disk
+ *   add m4                    sends an operator's request to add a master to the leader
+ *   hear m2.1 ...             records that the leader has just heard from these masters only
+ *   changed m3.2 ...          commits the leader's pending membership change
+ *   show                      prints the bootstrap state of each master
  */
 import { present } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -69,7 +70,7 @@ export class Script {
   #clusters = 0;
   #leader: { readonly id: string; readonly admission: Admission; configuration: Configuration } | undefined;
   #change: readonly MembershipChange[] = [];
-  /** Changes that were made: each is the newest entry of the log. */
+  /** The number of committed membership changes, which is also the last log index. */
   #changes = 0;
   #heard = new Map<string, { match: number; heardMs: number }>();
 

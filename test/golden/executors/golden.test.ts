@@ -1,4 +1,6 @@
-/** Golden scripts of executors on an agent: what their programs are told, and what their schedulers hear; the commands are in script.ts. */
+/**
+ * Golden scripts for the messages that an agent sends to executors and their schedulers. The commands are in script.ts.
+ */
 import { replayScripts } from '../replay.js';
 import { Script } from './script.js';
 

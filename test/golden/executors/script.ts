@@ -1,25 +1,26 @@
 /**
- * Runs the commands of a golden script on an agent core with executors.
+ * Runs golden script commands on an agent core with executors.
  *
- *   framework [aware|unaware]             how schedulers hear of lost tasks; aware unless it says otherwise
- *   run TASK EXECUTOR [known|RESOURCES]   a task for it, which begins with the task unless the master knows it
- *   group TASK,TASK EXECUTOR [as above]   several at once; built-in: for the executor that Mesos has
+ *   framework [aware|unaware]             sets whether the framework is PARTITION_AWARE (default: aware)
+ *   run TASK EXECUTOR [known|RESOURCES]   launches a task, and its executor unless the master already knows it
+ *   group TASK,TASK EXECUTOR [as above]   launches a task group; `built-in` selects Mesos' default executor
  *   container running|failed|limited|ended STATUS
- *   subscribe EXECUTOR [TASK ...]         its program calls, and has these tasks unacknowledged; TASK=STATE: an update of one as well
- *   update EXECUTOR TASK STATE            again EXECUTOR: the last one once more
- *   say EXECUTOR TEXT   beat EXECUTOR     MESSAGE and HEARTBEAT of the program
- *   hang-up EXECUTOR                      its stream is lost
- *   register EXECUTOR [PROCESS]           its program is on the old driver; this and what it says from now on come from that process
- *   return EXECUTOR [TASK ...] [all]      that answers a recall, as in `subscribe`; all: with every update that it ever made, the last first
- *   from EXECUTOR PROCESS|v1              who says the next things for it
- *   break                                 the link to the driver may have lost something
- *   resized [FAILURE]                     the container has its new size, or not
- *   unattached TASK                       the container has its new size, but the task's volume could not be attached
- *   apply OPERATION                       an operation on resources; its directories are changed at once
- *   kill TASK [SECONDS]   shutdown EXECUTOR   tell EXECUTOR TEXT   end-framework   drain SECONDS   full [TEXT]   of the master and the machine
- *   wait SECONDS   acknowledge            every update, until none comes
- *   unlink   join                         the master is away, and back
- *   restart running|gone|ended STATUS     a new agent process, and what became of the container; booted: of the machine, too
+ *   subscribe EXECUTOR [TASK ...]         subscribes with these unacknowledged tasks; TASK=STATE adds an update
+ *   update EXECUTOR TASK STATE            sends a status update; `again EXECUTOR` repeats the last one
+ *   say EXECUTOR TEXT   beat EXECUTOR     sends MESSAGE or HEARTBEAT from the executor
+ *   hang-up EXECUTOR                      closes the executor's stream
+ *   register EXECUTOR [PROCESS]           registers with the v0 driver; this and later calls come from PROCESS
+ *   return EXECUTOR [TASK ...] [all]      reregisters like `subscribe`; `all` resends every update, newest first
+ *   from EXECUTOR PROCESS|v1              sets the sender of the executor's next calls
+ *   break                                 reports that the link to the driver may have lost messages
+ *   resized [FAILURE]                     completes or fails the container's resize
+ *   unattached TASK                       completes the resize, but fails to attach the task's volume
+ *   apply OPERATION                       applies a resource operation; its directories change immediately
+ *   kill TASK [SECONDS]   shutdown EXECUTOR   tell EXECUTOR TEXT   end-framework   drain SECONDS   (from the master)
+ *   full [TEXT]                           reports resource pressure on the machine, or clears it
+ *   wait SECONDS   acknowledge            advances time; acknowledges updates until none is left
+ *   unlink   join                         disconnects from the master; reconnects
+ *   restart running|gone|ended STATUS     restarts the agent with this container state; `booted` adds a reboot
  */
 import { present } from '../../../src/base/assert.js';
 import { HTTP_STATUS_OF_REJECTION } from '../../../src/base/rejection.js';
@@ -52,10 +53,10 @@ export class Script {
   #boots = 1;
   #calls = 0;
   #uuids = 0;
-  /** By executor. */
+  /** Stream ids by executor name. */
   readonly #streams = new Map<string, number>();
   readonly #updates = new Map<string, executor.Call_Update>();
-  /** By executor: the process on the old driver that speaks for it. */
+  /** The sending v0 driver process, by executor name. */
   readonly #drivers = new Map<string, string>();
   readonly #everMade: executor.Call_Update[] = [];
 

@@ -1,20 +1,20 @@
 /**
- * Runs the commands of a golden script on an agent core with groups of tasks.
+ * Runs golden script commands on an agent core with task groups.
  *
- *   agent RESOURCES                       before everything else: what it is configured with
- *   framework CAPABILITY,...              PARTITION_AWARE unless it says otherwise
- *   task TASK grace|time SECONDS          its kill policy, its max_completion_time
- *   task TASK health|check                by TCP: at once, and one failure is enough
- *   task TASK needs RESOURCES             instead of 1 cpu and 128 MB
- *   group TASK,TASK EXECUTOR [known]      known: the master counts the executor already
- *   launched TASK   failed TASK MESSAGE   its program begins, or its container cannot be made
- *   ended TASK STATUS|SIGNAME|limited|unseen   its program ends; unbegun: its supervisor does, and it never ran
- *   found TASK check|health up|down       what a check found
+ *   agent RESOURCES                       configures the agent; must come first
+ *   framework CAPABILITY,...              sets the framework's capabilities (default: PARTITION_AWARE)
+ *   task TASK grace|time SECONDS          sets the task's kill policy or max_completion_time
+ *   task TASK health|check                adds a TCP check without a delay; one failure is enough
+ *   task TASK needs RESOURCES             sets the task's resources (default: 1 CPU and 128 MB)
+ *   group TASK,TASK EXECUTOR [known]      launches a group; `known` means that the master already has the executor
+ *   launched TASK   failed TASK MESSAGE   completes or fails the launch of the task's container
+ *   ended TASK STATUS|SIGNAME|limited|unseen   terminates the task; with `unbegun`, its supervisor exits first
+ *   found TASK check|health up|down       reports a check result
  *   kill TASK [SECONDS]   shutdown EXECUTOR   end-framework   drain SECONDS   unregister
- *   wait SECONDS   acknowledge            every update, until none comes
- *   unlink   join                         the master is away, and back
- *   restart [booted] [TASK=running|STATUS|unbegun ...]   a new agent process, and what became of containers; others left no trace
- *   apply OPERATION   volumes changed     of the master; see ../master/operator-words.ts
+ *   wait SECONDS   acknowledge            advances time; acknowledges updates until none is left
+ *   unlink   join                         disconnects from the master; reconnects
+ *   restart [booted] [TASK=running|STATUS|unbegun ...]   restarts the agent; unlisted containers have vanished
+ *   apply OPERATION   volumes changed     starts and completes an operation; see ../master/operator-words.ts
  */
 import { constants } from 'node:os';
 import { present } from '../../../src/base/assert.js';
@@ -50,7 +50,7 @@ export class Script {
   #changing = new Uint8Array();
   #resources = wireOf('cpus:8');
   readonly #tasks = new Map<string, Partial<mesos.TaskInfo>>();
-  /** Of each task its last container. */
+  /** The latest container id of each task. */
   readonly #containers = new Map<string, string>();
 
   run(line: string): string[] {

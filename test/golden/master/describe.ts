@@ -1,4 +1,4 @@
-/** What the core did, as lines of a golden script. */
+/** Formats the master core's effects as golden script output. */
 import type { MasterEffect } from '../../../src/daemon/master/core/protocol.js';
 import type * as registry from '../../../src/wire/gen/mesoctl-registry.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -6,7 +6,7 @@ import type * as scheduler from '../../../src/wire/gen/scheduler.js';
 
 type Message = Extract<MasterEffect, { kind: 'agent-message' }>['message'];
 
-/** Who is at the other end of a connection. */
+/** Resolves a connection id to the name of its scheduler or agent. */
 export interface Names {
   scheduler(connectionId: number): string;
   agent(connectionId: number): string;
@@ -38,7 +38,7 @@ export function describeEffect(effect: MasterEffect, names: Names): string[] {
   }
 }
 
-/** What comes at intervals whatever happens. */
+/** Returns true for periodic heartbeats and pings. */
 export function isRoutine(effect: MasterEffect): boolean {
   return (
     (effect.kind === 'scheduler-event' && effect.event.type === 'HEARTBEAT') ||

@@ -13,8 +13,8 @@ import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { listOf, scalarsOf, wireOf } from '../resource-words.js';
 
 /**
- * `reserve:RESOURCES`, `unreserve:RESOURCES`, `create:RESOURCES`, `destroy:RESOURCES`, `grow:VOLUME;ADDITION`, `shrink:VOLUME-MB`,
- * `create-disk` and `destroy-disk`; with `#ID` behind it the scheduler hears how it ended.
+ * Parses an offer operation: `reserve:RESOURCES`, `unreserve:RESOURCES`, `create:RESOURCES`, `destroy:RESOURCES`,
+ * `grow:VOLUME;ADDITION` or `shrink:VOLUME-MB`. The suffix `#ID` sets an operation id, which requests feedback.
  */
 export function conversionOf(text: string): mesos.Offer_Operation {
   const [what = '', id] = text.split('#');
@@ -54,7 +54,10 @@ function pairOf(text: string): readonly [mesos.Resource, mesos.Resource] {
   return [first, second];
 }
 
-/** undefined: the word is none of an operator's. `agentIdOf`: of the agent with that name in the script. */
+/**
+ * Builds an operator call, or returns undefined if `word` is not an operator command. `agentIdOf` resolves the script's
+ * agent names.
+ */
 export function operatorCallOf(
   word: string,
   [name = '', amount = '']: readonly string[],

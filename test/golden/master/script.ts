@@ -1,18 +1,21 @@
 /**
- * Runs the commands of a golden script; says what the core did about them as text. See golden.test.ts.
+ * Runs golden script commands on a master core and prints its effects. See golden.test.ts.
  *
- *   options [interval=MS] [offer-timeout=MS] [held=MS] [bound=N] [fraction=N] [recovery-factor=N] [recovery-timeout=MS] [re2-size=N] [re2-mem=BYTES] [quiet=1]
- *           before everything else; quiet: pings are answered, and they and heartbeats not shown
- *   elect   fail-over   wait MS   jump MS (a clock that was stopped)   hold   release (answers of the registry)
- *   whitelist HOSTS|nobody|everybody   roles (what each consumes, has and is offered)
+ *   options [interval=MS] [offer-timeout=MS] [held=MS] [bound=N] [fraction=N] [recovery-factor=N]
+ *       [recovery-timeout=MS] [regex-size=N] [regex-mem=BYTES] [quiet=1]
+ *       This must come first. With `quiet`, agents respond to pings, and pings and heartbeats are not printed.
+ *   elect   fail-over   wait MS   jump MS (one clock step, as after a pause)   hold   release (registry responses)
+ *   whitelist HOSTS|nobody|everybody   roles (prints consumed, allocated and offered resources)
  *   agent NAME [resources=RESOURCES] [cpus=N] [mem=N] [disk=N] [can=CAPABILITIES] [attributes=k:v;...]
- *   agent NAME reregister|link-lost|unregister|pong|deaf|answer|carries-out|fails|repeats   agent NAME reports TASK STATE
- *   agent NAME has resources=RESOURCES    its total becomes another      agent NAME comes-back attributes=k:v;...
- *   operator ...                                         see operator-words.ts
- *   subscribe NAME [role=R] [roles=R,...] [can=CAPABILITIES] [aware=1] [timeout=S] [where=ROLE/CONSTRAINT] [suppressed=ROLES]
+ *   agent NAME reregister|link-lost|unregister|pong|deaf|answer|carries-out|fails|repeats
+ *   agent NAME reports TASK STATE
+ *   agent NAME has resources=RESOURCES (changes its total)   agent NAME comes-back attributes=k:v;...
+ *   operator ... (see operator-words.ts)
+ *   subscribe NAME [role=R] [roles=R,...] [can=CAPABILITIES] [aware=1] [timeout=S] [where=ROLE/CONSTRAINT]
+ *       [suppressed=ROLES]
  *   disconnect NAME
  *   update NAME roles=R,...   backlog NAME on|off   suppress NAME [ROLES]   revive NAME [ROLES]   teardown NAME
- *   launch NAME TASK...    TASK: ID[:RESOURCES][<LIMITS], of the first offer      decline NAME [SECONDS]
+ *   launch NAME TASK... (on the first offer; TASK is ID[:RESOURCES][<LIMITS])   decline NAME [SECONDS]
  *   operate NAME OPERATION... [refuse=SECONDS]   ack-operation NAME   reconcile-operations NAME
  *   accept-inverse NAME [SECONDS]   decline-inverse NAME [SECONDS]
  *   ack NAME   kill NAME TASK   reconcile NAME TASK...
@@ -43,7 +46,7 @@ import { conversionOf, operatorCallOf } from './operator-words.js';
 
 type Options = ReadonlyMap<string, string>;
 
-/** Below the ping timeout. */
+/** The time step of a quiet script. It must be shorter than the ping timeout. */
 const QUIET_WAIT_MS = 10_000;
 
 export class Script {
@@ -71,7 +74,7 @@ export class Script {
     return this.#lines;
   }
 
-  /** Another cluster. */
+  /** Starts over with an empty cluster. */
   #begin(): void {
     this.#masters = 0;
     this.#agents.clear();
@@ -150,7 +153,7 @@ export class Script {
     }
   }
 
-  /** Agents of a quiet script live: they answer what is not shown. */
+  /** Advances time. In a quiet script, agents stay alive by responding to the hidden pings. */
   #wait(ms: number): void {
     if (!this.#isQuiet) {
       this.#harness.advance(ms);
@@ -174,7 +177,7 @@ export class Script {
   #performOperator(word: string, names: readonly string[], options: Options): void {
     const call = operatorCallOf(word, names, options, (name) => ({ value: this.#agentNamed(name).id }));
     if (call === undefined) throw new Error(`unknown verb of an operator: ${word}`);
-    // As at the door: what is wrong with the call itself never reaches the core.
+    // Validate the call as the HTTP layer does, so that a malformed call never reaches the core.
     const malformed = validateMasterCall(call);
     if (malformed === undefined) this.#harness.operatorCall(call);
     else this.#lines.push(`answer 400 "${malformed.message}"`);
@@ -373,7 +376,7 @@ function configOf(options: Options): Partial<MasterConfig> {
   return { ...Object.fromEntries(numbers), ...(roles === undefined ? {} : { roles: listOf(roles) }) };
 }
 
-/** `t1` or `t1:cpus:2;mem:1024`, with `<cpus:4` what it may use beyond its request. */
+/** Parses a task such as `t1` or `t1:cpus:2;mem:1024`. A suffix such as `<cpus:4` sets its limits. */
 function taskOf(offer: mesos.Offer, wanted: string): mesos.TaskInfo {
   const [asked = '', limits] = wanted.split('<');
   const colon = asked.indexOf(':');
@@ -384,7 +387,7 @@ function taskOf(offer: mesos.Offer, wanted: string): mesos.TaskInfo {
   });
 }
 
-/** All that were not answered and not taken back. */
+/** Accepts or declines all outstanding inverse offers. */
 function answerInverseOffers(scheduler: FakeScheduler, accepts: boolean, refuse_seconds: number | undefined): void {
   const offers = scheduler.takeInverseOffers();
   const given = {

@@ -1,22 +1,22 @@
 /**
- * Plays a script on a few Raft cores and writes down all they do, in the manner of etcd's datadriven tests. Time stands still
- * unless a command moves it; messages and disks wait until they are told to go on. See the scripts.
+ * Runs a script on several Raft cores and traces their effects, in the style of etcd's datadriven tests. Time, message
+ * delivery and disk writes advance only on command. See the scripts for examples.
  *
- *   members a b c [learners d] [lease] [one-by-one]   a new cluster; everybody starts with this configuration;
- *                          one-by-one: an append carries one entry
- *   log a 1 1 2 3          before its start: a's log, by terms; with `term=T`, `vote=X`, `commit=N`
- *   start [a ...]          all, or those named
- *   campaign a             time passes for a alone until its election time is over
- *   elapse MS [a ...]      time passes for all, or for those named
- *   deliver [a>b ...] [drop]   messages of these links (all links), once; with `drop`, they are lost
- *   persist [a ...]        everything these disks were asked for is durable
- *   stabilize              deliver and persist until nothing is left
- *   propose a WORD ...     one proposal, an entry for each word
+ *   members a b c [learners d] [lease] [one-by-one]   creates a cluster whose members all have this configuration;
+ *                          `one-by-one` limits each append to one entry
+ *   log a 1 1 2 3          sets the terms of a's log before it starts; also accepts `term=T`, `vote=X`, `commit=N`
+ *   start [a ...]          starts these members (default: all)
+ *   campaign a             advances only a's clock to its election timeout
+ *   elapse MS [a ...]      advances the clocks of these members (default: all)
+ *   deliver [a>b ...] [drop]   delivers or drops the queued messages of these links (default: all)
+ *   persist [a ...]        completes the pending disk writes of these members
+ *   stabilize              delivers and persists until nothing is pending
+ *   propose a WORD ...     makes one proposal with an entry for each word
  *   read a | transfer a b | compact a INDEX | disconnect a b | crash a
- *   change a [+d] [^d] [-c] ...   add learner, promote, remove
- *   forbid a | allow a     to lead: its main thread hangs, or answers again
- *   hold a | release a     the disk of a reads chunks of snapshots when it is told to
- *   show [a ...]           role, term, vote, log
+ *   change a [+d] [^d] [-c] ...   adds a learner, promotes or removes a member
+ *   forbid a | allow a     forbids or allows candidacy, as when the main thread hangs or recovers
+ *   hold a | release a     delays or completes a's reads of snapshot chunks
+ *   show [a ...]           prints role, term, leader, commit index and log
  */
 import { AssertionError, assert, present } from '../../../src/base/assert.js';
 import { type Configuration, EMPTY_CONFIGURATION } from '../../../src/raft/core/configuration.js';
@@ -42,7 +42,7 @@ interface Peer {
   lastBatch: number;
   applied: number;
   snapshot: Uint8Array | undefined;
-  /** Reads that wait; undefined: they are answered at once. */
+  /** Delayed snapshot reads. Undefined if reads complete immediately. */
   reads: Extract<RaftEffect, { readonly kind: 'read-snapshot' }>[] | undefined;
 }
 
@@ -193,7 +193,7 @@ export class Script {
     for (const effect of this.#effectsOf(peer, peer.core, events)) this.#take(peer, effect);
   }
 
-  /** A broken invariant ends the member, as it does outside. */
+  /** Steps the core. A violated invariant crashes the member, as it does in production. */
   #effectsOf(peer: Peer, core: RaftCore, events: readonly RaftEvent[]): readonly RaftEffect[] {
     try {
       return core.step(events, { monotonicMs: peer.nowMs, unixMs: peer.nowMs });
@@ -300,7 +300,7 @@ export class Script {
     ]);
   }
 
-  /** What was not durable is lost. */
+  /** Crashes the member and discards its unsynced writes. */
   #crash(peer: Peer): void {
     peer.core = undefined;
     peer.batches.length = 0;

@@ -1,16 +1,18 @@
 /**
- * The language of the golden scripts about resources: one command a line. RESOURCES: see ../resource-words.ts; TEXT is as given.
+ * Interprets the golden scripts for resources, one command per line. See ../resource-words.ts for RESOURCES. TEXT is
+ * passed verbatim.
  *
- *   parse TEXT [default-role=ROLE]   attributes TEXT   value TEXT   as an agent's flags are read
- *   well-formed JSON                 of one Resource, or what is wrong with it
+ *   parse TEXT [default-role=ROLE]   attributes TEXT   value TEXT   (parsed like an agent's flags)
+ *   well-formed JSON                 validates one Resource
  *   add A B   subtract A B   contains A B   quantity NAME A   shrink A to SCALARS
  *   allocatable A to ROLE   role NAME (as JSON)
- *   formats A                        in each of the three formats
- *   apply OPERATION to A             what an agent has afterwards; see ../master/operator-words.ts
+ *   formats A                        prints A in each of the three reservation formats
+ *   apply OPERATION to A             prints the resulting resources; see ../master/operator-words.ts
  *   detect [TEXT] [cpus=N] [mem=MB] [disk=MB] [default-role=ROLE] [file=NAME]
- *   file NAME TEXT                   a file that --resources may name
- *   task-sees A                      where a task has the volumes among its resources
- *   volume make|destroy|write ROLE ID [path=DISK|mount=DISK]     tree      directories below the work directory and the disks
+ *   file NAME TEXT                   writes a file that --resources can refer to
+ *   task-sees A                      prints the container paths of the volumes in A
+ *   volume make|destroy|write ROLE ID [path=DISK|mount=DISK]
+ *   tree                             lists the contents of the work directory and the disks
  */
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -48,7 +50,7 @@ export class Script {
     this.#volumes = new VolumeDirectories({
       workDir: join(this.#scratch, 'workdir'),
       logger: silentLogger,
-      // Only root could mount something; what is no mount point is `unmounted`.
+      // Mounting needs root, so every path is treated as a mount point unless it ends with `unmounted`.
       isMountPoint: (path) => Promise.resolve(!path.endsWith('unmounted')),
     });
   }
@@ -122,7 +124,7 @@ export class Script {
     return { kind: 'root' };
   }
 
-  /** Where the files lie is another place at each run. */
+  /** Removes the scratch directory's path, which differs between runs. */
   #hidden(text: string): string {
     return text.replaceAll(this.#scratch, '');
   }

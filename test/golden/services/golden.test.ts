@@ -1,4 +1,4 @@
-/** What the services decide, as scripts that read like the rules. */
+/** Golden scripts for the decisions of the services core. */
 import { describe } from 'vitest';
 import { replayScripts } from '../replay.js';
 import { ServicesScript } from './script.js';

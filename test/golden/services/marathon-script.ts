@@ -1,13 +1,14 @@
 /**
- * Requests to Marathon's API, and its answers byte by byte: the real port, core and placement over a cluster in virtual time. A line takes a second.
+ * Sends requests to the Marathon API and prints the exact responses. It uses the real HTTP server, core and placement
+ * over a simulated cluster. Each line advances virtual time by one second.
  *
- *   GET /v2/apps [ACCEPT]      POST /v2/apps {"id": "/w"}      status, headers that not every answer has, body
- *   run                        tasks that were launched get to RUNNING; those with HTTP checks pass them
- *   fail TASK                  its command ends with status 1
- *   PORTS(100)                 in a body: so many port definitions
+ *   GET /v2/apps [ACCEPT]      POST /v2/apps {"id": "/w"}      prints the status, non-default headers and body
+ *   run                        moves launched tasks to RUNNING and passes their HTTP checks
+ *   fail TASK                  makes the task's command exit with status 1
+ *   PORTS(100)                 in a body, expands to that many port definitions
  *
- * Instances that drain have ended before the next line, without any time passing on the wall clock.
- * Agents a1 and a2 have 4 cpus each. Uuids are counted, and written as U1, U2, ...
+ * Draining instances terminate before the next line, without advancing the wall clock. Agents a1 and a2 have 4 CPUs
+ * each. UUIDs are sequential and are printed as U1, U2, ...
  */
 import { expect } from 'vitest';
 import type { ServicesEffect, ServicesEvent } from '../../../src/services/core/protocol.js';
@@ -86,7 +87,7 @@ export class MarathonScript implements GoldenScript {
     const { headers, status, text } = await (method === 'GET'
       ? port.ask(method, path, undefined, given === undefined ? {} : { accept: given })
       : port.ask(method, path, body));
-    // What is no route at all is refused before anybody asks who schedules.
+    // An unknown route is rejected before the leader lookup, so its response has no leader header.
     const isRoute = !/^\/(config|logging)/.test(path);
     const common = { ...OF_EVERY_ANSWER, ...(isRoute ? { 'x-marathon-leader': port.url } : {}) };
     expect(Object.fromEntries(headers), `${method} ${path}`).toMatchObject(common);
@@ -128,7 +129,7 @@ export class MarathonScript implements GoldenScript {
     if (effect.kind === 'answer') this.#desk.answer(effect);
   }
 
-  /** The cluster counts cpus alone; real placement wants memory and ports, too. */
+  /** Adds memory and ports to offers. The simulated cluster tracks only CPUs, but real placement needs all three. */
   #complete(event: ServicesEvent): ServicesEvent {
     if (event.kind !== 'offers') return event;
     const { view } = this.#world.core;

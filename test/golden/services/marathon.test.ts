@@ -1,4 +1,4 @@
-/** Marathon's API as its clients get it: status, headers and bytes of each route. */
+/** Golden scripts for the Marathon API: the exact status, headers and body of each route. */
 import { describe } from 'vitest';
 import { replayScripts } from '../replay.js';
 import { MarathonScript } from './marathon-script.js';

@@ -1,30 +1,31 @@
 /**
- * Words for apps and what becomes of them. Several commands of a line, with ";" between them, happen in one step.
+ * Interprets golden scripts about apps. Commands separated by ";" on one line run in the same step.
  *
- *   agents a1:rack=r1 a2:cpus=4             with 100 cpus each, where nothing else is said
- *   app /w instances=2 min=1 over=0.5       creates or changes it; keys that are not named stay. More words: again (new tasks), force
- *   apps /a needs=/b ; /b                   several in one request
- *   scale /w 1   delete /w   cancel [force] the deployment that runs
+ *   agents a1:rack=r1 a2:cpus=4         adds agents (default: 100 CPUs each)
+ *   app /w instances=2 min=1 over=0.5   creates or updates an app, keeping omitted keys; `again` restarts its tasks,
+ *                                       and `force` overrides a running deployment
+ *   apps /a needs=/b ; /b               changes several apps in one request
+ *   scale /w 1   delete /w   cancel [force] (cancels the running deployment)
  *   promote /w   pause /w   resume /w   abort /w   reset-delay /w   stop i1 [scale]
- *   run all | run i1 i2                     their tasks get to RUNNING
- *   status i1 FAILED                        its agent tells so
- *   good i1 | bad all [times]               what their HTTP checks find
- *   app /p pod=web!,log                     a pod of these containers; "!": with a health check. Their tasks are i1.web and i1.log
- *   healthy i1.web | unhealthy i1.web       what their agent finds
+ *   run all | run i1 i2                 moves the instances' tasks to RUNNING
+ *   status i1 FAILED                    sends a status update from the agent
+ *   good i1 | bad all [times]           passes or fails HTTP checks
+ *   app /p pod=web!,log                 defines a pod with the tasks i1.web and i1.log; "!" adds a health check
+ *   healthy i1.web | unhealthy i1.web   reports the result of the agent's health check
  *   wait 30s
  *   silent a1   back a1   gone a1   drain a1   leaves a1 10m
- *   crash                                   of this process; another one takes over. "crash without a1": a1 is not back yet
- *   show /w                                 its instances
- *   definition /w   failure /w              its release and instance count; its last task failure
- *   rollback /w [force]                     what `app rollback` sends
- *   error i1 [times]                        its HTTP check gets status 500; "bad" gets no response
- *   ready i1 | unready i1                   its readiness check passes, or gets status 404
- *   problem /w                              its entry in the problem list
- *   agent-kills i1                          its agent finds it unhealthy and kills it
- *   slow-stops                              from now on a killed task runs until "status i1 KILLED"
- *   disconnect   connect   clock 400s       the master goes away and returns; the wall clock steps forward
+ *   crash                               fails over to a new process; with "without a1", a1 has not reconnected yet
+ *   show /w                             prints the app's instances
+ *   definition /w   failure /w          prints its release and instance count, or its last task failure
+ *   rollback /w [force]                 sends the request of `app rollback`
+ *   error i1 [times]                    fails the HTTP check with status 500, whereas "bad" gets no response
+ *   ready i1 | unready i1               passes the readiness check, or fails it with status 404
+ *   problem /w                          prints the app's entry in the problem list
+ *   agent-kills i1                      makes the agent kill the task as unhealthy
+ *   slow-stops                          from now on, a killed task runs until "status i1 KILLED"
+ *   disconnect   connect   clock 400s   loses or regains the master; steps the wall clock forward
  *
- * The trace has what leaves the core. Instances and configurations are numbered as they were made.
+ * The trace contains the core's effects. Instances and configurations are numbered in order of creation.
  */
 import { present } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -65,10 +66,10 @@ const PROBES = {
 
 const COMMAND_CHECK = httpCheck({ protocol: 'COMMAND', path: undefined, command: { value: 'cat ok' } });
 
-/** Long enough for what is asked of the master once more. */
+/** The virtual time that each line takes. It is long enough for a follow-up request to the master. */
 const A_MOMENT_MS = 10;
 
-/** Every change goes through these. */
+/** Rollout states that every change passes through. The trace omits them. */
 const ROUTINE: ReadonlySet<string> = new Set(['blocked', 'rolling', 'done']);
 
 export class ServicesScript implements GoldenScript {
@@ -85,7 +86,7 @@ export class ServicesScript implements GoldenScript {
     return [...answers, ...joined(this.#trace)];
   }
 
-  /** Returns the number of a request. */
+  /** Runs one command. Returns the request id if the command sent a request. */
   #do(command: string): number | undefined {
     const [verb = '', ...words] = command.split(' ');
     const [first = ''] = words;
@@ -362,7 +363,7 @@ export class ServicesScript implements GoldenScript {
   }
 }
 
-/** Launches, and kills, that follow one another, in one line. */
+/** Merges consecutive launches or kills into one line. */
 function joined(trace: readonly string[]): readonly string[] {
   const lines: { readonly head: string; readonly names: string[] }[] = [];
   for (const line of trace) {
@@ -375,7 +376,7 @@ function joined(trace: readonly string[]): readonly string[] {
   return lines.map(({ head, names }) => (names.length === 0 ? head : `${head}: ${names.sort(byNumber).join(' ')}`));
 }
 
-/** Keys of an app, short. */
+/** Applies the script's abbreviated `key=value` settings to an app definition. */
 function specOf(id: string, before: AppSpec, words: readonly string[]): AppSpec {
   const spec: Record<string, unknown> = { ...before, id };
   for (const word of words) {
@@ -417,7 +418,7 @@ function podOf(words: readonly string[]): Partial<AppSpec> {
   return podKeys(words.map(nameOf), words.filter((word) => word.endsWith('!')).map(nameOf));
 }
 
-/** "disabled", or when it is replaced and when it is forgotten: "0,60". */
+/** Parses "disabled", or the seconds until replacement and until expunging, such as "0,60". */
 function unreachableOf(text: string): AppSpec['unreachableStrategy'] {
   if (text === 'disabled') return text;
   const [inactiveAfterSeconds = 0, expungeAfterSeconds = 0] = text.split(',').map(Number);

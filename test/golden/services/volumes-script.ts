@@ -1,22 +1,23 @@
 /**
- * Words for apps with persistent volumes. Several commands of a line, with ";" between them, happen in one step.
+ * Interprets golden scripts about apps with persistent volumes. Commands separated by ";" on one line run in the same
+ * step.
  *
  *   agents a1 a2
- *   app /db instances=2 version=2 mem=128 unique     creates or changes it, by force; "again": new tasks
- *   delete /db   undo                                the deployment that runs is taken back
+ *   app /db instances=2 version=2 mem=128 unique   creates or force-updates an app; "again" restarts its tasks
+ *   delete /db   undo                              `undo` rolls back the running deployment
  *   stop i1   wipe i1
- *   run   fail i1                                    all tasks get to RUNNING; one fails
- *   slow   end i1                                    tasks that are killed end only when they are told to
- *   lose                                             the next ACCEPT never arrives, and nobody knows
- *   broken a1   mended a1                            whether it can make and destroy volumes
- *   silent a1   back a1   gone a1   down a1          down: shut down, as for maintenance
- *   disk a1 a3   copy a1 a3                          that of a1, or a copy of it, is in a new agent
+ *   run   fail i1                                  moves all tasks to RUNNING; fails one task
+ *   slow   end i1                                  after `slow`, a killed task terminates only on `end`
+ *   lose                                           silently drops the next ACCEPT
+ *   broken a1   mended a1                          makes the agent's volume operations fail, or succeed again
+ *   silent a1   back a1   gone a1   down a1        `down` shuts the agent down, as for maintenance
+ *   disk a1 a3   copy a1 a3                        moves or copies the disk of a1 to a new agent
  *   drain a1   leaves a1 20m   stays a1
- *   crash   forget i1                                the store loses its records, and another process takes over
- *   foreign a1                                       another Marathon has a volume there
+ *   crash   forget i1                              fails over; `forget` first deletes the instance's records
+ *   foreign a1                                     adds a volume that belongs to another Marathon
  *   wait 30s   show /db   disks
  *
- * Instances are numbered as they were made; a volume has the name of its instance.
+ * Instances are numbered in order of creation. A volume is named after its instance.
  */
 import { present } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';

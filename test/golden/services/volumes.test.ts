@@ -1,4 +1,4 @@
-/** What the services decide for apps with persistent volumes, as scripts that read like the rules. */
+/** Golden scripts for the decisions of the services core about apps with persistent volumes. */
 import { describe } from 'vitest';
 import { replayScripts } from '../replay.js';
 import { VolumesScript } from './volumes-script.js';

@@ -1,6 +1,7 @@
 /**
- * Frames of every screen of `top`, of the cluster of the mockups. `UPDATE_GOLDEN=1 npx vitest run test/golden/top` rewrites them:
- * read every changed line before committing. Frames are plain text; only the last one is written with its colours (`\e[`).
+ * Golden frames of every `top` screen for the mock-up cluster. `UPDATE_GOLDEN=1 npx vitest run test/golden/top`
+ * rewrites them; review every changed line before committing. Frames are plain text, except the last, which includes
+ * colour codes (`\e[`).
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -52,7 +53,7 @@ function withLog(driver: Driver): Driver {
   return driver;
 }
 
-/** What the master and the agent answer about the task that failed. */
+/** Supplies the master's and the agent's details for the failed task. */
 function withDetail(driver: Driver): Driver {
   const end = failedTask().since ?? 0;
   const start = failedTask().launched_at ?? 0;
@@ -87,7 +88,7 @@ function withDetail(driver: Driver): Driver {
 
 interface Scene {
   readonly name: string;
-  /** `80x24`, `120x40` and so on; default: these two. */
+  /** Terminal sizes. The default is `80x24` and `120x40`. */
   readonly sizes?: readonly string[];
   readonly theme?: Theme;
   readonly draw: (make: (options?: { readonly model?: ReturnType<typeof mockupModel> }) => Driver) => Driver;
@@ -210,7 +211,7 @@ for (const { name, sizes = ['80x24', '120x40'], theme, draw } of SCENES)
 
 const ALL_SIZES = ['80x24', '120x40', '60x16'];
 
-/** Of apps and jobs: name, keys, sizes. */
+/** Scenes of the app and job screens, each as its name, key presses and terminal sizes. */
 const SERVICE_SCENES: readonly (readonly [string, string, (readonly string[])?])[] = [
   ['apps', '8 j', [...ALL_SIZES, '40x10']],
   ['apps-why', '8 j w'],
@@ -232,7 +233,7 @@ for (const [name, keys, sizes = ['80x24']] of SERVICE_SCENES)
       compare(`${name}-${size}.txt`, new ServicesDriver(sizeOf(size)).press(keys).text());
     });
 
-it('draws apps where nothing runs them, and where that is lost', () => {
+it('draws the apps screen when services are absent or unreachable', () => {
   const driver = new ServicesDriver();
   driver.trouble = { kind: 'none' };
   compare('apps-none-80x24.txt', driver.press('8').text());

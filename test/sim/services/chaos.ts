@@ -1,6 +1,6 @@
 /**
- * A cluster in which everything goes wrong, from one seed: tasks fail, agents go and return, answers are lost, the scheduler dies between any two
- * effects, and people change their minds. What has to hold is checked at each effect, and when the faults are over.
+ * A seeded chaos simulation: tasks fail, agents leave and return, responses are lost, the scheduler crashes between any
+ * two effects, and users keep changing apps. Invariants are checked at each effect and after the faults stop.
  */
 import { type Random, seededRandom } from '../../../src/base/random.js';
 import { parseTaskId } from '../../../src/services/core/instances/instance-id.js';
@@ -23,7 +23,7 @@ const PEACE_ROUNDS = 40;
 
 export interface ChaosOptions {
   readonly seed: number;
-  /** Its apps are pods of three containers. */
+  /** If true, the apps are pods with three containers. */
   readonly hasPods?: boolean | undefined;
   readonly world?: Partial<WorldOptions> | undefined;
 }
@@ -33,7 +33,7 @@ export class Chaos {
   readonly #world: World;
   readonly #hasPods: boolean;
   #hasFaults = true;
-  /** Somebody has named who is to go. */
+  /** True if a user has just requested a kill, which may take an app below its minimum capacity. */
   #isAsked = false;
 
   constructor({ hasPods = false, seed, world }: ChaosOptions) {
@@ -83,14 +83,14 @@ export class Chaos {
     } else if (dice < 0.8) this.#takeOver(agentId);
   }
 
-  /** Another process, which one of the agents has not come back to yet. */
+  /** Fails over to a new scheduler process while one agent has not reconnected. */
   #takeOver(agentId: string): void {
     const agent = this.#world.cluster.agents.get(agentId);
     if (agent?.standing === 'registered') agent.standing = 'silent';
     this.#world.restart();
   }
 
-  /** Tasks go on, each at its own pace. */
+  /** Advances each task's state at random. */
   #live(): void {
     const { dying } = this.#world.cluster;
     for (const task of this.#tasks()) {
@@ -147,7 +147,7 @@ export class Chaos {
     const isSteady = before !== undefined && this.#random.next() < 0.5;
     return appSpec(id, {
       ...before,
-      // All fit when nothing else runs, and not much more.
+      // At this size, all apps just fit into an otherwise empty cluster.
       cpus: 2,
       instances: Math.floor(this.#random.next() * 6),
       env: isSteady ? before.env : { VERSION: String(this.#random.next()) },
@@ -165,7 +165,7 @@ export class Chaos {
     });
   }
 
-  /** At times it keeps offers, as one does that has too much under way. */
+  /** Runs placement, sometimes holding on to unused offers, as when too many launches are in flight. */
   *#match(input: PlacementInput): Generator<undefined, PlacementResult, undefined> {
     const keeps = this.#hasFaults && this.#random.next() < 0.3;
     if (this.#hasFaults && this.#random.next() < 0.3) yield;
@@ -205,7 +205,7 @@ export class Chaos {
     return record.instance;
   }
 
-  /** What we end by ourselves leaves as many ready as the app asks for. */
+  /** Checks that kills initiated by the scheduler leave each app's minimum of ready instances. */
   #checkReady(step: () => readonly ServicesEffect[]): void {
     const readyBefore = new Map(APPS.map((id) => [id, this.#readyOf(id)]));
     step();
@@ -242,7 +242,7 @@ export class Chaos {
     }
   }
 
-  /** What runs is what is wanted, and nothing else. */
+  /** Checks that exactly the desired instances run after the faults have stopped. */
   #checkPeace(): void {
     const { view } = this.#world.core;
     const running = new Set(this.#tasks().map(({ id }) => id));
@@ -266,7 +266,10 @@ export class Chaos {
   }
 }
 
-/** A pod may have been told in the same step that a container is ill, or has failed. */
+/**
+ * Returns true if a healthy instance is being stopped. A pod's container may have become unhealthy or failed in the
+ * same step.
+ */
 function isEndedWhileWell(instance: Instance | undefined): boolean {
   if (instance?.phase !== 'stopping' || isPodTerminating(instance)) return false;
   return (instance.containers ?? []).every(({ isHealthy }) => isHealthy !== false);

@@ -1,4 +1,4 @@
-/** The clock on the wall is set while services run: what waits for a time goes on, and nothing begins twice. */
+/** The wall clock is adjusted while services run. Timers must keep working, and nothing may start twice. */
 import { describe, expect, it } from 'vitest';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import { JobWorld, jobSpec, schedule } from './job-world.js';
@@ -9,7 +9,7 @@ const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 const YEAR = 365 * 24 * HOUR;
 
-describe('a clock that is put back', () => {
+describe('setting the wall clock back', () => {
   it('does not lengthen the back-off of an app', () => {
     const world = new World();
     world.cluster.addAgent('a1', 10);
@@ -26,7 +26,7 @@ describe('a clock that is put back', () => {
     expect(only().map(({ phase }) => phase)).toEqual(['placed']);
   });
 
-  it('does not lengthen the pause before a run is tried again', () => {
+  it('does not lengthen the delay before a run is retried', () => {
     const world = new JobWorld();
     world.answerTo({ type: 'put-job', spec: jobSpec([], { retries: 1 }) });
     world.answerTo({ type: 'run-job', jobId: 'report' });
@@ -38,7 +38,7 @@ describe('a clock that is put back', () => {
     expect(world.ends).toEqual(['starting']);
   });
 
-  it.each([false, true])('by years leaves no job waiting for years (another process: %s)', (isRestarted) => {
+  it.each([false, true])('by years does not delay a scheduled job (with restart: %s)', (isRestarted) => {
     const world = new JobWorld();
     world.aheadMs = 4 * YEAR;
     world.answerTo({ type: 'put-job', spec: jobSpec([schedule('0 * * * *')]) });
@@ -51,7 +51,7 @@ describe('a clock that is put back', () => {
     expect(world.ends).toEqual(['starting', 'succeeded']);
   });
 
-  it('by an hour starts no due time twice', () => {
+  it('by an hour does not start a scheduled run twice', () => {
     const world = new JobWorld();
     world.answerTo({ type: 'put-job', spec: jobSpec([schedule('*/10 * * * *')]) });
     world.advance(2 * HOUR);
@@ -63,7 +63,7 @@ describe('a clock that is put back', () => {
     expect(world.begun.size).toBe(18);
   });
 
-  it('does not lengthen the time that a run may take by as much', () => {
+  it("does not extend a run's timeout by the size of the adjustment", () => {
     const world = new JobWorld();
     world.answerTo({ type: 'put-job', spec: jobSpec([], { timeoutSeconds: 60 }) });
     world.answerTo({ type: 'run-job', jobId: 'report' });
@@ -75,7 +75,7 @@ describe('a clock that is put back', () => {
     expect(world.ends).toEqual(['timed-out']);
   });
 
-  it('does not keep a task that was never healthy', () => {
+  it('does not prevent killing a task that never became healthy', () => {
     const world = new World();
     world.cluster.addAgent('a1', 10);
     const spec = { ...appSpec('/w'), healthChecks: [httpCheck({ gracePeriodSeconds: 10 })] };
@@ -95,7 +95,7 @@ describe('a clock that is put back', () => {
     expect(only().filter(({ id, phase }) => ids.includes(id) && phase === 'running')).toEqual([]);
   });
 
-  it('does not lengthen the wait for an agent that is out of reach', () => {
+  it('does not lengthen the wait for an unreachable agent', () => {
     const world = new JobWorld();
     world.answerTo({ type: 'put-job', spec: jobSpec([]) });
     world.answerTo({ type: 'run-job', jobId: 'report' });

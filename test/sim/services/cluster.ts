@@ -1,6 +1,6 @@
 /**
- * A master with its agents, as a scheduler sees them: offers, tasks, updates that are sent again until they are acknowledged, reconciliation.
- * It decides nothing by itself; whoever drives it says which task does what and which agent goes.
+ * A fake master with agents, from a scheduler's point of view: offers, tasks, retried status updates and
+ * reconciliation. The test decides every task transition and agent failure.
  */
 import type { OperationToReconcile } from '../../../src/services/core/protocol.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -11,9 +11,9 @@ export interface FakeTask {
   readonly agentId: string;
   readonly cpus: number;
   state: mesos.TaskState;
-  /** By the check of its agent. */
+  /** The result of the agent's health check. */
   healthy?: boolean | undefined;
-  /** Not acknowledged yet, oldest first. */
+  /** Unacknowledged status updates, oldest first. */
   readonly updates: mesos.TaskStatus[];
 }
 
@@ -38,15 +38,15 @@ export class FakeCluster {
   /** How often each task id was launched. */
   readonly launches = new Map<string, number>();
   scheduler: Scheduler | undefined;
-  /** Asked for to end, and still running: whoever drives it says when they do. undefined: at once. */
+  /** Killed tasks that keep running until the test terminates them. If undefined, kills take effect immediately. */
   dying: Set<string> | undefined;
   unixMs = 0;
   #isSuppressed = false;
-  /** The first offer of this connection. */
+  /** The serial number of the first offer on the current connection. */
   #firstOffer = 0;
-  /** By offer, its agent. */
+  /** The agent of each outstanding offer, by offer id. */
   readonly #offered = new Map<string, string>();
-  /** By agent: refused with so many cpus, until then. */
+  /** Decline filters by agent id: the declined CPUs and the expiry time. */
   readonly #filters = new Map<string, { readonly cpus: number; readonly until: number }>();
   #serial = 0;
 
@@ -55,7 +55,7 @@ export class FakeCluster {
     this.agents.set(id, { id, cpus, attributes: texts, standing: 'registered' });
   }
 
-  /** SUBSCRIBE: updates that nobody acknowledged come again. A new process suppresses nothing yet. */
+  /** Handles SUBSCRIBE and resends unacknowledged updates. A new process starts with offers unsuppressed. */
   connect(scheduler: Scheduler, isNewProcess: boolean): void {
     this.scheduler = scheduler;
     this.#offered.clear();
@@ -80,7 +80,7 @@ export class FakeCluster {
     this.#filters.clear();
   }
 
-  /** All that is free, one offer for each agent that has none out. */
+  /** Offers the free resources of each agent that has no outstanding offer. */
   offer(): void {
     if (this.scheduler === undefined || this.#isSuppressed) return;
     const busy = new Set(this.#offered.values());
@@ -123,7 +123,7 @@ export class FakeCluster {
       }
   }
 
-  /** The agent tells of a change of its task. */
+  /** Sends a status update from the task's agent. */
   update(taskId: string, state: mesos.TaskState, more: Partial<mesos.TaskStatus> = {}): void {
     const task = this.tasks.get(taskId);
     if (task === undefined || isTerminal(task.state)) return;
@@ -181,12 +181,12 @@ export class FakeCluster {
     }
   }
 
-  /** These three matter where agents have disks: `reserving-cluster.ts`. */
+  /** These three methods do nothing here. `reserving-cluster.ts` overrides them for agents with disks. */
   setRoles(_roles: readonly string[]): void {}
   acknowledgeOperation(_status: mesos.OperationStatus): void {}
   reconcileOperations(_operations: readonly OperationToReconcile[]): void {}
 
-  /** The master has waited long enough for it; its tasks run on. */
+  /** Marks an agent as unreachable or gone. The tasks of an unreachable agent keep running. */
   loseAgent(id: string, standing: 'unreachable' | 'gone'): void {
     const agent = this.agents.get(id);
     if (agent === undefined) return;
@@ -203,7 +203,7 @@ export class FakeCluster {
     }
   }
 
-  /** It comes back with all that it runs. */
+  /** Reregisters an agent with all its tasks. */
   returnAgent(id: string): void {
     const agent = this.agents.get(id);
     if (agent === undefined || agent.standing === 'gone') return;
@@ -224,7 +224,7 @@ export class FakeCluster {
     }
   }
 
-  /** Whether it was made on an older connection. */
+  /** Returns true if the offer was made on an earlier connection. */
   isStale(offerId: string): boolean {
     return Number(offerId.slice(1)) < this.#firstOffer;
   }

@@ -33,7 +33,7 @@ class TestCluster extends LiveCluster {
     return present(this.tasksOf('/w')[0], 'the app has a task');
   }
 
-  /** The agent of each task that has not ended, sorted. */
+  /** The agent of each non-terminal task, sorted. */
   get layout(): string {
     const agents = this.tasksOf('/w').map(({ agent }) => agent);
     return agents.sort().join(' ');
@@ -98,7 +98,7 @@ describe('a stopping task', () => {
     ['no constraints', {}],
     ['hostname UNIQUE', { constraints: [['hostname', 'UNIQUE']] }],
     ['a single instance', SINGLE],
-  ])('that was killed ends before its replacement starts, with %s', (_, fields) => {
+  ])('that was killed exits before its replacement starts, with %s', (_, fields) => {
     const cluster = new TestCluster();
     cluster.put(fields);
     const killed = cluster.first;
@@ -111,7 +111,7 @@ describe('a stopping task', () => {
     expect(cluster.first).not.toBe(killed);
   });
 
-  it('that failed its health check ends before its replacement starts', () => {
+  it('that failed its health check exits before its replacement starts', () => {
     const cluster = new TestCluster();
     cluster.put({ healthChecks: [{ protocol: 'HTTP', gracePeriodSeconds: 0, maxConsecutiveFailures: 1 }] });
     const sick = cluster.first;
@@ -129,7 +129,7 @@ describe('a stopping task', () => {
     expect(cluster.tasksOf('/w')).toHaveLength(2);
   });
 
-  it('counts for UNIQUE, and its end lets a declined agent of the same rack take the next one', () => {
+  it('occupies its rack for UNIQUE, and a declined agent of that rack is used once it exits', () => {
     const cluster = new TestCluster();
     const constraints = [
       ['rack', 'UNIQUE'],

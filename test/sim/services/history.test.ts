@@ -12,7 +12,7 @@ const CANARY: AppSpec['rollout'] = {
   drainSeconds: 0,
 };
 
-describe('an app that is scaled often while its canary is looked at', () => {
+describe('an app that is scaled repeatedly while its canary awaits promotion', () => {
   it('keeps the configuration that most of its tasks have', () => {
     const world = new World();
     world.cluster.addAgent('a1', 100);

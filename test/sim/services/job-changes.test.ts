@@ -1,11 +1,11 @@
-/** What people do to a job and its runs by hand: suspend, resume, retry. */
+/** Manual actions on a job and its runs: suspend, resume and retry. */
 import { expect, it } from 'vitest';
 import { JobWorld, jobSpec, schedule } from './job-world.js';
 
 const HOUR = 3_600_000;
 const jobId = 'report';
 
-it('a suspended job does not run, also after a takeover, and catches up with nothing', () => {
+it('a suspended job does not run, even after a takeover, and does not catch up when resumed', () => {
   const world = new JobWorld();
   const schedules = [schedule('0 * * * *', { startingDeadlineSeconds: 86_400 }), schedule('0 2 * * *', { id: 'b' })];
   world.answerTo({ type: 'put-job', spec: jobSpec(schedules) });
@@ -31,7 +31,7 @@ it('a job without a schedule cannot be suspended', () => {
   expect(world.answerTo({ type: 'switch-job', jobId, isEnabled: false })).toMatchObject({ status: 409 });
 });
 
-it('a retry is of the job as it is now, with what the run was given', () => {
+it("a retry uses the current job definition with the original run's overrides", () => {
   const world = new JobWorld();
   const retryLast = () => world.answerTo({ type: 'retry-run', jobId, runId: world.runs[0]?.id ?? '' });
   world.answerTo({ type: 'put-job', spec: jobSpec([], { env: { DAY: 'today', DB: 'old' } }) });
@@ -52,7 +52,7 @@ it('a retry is of the job as it is now, with what the run was given', () => {
   expect(world.answerTo({ type: 'retry-run', jobId, runId: 'none' })).toMatchObject({ type: 'unknown' });
 });
 
-it('a retry of a run that was given nothing has the command of today', () => {
+it("a retry of a run without overrides uses the job's current command", () => {
   const world = new JobWorld();
   world.answerTo({ type: 'put-job', spec: jobSpec([], { cmd: undefined, args: ['./old'] }) });
   world.answerTo({ type: 'run-job', jobId, env: {} });

@@ -1,4 +1,4 @@
-/** Jobs in virtual time: their commands begin when their tasks arrive, and do what the test says. */
+/** Simulates jobs in virtual time. The test controls when their commands start and how they exit. */
 import { seededRandom } from '../../../src/base/random.js';
 import { JobScheduler } from '../../../src/services/jobs/job-scheduler.js';
 import type { JobSpec, RunSpec, Schedule } from '../../../src/services/jobs/job-spec.js';
@@ -45,7 +45,7 @@ export function jobSpec(schedules: readonly Schedule[], run: Partial<RunSpec> = 
 }
 
 export class JobWorld extends World {
-  /** How often the command of each run began. */
+  /** The number of times that each run's command started, by run id. */
   readonly begun = new Map<string, number>();
   readonly #begunTasks = new WeakSet<FakeTask>();
 
@@ -54,14 +54,14 @@ export class JobWorld extends World {
     this.cluster.addAgent('a1', 100);
   }
 
-  /** Asks, and waits for the answer. */
+  /** Sends a job request and returns its response. */
   answerTo(change: JobChange): JobChangeResult | undefined {
     const id = this.askJobs(change);
     this.settle();
     return this.jobAnswers.get(id);
   }
 
-  /** Tasks that have arrived begin to run. */
+  /** Moves newly launched job tasks to TASK_RUNNING. */
   begin(): void {
     for (const task of [...this.cluster.tasks.values()]) {
       const { id } = task;
@@ -75,14 +75,14 @@ export class JobWorld extends World {
     this.settle();
   }
 
-  /** All that run end like that. */
+  /** Moves all running tasks to `state`. */
   finish(state: mesos.TaskState, message?: string): void {
     for (const task of [...this.cluster.tasks.values()])
       if (task.state === 'TASK_RUNNING') this.cluster.update(task.id, state, { message });
     this.settle();
   }
 
-  /** Newest first: "succeeded", "failed 3".. */
+  /** The state and non-zero exit status of each run, newest first, such as "succeeded" or "failed 3". */
   get ends(): readonly string[] {
     return this.runs.map(({ exitStatus, state }) => (exitStatus ? `${state} ${exitStatus}` : state));
   }

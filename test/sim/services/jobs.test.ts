@@ -14,7 +14,7 @@ function withJob(spec: Parameters<typeof jobSpec>[1] = {}, more: Parameters<type
 }
 
 describe('a job', () => {
-  it('runs when it is due, once', () => {
+  it('runs once at each scheduled time', () => {
     const world = withJob();
     world.advance(HOUR);
     world.begin();
@@ -26,7 +26,7 @@ describe('a job', () => {
     expect(world.ends).toEqual(['starting', 'succeeded']);
   });
 
-  it('is refused where it never comes, or its time zone is none', () => {
+  it('is rejected if its schedule never fires or its time zone is invalid', () => {
     const world = new JobWorld();
     const never = jobSpec([schedule('0 0 31 2 *')]);
     const nowhere = jobSpec([schedule('0 0 * * *', { timezone: 'Mars/X' })]);
@@ -35,7 +35,7 @@ describe('a job', () => {
     expect(world.core.jobs.jobs.size).toBe(0);
   });
 
-  it('that nobody scheduled runs once for the newest time, if that is not too long ago', () => {
+  it('runs only its latest missed time after downtime, and only within the starting deadline', () => {
     const late = withJob({}, { startingDeadlineSeconds: 3600 });
     late.elapsedMs += 3 * HOUR + 30 * MINUTE;
     late.restart();
@@ -56,16 +56,19 @@ describe('a job', () => {
     ['FORBID', ['running', 'skipped'], 1],
     ['ALLOW', ['running', 'running'], 2],
     ['REPLACE', ['running', 'stopped'], 2],
-  ] as const)('that is due while a run lives: %s', (concurrencyPolicy, expected, begun) => {
-    const world = withJob({}, { concurrencyPolicy });
-    for (let i = 0; i < 2; i++) {
-      world.advance(HOUR);
-      world.begin();
-    }
-    expect([world.ends, world.begun.size]).toEqual([expected, begun]);
-  });
+  ] as const)(
+    'applies the concurrency policy %s if it is due during an active run',
+    (concurrencyPolicy, expected, begun) => {
+      const world = withJob({}, { concurrencyPolicy });
+      for (let i = 0; i < 2; i++) {
+        world.advance(HOUR);
+        world.begin();
+      }
+      expect([world.ends, world.begun.size]).toEqual([expected, begun]);
+    },
+  );
 
-  it('that replaces its run begins when that has ended', () => {
+  it('with REPLACE starts the new run only after the old one has stopped', () => {
     const world = withJob({}, { concurrencyPolicy: 'REPLACE' });
     world.advance(HOUR);
     world.begin();
@@ -79,7 +82,7 @@ describe('a job', () => {
     expect(world.ends).toEqual(['starting', 'stopped']);
   });
 
-  it('keeps a history: fifty that succeeded, fifty that failed', () => {
+  it('keeps a history of 50 successful and 50 failed runs', () => {
     const world = withJob();
     for (let i = 0; i < 130; i++) {
       world.advance(HOUR);
@@ -90,7 +93,7 @@ describe('a job', () => {
     expect([count('succeeded'), count('failed')]).toEqual([50, 50]);
   });
 
-  it('is deleted with its runs, if that is wanted', () => {
+  it('with an active run is deleted only if the request also stops its runs', () => {
     const world = withJob();
     world.advance(HOUR);
     world.begin();
@@ -101,7 +104,7 @@ describe('a job', () => {
     expect([...world.stored.keys()].filter((key) => !key.startsWith('framework'))).toEqual([]);
   });
 
-  it('gets offers of its role, and nobody else does when it is gone', () => {
+  it('subscribes the framework to its role until it is deleted', () => {
     const told: string[][] = [];
     const world = new JobWorld({
       onEffect: (effect) => {
@@ -123,7 +126,7 @@ describe('a run', () => {
     return world;
   };
 
-  it('has the exit status of its command, or 128 and the signal', () => {
+  it("reports its command's exit status, or 128 plus the signal number", () => {
     const failed = byHand();
     failed.finish('TASK_FAILED', 'Command exited with status 3');
     expect(failed.ends).toEqual(['failed 3']);
@@ -135,7 +138,7 @@ describe('a run', () => {
   it.each([
     [0, ['failed'], 1],
     [1, ['running'], 2],
-  ])('whose agent is gone, with %i retries', (retries, expected, begun) => {
+  ])('restarts after its agent is gone only if it has retries left (retries: %i)', (retries, expected, begun) => {
     const world = byHand({ retries });
     world.cluster.addAgent('a2', 100);
     world.cluster.loseAgent('a1', 'gone');
@@ -145,7 +148,7 @@ describe('a run', () => {
     expect([world.ends, [...world.begun.values()]]).toEqual([expected, [begun]]);
   });
 
-  it('whose agent is out of reach is waited for, and not for ever', () => {
+  it('waits for an unreachable agent and fails after a timeout', () => {
     const world = byHand();
     world.cluster.loseAgent('a1', 'unreachable');
     world.advance(9 * MINUTE);
@@ -157,7 +160,7 @@ describe('a run', () => {
     expect(world.cluster.tasks.size).toBe(0);
   });
 
-  it('that takes too long is killed', () => {
+  it('is killed when it exceeds its timeout', () => {
     const killed: string[] = [];
     const world = byHand({ timeoutSeconds: 5 });
     const kill = world.cluster.kill.bind(world.cluster);
@@ -171,7 +174,7 @@ describe('a run', () => {
     expect([world.ends, killed.length]).toEqual([['timed-out'], 1]);
   });
 
-  it('for which nobody has room waits, and is missed', () => {
+  it('waits if no agent has capacity, and is marked as missed after its launch deadline', () => {
     const world = byHand({ cpus: 1_000, maxLaunchDelaySeconds: 600 });
     expect(world.ends).toEqual(['waiting']);
     world.advance(11 * MINUTE);
@@ -180,7 +183,7 @@ describe('a run', () => {
     ]);
   });
 
-  it('whose launch was dropped was none: it begins elsewhere', () => {
+  it('is launched again without using an attempt if its launch was dropped', () => {
     const world = new JobWorld();
     world.answerTo({ type: 'put-job', spec: jobSpec([]) });
     const accept = world.cluster.accept.bind(world.cluster);
@@ -194,7 +197,7 @@ describe('a run', () => {
     expect([world.ends, [...world.begun.values()]]).toEqual([['running'], [1]]);
   });
 
-  it('by hand takes other variables and arguments', () => {
+  it('that is started manually accepts environment and argument overrides, and can be stopped', () => {
     const world = new JobWorld();
     world.answerTo({ type: 'put-job', spec: jobSpec([], { env: { A: '1' } }) });
     const answer = world.answerTo({ type: 'run-job', jobId: 'report', env: { B: '2' }, args: ['ls'] });
@@ -206,7 +209,7 @@ describe('a run', () => {
   });
 });
 
-describe('with no retries', () => {
+describe('a job without retries', () => {
   it.each([
     [1, false],
     [2, false],
@@ -214,7 +217,7 @@ describe('with no retries', () => {
     [4, true],
     [5, true],
   ])(
-    'a command runs once for each due time, wherever the scheduler dies (%i, writes in parts: %s)',
+    'runs exactly once per scheduled time despite scheduler crashes (seed %i, split writes: %s)',
     (seed, splitsWrites) => {
       const random = seededRandom(seed);
       let left = 300;

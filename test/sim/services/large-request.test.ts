@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { appSpec } from './specs.js';
 import { World } from './world.js';
 
-describe('a process that ends between two writes of one request', () => {
-  it('leaves no app behind that never begins', () => {
+describe('a scheduler crash between two writes of one request', () => {
+  it('does not prevent a stored app from starting', () => {
     let isDoomed = true;
     const world = new World({
       splitsWrites: true,

@@ -1,4 +1,4 @@
-/** What is decided depends on what has happened, not on the order in which it was told, nor on how much of it a step is told or does. */
+/** The core's decisions must not depend on the order or batching of events, or on the work budget of a step. */
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { type Random, seededRandom, shuffle } from '../../../src/base/random.js';
@@ -11,7 +11,7 @@ import { World, type WorldOptions } from './world.js';
 const ROUNDS = 12;
 const APP = '/w';
 
-/** The same story in a world that tells it in its own way: what became of each instance, after every round. */
+/** Runs the seed's scenario with these options, and returns the state of every instance after each round. */
 function play(seed: number, options: WorldOptions): readonly string[] {
   const random = seededRandom(seed);
   const world = new World(options);
@@ -57,7 +57,7 @@ function describe({ id, incarnation, version, phase, isReady }: Instance): strin
   return [id, incarnation, version, phase, isReady].join(' ');
 }
 
-/** Requests are answered in the order in which they came. */
+/** Shuffles events. Requests keep their order, because they are handled in arrival order. */
 function mixed(events: readonly ServicesEvent[], random: Random): readonly ServicesEvent[] {
   const isFixed = ({ kind }: ServicesEvent): boolean => kind === 'request' || kind === 'loaded' || kind === 'connected';
   return [
@@ -69,7 +69,7 @@ function mixed(events: readonly ServicesEvent[], random: Random): readonly Servi
   ];
 }
 
-it('does not depend on the order of events in a step', () => {
+it('scheduling decisions do not depend on the order of events in a step', () => {
   const isSame = fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => {
     const random = seededRandom(seed);
     expect(play(seed, { arrange: (events) => [mixed(events, random)] })).toEqual(play(seed, {}));
@@ -77,7 +77,7 @@ it('does not depend on the order of events in a step', () => {
   fc.assert(isSame, { numRuns: 40 });
 });
 
-it('does not depend on how much a step does', () => {
+it('scheduling decisions do not depend on the work budget of a step', () => {
   const isSame = fc.property(fc.integer({ min: 1, max: 1e9 }), (seed) => {
     expect(play(seed, { core: { stepBudget: 1 } })).toEqual(play(seed, {}));
   });

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { appSpec } from './specs.js';
 import { World } from './world.js';
 
-it('comes to rest when an update that raises the instance count is paused', () => {
+it('pausing an update that raises the instance count keeps the current count', () => {
   const world = new World();
   world.cluster.addAgent('a1', 100);
   const deploy = (instances: number) => {

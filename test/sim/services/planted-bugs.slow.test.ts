@@ -1,4 +1,7 @@
-/** Chaos bites: each planted bug is found within some seeds, and the sound core passes the seed that found it. */
+/**
+ * Mutation tests for the chaos simulation: some seed must detect each planted bug, and the unmodified core must pass
+ * that seed.
+ */
 import { describe, expect, it } from 'vitest';
 import { Chaos, type ChaosOptions } from './chaos.js';
 import { PLANTED_BUGS, plant } from './planted-bugs.js';
@@ -6,7 +9,7 @@ import { PLANTED_BUGS, plant } from './planted-bugs.js';
 const MAX_SEEDS = 60;
 const DEADLINE_MS = 300_000;
 
-/** What the seed finds; undefined: nothing. */
+/** Runs one seed. Returns its failure, or undefined if it passes. */
 function play(seed: number, world?: ChaosOptions['world']): string | undefined {
   try {
     new Chaos({ seed, world }).run();
@@ -18,7 +21,7 @@ function play(seed: number, world?: ChaosOptions['world']): string | undefined {
 
 describe('planted bugs of services', () => {
   it.each(PLANTED_BUGS.map((bug) => [bug.name, bug] as const))(
-    '%s: is found',
+    'the chaos simulation detects: %s',
     async (_name, bug) => {
       const { Core, remove } = await plant(bug);
       try {

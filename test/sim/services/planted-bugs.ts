@@ -4,7 +4,7 @@ import { type PlantedSources, plantIn, type SourceChange } from '../../harness/p
 
 export interface PlantedBug {
   readonly name: string;
-  /** In src/services/core. */
+  /** Source changes, with paths relative to src/services/core. */
   readonly changes: readonly SourceChange[];
 }
 
@@ -76,7 +76,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ),
 ];
 
-/** The core with that bug; `remove` deletes what was written for it. */
+/** Returns a core with the bug. `remove` deletes the temporary source copy. */
 export async function plant({ changes }: PlantedBug): Promise<PlantedSources & { readonly Core: typeof ServicesCore }> {
   const sources = plantIn(...changes.map((it) => ({ ...it, file: `services/core/${it.file}` })));
   const { ServicesCore: Core } = (await sources.load('services/core/services-core.js')) as {

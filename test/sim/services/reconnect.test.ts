@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest';
 import { appSpec } from './specs.js';
 import { World } from './world.js';
 
-describe('a connection that comes back while the master is to be asked again', () => {
-  it('asks for all tasks', () => {
+describe('a reconnection when a reconciliation retry is due', () => {
+  it('triggers explicit and then implicit reconciliation', () => {
     const asked: string[] = [];
     const world = new World({
       onEffect: (effect) => {

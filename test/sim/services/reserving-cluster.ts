@@ -1,6 +1,6 @@
 /**
- * A cluster whose agents have disks: reservations and volumes by the arithmetic of the real masters, and the ends of operations sent again until
- * they are acknowledged. All is offered for one role.
+ * A fake cluster whose agents have disks. Reservations and volumes use the real master's resource arithmetic, and
+ * operation statuses are resent until acknowledged. All offers are for one role.
  */
 import { present } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
@@ -23,7 +23,7 @@ export function volumeIdsIn(resources: readonly mesos.Resource[] = []): readonly
   return resources.flatMap(({ disk }) => disk?.persistence?.id ?? []);
 }
 
-/** From the end of the last task of a pod to that of its executor. */
+/** The delay between the exit of a pod's last task and the exit of its executor. */
 const EXECUTOR_LINGERS_MS = 3_000;
 
 interface Executor {
@@ -34,13 +34,13 @@ interface Executor {
 }
 
 export class ReservingCluster extends FakeCluster {
-  /** By agent. */
+  /** Total resources, by agent id. */
   readonly totals = new Map<string, Resources>();
-  /** Agents that can make no volume, and destroy none. */
+  /** Agents on which creating or destroying a volume fails. */
   readonly broken = new Set<string>();
-  /** By volume: the tasks that were launched with it. */
+  /** The ids of the tasks that were launched with each volume, by volume id. */
   readonly users = new Map<string, string[]>();
-  /** Of the framework. */
+  /** The framework's roles. */
   roles: readonly string[] = [];
   #isSuppressed = false;
   #serial = 0;
@@ -48,7 +48,7 @@ export class ReservingCluster extends FakeCluster {
   readonly #executors = new Set<Executor>();
   readonly #offered = new Map<string, { readonly agentId: string; readonly resources: Resources }>();
   readonly #filters = new Map<string, { readonly resources: Resources; readonly until: number }>();
-  /** Not acknowledged yet, by their ids. */
+  /** Unacknowledged terminal operation statuses, by operation id. */
   readonly #ends = new Map<string, mesos.OperationStatus>();
 
   override addAgent(id: string, cpus: number, attributes: Readonly<Record<string, string>> = {}): void {
@@ -139,7 +139,7 @@ export class ReservingCluster extends FakeCluster {
     }
   }
 
-  /** On agents that are not gone. */
+  /** Returns the reserved resources of all agents that are not marked as gone. */
   reserved(): Resources {
     const here = [...this.totals].filter(([id]) => this.agents.get(id)?.standing !== 'gone');
     return Resources.sum(here.map(([, total]) => total.reserved()));
@@ -167,7 +167,7 @@ export class ReservingCluster extends FakeCluster {
       if (operation_id !== undefined) this.scheduler?.operation({ operation_id, state: 'OPERATION_ERROR', message });
       return;
     }
-    // What tasks use cannot be converted.
+    // An operation cannot convert resources that tasks are using.
     const isPossible = !isRejection(applyOperation(this.#freeOn(agentId), operation));
     const isDone = isPossible && !(this.broken.has(agentId) && (type === 'CREATE' || type === 'DESTROY'));
     const total = applyOperation(present(this.totals.get(agentId), agentId), operation);
@@ -183,7 +183,7 @@ export class ReservingCluster extends FakeCluster {
     this.scheduler?.operation(status);
   }
 
-  /** All of them or none. */
+  /** Launches the tasks atomically. */
   #launch(agentId: string | undefined, tasks: readonly mesos.TaskInfo[], executor?: mesos.ExecutorInfo): void {
     const neededBy = ({ resources = [] }: Pick<mesos.TaskInfo, 'resources'> = {}) =>
       Resources.of(resources).unallocated();

@@ -1,4 +1,7 @@
-/** A world for apps with persistent volumes: the real placement, and agents with disks of which the core is told. */
+/**
+ * A simulation for apps with persistent volumes. It uses the real placement, and agents with disks that are reported to
+ * the core.
+ */
 import { present } from '../../../src/base/assert.js';
 import type { SchedulerAgent } from '../../../src/services/core/protocol.js';
 import { matchInSlices } from '../../../src/services/placement/match-offers.js';
@@ -9,7 +12,7 @@ import { ReservingCluster, ROLE } from './reserving-cluster.js';
 import { appSpec } from './specs.js';
 import { World, type WorldOptions } from './world.js';
 
-/** With 100 MB in "data", and one port. */
+/** Returns an app with a 100 MB persistent volume at "data" and one port. */
 export function residentSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {
   const persistent = { size: 100, type: 'root', constraints: [] } as const;
   return appSpec(id, {
@@ -22,7 +25,7 @@ export function residentSpec(id: string, given: Partial<AppSpec> = {}): AppSpec 
   });
 }
 
-/** The same for two containers. Each version has other names for them. */
+/** Returns the equivalent pod with two containers, whose names differ in each version. */
 export function residentPodSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {
   const container = (name: string) => ({
     name: `${name}${String(given.env?.VERSION ?? '')
@@ -67,7 +70,7 @@ export class ResidentWorld extends World {
     this.#unlist(id);
   }
 
-  /** As for a machine that is down: its tasks are lost, and the master knows nothing of it any more. */
+  /** Shuts an agent down as for maintenance: its tasks are lost, and the master removes it. */
   shutDown(id: string): void {
     const tasks = [...this.cluster.tasks.values()].filter(({ agentId }) => agentId === id);
     this.cluster.loseAgent(id, 'unreachable');
@@ -76,7 +79,7 @@ export class ResidentWorld extends World {
     this.#unlist(id);
   }
 
-  /** The disk of an agent that is no more, in a new one. */
+  /** Moves the disk of a removed agent to a new agent. */
   moveDisk(from: string, to: string): void {
     this.copyDisk(from, to);
     this.cluster.totals.delete(from);

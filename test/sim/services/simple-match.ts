@@ -1,4 +1,7 @@
-/** A pass that looks at cpus only, and puts each task where most is left: the core's own rules show best without those of placement. */
+/**
+ * A simple placement that puts each task on the offer with the most free CPUs, to test the core in isolation from real
+ * placement.
+ */
 import type { PlacedTask, PlacementInput, PlacementResult } from '../../../src/services/placement/placement.js';
 import type { PodSpec } from '../../../src/services/spec/pod-spec.js';
 
@@ -45,7 +48,7 @@ export function* simpleMatch({
   return { placed, unused, rejects };
 }
 
-/** The first task has the cpus of all. */
+/** Converts a placed task into a task group, whose first task holds all the CPUs. */
 function asGroup(placed: PlacedTask, pod: PodSpec): PlacedTask {
   const containers = pod.containers.map(({ name }) => name);
   const tasks = containers.map((name, i) => ({

@@ -1,4 +1,7 @@
-/** In a large cluster offers may be asked for once a second: what is left over serves those who come meanwhile, and is then given back. */
+/**
+ * In a large cluster, REVIVE is limited to once per second. Unused offers are held for new demand in the meantime, and
+ * then declined.
+ */
 import { expect, it } from 'vitest';
 import { appSpec } from './specs.js';
 import { World } from './world.js';
@@ -6,7 +9,7 @@ import { World } from './world.js';
 const AGENTS = 1_000;
 const INSTANCES = 60;
 
-it('an update of one instance after the other does not wait for a REVIVE each time', () => {
+it('a one-at-a-time rolling update does not wait for a REVIVE for each instance', () => {
   const counts = { revive: 0, accept: 0 };
   const held = new Set<string>();
   const world = new World({
@@ -34,7 +37,7 @@ it('an update of one instance after the other does not wait for a REVIVE each ti
     const spec = appSpec('/w', { cmd, instances: INSTANCES, upgradeStrategy });
     const basedOn = world.core.view.apps.get('/w')?.version ?? null;
     world.ask({ type: 'apps', apps: [{ id: '/w', spec, basedOn }], force: false });
-    // No time passes.
+    // The whole update runs without advancing virtual time.
     for (world.settle(); staging().length > 0; world.settle())
       for (const { id } of staging()) cluster.update(id, 'TASK_RUNNING');
     expect(world.core.view.deployments.size).toBe(0);

@@ -1,4 +1,4 @@
-/** Apps for tests: every default filled in, as `src/services/spec` would. */
+/** Builds app definitions for tests, with the defaults that `src/services/spec` would fill in. */
 import type { AppSpec, HealthCheck } from '../../../src/services/spec/app-spec.js';
 import { readPod } from '../../../src/services/spec/read-pod.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
@@ -35,7 +35,10 @@ export function appSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {
   };
 }
 
-/** What makes an app a pod of these containers. `checked`: those whose agent makes a health check. */
+/**
+ * Returns the fields that turn an app into a pod with these containers. Those in `checked` get an agent-run health
+ * check.
+ */
 export function podKeys(names: readonly string[], checked: readonly string[] = []): Partial<AppSpec> {
   const exec = { command: { shell: 'sleep 1000' } };
   const containers = names.map((name) => ({

@@ -4,7 +4,7 @@ import { simpleMatch } from './simple-match.js';
 import { appSpec } from './specs.js';
 import { World } from './world.js';
 
-it('placement is told whether the top group of an app has one role for all below', () => {
+it("placement receives whether an app's top-level group enforces its role", () => {
   const enforcing = new Map<string, boolean | undefined>();
   const match = (input: PlacementInput) => {
     for (const { enforcesRole, id } of input.demands) enforcing.set(id, enforcesRole);
@@ -22,7 +22,7 @@ it('placement is told whether the top group of an app has one role for all below
   ]);
 });
 
-it('placement is told the region of the master that leads now', () => {
+it('placement receives the region of the leading master', () => {
   const regions: (string | undefined)[] = [];
   const match = (input: PlacementInput) => {
     regions.push(input.region);

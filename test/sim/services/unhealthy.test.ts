@@ -5,7 +5,7 @@ import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
 import { World } from './world.js';
 
-it('a task that is ended for its health checks is the last failure of its app', () => {
+it("a task killed for failing its health check is recorded as the app's last failure", () => {
   const world = new World();
   world.cluster.addAgent('a1', 100);
   const healthChecks = [{ protocol: 'TCP', portIndex: 0, gracePeriodSeconds: 0, maxConsecutiveFailures: 1 }];

@@ -1,6 +1,6 @@
 /**
- * Apps with persistent volumes while everything goes wrong, from one seed. It keeps a book of its own of the data that people have asked to be
- * rid of, and holds every DESTROY and every new volume against that.
+ * A seeded chaos simulation of apps with persistent volumes. It independently tracks which data users have asked to
+ * delete, and checks every DESTROY and every new volume against that record.
  */
 import { type Random, seededRandom } from '../../../src/base/random.js';
 import { appIdOf, parseTaskId } from '../../../src/services/core/instances/instance-id.js';
@@ -17,18 +17,18 @@ const APPS = ['/db', '/shop/unique', '/pod'];
 const ROUNDS = 50;
 const PEACE_ROUNDS = 25;
 
-/** The instance that it was made for. */
+/** Returns the id of the instance that a volume was created for. */
 function instanceOf(volumeId: string): string {
   const [app, , uuid] = volumeId.split('#');
   return `${app}.instance-${uuid}`;
 }
 
-/** What has to hold at each effect, and when all is at rest. */
+/** Checks the volume invariants at each effect and in the steady state. */
 export class VolumeRules {
   readonly world: ResidentWorld;
-  /** Instances whose data somebody has asked to be rid of. */
+  /** Instances whose data a user has asked to delete. */
   readonly #doomed = new Set<string>();
-  /** By app: the most instances that it has asked for. */
+  /** The highest instance count that each app has requested. */
   readonly #most = new Map<string, number>();
 
   constructor(options: WorldOptions) {
@@ -43,7 +43,7 @@ export class VolumeRules {
     this.world.ask(change);
   }
 
-  /** Every task gets to RUNNING. */
+  /** Moves every staging task to TASK_RUNNING. */
   prosper(): void {
     this.world.settle();
     for (const { id, state } of [...this.world.cluster.tasks.values()])
@@ -85,7 +85,9 @@ export class VolumeRules {
     return record?.kind === 'reservation' ? record.reservation.state : undefined;
   }
 
-  /** Nobody would ask for offers of it any more. */
+  /**
+   * A reservation record must outlive its volume, or the scheduler would never request the offer needed to destroy it.
+   */
   #checkForgotten(instanceId: string): void {
     if (volumeIdsIn(this.world.cluster.reserved().toWire()).map(instanceOf).includes(instanceId))
       throw new Violation(`${instanceId} is forgotten, and its volume is still there`);
@@ -97,7 +99,9 @@ export class VolumeRules {
     if (state !== 'released') throw new Violation(`${id} is destroyed, and the store says ${state}`);
   }
 
-  /** An instance that begins with nothing while its data lies elsewhere has as good as lost it. */
+  /**
+   * Checks a new volume. Starting an instance on an empty volume while its data exists elsewhere amounts to data loss.
+   */
   #checkCreate(id: string): void {
     if (this.#stateOf(id) === undefined) throw new Violation(`${id} is made before it is stored`);
     const appId = appIdOf(instanceOf(id));
@@ -109,7 +113,7 @@ export class VolumeRules {
     return volumeIdsIn(this.world.cluster.reserved().toWire()).filter((id) => !this.#doomed.has(instanceOf(id)));
   }
 
-  /** What runs is what is wanted, and what is reserved is what apps have. */
+  /** Checks that exactly the desired tasks run, and that the agents' reservations match those of the apps. */
   checkPeace(): void {
     const { cluster, core } = this.world;
     const running = [...cluster.tasks.values()].filter(({ state }) => !isTerminal(state)).map(({ id }) => id);

@@ -17,7 +17,7 @@ describe('persistent volumes', () => {
     }
   });
 
-  it('keep UNIQUE where instances of two configurations wait for their first ones', () => {
+  it('respect UNIQUE when instances of two configurations wait for their first reservation', () => {
     const rules = new VolumeRules({});
     const { world } = rules;
     const want = (instances: number, VERSION: string): void => {

@@ -10,7 +10,9 @@ const DEADLINE_MS = 300_000;
 const SEEDS = 150;
 const DB = '/db';
 
-/** The life of an app, with one crash before the effect of that number. Returns whether there was such an effect. */
+/**
+ * Runs an app's full lifecycle with one crash before effect number `crashAt`. Returns true if that effect was reached.
+ */
 function live(specOf: typeof residentSpec, crashAt: number): boolean {
   let effects = 0;
   const rules = new VolumeRules({ splitsWrites: true, crashes: () => ++effects === crashAt });
@@ -21,7 +23,7 @@ function live(specOf: typeof residentSpec, crashAt: number): boolean {
       world.advance(40_000);
     }
   };
-  // Who gets no answer asks again.
+  // Send each request twice, as a client does whose response was lost in the crash.
   const twice = (ask: () => void): void => {
     ask();
     world.settle();
@@ -90,7 +92,7 @@ describe('persistent volumes', () => {
     ['an app', residentSpec],
     ['a pod', residentPodSpec],
   ])(
-    'of %s outlast a crash of the scheduler before each single effect',
+    'of %s survive a scheduler crash before any single effect',
     (_kind, specOf) => {
       let crashAt = 1;
       while (live(specOf, crashAt)) crashAt++;
@@ -100,7 +102,7 @@ describe('persistent volumes', () => {
   );
 
   it.each(BUGS.map((one) => [one.name, one] as const))(
-    'are watched closely enough: %s',
+    'have a chaos simulation that detects: %s',
     async (_name, one) => {
       const { Core, remove } = await plant(one);
       try {

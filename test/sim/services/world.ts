@@ -1,6 +1,7 @@
 /**
- * The services core in virtual time, with a store and a cluster that play along. It performs effects as the shell does: one write of the store,
- * then what waited for it, in order. The process may crash between any two effects; the next one begins with what is stored.
+ * Runs the services core in virtual time with a fake store and cluster. It performs effects as the shell does: one
+ * store write, then the dependent effects in order. The process may crash between any two effects, and its successor
+ * starts from the stored records.
  */
 import { seededRandom } from '../../../src/base/random.js';
 import type { JobSchedulerHooks } from '../../../src/services/core/job-hooks.js';
@@ -18,28 +19,31 @@ import { FakeCluster } from './cluster.js';
 import { simpleMatch } from './simple-match.js';
 
 const START_UNIX_MS = Date.UTC(2026, 0, 1);
-/** Steps without a pause: a core that asks for more decides nothing. */
+/** The maximum number of steps without time advancing. A core that needs more is in a livelock. */
 const MAX_STEPS = 10_000;
 
 export interface WorldOptions {
   readonly seed?: number;
   readonly cluster?: FakeCluster;
-  /** Of each process; undefined: it has no jobs. */
+  /** Creates the job scheduler of each process. Undefined disables jobs. */
   readonly jobs?: () => JobSchedulerHooks;
   readonly core?: Partial<ServicesCoreOptions>;
-  /** Of another one than that of today. */
+  /** Overrides the core class, for planted bugs. */
   readonly Core?: typeof ServicesCore;
-  /** Sees each effect before it is performed. */
+  /** Called with each effect before it is performed. */
   readonly onEffect?: (effect: ServicesEffect) => void;
-  /** What becomes of an ACCEPT; "refused" does not reach the master, "lost" does, or not, and nobody knows. */
+  /**
+   * Decides the outcome of an ACCEPT. "refused" is a definite failure. In both "lost" cases, the core cannot tell
+   * whether it arrived.
+   */
   readonly fateOfAccept?: () => 'arrives' | 'refused' | 'arrives, answer lost' | 'lost';
-  /** In which steps, and in which order, what has happened is told. One step, as it happened, where nothing is said. */
+  /** Reorders pending events and splits them into steps. The default is one step in arrival order. */
   readonly arrange?: (events: readonly ServicesEvent[]) => readonly (readonly ServicesEvent[])[];
-  /** Before and after each step. */
+  /** Wraps each step, so that a test can run checks before and after it. */
   readonly onStep?: (step: () => readonly ServicesEffect[]) => void;
-  /** The process may also die between two records of a step: as if each step were too large for one write of the store. */
+  /** Also allows crashes between two records of a step, as if the step were too large for one store write. */
   readonly splitsWrites?: boolean;
-  /** Asked before each effect; true: the process dies there. */
+  /** Called before each effect. Returning true crashes the process at that point. */
   readonly crashes?: (effect: ServicesEffect) => boolean;
 }
 
@@ -52,7 +56,7 @@ export class World {
   readonly jobAnswers = new Map<number, JobChangeResult>();
   core: ServicesCore;
   elapsedMs = 0;
-  /** How far the clock on the wall is ahead. */
+  /** The offset of the wall clock from virtual time, in ms. */
   aheadMs = 0;
   crashCount = 0;
   #events: ServicesEvent[] = [];
@@ -71,7 +75,7 @@ export class World {
     return START_UNIX_MS + this.elapsedMs + this.aheadMs;
   }
 
-  /** A new process, with what is stored. */
+  /** Starts a new scheduler process from the stored records. */
   restart(): void {
     this.crashCount++;
     this.#events = [];
@@ -96,7 +100,7 @@ export class World {
     return id;
   }
 
-  /** Steps until nothing is left to do now. */
+  /** Steps the core until it is idle at the current time. */
   settle(): void {
     for (let steps = 0; ; steps++) {
       if (steps === MAX_STEPS) throw new Error('the core never comes to rest');
@@ -128,7 +132,7 @@ export class World {
     }
   }
 
-  /** Time passes; everything that comes due meanwhile is done at its time. */
+  /** Advances virtual time, handling each deadline when it is due. */
   advance(ms: number): void {
     const end = this.elapsedMs + ms;
     this.settle();
@@ -273,7 +277,7 @@ function keyOf(record: StoredRecord): string {
   }
 }
 
-/** What the store keeps of it. */
+/** Strips the fields that the real store does not persist. */
 function asStored(record: StoredRecord): StoredRecord {
   if (record.kind !== 'instance') return record;
   const { health: _, isHealthy: __, readiness: ___, task: ____, containers: _____, ...kept } = record.instance;

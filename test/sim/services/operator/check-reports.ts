@@ -18,7 +18,7 @@ export interface ReportContext {
   readonly quietMs: number;
 }
 
-/** The scheduler has heard of a partition or of a failing check by then. */
+/** The time within which the scheduler detects a partition or a failing check. */
 const NOTICE_MS = 20_000;
 /** A deployment may be short of instances for a minute before that is a problem. */
 const PROBLEM_MS = 90_000;
@@ -35,7 +35,7 @@ export function checkReports({ app, isFine }: Reports, { cluster, definition, qu
     throw new Violation('reports', `${app.id} (${app.state}, ${app.ready}/${app.wanted}): ${what}, but ${facts}`);
   };
   if (app.wanted !== instances) fail('the wanted count is reported');
-  // The end of a task on an agent that the master cannot reach is not known yet.
+  // The scheduler cannot know yet that a task on an unreachable agent has terminated.
   if (!isNoticed && [...cluster.states.values()].some((state) => state === 'lost' || state === 'recovering')) return;
   if (app.ready > up.length) fail('too many instances are reported ready');
   if (app.state === 'running' && current < instances) fail('app list says "running"');
@@ -51,7 +51,7 @@ export function checkReports({ app, isFine }: Reports, { cluster, definition, qu
     fail('the problem list is empty');
 }
 
-/** For an app that has run as defined for more than a minute. */
+/** Checks that an app which has run as defined for more than a minute is reported as healthy. */
 export function checkAllIsWell({ app, isFine }: Reports): void {
   const expected = app.wanted === 0 ? 'suspended' : 'running';
   const problem = app.problem?.code === 'rolled-back' ? undefined : app.problem;

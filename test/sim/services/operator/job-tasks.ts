@@ -10,7 +10,7 @@ const JOB_TIMEOUT_SECONDS = 25;
 const KILL_DELAY_MS = 3_000;
 
 export class JobTasks {
-  /** By task id. */
+  /** Running tasks, by task id. */
   readonly #running = new Map<string, { readonly agent: string; readonly timeoutAtMs: number }>();
   /** When each agent last connected to the master. A disconnected agent has no entry. */
   readonly #connectedAtMs = new Map<string, number>();

@@ -36,11 +36,11 @@ export interface Task {
   /** The command of the health check that the agent runs. */
   readonly checkCommand: string | undefined;
   runningSinceMs?: number;
-  /** It fails its checks until then. */
+  /** The task fails its checks until this time. */
   flapsUntilMs?: number;
-  /** Its agent has begun to stop it. */
+  /** True once the agent has begun to stop the task. */
   isStopping?: boolean;
-  /** Its agent has been unreachable, so the scheduler may have replaced it. */
+  /** True if the task's agent has been unreachable, so the scheduler may have replaced the task. */
   wasLost?: boolean;
   isPulling?: boolean;
   agentCheckFailures: number;
@@ -153,7 +153,10 @@ export class LiveCluster {
     );
   }
 
-  /** The master also reports the tasks that have ended since the partition began, because it has not heard of that. */
+  /**
+   * The master also reports tasks that terminated during the partition as unreachable, because it has not received
+   * their updates.
+   */
   #markUnreachable(name: AgentName): void {
     const { cluster } = this.world;
     cluster.loseAgent(name, 'unreachable');

@@ -39,7 +39,7 @@ export class OperatorApi {
     private readonly planted: Partial<Rules>,
   ) {}
 
-  /** `target` is below /v2. */
+  /** Sends a Marathon API request. `target` is relative to /v2. */
   async marathon(method: string, target: string, body?: object, force = false): Promise<Response> {
     const [path = '', query = ''] = target.split('?');
     const request = this.#request(method, body, `force=${force}&${query}`);

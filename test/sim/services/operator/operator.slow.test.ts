@@ -29,7 +29,7 @@ it(
     for (const seed of seeds()) {
       await checkSeed(seed);
       count++;
-      // A scenario does no I/O, and the test worker has to answer its runner.
+      // Yield, because a scenario does no I/O and the test worker has to respond to its runner.
       await setImmediate();
     }
     expect(count).toBeGreaterThan(0);

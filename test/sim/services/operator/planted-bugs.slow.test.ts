@@ -13,7 +13,7 @@ const DEADLINE_MS = isLong ? 3_600_000 : 300_000;
 async function firstFailingSeed(product: Product): Promise<number | undefined> {
   for (let seed = 1; seed <= MAX_SEEDS; seed++) {
     if ((await play(scenarioOf(seed), product)) !== undefined) return seed;
-    // A scenario does no I/O, and the test worker has to answer its runner.
+    // Yield, because a scenario does no I/O and the test worker has to respond to its runner.
     await setImmediate();
   }
   return undefined;

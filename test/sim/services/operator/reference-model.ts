@@ -9,7 +9,10 @@ export type Definitions = ReadonlyMap<AppName, Definition>;
 
 interface HealthyRelease {
   readonly release: Release;
-  /** Its deployment finished. Otherwise all its instances were ready at some moment, and a rollback may or may not choose it. */
+  /**
+   * True if its deployment finished. Otherwise all its instances were ready at some moment, and a rollback may or may
+   * not choose it.
+   */
   readonly isCertain: boolean;
 }
 
@@ -17,7 +20,7 @@ export class ReferenceModel {
   readonly definitions = new Map<AppName, Definition>();
   /** The definitions after each request that changed any, with the version in its response. Newest first. */
   readonly history: { readonly version: string; readonly definitions: Definitions }[] = [];
-  /** Newest first. */
+  /** The healthy releases of each app, newest first. */
   readonly #healthy = new Map<AppName, readonly HealthyRelease[]>();
 
   define(app: AppName, definition: Definition | undefined): void {

@@ -36,7 +36,7 @@ type Edits = ReadonlyMap<AppName, Definition | undefined>;
 /** Enough for a slow pull, and for six instances that are replaced one by one and stop slowly. */
 const CONVERGENCE_MS = 30 * 60_000;
 const POLL_MS = 5_000;
-/** A recent failure has left the problem list by then. */
+/** The time after which a recent failure has left the problem list. */
 const ALL_IS_WELL_MS = 70_000;
 /** The manual promises this many versions of a deleted app. A rollback to an older one may be refused. */
 const KEPT_VERSIONS = 10;
@@ -416,7 +416,7 @@ export class Session {
     });
   }
 
-  /** Whatever has happened, healthy agents and good definitions lead to a cluster in which all is well. */
+  /** Restores all agents and repairs all definitions, then checks that every app becomes healthy. */
   async #repairAll(): Promise<void> {
     for (const agent of AGENT_NAMES) this.#changeAgent('restore', agent);
     this.#lastStepMs = this.#cluster.nowMs;
