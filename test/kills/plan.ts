@@ -1,28 +1,32 @@
 /**
- * What happens in one sequence: what its tasks do, who is killed at which point of its container's life. All of it follows from a seed.
- * Another kind of container is a row in `KINDS` and its orders in orders.ts.
+ * The plan of one sequence: what its tasks do, and which process is killed at which point of the container's lifecycle.
+ * A seed determines everything. To add a kind of container, add a row to `KINDS` and its launch operations to
+ * orders.ts.
  */
 import { type Random, seededRandom } from '../../src/base/random.js';
 
 /**
- * `supervisor` and `init`: of its container; `program`: the first process of it that is not ours. `engine`: of Docker, which comes back;
- * `answer`: the engine does what it is asked next, and nobody hears of it.
+ * The target of a fault:
+ * - `supervisor`, `init`: those of the sequence's container.
+ * - `program`: the container's first process that is not part of mesoctl.
+ * - `engine`: Docker Engine, which then restarts.
+ * - `answer`: Docker Engine performs the next request, but its response is lost.
  */
 export type Victim = 'agent' | 'launcher' | 'engine' | 'answer' | 'supervisor' | 'init' | 'program';
 
 /**
- * In the order of a life, with the longest time in ms that the blow comes later:
- * - `ordered`: its offer was accepted; its checkpoint, its sandbox, its cgroup are being made
- * - `fetching`: half of its file is there
- * - `starting`: its container is there, its program waits for "go"
+ * The points of a container's lifecycle in order, each with the maximum delay of a fault after it, in ms:
+ * - `ordered`: the offer was accepted; the checkpoint, sandbox and cgroup are being created
+ * - `fetching`: half of the task's file has been downloaded
+ * - `starting`: the container exists, and its program waits for "go"
  * - `released`: between "go" and exec
- * - `subscribing`: its executor has begun and looks for the agent
- * - `running`: a task has begun
- * - `resizing`: the executor gets a further task
- * - `asked`: a task was told to end and tidies up
- * - `ending`: a task has said its last word
- * - `recorded`: its status is written, and the agent has not heard of it
- * - `told`: its scheduler knows, and has not acknowledged
+ * - `subscribing`: the executor has started and is connecting to the agent
+ * - `running`: a task has started
+ * - `resizing`: the executor receives another task
+ * - `asked`: a task was signalled to terminate and is cleaning up
+ * - `ending`: a task has written its last diary line
+ * - `recorded`: the exit status is on disk, but the agent has not been notified
+ * - `told`: the scheduler has the terminal update, but has not acknowledged it
  */
 const LATEST_MS = {
   ordered: 15,
@@ -45,7 +49,7 @@ const SERVANTS = ['agent', 'launcher'] as const;
 const ALL = ['agent', 'launcher', 'supervisor', 'init', 'program'] as const;
 const OF_ENGINE = ['agent', 'engine', 'answer'] as const;
 
-/** Who can be killed when, by what the container is of. */
+/** The possible victims at each point, by kind of container. */
 const KINDS = {
   /** A command task. */
   command: {
@@ -59,7 +63,7 @@ const KINDS = {
     recorded: SERVANTS,
     told: SERVANTS,
   },
-  /** An executor that a framework brought, with two tasks. */
+  /** A custom executor with two tasks. */
   executor: {
     ordered: SERVANTS,
     starting: ['agent', 'launcher', 'supervisor', 'init'],
@@ -71,7 +75,7 @@ const KINDS = {
     ending: ALL,
     told: [...SERVANTS, 'program'],
   },
-  /** Two tasks under the built-in executor; who is killed is of the one that came last. */
+  /** Two tasks under the default executor. Faults target the container that was created last. */
   group: {
     ordered: SERVANTS,
     fetching: SERVANTS,
@@ -82,7 +86,7 @@ const KINDS = {
     ending: ALL,
     told: SERVANTS,
   },
-  /** A task in a container of a Docker engine. */
+  /** A task in a Docker container. */
   docker: {
     ordered: OF_ENGINE,
     starting: OF_ENGINE,
@@ -99,7 +103,7 @@ export interface Blow {
   readonly point: Point;
   readonly victim: Victim;
   readonly afterMs: number;
-  /** Of an agent: so long after the next one was started it is killed as well. */
+  /** If the victim is the agent: the restarted agent is also killed, this long after its start. */
   readonly againAfterMs?: number | undefined;
 }
 
@@ -108,7 +112,7 @@ export interface Plan {
   readonly blows: readonly Blow[];
   readonly fetches: boolean;
   readonly hasVolume: boolean;
-  /** By its scheduler, after `lastsMs`; else it ends by itself then. */
+  /** Whether the scheduler kills the task after `lastsMs`. Otherwise the task exits at that time. */
   readonly isKilled: boolean;
   readonly lastsMs: number;
   readonly status: number;
@@ -121,18 +125,18 @@ interface Cell {
   readonly victim: Victim;
 }
 
-/** Every point with everybody who can be killed there. */
+/** Every combination of container kind, point and victim. */
 export const CELLS: readonly Cell[] = (Object.keys(KINDS) as Kind[]).flatMap((kind) =>
   (Object.entries(KINDS[kind]) as [Point, readonly Victim[]][]).flatMap(([point, victims]) =>
     victims.map((victim): Cell => ({ kind, point, victim })),
   ),
 );
-/** Neighbours in time come from all over the list. */
+/** The step through `CELLS`, so that consecutive sequences use cells from all over the list. */
 const STRIDE = 29;
 const LONGEST_LIFE_MS = 1_500;
 const LONGEST_START_MS = 900;
 
-/** Sequence `at` of a run: in turn each cell is its first blow, and chance gives the rest. */
+/** Returns the plan of sequence number `at`. One fault cycles through `CELLS`; everything else is random. */
 export function drawPlan(seed: number, at: number): Plan {
   const random = seededRandom(seed * 65_537 + at);
   const chance = (share: number) => random.next() < share;
@@ -155,7 +159,7 @@ export function drawPlan(seed: number, at: number): Plan {
   };
 }
 
-/** Most come soon, from microseconds on. */
+/** Draws the timing of a fault. Delays are skewed towards short ones, down to microseconds. */
 function drawBlow({ point, victim }: Cell, random: Random): Blow {
   const afterMs = LATEST_MS[point] * random.next() ** 3;
   const again = victim === 'agent' && random.next() < 0.25 ? random.next() * LONGEST_START_MS : undefined;

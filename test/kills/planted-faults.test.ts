@@ -1,8 +1,10 @@
-/** Faults are planted only in the long form of the tier: here at least their places are looked for. */
+/**
+ * Only the long form of the tier plants faults. This test checks that their insertion points still exist in the source.
+ */
 import { expect, it } from 'vitest';
 import { projectRoot } from '../harness/process.mjs';
 import { FAULTS, plant } from './planted-faults.js';
 
-it.each(FAULTS)('there is a place for: $name', (fault) => {
+it.each(FAULTS)('the insertion point of the planted fault $name exists', (fault) => {
   expect(plant(fault, projectRoot)).toContain(fault.statement);
 });

@@ -1,6 +1,6 @@
 /**
- * The checkers bite: each planted fault is found. Faults of the product are planted in a copy of its sources, all at once, and an agent has
- * the one that a variable of its environment names. What lies around on the machine is put there.
+ * Verifies that the checks detect each planted fault. All product faults are inserted into one copy of the sources, and
+ * an environment variable selects the one that an agent activates. Leaks on the host are created directly.
  */
 import { execFileSync, spawn } from 'node:child_process';
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
@@ -14,7 +14,10 @@ import { Site } from './site.js';
 
 interface Fault {
   readonly name: string;
-  /** In src: the text before which the statement is put. One that is not there (any more) is an error. */
+  /**
+   * The file below src/ in which `statement` is inserted ahead of the text `before`. It is an error if that text is
+   * missing.
+   */
   readonly file: string;
   readonly before: string;
   readonly statement: string;
@@ -120,7 +123,7 @@ export async function isFound(binPath: string, { name, plan, found }: Fault): Pr
   throw new Error('nobody has noticed it');
 }
 
-/** A copy of the program with all faults in it. */
+/** A copy of the product that contains all planted faults. */
 export class FaultyCopy {
   readonly #dir = mkdtempSync(join(tmpdir(), 'mesoctl-faults-'));
   readonly binPath = join(this.#dir, 'bin/run.js');
@@ -157,7 +160,7 @@ export class FaultyCopy {
   }
 }
 
-/** The file with the fault in it. Throws where its place is not there. */
+/** Returns the file's text with the fault inserted. Throws unless the insertion point occurs exactly once. */
 export function plant({ before, file, name, statement }: Fault, root: string): string {
   const path = join(root, 'src', file);
   const parts = readFileSync(path, 'utf8').split(before);
@@ -165,7 +168,7 @@ export function plant({ before, file, name, statement }: Fault, root: string): s
   return parts.join(`if (process.env.${VARIABLE} === '${name}') { ${statement} }\n${before}`);
 }
 
-/** What a task could leave and none does. */
+/** Creates a leftover process, mount, network namespace and volume, and throws unless the leak check finds them all. */
 export async function seesAll(): Promise<undefined> {
   const site = await Site.open();
   const others = findNamespaces();

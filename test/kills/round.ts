@@ -1,4 +1,4 @@
-/** Sequences that run together on one agent, and the silence after them, in which everything is looked at. */
+/** A round: sequences that run concurrently on one agent, followed by a quiet period in which everything is checked. */
 import { setTimeout as pause } from 'node:timers/promises';
 import { get, type Json } from '../harness/api.mjs';
 import { findLeftovers, findNamespaces, findRecords } from './leftovers.js';
@@ -11,16 +11,19 @@ const SHUT_DOWN_AGAIN_MS = 1_000;
 const MAX_ATTEMPTS = 8;
 
 export interface Patience {
-  /** For all ends of a round to be told. */
+  /** The time limit for receiving all terminal updates of a round. */
   readonly tellMs: number;
-  /** For what was left to go. */
+  /** The time limit for leftovers to disappear. */
   readonly cleanMs: number;
 }
 
 /** These deadlines only detect hangs. They are long because a failed round is never rerun. */
 export const PATIENCE: Patience = { tellMs: 300_000, cleanMs: 120_000 };
 
-/** Plans by the names of their sequences. Returns who was killed where, in words; throws with everything that is wrong. */
+/**
+ * Runs the plans, which are keyed by sequence name. Returns a description of each fault that hit its point. Throws an
+ * error that lists all violations.
+ */
 export async function runRound(
   site: Site,
   plans: ReadonlyMap<string, Plan>,
@@ -40,7 +43,10 @@ export async function runRound(
   return hits?.flat() ?? [];
 }
 
-/** Orders die with an agent that has not written them down, and offers with any: there was no life to strike then, and another one begins. */
+/**
+ * Runs a sequence, and retries it if none of its tasks started. That happens when an agent dies before it has
+ * checkpointed the launch, or when the offer is lost with the agent.
+ */
 async function runSequence(site: Site, name: string, plan: Plan, lives: Life[], attempt = 1): Promise<string[]> {
   const life = new Life(site, `${name}-${attempt}`, plan);
   lives.push(life);
@@ -50,13 +56,16 @@ async function runSequence(site: Site, name: string, plan: Plan, lives: Life[], 
   return [...hits, ...(await runSequence(site, name, { ...plan, blows: missed }, lives, attempt + 1))];
 }
 
-/** After the last round: records of what has ended go some seconds later. */
+/** Checks, after the last round, that the records of terminated containers are deleted. That takes a few seconds. */
 export async function mustForgetAll(site: Site, patience: Patience = PATIENCE): Promise<void> {
   const left = await untilClean(site, patience.cleanMs, () => Promise.resolve(findRecords(site)));
   if (left.length > 0) throw new Error(`${left.length} records are left: ${left.join(', ')}`);
 }
 
-/** What is there still when patience ends. Executors are told to end meanwhile. */
+/**
+ * Polls until nothing is left or the timeout expires, and returns what remains. Meanwhile it repeatedly shuts down
+ * executors.
+ */
 async function untilClean(
   site: Site,
   patienceMs: number,

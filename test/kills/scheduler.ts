@@ -1,12 +1,15 @@
-/** The scheduler of all sequences: launches what waits when there is an offer, several orders on one, and passes on what it hears. */
+/**
+ * The scheduler for all sequences. It launches queued orders when an offer arrives, several per offer, and forwards
+ * status updates.
+ */
 import { type Json, offered, TestScheduler } from '../harness/api.mjs';
 import type { Order } from './orders.js';
 import { sequenceOf } from './sightings.js';
 import { giveBack, ROLE } from './volumes.js';
 
-/** What one order takes at most. */
+/** The maximum resources of one order. */
 const ROOM = { cpus: 0.5, mem: 192, disk: 2 };
-/** More would begin in step. */
+/** The maximum number of orders per offer. More would start in lockstep. */
 const ORDERS_AT_ONCE = 5;
 
 const INFO = {
@@ -29,9 +32,9 @@ export class Scheduler {
   readonly #client: TestScheduler;
   readonly #offers = new Map<string, Json>();
   readonly #waiting: Waiting[] = [];
-  /** Sequences that are not over. */
+  /** Sequences that have not finished. */
   readonly #live = new Set<string>();
-  /** By sequence. */
+  /** Status listeners, by sequence. */
   readonly #listeners = new Map<string, (status: Json) => void>();
   #isClosed = false;
 
@@ -45,12 +48,12 @@ export class Scheduler {
     return new Scheduler(await TestScheduler.subscribe(masterUrl, INFO));
   }
 
-  /** To what is told of the tasks of a sequence, now and whenever it is told again. */
+  /** Registers a listener for the status updates of a sequence's tasks, including resent ones. */
   listen(sequence: string, listener: (status: Json) => void): void {
     this.#listeners.set(sequence, listener);
   }
 
-  /** Resolves when an offer is being accepted for it. */
+  /** Queues an order, and resolves when its ACCEPT call is sent. */
   launch(sequence: string, order: Order): Promise<void> {
     this.#live.add(sequence);
     return new Promise((accepted) => {
@@ -59,7 +62,7 @@ export class Scheduler {
     });
   }
 
-  /** What its tasks had for themselves is given back. */
+  /** Marks a sequence as finished, so that its volumes and reservations are released. */
   forget(sequence: string): void {
     this.#live.delete(sequence);
     this.#spendOffers();
@@ -82,7 +85,7 @@ export class Scheduler {
     await this.#tell(() => this.#client.acknowledge(status));
   }
 
-  /** A round that failed leaves sequences that go on for a moment: nobody hears them any more. */
+  /** Closes the connection. Sequences of a failed round keep running briefly, and their calls are then ignored. */
   close(): void {
     this.#isClosed = true;
     this.#client.close();
@@ -128,7 +131,7 @@ export class Scheduler {
   async #accept({ id }: Json, operations: readonly Json[]): Promise<void> {
     const accept = { offer_ids: [id], operations, filters: { refuse_seconds: 0 } };
     const answer = await this.#tell(() => this.#client.call({ type: 'ACCEPT', accept }));
-    // Its tasks will have no end, which fails the round: this is the reason.
+    // The tasks will never terminate, which fails the round. Log the cause.
     if (answer !== undefined && answer.status !== 202) console.log(`ACCEPT: ${answer.status} ${answer.text}`);
   }
 }

@@ -1,17 +1,19 @@
-/** What has been seen of each sequence, and who waits to see it. Whoever asks late hears at once. */
+/**
+ * The lifecycle events observed for each sequence. Waiting for an event that has already occurred resolves immediately.
+ */
 import { type Deferred, deferred } from '../../src/runtime/util/deferred.js';
 
 export type Sight =
   | 'ordered'
   | 'fetching'
-  /** Its container is there and waits for "go". */
+  /** The container exists and waits for "go". */
   | 'made'
   | 'subscribing'
   | 'began'
   | 'resizing'
   | 'asked'
   | 'ended'
-  /** Its scheduler knows how all of its tasks ended. */
+  /** The scheduler has received a terminal update for every task. */
   | 'told';
 
 export class Sightings {

@@ -1,4 +1,7 @@
-/** A master, an agent that is started again whenever it is killed, a scheduler, and those who watch the lives of tasks. */
+/**
+ * The test environment: a master, an agent that is restarted whenever it is killed, a scheduler, and the observers of
+ * task lifecycles.
+ */
 import { randomUUID } from 'node:crypto';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -13,21 +16,21 @@ import { Scheduler } from './scheduler.js';
 import { Sightings } from './sightings.js';
 
 const AGENT_ARGS = [
-  // So that everything that is to go does so while somebody looks.
+  // Short delays, so that all cleanup happens while the test is watching.
   ...['--gc-delay', '1secs', '--registration-backoff-factor', '20ms'],
-  // Executors wait a part of it between two attempts; on a busy machine they may need several.
+  // Executors wait a fraction of this timeout between attempts, and may need several on a busy machine.
   ...['--executor-reregistration-timeout', '10secs'],
   ...['--containerizers', 'mesos,docker'],
 ];
 
 export class Site {
-  /** What went wrong with the agent itself. */
+  /** Descriptions of unexpected agent exits. */
   readonly faults: string[] = [];
   #lostLaunchers = 0;
   #isExpected = false;
   #againAfterMs: number | undefined;
   #isClosing = false;
-  /** Of the agent of now; settles when it is ready or dead. */
+  /** Resolves when the current agent process is ready or has died. */
   #started: Promise<unknown> = Promise.resolve();
 
   private constructor(
@@ -76,7 +79,10 @@ export class Site {
     await this.engine.close();
   }
 
-  /** -9. Returns false when there is nobody to kill. `againAfterMs`: so long after its start the next agent is killed as well. */
+  /**
+   * Kills the victim with SIGKILL, and returns false if it is not running. With `againAfterMs`, the restarted agent is
+   * also killed that long after its start.
+   */
   kill(victim: Victim, sequence: string, againAfterMs?: number): boolean {
     if (victim === 'agent') return this.#killAgent(againAfterMs);
     if (victim === 'engine') return this.engine.kill();
@@ -90,7 +96,7 @@ export class Site {
     return true;
   }
 
-  /** How often a launcher or the engine was not there for somebody. */
+  /** The number of launcher kills and Docker Engine disruptions so far. */
   get lostServants(): number {
     return this.#lostLaunchers + this.engine.disturbances;
   }
@@ -126,7 +132,7 @@ export class Site {
   }
 }
 
-/** Returns false when it has ended. */
+/** Sends a signal, and returns false if the process has exited. */
 export function signal(pid: number, name: NodeJS.Signals): boolean {
   try {
     return process.kill(pid, name);

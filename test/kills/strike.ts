@@ -1,11 +1,14 @@
-/** Carries out one blow of a plan: waits for its point, keeps the container at it where it would be gone too soon, kills. */
+/**
+ * Injects one fault of a plan: waits for its point, holds the container there if the point would pass too quickly, and
+ * kills the victim.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { nameOf } from './containers.js';
 import type { Blow, Point } from './plan.js';
 import type { Sight } from './sightings.js';
 import { type Site, signal } from './site.js';
 
-/** What tells that a point is reached. */
+/** The observed event that marks each point. */
 const SIGHTS: Readonly<Record<Point, Sight>> = {
   ordered: 'ordered',
   fetching: 'fetching',
@@ -19,11 +22,14 @@ const SIGHTS: Readonly<Record<Point, Sight>> = {
   recorded: 'ended',
   told: 'told',
 };
-/** From a container that is made to "go": as long as the agent writes its checkpoint. */
+/** The time from the creation of a container to "go", during which the agent writes its checkpoint. */
 const GO_MS = 25;
 const LONGEST_HOLD_MS = 2_000;
 
-/** `late`: somebody was killed, but past the point; `missed`: nobody, as the sequence was over or they were gone. */
+/**
+ * The result of a fault. `late`: the victim was killed after the point had passed. `missed`: nothing was killed,
+ * because the sequence had finished or the victim was gone.
+ */
 export type Outcome = 'hit' | 'late' | 'missed';
 
 export async function strike(site: Site, sequence: string, blow: Blow): Promise<Outcome> {
@@ -38,7 +44,7 @@ export async function strike(site: Site, sequence: string, blow: Blow): Promise<
   return hold?.isLate === true ? 'late' : 'hit';
 }
 
-/** Timers know whole milliseconds only. */
+/** Waits with sub-millisecond precision by spinning at the end, because timers have only millisecond resolution. */
 async function precisely(ms: number): Promise<void> {
   const untilMs = performance.now() + ms;
   if (ms > 2) await pause(Math.floor(ms) - 1);
@@ -47,7 +53,7 @@ async function precisely(ms: number): Promise<void> {
 
 interface Hold {
   release(): void;
-  /** It was past the point already. */
+  /** Whether the container had already passed the point. */
   readonly isLate: boolean;
 }
 
@@ -57,7 +63,7 @@ async function holdAt(site: Site, sequence: string, point: Point): Promise<Hold 
   return undefined;
 }
 
-/** The process that is to become the program stands still when "go" comes. */
+/** Stops the process that will exec the program, so that it is suspended when "go" arrives. */
 async function holdProgram(site: Site, sequence: string): Promise<Hold> {
   const pid = await soon(() => site.containers.findProcess(sequence, 'program'));
   if (pid === undefined || !signal(pid, 'SIGSTOP')) return { release: () => undefined, isLate: true };
@@ -65,7 +71,7 @@ async function holdProgram(site: Site, sequence: string): Promise<Hold> {
   return { release: () => signal(pid, 'SIGCONT'), isLate: nameOf(pid) !== 'mesoctl-init' };
 }
 
-/** The supervisor writes the status and leaves; the launcher, who would tell the agent, stands still. */
+/** Stops the launcher, so that the supervisor writes the status and exits without the agent being notified. */
 async function holdNews(site: Site, sequence: string): Promise<Hold> {
   const pid = site.findLauncher();
   if (pid === undefined || !signal(pid, 'SIGSTOP')) return { release: () => undefined, isLate: true };

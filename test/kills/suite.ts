@@ -1,16 +1,19 @@
-/** Rounds on one cluster, and which points they hit. A round that fails ends its cluster: the next one has a new one. */
+/**
+ * Runs rounds on one cluster and records which points they hit. A failed round stops its cluster, and the next round
+ * starts a new one.
+ */
 import { isLong } from '../harness/long.js';
 import { CELLS, drawPlan } from './plan.js';
 import { mustForgetAll, runRound } from './round.js';
 import { Site } from './site.js';
 
-/** Together on one agent: more would mostly wait for it to come back. */
+/** The number of concurrent sequences on one agent. More would mostly wait for the agent to restart. */
 export const ROUND = 40;
 /** The number of sequences in the long form. */
 export const LONG_SEQUENCES = 500;
 const MOST_MORE = 6 * ROUND;
 
-/** Returns the words by which a test title names the round of the sequences from `from` up to, but excluding, `to`. */
+/** Returns the name that test titles use for the round of sequences `from` (inclusive) to `to` (exclusive). */
 export function nameOfRound(from: number, to: number): string {
   return `sequences ${from} to ${to - 1}`;
 }
@@ -24,7 +27,7 @@ export class Suite {
     this.#seed = seed;
   }
 
-  /** Sequences `from` to `to`, the latter left out. Returns for people what happened. */
+  /** Runs the sequences `from` (inclusive) to `to` (exclusive), and returns a human-readable summary. */
   async round(from: number, to: number): Promise<string> {
     this.#site ??= await Site.open();
     const plans = Array.from({ length: to - from }, (_, at) => drawPlan(this.#seed, from + at));
@@ -46,8 +49,8 @@ export class Suite {
   }
 
   /**
-   * Throws when somebody was never killed at one of the points. A victim may be dead already at each of its points, by another sequence:
-   * some rounds more, from sequence `from` on, give it further ones.
+   * Throws if any combination of point and victim was never hit. Another sequence may have killed the victim first each
+   * time, so this runs a few extra rounds, starting at sequence `from`, before it gives up.
    */
   async meetAll(from: number): Promise<string> {
     const names = CELLS.map(({ kind, point, victim }) => `${kind} ${point} ${victim}`);

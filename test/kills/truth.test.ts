@@ -1,4 +1,4 @@
-/** The judge of the kills tier sees each kind of lie, and none in what is true. */
+/** The status validator of the kills tier detects each kind of false report, and accepts correct ones. */
 import { expect, it } from 'vitest';
 import { type Evidence, judge, type Told } from './truth.js';
 
@@ -43,6 +43,6 @@ it.each<[string, Partial<Evidence>]>([
   ['t is TASK_KILLED, but nobody asked for that', { told: [{ state: 'TASK_KILLED' }] }],
   ['t is TASK_DROPPED, but has begun', { told: [DROPPED] }],
   ['t is TASK_LOST, but that can never be', { told: [{ state: 'TASK_LOST' }] }],
-])('%s', (faults, facts) => {
+])('the status validator reports "%s"', (faults, facts) => {
   expect(faultsOf(facts)).toBe(faults);
 });

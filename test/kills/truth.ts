@@ -1,4 +1,4 @@
-/** Whether what a scheduler heard of a task is one end, and what happened. Pure. */
+/** Pure functions that check that a task got exactly one terminal update, and that it matches what really happened. */
 import { TERMINAL_STATES } from '../harness/api.mjs';
 import type { Diary } from './diaries.js';
 
@@ -7,24 +7,24 @@ export interface Told {
   readonly state: string;
   readonly reason?: string | undefined;
   readonly message?: string | undefined;
-  /** The same for each time that it is told. */
+  /** Identical in every resend of the update. */
   readonly uuid?: string | undefined;
 }
 
 export interface Evidence {
   readonly taskId: string;
-  /** In the order in which they came, repeated ones too. */
+  /** The received updates in order of arrival, including duplicates. */
   readonly told: readonly Told[];
   readonly diary: Diary;
-  /** Its scheduler sent a KILL. */
+  /** Whether the scheduler sent a KILL. */
   readonly wasKilled: boolean;
-  /** A process of its container was killed. */
+  /** Whether the test killed a process of the task's container. */
   readonly wasStruck: boolean;
-  /** A launcher or the engine was not there for somebody since it was ordered. */
+  /** Whether a launcher or Docker Engine was disrupted after the task was launched. */
   readonly lostServant: boolean;
 }
 
-/** What is wrong, in words. */
+/** Returns a description of each violation. */
 export function judge(evidence: Evidence): readonly string[] {
   const news = onceEach(evidence.told);
   const first = news.findIndex(({ state }) => TERMINAL_STATES.has(state));
@@ -41,8 +41,8 @@ export function judge(evidence: Evidence): readonly string[] {
 const ASKED = 'REASON_RECONCILIATION';
 
 /**
- * What is told again is no news: as long as it is not acknowledged, and when that was lost with an agent. Nor is it for who asks: the state that
- * is known, or that a task is forgotten.
+ * Removes duplicate updates. An update is resent until it is acknowledged, and again if the acknowledgement was lost
+ * with an agent. Reconciliation responses that repeat a known state or report TASK_UNKNOWN are dropped too.
  */
 function onceEach(told: readonly Told[]): readonly Told[] {
   const known = new Set<string>();
@@ -60,7 +60,7 @@ function lieOf(end: Told, { diary, lostServant, wasKilled, wasStruck }: Evidence
   const status = /(?:exited with status|code) (\d+)$/.exec(message)?.[1];
   if (state === 'TASK_FINISHED') return claim(diary.end === 0, 'did not end with 0');
   if (state === 'TASK_KILLED') return claim(wasKilled, 'nobody asked for that');
-  // The agent died before it had written down its own id: the next one is another.
+  // The agent died before it had checkpointed its id, so it restarted as a new agent.
   const isOfLostAgent = state === 'TASK_LOST' && reason === 'REASON_AGENT_REMOVED';
   if (state === 'TASK_DROPPED' || isOfLostAgent) return claim(diary.begins === 0, 'has begun');
   if (state !== 'TASK_FAILED') return claim(false, 'that can never be');

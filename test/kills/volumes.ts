@@ -1,4 +1,7 @@
-/** Persistent volumes of some tasks: made with the task, given back when its sequence is over. Offers say what there is. Pure. */
+/**
+ * Pure functions for the persistent volumes of some tasks. A volume is created with its task and released when the
+ * sequence has finished. Offers show which volumes exist.
+ */
 import type { Json } from '../harness/api.mjs';
 
 export const ROLE = 'kills';
@@ -18,7 +21,7 @@ export function volumeOf(sequence: string): Json {
   return disk({ id: sequence });
 }
 
-/** To go before the LAUNCH of a task that has it. */
+/** Returns the operations that must precede the LAUNCH of a task with a volume. */
 export function makeVolume(sequence: string): readonly Json[] {
   return [
     { type: 'RESERVE', reserve: { resources: [disk()] } },
@@ -26,7 +29,10 @@ export function makeVolume(sequence: string): readonly Json[] {
   ];
 }
 
-/** Gives back what an offer holds and nobody needs: an agent that died may have left a reservation without its volume. */
+/**
+ * Returns the operations that release an offer's unneeded volumes and reservations. A killed agent may have left a
+ * reservation without its volume.
+ */
 export function giveBack({ resources }: Json, isNeeded: (sequence: string) => boolean): readonly Json[] {
   const reserved: readonly Json[] = resources.filter(({ reservations }: Json) => reservations?.length > 0);
   const unneeded = reserved.filter(({ disk: held }) => !isNeeded(held?.persistence?.id ?? ''));

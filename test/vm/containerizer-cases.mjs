@@ -1,5 +1,5 @@
-// The Linux containerizer alone, without daemons: limits, verdicts of the kernel, ends, and what outlives the agent.
-// The adopted containers of an agent that was killed with -9 are those of containerizer-victim.mjs.
+// The Linux containerizer without daemons: limits, OOM kills, terminations, and containers that outlive the agent.
+// containerizer-victim.mjs plays the agent that is killed with SIGKILL.
 import { execFile, spawn } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
@@ -13,7 +13,10 @@ import { GuestContainers, groupOf, specOf } from './guest-containers.mjs';
 
 const { check, checkEqual, SLOW_MS, until } = checks;
 
-/** An image of more layers than one overlay takes on an old kernel: busybox, and a file that each has changed. */
+/**
+ * Creates an image with more layers than one overlay supports on an old kernel. It has BusyBox, and one file that each
+ * layer overwrites.
+ */
 function makeLayers(dir) {
   return Array.from({ length: 70 }, (_, index) => {
     const layer = join(dir, String(index));
@@ -227,7 +230,7 @@ export function addContainerizerCases(runner) {
   }
 
   add('a container with a root of its own has its limits, sees them, and nothing of the machine', async () => {
-    // The root of this machine is an overlay, and no place for the changes of another one.
+    // The guest's root file system is an overlay, which cannot hold the upper directory of another overlay.
     const images = mkdtempSync('/dev/shm/mesoctl-guest-');
     const layers = makeLayers(images);
     const makeRoot = () => ({ layers, changesDir: mkdtempSync(join(images, 'changes-')) });
@@ -273,7 +276,10 @@ export function addContainerizerCases(runner) {
     }
   });
 
-  /** Has an agent launch two containers, and kills it with -9; if they are in a group, its launcher as well. Returns their checkpoints. */
+  /**
+   * Starts an agent that launches two containers, and kills it with SIGKILL. For a group, its launcher is killed too.
+   * Returns the containers' checkpoints.
+   */
   async function killAgent(group) {
     const dir = await containers.ready();
     await containers.leave();

@@ -1,5 +1,6 @@
-// Launches a lasting and a brief container, or two lasting ones within another, prints their checkpoints, and waits to be killed.
-// Arguments: a directory, and the id of the container around them.
+// Launches one long-running and one short container, or two long-running nested ones. Prints their checkpoints and
+// waits to be killed.
+// Arguments: a directory, and optionally the id of the parent container.
 import { exitWhenExists } from './guest-checks.mjs';
 import { groupOf, openContainerizer, specOf } from './guest-containers.mjs';
 

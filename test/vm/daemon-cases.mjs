@@ -1,4 +1,5 @@
-// Tasks on real daemons: what a framework is told of limits, verdicts and ends, and that tasks outlive their agent.
+// Tasks on real daemons: the limits, limitations and terminal states that a framework sees, and that tasks outlive
+// their agent.
 import { randomUUID } from 'node:crypto';
 import { readlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';

@@ -1,4 +1,5 @@
-// Devices and GPUs of tasks on a whole agent, which finds what looks like a driver of NVIDIA. What the kernel was told of them goes with the task.
+// Devices and GPUs of tasks on a complete agent with a fake NVIDIA driver. A task's eBPF device filter must be unloaded
+// when it terminates.
 import { execFile, execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,11 +15,11 @@ const { check, checkEqual, SLOW_MS, until } = checks;
 const ISOLATION =
   'cgroups/cpu,cgroups/mem,cgroups/pids,cgroups/devices,namespaces/pid,namespaces/mnt,namespaces/cgroup,gpu/nvidia';
 const GPUS = 2;
-/** Those that the kernel lets it use: there is no driver behind them, so none can be opened. */
+/** Prints the GPUs that the kernel permits. None can really be opened, because there is no driver. */
 const SHOW =
   'for i in 0 1; do (: <>/dev/nvidia$i) 2>&1 | grep -q permitted || echo $i; done; echo $NVIDIA_VISIBLE_DEVICES';
 
-/** eBPF programs that the kernel has. */
+/** Returns the number of loaded eBPF programs. */
 function countPrograms() {
   return readFileSync('/proc/kallsyms', 'utf8').match(/\bbpf_prog_/g)?.length ?? 0;
 }

@@ -1,5 +1,5 @@
-// What tasks take of the disk, and ports of the machine, on file systems that are made for it: the kernel refuses what is beyond the quota, and no quota
-// is left when its container has ended, or its agent was killed.
+// Disk quotas on dedicated file systems, and host port enforcement. The kernel rejects writes beyond the quota, and no
+// quota remains after the container has terminated or its agent was killed.
 import { execFileSync } from 'node:child_process';
 import { mkdtempSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,9 +14,9 @@ const { check, checkEqual, MIB, SLOW_MS, until } = checks;
 const ISOLATION =
   'cgroups/cpu,cgroups/mem,cgroups/pids,namespaces/pid,namespaces/mnt,namespaces/ipc,namespaces/uts,namespaces/cgroup';
 const FIRST_PROJECT = 7000;
-/** The least that mkfs.xfs takes; nothing of it is written. */
+/** The minimum size for mkfs.xfs. The image file is sparse. */
 const DISK_MIB = 300;
-/** What it prints takes some of the disk as well. */
+/** Fills the disk. The file `spare` reserves space for the output, which also counts against the quota. */
 const FILL =
   'head -c 200000 /dev/zero >spare; dd if=/dev/zero of=x bs=64k count=320 2>/dev/null; was=$?; rm spare; echo "filled $was"';
 
@@ -25,7 +25,7 @@ export function addDiskCases(runner) {
   const dirs = [];
   const mounted = [];
 
-  /** A work directory on a disk of its own. */
+  /** Creates a work directory on a new disk. */
   function makeDisk(type, options = []) {
     const dir = mkdtempSync(join(tmpdir(), `mesoctl-${type}-`));
     const workDir = mountDisk(dir, { type, mib: DISK_MIB, making: options, mounting: 'loop,prjquota' });
@@ -65,7 +65,10 @@ export function addDiskCases(runner) {
   const isFull = ({ sandboxDir }) =>
     until('the disk is full', () => checks.read(sandboxDir, 'stdout') === 'filled 1', { deadlineMs: SLOW_MS });
 
-  /** Who is root without an image can pass the quotas of ext4, and is ended for it. */
+  /**
+   * Checks quota enforcement and cleanup. On ext4, `user` must not be root: a root task without an image can exceed the
+   * quota, and is killed instead.
+   */
   async function checkQuotas(disk, user) {
     const { containerizer, launch } = await open(disk, 'disk/xfs');
     const quotas = new ProjectQuotas();
@@ -84,7 +87,7 @@ export function addDiskCases(runner) {
     const free = await launch(FILL, { disk: 0, user });
     await free.ended();
     checkEqual(checks.read(free.sandboxDir, 'stdout'), 'filled 0', 'the next task');
-    // An agent that ended without it: the next one finds what is left.
+    // The agent stops without cleaning up, and the next one must find the leftovers.
     const left = await launch(`${FILL}; exec sleep 1000`, { disk: 8, user });
     await isFull(left);
     await containerizer.close();

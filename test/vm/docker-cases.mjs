@@ -1,17 +1,17 @@
-// Limits of containers of a Docker engine: Debian's Docker, started here.
+// Limits of Docker containers, with Debian's Docker Engine started inside the guest.
 import { execFileSync, spawn } from 'node:child_process';
 import { symlinkSync, writeFileSync } from 'node:fs';
 import * as checks from './guest-checks.mjs';
 
 const { check, checkEqual, SLOW_MS } = checks;
-/** What Docker takes for granted, and would load itself where it may. */
+/** Kernel modules that Docker requires, and would load itself if it were allowed to. */
 const MODULES = ['nfnetlink', 'nf_conntrack_netlink', 'xfrm_user'];
 
 export function addDockerCases(runner, guest) {
   const add = (name, run) => runner.add(`docker: ${name}`, run, { deadlineMs: 4 * SLOW_MS });
   let engine;
 
-  /** With the first task: the agent knows nothing of it before. */
+  /** Starts Docker Engine for the first task, so the agent starts without it. */
   async function startEngine() {
     await guest.open();
     execFileSync('modprobe', ['-a', ...MODULES]);

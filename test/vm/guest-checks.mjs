@@ -1,4 +1,4 @@
-// What the cases of the guest share: limits of the emulated machine, checks, and looking into cgroups.
+// Shared helpers of the guest cases: limits of the emulated machine, assertions, and cgroup inspection.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -15,7 +15,10 @@ const MEASURE_MS = 2000;
 export const HOGS = {
   cpu: 'while :; do :; done',
   memory: 'exec tail /dev/zero',
-  /** Goes on until the file `stop` exists. The first shell forks only once: its own end needs no fork that is refused. */
+  /**
+   * A fork bomb that runs until the file `stop` exists. The first shell forks only once, so it can exit even while
+   * forks fail.
+   */
   forks: (stop) => `(bomb() { bomb & bomb & wait; }; bomb) 2>/dev/null & while [ ! -e ${stop} ]; do :; done; exit 42`,
   stubborn: [
     'trap "" TERM INT HUP',
@@ -28,7 +31,7 @@ export const HOGS = {
 /** Processes of HOGS.stubborn that must be seen before it is killed. */
 const STUBBORN_SLEEPS = [20001, 20002, 20003, 20004, 20005];
 
-/** Requests and limits with what the files of the cgroup must say; bytes of memory in MB, undefined: max. */
+/** Requests and limits with the expected cgroup settings. Memory is in MB, and undefined means `max`. */
 export const FORMULAS = [
   { cpus: 0.25, mem: 100, expect: { weight: '25', max: 'max 100000', low: 100, high: 100 } },
   { cpus: 0.001, mem: 1, expect: { weight: '1', max: 'max 100000', low: 32, high: 32 } },
@@ -126,7 +129,9 @@ export function exitWhenExists(file) {
   return `until [ -e ${file} ]; do sleep 0.5; done; exit 7`;
 }
 
-/** Waits until the fork bomb hit its limit, then lets its first shell end; the most processes that were seen at once. */
+/**
+ * Waits until the fork bomb has hit its limit, then lets its first shell exit. Returns the highest process count seen.
+ */
 export async function watchBomb(cgroup, stop) {
   let most = 0;
   await until(
@@ -143,7 +148,7 @@ export async function watchBomb(cgroup, stop) {
   return most;
 }
 
-/** Waits until everything that HOGS.stubborn starts is there. */
+/** Waits until all processes of `HOGS.stubborn` are running. */
 export async function stubbornRuns(cgroup) {
   const commands = () =>
     read(cgroup, 'cgroup.procs')
@@ -163,7 +168,7 @@ function readOrEmpty(path) {
   }
 }
 
-/** Nothing of the container is left: no process that names it, no cgroup. */
+/** Waits until the container's cgroup and all processes that mention its id are gone. */
 export async function checkGone({ containerId, cgroup }) {
   await until(
     `nothing of ${containerId} is left`,

@@ -50,7 +50,7 @@ export class GuestMaster {
 
 /** One agent and one framework of the shared master. They start when the first case needs them. */
 export class GuestCluster {
-  /** Where the agent looks for a Docker engine: there is none before a case starts one. */
+  /** The agent's Docker socket. It does not exist until a case starts Docker Engine. */
   dockerSocket = join(tmpdir(), 'guest-docker.sock');
   #master;
   #tasks = 0;
@@ -87,7 +87,7 @@ export class GuestCluster {
     return { deadlineMs: SLOW_MS, explain: () => this.#master.logs() };
   }
 
-  /** Launches a command, where it is a text by a shell, and waits until it runs. */
+  /** Launches a task and waits until it is running. A string `command` is run by a shell. */
   async launch(command, options = {}) {
     await this.open();
     this.#tasks += 1;
@@ -113,7 +113,7 @@ export class GuestCluster {
     return this.#statusOf(taskId, ({ state }) => TERMINAL_STATES.has(state));
   }
 
-  /** Kills a task, waits for its end and for its last trace to go. */
+  /** Kills a task, and waits until it is TASK_KILLED and its processes and cgroup are gone. */
   async kill(task, graceMs = 500) {
     const kill_policy = { grace_period: { nanoseconds: graceMs * 1e6 } };
     await this.scheduler.call({ type: 'KILL', kill: { task_id: { value: task.taskId }, kill_policy } });
@@ -121,7 +121,7 @@ export class GuestCluster {
     await checkGone(task);
   }
 
-  /** Takes every offer that is there once they hold enough together: freed pieces are offered one by one. */
+  /** Takes all outstanding offers once their sum is large enough, because freed resources arrive in separate offers. */
   async #takeOffers({ cpus, mem, gpus = 0 }, isLent) {
     const enough = () => {
       const fresh = this.scheduler.offers().filter((offer) => !this.#usedOffers.has(offer.id.value));
@@ -137,7 +137,7 @@ export class GuestCluster {
     return offers;
   }
 
-  /** The first status of a task that is accepted; acknowledges all on the way. */
+  /** Returns the task's first status that satisfies `accept`, and acknowledges all statuses up to it. */
   #statusOf(taskId, accept) {
     let seen = 0;
     const next = async () => {

@@ -1,4 +1,5 @@
-// Containers of the guest that are made without a daemon: by a containerizer whose settings are those of its cases.
+// Containers in the guest that are created directly by a containerizer, without a daemon. Each group of cases has its
+// own settings.
 import { randomUUID } from 'node:crypto';
 import { mkdtempSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -7,7 +8,10 @@ import { createLinuxContainerizer, createLogger, systemClock } from '../../dist/
 import { sweep } from '../harness/process.mjs';
 import * as checks from './guest-checks.mjs';
 
-/** A containerizer in a directory, with what terminated so far. `settings`: what is not as usual. */
+/**
+ * Opens a containerizer in `dir`, and returns it with a map that collects terminations. `settings` overrides the
+ * defaults.
+ */
 export async function openContainerizer(dir, settings = {}) {
   const terminations = new Map();
   const containerizer = await createLinuxContainerizer({
@@ -26,7 +30,7 @@ export async function openContainerizer(dir, settings = {}) {
   return { containerizer, terminations };
 }
 
-/** What to launch for a shell command. */
+/** Returns the container spec for a shell command. */
 export function specOf(dir, command, options = {}) {
   const containerId = randomUUID();
   return {
@@ -44,30 +48,30 @@ export function specOf(dir, command, options = {}) {
   };
 }
 
-/** A container without a process, for others to be within. */
+/** Returns a parent container without a process, for nested containers. */
 export function groupOf(memMb, containerId = randomUUID()) {
   return { containerId, size: { requests: { cpus: 1, memMb, diskMb: 0 }, limits: {} } };
 }
 
-/** Those of some cases, in a directory of their own. The first one opens their containerizer. */
+/** The containers of a group of cases, in their own directory. The containerizer is opened on first use. */
 export class GuestContainers {
   dir;
   containerizer;
   #terminations;
   #settings;
 
-  /** `settings`: of the containerizer, made from the directory. */
+  /** `settings` takes the directory and returns the containerizer settings. */
   constructor(settings = () => ({})) {
     this.#settings = settings;
   }
 
-  /** The directory, when all is there. */
+  /** Opens the containerizer if necessary, and returns its directory. */
   async ready() {
     if (this.containerizer === undefined) await this.open();
     return this.dir;
   }
 
-  /** Returns what became of the containers that are known. */
+  /** Opens the containerizer and returns the recovered state of the `known` containers. */
   async open(known = []) {
     if (this.dir === undefined) {
       const dir = mkdtempSync(join(tmpdir(), 'mesoctl-guest-'));
@@ -102,7 +106,7 @@ export class GuestContainers {
     return this.outputOf(await this.launch(command, options));
   }
 
-  /** What it printed, when it has ended and nothing of it is left. */
+  /** Waits until the container has terminated and is cleaned up, then returns its stdout. */
   async outputOf(container) {
     await this.endOf(container);
     await checks.checkGone(container);
@@ -111,7 +115,7 @@ export class GuestContainers {
     return checks.read(container.checkpoint.sandboxDir, 'stdout');
   }
 
-  /** They run on. */
+  /** Closes the containerizer and leaves its containers running. */
   async leave() {
     await this.containerizer?.close();
     this.containerizer = undefined;

@@ -1,9 +1,12 @@
-// Disks of the guest's own, for what depends on a file system: each is a file that is mounted.
+// Loop-mounted disks in the guest, for cases that depend on a specific file system.
 import { execFileSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 
-/** Mounts a new one in `dir`, and returns where. `making` and `mounting`: options of mkfs and mount. */
+/**
+ * Creates and mounts a disk in `dir`, and returns the mount point. `making` and `mounting` are options for mkfs and
+ * mount.
+ */
 export function mountDisk(dir, { type = 'ext4', mib = 64, making = [], mounting = 'loop' } = {}) {
   const [image, disk] = [join(dir, 'image'), join(dir, 'disk')];
   mkdirSync(disk);

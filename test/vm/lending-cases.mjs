@@ -1,4 +1,5 @@
-// What tasks do not use is lent to others, who get out of the way: of cpus at once, of memory before anybody lacks it.
+// Oversubscription: unused resources go to revocable tasks. These yield CPU immediately, and are preempted before
+// memory runs out.
 import { randomUUID } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -17,9 +18,15 @@ const AGENT = {
     ...['--oversubscribed-resources', 'cpus:0.5;mem:320', '--oversubscribed-resources-interval', '1secs'],
   ],
 };
-/** Of its own /dev/shm, so that the kernel does it at once: an emulated machine takes minutes to fill as much. */
+/**
+ * Returns a command that allocates memory in its /dev/shm with fallocate. Writing that much would take minutes under
+ * emulation.
+ */
 const take = (mb) => `fallocate -l ${mb}M /dev/shm/taken; exec sleep 10000`;
-/** Waits for a file that says how much memory to take. Half of it is in the sandbox, as /dev/shm has only half of the machine's. */
+/**
+ * Returns a command that waits for a file with a size in MB, then allocates it twice: in the sandbox and in /dev/shm,
+ * which holds only half of the machine's memory.
+ */
 const takeLater = (order) =>
   `while [ ! -s ${order} ]; do sleep 1; done; fallocate -l $(cat ${order})M taken; ${take(`$(cat ${order})`)}`;
 const freeMb = () => Number(/^MemAvailable:\s*(\d+)/m.exec(readFileSync('/proc/meminfo', 'utf8'))?.[1]) / 1024;
@@ -31,7 +38,7 @@ export function addLendingCases(runner, master) {
   const order = join(tmpdir(), `grow-${randomUUID()}`);
   let owner;
 
-  /** Has most of the agent, and does nothing with it for now. */
+  /** Returns the regular task, which is allocated most of the agent and is idle at first. Launches it on first use. */
   async function findOwner() {
     owner ??= await guest.launch(takeLater(order), { cpus: 1.5, mem: 1600 });
     return owner;
@@ -61,7 +68,7 @@ export function addLendingCases(runner, master) {
     const borrower = await guest.launch(take(200), { cpus: 0.1, mem: 320, isLent: true });
     const heldMb = () => checks.counter(borrower.cgroup, 'memory.stat', 'shmem') / MIB;
     await until('the borrower has its memory', () => heldMb() >= 200, guest.slow());
-    // It would have it all, and next to nothing would be free.
+    // The regular task now allocates almost all free memory.
     writeFileSync(order, String(Math.floor((freeMb() - 50) / 2)));
     const end = await guest.endOf(borrower);
     checkEqual(end.state, 'TASK_GONE', `state (${end.message})`);

@@ -1,4 +1,5 @@
-// Limits that an operator sets for every container hold for real cpus, disks and huge pages, and go with the container.
+// The operator's per-container limits on CPU sets, disk I/O and huge pages are enforced, and are released with the
+// container.
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,4 @@
-// Limits of containers of LXC: Debian's lxc, around a small system that is made here.
+// Limits of LXC containers, with Debian's lxc and a small system image that is built here.
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as checks from './guest-checks.mjs';

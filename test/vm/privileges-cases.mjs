@@ -1,4 +1,5 @@
-// What programs of a container may do holds on a machine where the agent has every privilege, and what shares with the machine leaves nothing there.
+// Container privileges are enforced even when the agent has every privilege, and containers that share host namespaces
+// leave nothing behind.
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isAlive } from '../harness/process.mjs';

@@ -1,4 +1,5 @@
-// Containers that are resized while they run: what they get more they can use, less than they use they never get, and nobody dies of it.
+// Resizing running containers: added resources are usable, a limit below current usage is rejected, and no resize kills
+// a container.
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { isAlive } from '../harness/process.mjs';

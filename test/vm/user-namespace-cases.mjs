@@ -1,4 +1,5 @@
-// Root in a container is nobody to the machine, on an older kernel and with an image, and leaves nothing there.
+// Root in a user namespace is unprivileged on the host and leaves nothing there, also on an older kernel and with an
+// image.
 import { execFileSync } from 'node:child_process';
 import { chmodSync, copyFileSync, mkdirSync, mkdtempSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -15,7 +16,7 @@ export function addUserNamespaceCases(runner) {
   let disk;
   const containers = new GuestContainers((dir) => {
     chmodSync(dir, 0o755);
-    // The usual file systems of machines can shift owners; that of the guest cannot.
+    // Common file systems support idmapped mounts, but the guest's root file system does not.
     disk = mountDisk(dir);
     return { cgroupsRoot: 'mesos-users', isolation: ISOLATION.split(',') };
   });
