@@ -61,6 +61,6 @@ it.each([
 });
 
 it('the help of --services and --dns-port says that DNS enables the services', () => {
-  expect(SERVICES_FLAGS.services.spec.summary).toContain('--dns-port switches them on');
+  expect(SERVICES_FLAGS.services.spec.summary).toContain('--dns-port also enables it');
   expect(SERVICES_FLAGS.dnsPort.spec.summary).toContain('implies --services');
 });
