@@ -104,7 +104,9 @@ export class Invariants implements Observer {
   }
 
   #requireExcuse(name: AppName, { release }: Definition, outcome: string): void {
-    if (!isGood(release) || this.getCluster().nowMs - this.#disturbedAtMs < AFTERMATH_MS) return;
+    // The deadline pauses while an old task stops: once for the task that was replaced, and once for a restored one.
+    const aftermathMs = AFTERMATH_MS + 2 * this.policy.stopSeconds * 1000;
+    if (!isGood(release) || this.getCluster().nowMs - this.#disturbedAtMs < aftermathMs) return;
     throw new Violation('good update succeeds', `the update of ${name} to ${nameOfRelease(release)} ${outcome}`);
   }
 
