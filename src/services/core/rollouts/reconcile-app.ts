@@ -214,11 +214,12 @@ function replace(
   // Unless a stopping task is going to free capacity, the next new instance goes before restored old ones.
   const restored = restoreOld(spec, rollout, tally, isIdle && stopping === restarting ? room - 1 : room);
   const left = room - (restored[0]?.count ?? 0);
+  const displaced = room + stopping <= 0 && surplus.length === 0 ? displacedByRestore(spec, rollout, tally) : [];
   return {
     launch: [...restored, ...launches(lastConfigChangeAt, Math.min(spec.instances - youngLive, left))],
     end: [
       ...idleSurplus.map((instance) => ({ instance, why: 'surplus' as const })),
-      ...[...dropped, ...useless, ...relieved].map((instance) => ({ instance, why: 'rollout' as const })),
+      ...[...dropped, ...displaced, ...useless, ...relieved].map((instance) => ({ instance, why: 'rollout' as const })),
     ],
   };
 }
@@ -233,6 +234,16 @@ function restoreOld(
   if (!canRestoreOld(spec, rollout)) return [];
   const missing = Math.min(minReadyInstances(spec), rollout.instancesBefore) - tally.young.ready.size - tally.oldLive;
   return launches(rollout.from, Math.min(missing, room));
+}
+
+/**
+ * Selects a waiting new instance that gives its capacity to `restoreOld`. New instances can fill the capacity while an
+ * update is cancelled. One unready new instance always stays, so that the update can still succeed.
+ */
+function displacedByRestore(spec: AppSpec, rollout: Rollout | undefined, tally: Tally): readonly Instance[] {
+  const { coming, up, waiting } = tally.young;
+  if (waiting.size + coming.size + up.size < 2 || restoreOld(spec, rollout, tally, 1).length === 0) return [];
+  return firstInstancesBy([waiting], 1, byAge('YOUNGEST_FIRST'));
 }
 
 function canRestoreOld(spec: AppSpec, rollout: Rollout | undefined): rollout is Rollout & { readonly from: string } {

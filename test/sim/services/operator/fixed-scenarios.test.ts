@@ -37,6 +37,24 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'roll-back-group', changesAgo: 2, force: true, thenSeconds: 0 },
     ],
   },
+  'restores the healthy version when a cancelled bad update that filled the capacity is continued': {
+    policy: {
+      ...TWO_PER_RACK,
+      placement: 'anywhere',
+      minimumHealthCapacity: 0.5,
+      maximumOverCapacity: 0,
+      waitsForUnreachable: false,
+    },
+    instances: 3,
+    checks: 'http',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'deploy', app: 'a', program: 'crashing', force: false, thenSeconds: 20 },
+      { do: 'cancel', app: 'a', thenSeconds: 1 },
+      { do: 'lose', agent: 'n3', thenSeconds: 60 },
+      { do: 'repeat-put', app: 'a', force: true, thenSeconds: 0 },
+    ],
+  },
   'restores MAX_PER when a replaced instance returns and the app has no surplus': {
     policy: { ...TWO_PER_RACK, minimumHealthCapacity: 0.5, maximumOverCapacity: 0.5, stopSeconds: 70 },
     instances: 3,
