@@ -9,7 +9,7 @@ const HEARTBEAT_MS = 15_000;
 
 let latest: ServerResponse | undefined;
 
-function tell(stream: ServerResponse | undefined, event: object): void {
+function sendEvent(stream: ServerResponse | undefined, event: object): void {
   const text = JSON.stringify(event);
   stream?.write(`${Buffer.byteLength(text)}\n${text}`);
 }
@@ -17,9 +17,9 @@ function tell(stream: ServerResponse | undefined, event: object): void {
 function subscribe(response: ServerResponse): void {
   latest = response;
   response.writeHead(200, { 'Content-Type': 'application/json', 'Mesos-Stream-Id': 'bare' });
-  tell(response, { type: 'SUBSCRIBED', subscribed: { framework_id: { value: 'bare' } } });
-  tell(response, { type: 'HEARTBEAT' });
-  const timer = setInterval(() => tell(response, { type: 'HEARTBEAT' }), HEARTBEAT_MS);
+  sendEvent(response, { type: 'SUBSCRIBED', subscribed: { framework_id: { value: 'bare' } } });
+  sendEvent(response, { type: 'HEARTBEAT' });
+  const timer = setInterval(() => sendEvent(response, { type: 'HEARTBEAT' }), HEARTBEAT_MS);
   response.on('close', () => clearInterval(timer));
 }
 
@@ -33,7 +33,7 @@ function reconcile(tasks: readonly { readonly task_id: object }[]): void {
       reason: 'REASON_RECONCILIATION',
       timestamp: Date.now() / 1000,
     };
-    tell(latest, { type: 'UPDATE', update: { status } });
+    sendEvent(latest, { type: 'UPDATE', update: { status } });
   }
 }
 

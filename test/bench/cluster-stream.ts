@@ -32,7 +32,7 @@ const BATCH = 500;
 const OFFER_TIMEOUT_SECONDS = 120;
 const SILENCE_MS = 30_000;
 
-interface Books {
+interface ResourceAmounts {
   cpus: number;
   gpus: number;
   mem_mb: number;
@@ -44,9 +44,9 @@ interface SimAgent {
   readonly hostname: string;
   readonly ip: string;
   readonly rack: string;
-  readonly total: Books;
-  readonly allocated: Books;
-  readonly offered: Books;
+  readonly total: ResourceAmounts;
+  readonly allocated: ResourceAmounts;
+  readonly offered: ResourceAmounts;
   readonly tasks: Set<SimTask>;
   readonly offers: Set<SimOffer>;
   readonly registeredAt: number;
@@ -58,8 +58,8 @@ interface SimFramework {
   readonly id: string;
   readonly name: string;
   readonly role: SimRole;
-  readonly allocated: Books;
-  readonly offered: Books;
+  readonly allocated: ResourceAmounts;
+  readonly offered: ResourceAmounts;
   readonly registeredAt: number;
   tasks: number;
   offers: number;
@@ -74,8 +74,8 @@ interface SimRole {
   readonly name: string;
   readonly parent: SimRole | undefined;
   readonly weight: number;
-  readonly allocated: Books;
-  readonly offered: Books;
+  readonly allocated: ResourceAmounts;
+  readonly offered: ResourceAmounts;
   readonly hasQuota: boolean;
   frameworks: number;
 }
@@ -83,7 +83,7 @@ interface SimRole {
 interface SimTask {
   readonly agent: SimAgent;
   readonly framework: SimFramework;
-  readonly books: Books;
+  readonly books: ResourceAmounts;
   /** Current API representation of the task. It is replaced, never mutated. */
   wire: api.Task;
   /** Index in the list of live tasks, or -1 once the task is terminal. */
@@ -94,7 +94,7 @@ interface SimOffer {
   readonly wire: api.Offer;
   readonly agent: SimAgent;
   readonly framework: SimFramework;
-  readonly books: Books;
+  readonly books: ResourceAmounts;
   position: number;
 }
 
@@ -103,7 +103,7 @@ type Due =
   | { readonly kind: 'return'; readonly agent: SimAgent }
   | { readonly kind: 'silence' };
 
-const TASK_SHAPES: readonly Books[] = [
+const TASK_SHAPES: readonly ResourceAmounts[] = [
   { cpus: 0.25, gpus: 0, mem_mb: 128, disk_mb: 0 },
   { cpus: 0.5, gpus: 0, mem_mb: 256, disk_mb: 64 },
   { cpus: 1, gpus: 0, mem_mb: 512, disk_mb: 256 },
@@ -138,7 +138,7 @@ export class ClusterStream {
   readonly #usedAgents = new Set<SimAgent>();
   readonly #usedFrameworks = new Set<SimFramework>();
   readonly #usedRoles = new Set<SimRole>();
-  readonly #clusterTotal: Books = zero();
+  readonly #clusterTotal: ResourceAmounts = zero();
   readonly #clusterId: string;
   #counts = noCounts();
   #prefix: string;
@@ -364,7 +364,7 @@ export class ClusterStream {
   }
 
   #place(agent: SimAgent, framework: SimFramework, time: number): SimTask {
-    const books = TASK_SHAPES[Math.floor(this.#random.next() * TASK_SHAPES.length)] as Books;
+    const books = TASK_SHAPES[Math.floor(this.#random.next() * TASK_SHAPES.length)] as ResourceAmounts;
     const suffix = Math.floor(this.#random.next() * 0x10000).toString(16);
     const id = `${framework.name}.${framework.launched++}.${suffix}`;
     const task: SimTask = {
@@ -447,7 +447,7 @@ export class ClusterStream {
     return undefined;
   }
 
-  #newOffer(agent: SimAgent, framework: SimFramework, books: Books, time: number): api.Offer {
+  #newOffer(agent: SimAgent, framework: SimFramework, books: ResourceAmounts, time: number): api.Offer {
     const offer: SimOffer = {
       agent,
       framework,
@@ -721,7 +721,7 @@ export class ClusterStream {
     };
   }
 
-  #share(books: Books): number {
+  #share(books: ResourceAmounts): number {
     const total = this.#clusterTotal;
     return Math.max(books.cpus / total.cpus, books.mem_mb / total.mem_mb, books.disk_mb / total.disk_mb);
   }
@@ -731,19 +731,19 @@ function noCounts() {
   return { sent: 0, accepted: 0, declined: 0, rescinded: 0, launched: 0, finished: 0, failed: 0, killed: 0 };
 }
 
-function zero(): Books {
+function zero(): ResourceAmounts {
   return { cpus: 0, gpus: 0, mem_mb: 0, disk_mb: 0 };
 }
 
 /** All amounts are multiples of 1/4: sums stay exact. */
-function add(to: Books, what: Books, sign: 1 | -1): void {
+function add(to: ResourceAmounts, what: ResourceAmounts, sign: 1 | -1): void {
   to.cpus += sign * what.cpus;
   to.gpus += sign * what.gpus;
   to.mem_mb += sign * what.mem_mb;
   to.disk_mb += sign * what.disk_mb;
 }
 
-function difference(from: Books, what: Books): Books {
+function difference(from: ResourceAmounts, what: ResourceAmounts): ResourceAmounts {
   const left = { ...from };
   add(left, what, -1);
   return left;

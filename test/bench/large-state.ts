@@ -17,7 +17,7 @@ import { LeanReader, type Reply } from './lean-reader.js';
 import { startServer } from './port-process.js';
 import { usageOf } from './process-usage.js';
 import { bareStartMs, printHeader, printSamples, quantile } from './report.js';
-import type { Measured, Question } from './state-master-process.js';
+import type { Measured, MeasurementCommand } from './state-master-process.js';
 
 const [agents = 20_000, tasks = 400_000, changes = 1_000] = process.argv.slice(2, 5).map(Number);
 const GOALS: Readonly<Record<string, string>> = {
@@ -61,7 +61,7 @@ class Server {
   }
 
   /** Measures the server process while `act` runs. */
-  async during(act: () => Promise<unknown>, how: Question = 'begin'): Promise<Measured> {
+  async during(act: () => Promise<unknown>, how: MeasurementCommand = 'begin'): Promise<Measured> {
     await this.ask(how);
     await act();
     return await this.ask('end');
@@ -111,14 +111,14 @@ async function measure(server: Server, read: string): Promise<Figures> {
   return { ...figures, longestTurnMs: (await server.during(ask, 'watch')).longestTurnMs };
 }
 
-function tell(what: string, { bytes, cpuMs, firstMs, lastMs, longestTurnMs }: Figures): void {
+function printFigures(what: string, { bytes, cpuMs, firstMs, lastMs, longestTurnMs }: Figures): void {
   const [median, least, most] = [0.5, 0, 1].map((q) => quantile(lastMs, q).toFixed(0));
   console.log(
     `  ${what}: ${(bytes / 1e6).toFixed(1)} MB, ${cpuMs.toFixed(0)} ms of processor, longest turn ${longestTurnMs.toFixed(1)}; first byte after ${firstMs.toFixed(0)} ms, last after ${median} (${least} to ${most})`,
   );
 }
 
-async function tellMemory(when: string, master: Server): Promise<void> {
+async function printMemory(when: string, master: Server): Promise<void> {
   const { rssMb, heapMb, keptMb } = await master.ask<Measured>('collect');
   const { peakMb } = usageOf(master.child.pid ?? 0);
   const figures = [heapMb, rssMb, peakMb, keptMb].map((mb) => mb.toFixed(0));
@@ -139,7 +139,7 @@ async function measureBare(bare: Server, master: Server, path: string): Promise<
 
 async function measureOne(): Promise<void> {
   const master = await Server.start('state-master-process.ts', [agents, tasks, 20, changes]);
-  await tellMemory('before', master);
+  await printMemory('before', master);
   for (const read of reads) {
     console.log(read in GOALS ? `${read} (goal: ${GOALS[read]})` : read);
     const startedMs = performance.now();
@@ -148,7 +148,7 @@ async function measureOne(): Promise<void> {
       `  the first time: ${(performance.now() - startedMs).toFixed(0)} ms, ${cpuMs.toFixed(0)} of processor, longest stall ${longestStallMs.toFixed(1)}`,
     );
     const atRest = await measure(master, read);
-    tell('at rest', atRest);
+    printFigures('at rest', atRest);
     if (!isPath(read)) continue;
     const bare = await Server.start('bare-document-process.ts', []);
     const bareMs = await measureBare(bare, master, read);
@@ -160,12 +160,12 @@ async function measureOne(): Promise<void> {
   await master.ask('change');
   const idle = await master.during(() => pause(2_000), 'watch');
   console.log(`${changes} changes a second, and nobody asks: longest turn ${idle.longestTurnMs.toFixed(1)}`);
-  for (const read of reads) tell(read, await measure(master, read));
+  for (const read of reads) printFigures(read, await measure(master, read));
   const [largest = '/state'] = reads;
   await measureHealth(master, `${largest} is read`, async () => {
     for (let run = 0; run < 2 * RUNS; run++) await master.read(largest);
   });
-  await tellMemory('after', master);
+  await printMemory('after', master);
   master.end();
 }
 

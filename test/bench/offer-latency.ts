@@ -95,13 +95,13 @@ async function measureBare(port: number): Promise<number[]> {
 }
 
 /** Prints all samples, then the last third separately, because the JIT needs a few hundred rounds to warm up. */
-function tell(name: string, samples: readonly number[]): void {
+function printLatencies(name: string, samples: readonly number[]): void {
   printSamples(name, samples, 'ms');
   printSamples('  the last third', samples.slice(-Math.ceil(rounds / 3)), 'ms');
 }
 
 try {
-  tell('freed resource to OFFERS', await measure());
+  printLatencies('freed resource to OFFERS', await measure());
 } finally {
   emulator.close();
   await master.stop();
@@ -113,7 +113,7 @@ const [bare, port] = await startServer(
   process.execArgv,
 );
 try {
-  tell('a bare server', await measureBare(port));
+  printLatencies('a bare server', await measureBare(port));
 } finally {
   bare.kill();
 }

@@ -1,14 +1,14 @@
 /** Fixture for app benchmarks: a real master with its services subprocess, and emulated agents in this process. */
-import { apiBeside, ask, servicesPid } from '../e2e/services-fixture.js';
+import { requestApi, servicesPid, waitForServicesApi } from '../e2e/services-fixture.js';
 import { type Daemon, freePorts, startMaster } from '../harness/cluster.mjs';
 import { sweep, until } from '../harness/process.mjs';
 import { Emulator, scalar } from './emulator.js';
 import { type Usage, usageOf } from './process-usage.js';
 
-export const PATIENCE = { deadlineMs: 15 * 60_000 };
+export const LONG_DEADLINE = { deadlineMs: 15 * 60_000 };
 const PORTS = { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31_000, end: 32_000 }] } } as const;
 
-export class ServicesSite {
+export class ServicesBenchCluster {
   /** Task counts as observed by the agents. */
   readonly tasks = { launched: 0, running: 0, fewest: 0, most: 0 };
   #onLaunch: () => void = () => undefined;
@@ -30,13 +30,13 @@ export class ServicesSite {
     });
   }
 
-  static async start(agents: number, hostname?: string): Promise<ServicesSite> {
+  static async start(agents: number, hostname?: string): Promise<ServicesBenchCluster> {
     const [port] = await freePorts(1);
     const master = await startMaster({ args: ['--services', '--services-port', String(port)] });
-    const site = new ServicesSite(master, await apiBeside(master), agents, hostname);
+    const site = new ServicesBenchCluster(master, await waitForServicesApi(master), agents, hostname);
     site.#emulator.start();
-    await until('all agents are there', () => site.#emulator.registered === agents, PATIENCE);
-    await ask(site.api, '/v2/apps');
+    await until('all agents are there', () => site.#emulator.registered === agents, LONG_DEADLINE);
+    await requestApi(site.api, '/v2/apps');
     return site;
   }
 
@@ -69,8 +69,9 @@ export class ServicesSite {
   /** Waits for `count` launches, then for all deployments to finish. Polling earlier would add to the measured cost. */
   async deployed(count: number): Promise<void> {
     await this.launched(count);
-    const isDone = async () => ((await (await ask(this.api, '/v2/deployments')).json()) as unknown[]).length === 0;
-    await until('the deployment ends', isDone, PATIENCE);
+    const isDone = async () =>
+      ((await (await requestApi(this.api, '/v2/deployments')).json()) as unknown[]).length === 0;
+    await until('the deployment ends', isDone, LONG_DEADLINE);
   }
 
   async stop(): Promise<void> {

@@ -7,11 +7,11 @@ import { once } from 'node:events';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { ask, idsOf, running, SLEEP, servicesPid, startServicesCluster } from '../e2e/services-fixture.js';
+import { idsOf, requestApi, running, SLEEP, servicesPid, startServicesCluster } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
 import { usageOf } from './process-usage.js';
 import { bareStartMs, printHeader, printSamples, quantile } from './report.js';
-import { PATIENCE, ServicesSite } from './services-site.js';
+import { LONG_DEADLINE, ServicesBenchCluster } from './services-site.js';
 
 const APP = { cmd: './serve --port $PORT', cpus: 0.1, mem: 64 };
 const UNIQUE = { constraints: [['hostname', 'UNIQUE']] };
@@ -21,8 +21,12 @@ const secondsSince = (startedMs: number) => `${((performance.now() - startedMs) 
 const appsOf = (from: number, count: number, more: object) =>
   Array.from({ length: count }, (_, i) => ({ ...APP, id: `/g${(from + i) % 100}/app${from + i}`, ...more }));
 
-async function withSite(agents: number, use: (site: ServicesSite) => Promise<void>, hostname?: string): Promise<void> {
-  const site = await ServicesSite.start(agents, hostname);
+async function withBenchCluster(
+  agents: number,
+  use: (site: ServicesBenchCluster) => Promise<void>,
+  hostname?: string,
+): Promise<void> {
+  const site = await ServicesBenchCluster.start(agents, hostname);
   try {
     await use(site);
   } finally {
@@ -30,7 +34,7 @@ async function withSite(agents: number, use: (site: ServicesSite) => Promise<voi
   }
 }
 
-async function timed(name: string, site: ServicesSite, work: () => Promise<void>): Promise<void> {
+async function timed(name: string, site: ServicesBenchCluster, work: () => Promise<void>): Promise<void> {
   const before = site.usage();
   const startedMs = performance.now();
   await work();
@@ -44,7 +48,7 @@ async function timed(name: string, site: ServicesSite, work: () => Promise<void>
 }
 
 function deploy(name: string, apps: readonly object[]): Promise<void> {
-  return withSite(1_000, (site) =>
+  return withBenchCluster(1_000, (site) =>
     timed(name, site, async () => {
       await site.send('PUT', '/v2/apps', apps);
       await site.deployed(10_000);
@@ -52,7 +56,7 @@ function deploy(name: string, apps: readonly object[]): Promise<void> {
   );
 }
 
-async function update(site: ServicesSite): Promise<void> {
+async function update(site: ServicesBenchCluster): Promise<void> {
   await site.send('POST', '/v2/apps', { ...APP, id: '/web', instances: 1_000 });
   await site.deployed(1_000);
   for (const [minimumHealthCapacity, maximumOverCapacity] of [
@@ -73,7 +77,7 @@ async function update(site: ServicesSite): Promise<void> {
   }
 }
 
-async function latency(site: ServicesSite): Promise<void> {
+async function latency(site: ServicesBenchCluster): Promise<void> {
   const times: number[] = [];
   for (const [i, app] of appsOf(0, 100, {}).entries()) {
     const startedMs = performance.now();
@@ -93,7 +97,7 @@ async function shareOf(cpuSeconds: () => number): Promise<number> {
   return (100 * (cpuSeconds() - before)) / WATCH_SECONDS;
 }
 
-async function large(site: ServicesSite): Promise<void> {
+async function large(site: ServicesBenchCluster): Promise<void> {
   await timed('10,000 apps of 10 instances', site, async () => {
     for (let from = 0; from < 10_000; from += 1_000) {
       await site.send('PUT', '/v2/apps', appsOf(from, 1_000, { instances: 10 }));
@@ -114,7 +118,7 @@ async function large(site: ServicesSite): Promise<void> {
   process.kill(pid, 'SIGKILL');
   await until('another process', () => (servicesPid(site.master) ?? pid) !== pid);
   const answers = async () => (await fetch(`${site.api}/v2/apps/g0/app0`).catch(() => undefined))?.ok;
-  await until('the API answers', answers, PATIENCE);
+  await until('the API answers', answers, LONG_DEADLINE);
   const answered = secondsSince(startedMs);
   await site.send('POST', '/v2/apps', { ...APP, id: '/newcomer' });
   await site.launched(launched + 1);
@@ -133,7 +137,7 @@ async function large(site: ServicesSite): Promise<void> {
  * Measures health checks. The server and the baseline client share this process, so the client's cost is their total
  * minus the server's.
  */
-async function checks(site: ServicesSite): Promise<void> {
+async function checks(site: ServicesBenchCluster): Promise<void> {
   let served = 0;
   const server = createServer((_, response) => response.end(`${++served}`)).listen(0, '127.0.0.1');
   await once(server, 'listening');
@@ -172,16 +176,16 @@ async function hostLoss(): Promise<void> {
   const cluster = await startServicesCluster({ masters: 3 });
   try {
     const { apis, masters } = cluster;
-    await ask(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 10 });
+    await requestApi(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 10 });
     const before = idsOf(await running(apis[0] ?? '', '/web', 10));
-    const { leader } = (await (await ask(apis[0] ?? '', '/v2/leader')).json()) as { readonly leader: string };
+    const { leader } = (await (await requestApi(apis[0] ?? '', '/v2/leader')).json()) as { readonly leader: string };
     const lost = apis.findIndex((api) => api.endsWith(leader.slice(leader.lastIndexOf(':'))));
     const other = (lost + 1) % 3;
     const standby = servicesPid(masters[other] ?? cluster.master) ?? 0;
     console.log(`services that do not schedule: ${usageOf(standby).rssMb.toFixed(0)} MB`);
     const startedMs = performance.now();
     await masters[lost]?.kill();
-    await ask(apis[other] ?? '', '/v2/apps');
+    await requestApi(apis[other] ?? '', '/v2/apps');
     const took = secondsSince(startedMs);
     const after = idsOf(await running(apis[other] ?? '', '/web', 10));
     console.log(
@@ -194,17 +198,19 @@ async function hostLoss(): Promise<void> {
 
 async function start(): Promise<void> {
   const startedMs = performance.now();
-  await withSite(0, async () => console.log(`master start to the first list of apps: ${secondsSince(startedMs)}`));
+  await withBenchCluster(0, async () =>
+    console.log(`master start to the first list of apps: ${secondsSince(startedMs)}`),
+  );
 }
 
 const PARTS: Readonly<Record<string, () => Promise<void>>> = {
   start,
   one: () => deploy('one app of 10,000 instances, 1,000 agents', appsOf(0, 1, { instances: 10_000 })),
   many: () => deploy('1,000 apps of 10, UNIQUE hostname', appsOf(0, 1_000, { instances: 10, ...UNIQUE })),
-  update: () => withSite(1_000, update),
-  latency: () => withSite(100, latency),
-  large: () => withSite(1_000, large),
-  checks: () => withSite(1_000, checks, '127.0.0.1'),
+  update: () => withBenchCluster(1_000, update),
+  latency: () => withBenchCluster(100, latency),
+  large: () => withBenchCluster(1_000, large),
+  checks: () => withBenchCluster(1_000, checks, '127.0.0.1'),
   loss: hostLoss,
 };
 

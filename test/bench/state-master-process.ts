@@ -1,6 +1,6 @@
 /**
  * Serves a generated cluster through the master's HTTP server in a child process. Started by `fork` with the numbers of
- * agents, tasks, frameworks and changes per second; sends { port }. Replies to each `Question` with measurements.
+ * agents, tasks, frameworks and changes per second; sends { port }. Replies to each `MeasurementCommand` with measurements.
  */
 import { readFileSync } from 'node:fs';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
@@ -24,7 +24,7 @@ import { cpuMs, GeneratedMaster } from './generated-master.js';
  * - `change` starts continuous changes to the cluster.
  * - `join` concatenates the chunks of `/state`, a lower limit for the cost of serving it.
  */
-export type Question = 'begin' | 'watch' | 'end' | 'change' | 'collect' | 'join';
+export type MeasurementCommand = 'begin' | 'watch' | 'end' | 'change' | 'collect' | 'join';
 
 export interface Measured {
   readonly cpuMs: number;
@@ -101,7 +101,7 @@ async function begin(): Promise<void> {
   startedCpuMs = cpuMs();
 }
 
-async function answer(question: Question): Promise<Measured> {
+async function answer(question: MeasurementCommand): Promise<Measured> {
   isWatching = question === 'watch';
   if (question === 'collect') globalThis.gc?.();
   isChanging ||= question === 'change';
@@ -115,6 +115,9 @@ async function answer(question: Question): Promise<Measured> {
   return measured();
 }
 
-process.on('message', (question: Question) => void answer(question).then((measured) => process.send?.(measured)));
+process.on(
+  'message',
+  (question: MeasurementCommand) => void answer(question).then((measured) => process.send?.(measured)),
+);
 process.on('disconnect', () => process.exit());
 process.send?.({ port });

@@ -80,12 +80,12 @@ async function serveMaster(identity: NodeIdentity | undefined): Promise<Started>
   return { port, connections: () => links.connectionCount };
 }
 
-interface Order {
+interface ServeOptions {
   readonly identity?: NodeIdentity;
   readonly isBare: boolean;
 }
 
-async function serve({ identity, isBare }: Order): Promise<void> {
+async function serve({ identity, isBare }: ServeOptions): Promise<void> {
   const { connections, port } =
     isBare && identity !== undefined ? await serveBare(identity) : await serveMaster(identity);
   process.send?.({ port });
@@ -98,5 +98,5 @@ async function serve({ identity, isBare }: Order): Promise<void> {
   });
 }
 
-process.once('message', (order: Order) => void serve(order));
+process.once('message', (order: ServeOptions) => void serve(order));
 process.on('disconnect', () => process.exit());

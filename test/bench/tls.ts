@@ -23,13 +23,13 @@ import { bareStartMs, printHeader, printRuns } from './report.js';
  * handshake. Raise it on a busy machine, or handshakes time out and are retried.
  */
 const [agents = 10_000, requests = 20_000, rounds = 3, spreadMs = 3] = process.argv.slice(2).map(Number);
-const KEPT = 16;
+const POOL_SIZE = 16;
 const authority = newAuthority();
 const trust: Trust = { keys: ringOf(authority, 'agent'), role: 'master' };
 const silent = { debug() {}, info() {}, warn() {}, error() {}, child: () => silent };
 
-type Way = 'plain' | 'tls' | 'bare';
-const WAYS: readonly Way[] = ['plain', 'tls', 'bare'];
+type TransportKind = 'plain' | 'tls' | 'bare';
+const TRANSPORT_KINDS: readonly TransportKind[] = ['plain', 'tls', 'bare'];
 
 class Server {
   readonly #child: ChildProcess;
@@ -40,7 +40,7 @@ class Server {
     this.port = port;
   }
 
-  static async start(way: Way): Promise<Server> {
+  static async start(way: TransportKind): Promise<Server> {
     const path = fileURLToPath(new URL('tls-server-process.ts', import.meta.url));
     const child = fork(path, [], { execArgv: [...process.execArgv, '--expose-gc'] });
     child.send({ identity: way === 'plain' ? undefined : identityOf(authority, 'master'), isBare: way === 'bare' });
@@ -76,9 +76,9 @@ async function costOf(server: Server, count: number, one: () => Promise<void>): 
   const work = async (share: number) => {
     for (let i = 0; i < share; i++) await one();
   };
-  await Promise.all(Array.from({ length: KEPT }, () => work(20)));
+  await Promise.all(Array.from({ length: POOL_SIZE }, () => work(20)));
   const before = server.usage.cpuSeconds;
-  await Promise.all(Array.from({ length: KEPT }, () => work(Math.ceil(count / KEPT))));
+  await Promise.all(Array.from({ length: POOL_SIZE }, () => work(Math.ceil(count / POOL_SIZE))));
   return ((server.usage.cpuSeconds - before) * 1e6) / count;
 }
 
@@ -128,7 +128,7 @@ async function connectBare(server: Server, own: Trust): Promise<readonly { close
 
 type Figure = 'kept' | 'own' | 'link' | 'seconds' | 'all' | 'turn';
 const figures = new Map<string, number[]>();
-const note = (way: Way, what: Figure, value: number) => {
+const note = (way: TransportKind, what: Figure, value: number) => {
   const key = `${way} ${what}`;
   figures.set(key, [...(figures.get(key) ?? []), value]);
   console.error(key, value);
@@ -137,10 +137,10 @@ const note = (way: Way, what: Figure, value: number) => {
 printHeader(`TLS: ${agents} agents, ${requests} requests, ${rounds} rounds`);
 console.log(`# node -e 0: ${bareStartMs().toFixed(0)} ms`);
 for (let round = 0; round < rounds; round++)
-  for (const way of WAYS) {
+  for (const way of TRANSPORT_KINDS) {
     const own = way === 'plain' ? undefined : trust;
     const server = await Server.start(way);
-    const kept = createConnectionPool(KEPT, own);
+    const kept = createConnectionPool(POOL_SIZE, own);
     note(way, 'kept', await costOf(server, requests, () => get(server.port, kept, undefined)));
     kept.destroy();
     note(way, 'own', await costOf(server, requests / 10, () => get(server.port, undefined, own)));
@@ -167,5 +167,6 @@ const UNITS: Readonly<Record<Figure, readonly [string, string]>> = {
   turn: ['the longest turn of the event loop meanwhile', 'ms'],
 };
 for (const what of Object.keys(UNITS) as Figure[])
-  for (const way of WAYS) printRuns(`${UNITS[what][0]}, ${way}`, figures.get(`${way} ${what}`) ?? [], UNITS[what][1]);
+  for (const way of TRANSPORT_KINDS)
+    printRuns(`${UNITS[what][0]}, ${way}`, figures.get(`${way} ${what}`) ?? [], UNITS[what][1]);
 process.exit();

@@ -34,13 +34,13 @@ async function startOwnMaster(args: readonly string[], options?: DaemonOptions):
 
 const logged = (master: Daemon, text: string) => until(`'${text}' in the log`, () => master.log().includes(text));
 
-function askAbout(driver: FakeDriver, value: string): void {
+function reconcileTask(driver: FakeDriver, value: string): void {
   const statuses: mesos.TaskStatus[] = [{ task_id: { value }, state: 'TASK_RUNNING' }];
   driver.send(internal.ReconcileTasksMessage, { framework_id: driver.id, statuses });
 }
 
-async function isHeard(driver: FakeDriver, value: string): Promise<void> {
-  askAbout(driver, value);
+async function expectReconciliation(driver: FakeDriver, value: string): Promise<void> {
+  reconcileTask(driver, value);
   await driver.update(value, 'TASK_LOST');
 }
 
@@ -148,7 +148,7 @@ describe('a master that requires framework authentication', () => {
     for (const [name, body] of forged)
       other.peer.socketTo(driver.master).write(requestBytes('libmesos', pids, name, body));
     await until('the answers', () => other.peer.answers.length === 6);
-    await isHeard(driver, 'probe');
+    await expectReconciliation(driver, 'probe');
     expect(driver.heard.filter((name) => name.startsWith('Framework'))).toEqual(['FrameworkRegisteredMessage']);
     expect(await principalOf(driver)).toBe('chronos');
   });
@@ -241,11 +241,11 @@ describe('a secured cluster', () => {
     await cluster.master.restart();
     await driver.peer.next(internal.ResourceOffersMessage, ({ offers = [] }) => offers.length === 0);
     await cluster.administer({ type: 'SET_USER', set_user: { name: 'marathon', run_as: { names: ['www'] } } });
-    await isHeard(driver, 'taken-back');
+    await expectReconciliation(driver, 'taken-back');
 
     await driver.offer();
     await cluster.administer({ type: 'DELETE_TOKEN', delete_token: { id } });
-    askAbout(driver, 'too-late');
+    reconcileTask(driver, 'too-late');
     await logged(cluster.master, 'a driver counts no more');
     await logged(cluster.master, 'framework deactivated');
     await until('it holds no offer that it cannot answer', () => driver.offers.size === 0);

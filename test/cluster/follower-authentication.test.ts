@@ -6,7 +6,7 @@ import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { startMaster } from '../../src/daemon/master/main.js';
 import { writeSecurityFile } from '../../src/daemon/security/security-file.js';
 import { createCertificateAuthority } from '../../src/security/certificates/certificate.js';
-import { ask, JSON_TYPE, masterConfig } from '../e2e/bad-input-fixture.js';
+import { JSON_TYPE, masterConfig, sendHttpRequest } from '../e2e/bad-input-fixture.js';
 import { SecuredAddress } from '../e2e/secured-fixture.js';
 import { freePorts } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
@@ -19,7 +19,7 @@ const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-followers-'));
 afterAll(() => rmSync(scratch, { recursive: true, force: true }));
 
 const get = (port: number, path: string, headers: Readonly<Record<string, string>> = {}) =>
-  ask(port, { method: 'GET', path, headers });
+  sendHttpRequest(port, { method: 'GET', path, headers });
 
 test('a follower requires credentials before it redirects to the leader', async () => {
   const [one = 0, two = 0] = await freePorts(2);

@@ -22,7 +22,7 @@ let cluster: Cluster;
 let masters: string;
 let framework: SdkScheduler;
 /** The environment of a user who has never logged in. */
-let anybody: Readonly<Record<string, string>>;
+let anonymousEnv: Readonly<Record<string, string>>;
 /** The environment of root on the first master. */
 let admin: Readonly<Record<string, string>>;
 
@@ -37,7 +37,7 @@ interface OpenClients {
   readonly open_clients: readonly { readonly what: string }[];
 }
 
-async function whoIsOpen(): Promise<readonly string[]> {
+async function listOpenClients(): Promise<readonly string[]> {
   const { open_clients: open } = JSON.parse(await must(['security', 'show', '--json'])) as OpenClients;
   return open.map(({ what }) => what).sort();
 }
@@ -74,8 +74,8 @@ describe('securing an open cluster', () => {
       agent: { resources: 'cpus:1;mem:512;disk:512', args: ['--no-switch-user'] },
     });
     masters = cluster.masters.map(({ address }) => address).join(',');
-    anybody = { HOME: cluster.scratchDir, XDG_CONFIG_HOME: join(cluster.scratchDir, 'anybody') };
-    admin = { ...anybody, MESOCTL_ADMIN_SOCKET: join(cluster.master.workDir, 'security/admin.sock') };
+    anonymousEnv = { HOME: cluster.scratchDir, XDG_CONFIG_HOME: join(cluster.scratchDir, 'anybody') };
+    admin = { ...anonymousEnv, MESOCTL_ADMIN_SOCKET: join(cluster.master.workDir, 'security/admin.sock') };
     framework = new SdkScheduler(masters, 'steady');
     for (const name of TASKS) {
       const { agent_id, id, resources = [] } = await framework.takeOffer();
@@ -98,7 +98,7 @@ describe('securing an open cluster', () => {
 
   step('secures the masters one by one, and still accepts and reports unauthenticated clients', async () => {
     const file = join(cluster.scratchDir, 'cluster.pem');
-    await must(['security', 'init', '--out', file], anybody);
+    await must(['security', 'init', '--out', file], anonymousEnv);
     const args = ['--security', 'optional', '--security-file', file];
     const [first, ...others] = cluster.masters;
     await restartAll(first === undefined ? [] : [first], args);
@@ -106,7 +106,7 @@ describe('securing an open cluster', () => {
     await until('the leader has reconnected to m1 and hands over', async () => {
       const { status, stderr } = await mesoctl(
         ['--master', others[0]?.address ?? '', 'master', 'transfer', 'm1'],
-        anybody,
+        anonymousEnv,
       );
       if (stderr.includes('it cannot lead now')) return false;
       expect(status, stderr).toBe(0);
@@ -115,7 +115,7 @@ describe('securing an open cluster', () => {
     await until(
       'the masters that are left are told of',
       async () => {
-        const open = await whoIsOpen().catch(() => []);
+        const open = await listOpenClients().catch(() => []);
         return open.includes('master m2') && open.includes('master m3');
       },
       { ...CLI_POLL, explain: () => cluster.logs() },
@@ -124,12 +124,12 @@ describe('securing an open cluster', () => {
     await until(
       'agents and the framework are told of, and nobody else',
       async () => {
-        const open = (await whoIsOpen().catch(() => [])).filter((what) => !what.includes('/mesoctl/'));
+        const open = (await listOpenClients().catch(() => [])).filter((what) => !what.includes('/mesoctl/'));
         return open.join() === 'POST /api/v1/scheduler,link of an agent';
       },
       CLI_POLL,
     );
-    await expectTasksToRun(anybody);
+    await expectTasksToRun(anonymousEnv);
   });
 
   step('secures the agents with a join token', async () => {
@@ -137,10 +137,10 @@ describe('securing an open cluster', () => {
     await restartAll(cluster.agents, ['--security', 'optional', '--token', token]);
     await until(
       'no agent comes without a certificate',
-      async () => !(await whoIsOpen()).includes('link of an agent'),
+      async () => !(await listOpenClients()).includes('link of an agent'),
       CLI_POLL,
     );
-    await expectTasksToRun(anybody);
+    await expectTasksToRun(anonymousEnv);
   });
 
   step('moves the framework to an account, and the framework keeps its tasks', async () => {
@@ -155,7 +155,7 @@ describe('securing an open cluster', () => {
     for (const task of TASKS) await framework.reaches(task, 'TASK_RUNNING');
     await until(
       'it comes with credentials only',
-      async () => !(await whoIsOpen()).includes('POST /api/v1/scheduler'),
+      async () => !(await listOpenClients()).includes('POST /api/v1/scheduler'),
       CLI_POLL,
     );
   });
@@ -172,7 +172,7 @@ describe('securing an open cluster', () => {
       CLI_POLL,
     );
     await expectTasksToRun(admin);
-    const { status } = await mesoctl(['--master', masters, 'task', 'list'], anybody);
+    const { status } = await mesoctl(['--master', masters, 'task', 'list'], anonymousEnv);
     expect(status).not.toBe(0);
     for (const task of TASKS)
       expect(framework.statuses(task).every(({ state }) => state === 'TASK_RUNNING')).toBe(true);

@@ -35,8 +35,8 @@ const NAMES = ['m1', 'm2', 'm3'];
 const AGENTS = 10;
 
 const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-nodes-'));
-const ends = new AbortController();
-setMaxListeners(0, ends.signal);
+const shutdown = new AbortController();
+setMaxListeners(0, shutdown.signal);
 const authority = createCertificateAuthority({ nowMs: Date.now() });
 const masters: MasterHandle[] = [];
 const agents: Agent[] = [];
@@ -81,7 +81,7 @@ class Agent {
 
   static async join(port: number): Promise<Agent> {
     const config = { workDir: join(scratch, `agent-${port}`), masters: addresses(), token };
-    const keys = await AgentKeys.open({ config, clock: systemClock, logger: silentLogger, signal: ends.signal });
+    const keys = await AgentKeys.open({ config, clock: systemClock, logger: silentLogger, signal: shutdown.signal });
     const agent = new Agent(keys, port);
     agents.push(agent);
     await until('the registration', () => agent.isRegistered);
@@ -148,7 +148,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  ends.abort();
+  shutdown.abort();
   await Promise.all(agents.map((agent) => agent.close()));
   await Promise.all(masters.map((master) => master.stop()));
   rmSync(scratch, { recursive: true, force: true });

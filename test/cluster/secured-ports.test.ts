@@ -43,7 +43,7 @@ async function connectTo(port: number, options: ConnectionOptions = {}): Promise
   return socket;
 }
 
-const shown = ({ certificate: cert, key }: NodeIdentity): ConnectionOptions => ({ cert, key });
+const clientCertificate = ({ certificate: cert, key }: NodeIdentity): ConnectionOptions => ({ cert, key });
 
 async function upgrade(options: ConnectionOptions = {}) {
   const socket = await connectTo(master.port, options);
@@ -141,7 +141,7 @@ it('a master that listens only on loopback speaks plain HTTP and creates no keys
 });
 
 it('an agent link without a client certificate gets 401, also on a resumed TLS session', async () => {
-  expect((await upgrade(shown(identityOf(authority, 'agent')))).status).toBe('101');
+  expect((await upgrade(clientCertificate(identityOf(authority, 'agent')))).status).toBe('101');
   const nobody = await upgrade();
   expect(nobody.status).toBe('401');
   expect((await upgrade({ session: nobody.session })).status).toBe('401');
@@ -149,7 +149,7 @@ it('an agent link without a client certificate gets 401, also on a resumed TLS s
 
 it('the Raft port rejects an agent certificate before the Hello exchange', async () => {
   const raft = present(splitAddress(String(master.ready.raftAddress)), 'a master has a Raft port');
-  const socket = await connectTo(raft.port, shown(identityOf(authority, 'agent')));
+  const socket = await connectTo(raft.port, clientCertificate(identityOf(authority, 'agent')));
   let answer = '';
   socket.on('data', (chunk) => {
     answer += chunk;

@@ -6,7 +6,7 @@ import type { AppReport } from '../../src/services/http/reports.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import {
   API_POLL,
-  ask,
+  requestApi,
   running,
   type ServicesCluster,
   SLEEP,
@@ -115,7 +115,7 @@ test.concurrent('a canary rollout waits until it is promoted or aborted, and a f
 test('why app explains that an instance on an agent with planned maintenance cannot be replaced', async () => {
   const run = (...args: string[]) => mesoctl(args, { MESOCTL_MASTER: cluster.master.address });
   const [api = ''] = cluster.apis;
-  await ask(api, '/v2/apps', { id: '/lonely', ...SLEEP });
+  await requestApi(api, '/v2/apps', { id: '/lonely', ...SLEEP });
   await running(api, '/lonely', 1);
   const [agent] = JSON.parse((await run('agent', 'list', '--json')).stdout);
   const planned = await run('maintenance', 'schedule', agent.id, '--start', 'in 9m');
@@ -124,7 +124,7 @@ test('why app explains that an instance on an agent with planned maintenance can
   await until(
     'a replacement waits',
     async () => {
-      const { wait } = (await (await ask(api, '/mesoctl/v1/apps/lonely')).json()) as AppReport;
+      const { wait } = (await (await requestApi(api, '/mesoctl/v1/apps/lonely')).json()) as AppReport;
       return wait !== undefined;
     },
     { deadlineMs: 60_000, pollMs: 250 },

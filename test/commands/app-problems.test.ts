@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CommandHost } from '../e2e/cli-process.js';
 import {
   API_POLL,
-  ask,
+  requestApi,
   running,
   type ServicesCluster,
   SLEEP,
@@ -39,11 +39,11 @@ test.concurrent.for([
   expect(stderr).toContain(`Error: ${name} does not stay up`);
   expect(stderr).toMatch(cause);
   expect(status).toBe(1);
-  await ask(api, `/v2/apps/${name}?force=true`, undefined, 'DELETE');
+  await requestApi(api, `/v2/apps/${name}?force=true`, undefined, 'DELETE');
 });
 
 test.concurrent('a deployment that is rolled back shows the log of the version that failed', async () => {
-  await ask(api, '/v2/apps', { id: '/shop', ...SLEEP });
+  await requestApi(api, '/v2/apps', { id: '/shop', ...SLEEP });
   await running(api, '/shop', 1);
   const path = join(cluster.scratchDir, 'shop.yaml');
   writeFileSync(
@@ -53,7 +53,7 @@ test.concurrent('a deployment that is rolled back shows the log of the version t
   const { status, stderr } = await mesoctl('app', 'deploy', path);
   expect(stderr).toMatch(/the old version is back[\s\S]*status 7[\s\S]*\n {2}bad config\n/);
   expect(status).toBe(1);
-  await ask(api, '/v2/apps/shop?force=true', undefined, 'DELETE');
+  await requestApi(api, '/v2/apps/shop?force=true', undefined, 'DELETE');
 });
 
 test.concurrent('app show and why app name the command check that keeps killing a task', async () => {
@@ -67,12 +67,13 @@ test.concurrent('app show and why app name the command check that keeps killing 
     timeoutSeconds: 1,
     maxConsecutiveFailures: 1,
   };
-  await ask(api, '/v2/apps', { id: '/sick', ...SLEEP, healthChecks: [check] });
-  const hasFailed = async () => (await (await ask(api, '/mesoctl/v1/apps/sick')).text()).includes('"lastFailure"');
+  await requestApi(api, '/v2/apps', { id: '/sick', ...SLEEP, healthChecks: [check] });
+  const hasFailed = async () =>
+    (await (await requestApi(api, '/mesoctl/v1/apps/sick')).text()).includes('"lastFailure"');
   await until('a task has been killed', hasFailed, API_POLL);
   expect((await mesoctl('app', 'status', 'sick')).stdout).toMatch(/^last failure .*check/im);
   expect((await mesoctl('why', 'app', 'sick')).stdout).toMatch(/check/i);
-  await ask(api, '/v2/apps/sick?force=true', undefined, 'DELETE');
+  await requestApi(api, '/v2/apps/sick?force=true', undefined, 'DELETE');
 });
 
 test.concurrent('job run exits with status 7 when no agent takes the run within --timeout', async () => {
@@ -84,15 +85,16 @@ test.concurrent('job run exits with status 7 when no agent takes the run within 
 // This test comes last because it drains the only agent.
 test('an app whose volume is on a drained agent is the first problem of top, and has a metric', async () => {
   const container = { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', persistent: { size: 10 } }] };
-  await ask(api, '/v2/apps', { id: '/db', ...SLEEP, container });
+  await requestApi(api, '/v2/apps', { id: '/db', ...SLEEP, container });
   await running(api, '/db', 1);
   const [agent] = JSON.parse((await mesoctl('agent', 'list', '--json')).stdout);
   expect((await mesoctl('agent', 'drain', agent.id, '--yes')).status).toBe(0);
-  const isExplained = async () => (await (await ask(api, '/mesoctl/v1/problems')).text()).includes('its volumes are');
+  const isExplained = async () =>
+    (await (await requestApi(api, '/mesoctl/v1/problems')).text()).includes('its volumes are');
   await until('the scheduler knows why the app is down', isExplained, { ...API_POLL, deadlineMs: 60_000 });
   expect((await mesoctl('top', '--once')).stdout).toMatch(
     /problems?\n! app \/db is down: 0 of 1 instance ready .*\n {2}Cause: its volumes are on .*drained.*\n {2}Next: mesoctl why app db\n/,
   );
-  const metrics = await (await ask(api, '/metrics/prometheus')).text();
+  const metrics = await (await requestApi(api, '/metrics/prometheus')).text();
   expect(metrics).toContain('mesoctl_services_app_problem{app="/db",role="marathon",problem="down"} 1');
 });

@@ -12,14 +12,14 @@ import { schemaErrors } from '../harness/schemas.js';
 
 let lab: OperatorCluster;
 let home: string;
-let nobody: string;
+let unusedAddress: string;
 const run = (...args: string[]): Promise<CliResult> => lab.commands.run(args, { XDG_CONFIG_HOME: home });
 
 beforeAll(async () => {
   lab = await startOperatorCluster({ agents: 1 });
   home = mkdtempSync(join(tmpdir(), 'mesoctl-home-'));
   const [port] = await freePorts(1);
-  nobody = `127.0.0.1:${port}`;
+  unusedAddress = `127.0.0.1:${port}`;
   await run('context', 'add', 'prod', '--master', lab.cluster.master.address, '--use', '--ask-name', '--bar', 'red');
   await run('context', 'add', 'audit', '--master', lab.cluster.master.address, '--readonly');
 }, 120_000);
@@ -93,25 +93,25 @@ describe('context test', () => {
       'context',
       'test',
       '--master',
-      `${nobody},${lab.cluster.master.address}`,
+      `${unusedAddress},${lab.cluster.master.address}`,
     );
     expect(status).toBe(0);
-    expect(stdout).toMatch(new RegExp(`\n${nobody} +NO_ANSWER +- +- +-\n`));
+    expect(stdout).toMatch(new RegExp(`\n${unusedAddress} +NO_ANSWER +- +- +-\n`));
     expect(stdout).toMatch(new RegExp(`\n${lab.cluster.master.address} +LEADER +0\\.\\S+ +ok +[\\d.]+ms\n$`));
-    expect(stderr).toMatch(new RegExp(`^${nobody}: refused\\. Nothing listens there`));
+    expect(stderr).toMatch(new RegExp(`^${unusedAddress}: refused\\. Nothing listens there`));
     const json = JSON.parse((await run('context', 'test', 'prod', '--json')).stdout);
     expect(schemaErrors('context-test', json)).toEqual([]);
   });
 
   it('exits with 5 when no master responds or the address belongs to an agent', async () => {
-    expect(await run('context', 'test', '--master', nobody)).toMatchObject({ status: 5 });
+    expect(await run('context', 'test', '--master', unusedAddress)).toMatchObject({ status: 5 });
     const [agent] = lab.cluster.agents;
     const { status, stdout } = await run('context', 'test', '--master', agent?.address ?? '');
     expect({ status, stdout }).toEqual({ status: 5, stdout: expect.stringContaining('REFUSES') });
   });
 
   it('is suggested by a command that reaches no master', async () => {
-    await run('context', 'add', 'away', '--master', nobody);
+    await run('context', 'add', 'away', '--master', unusedAddress);
     const { status, stderr } = await run('-c', 'away', 'task', 'list');
     expect(status).toBe(5);
     expect(stderr).toMatch(/^Error: away: no master answers\..*\nTry: mesoctl context test away/);
@@ -121,7 +121,7 @@ describe('context test', () => {
 it('concurrent context add commands lose no context', async () => {
   const names = Array.from({ length: 8 }, (_, i) => `at-once-${i}`);
   const results = await Promise.all(
-    names.map((name) => mesoctl(['context', 'add', name, '--master', nobody], { XDG_CONFIG_HOME: home })),
+    names.map((name) => mesoctl(['context', 'add', name, '--master', unusedAddress], { XDG_CONFIG_HOME: home })),
   );
   expect(results.map(({ status }) => status)).toEqual(names.map(() => 0));
   expect((await run('context', 'list', '-o', 'name')).stdout.split('\n')).toEqual(expect.arrayContaining(names));

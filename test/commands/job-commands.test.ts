@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Run } from '../../src/services/jobs/protocol.js';
 import { CliRun, CommandHost } from '../e2e/cli-process.js';
-import { API_POLL, ask, killServices, lastApiOf, waitForScheduler } from '../e2e/services-fixture.js';
+import { API_POLL, killServices, lastApiOf, requestApi, waitForScheduler } from '../e2e/services-fixture.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
@@ -102,7 +102,9 @@ test('a run continues after the command is interrupted', async () => {
   await until(
     'the run succeeds',
     async () => {
-      const { runs } = (await (await ask(api, '/mesoctl/v1/jobs/slow')).json()) as { readonly runs: readonly Run[] };
+      const { runs } = (await (await requestApi(api, '/mesoctl/v1/jobs/slow')).json()) as {
+        readonly runs: readonly Run[];
+      };
       return runs[0]?.state === 'succeeded';
     },
     API_POLL,

@@ -125,7 +125,7 @@ describe('a logged-in user', () => {
       log: expect.stringContaining('subscribed as'),
     });
     // That framework treats each HTTP chunk as exactly one record.
-    for (const piece of await firstPieces(proxy.stdout.trim(), 2)) {
+    for (const piece of await readFirstChunks(proxy.stdout.trim(), 2)) {
       const [, length, record = ''] = /^(\d+)\n(.*)$/s.exec(piece) ?? [];
       expect(Buffer.byteLength(record)).toBe(Number(length));
     }
@@ -135,7 +135,7 @@ describe('a logged-in user', () => {
 });
 
 /** Subscribes a new framework and returns at least `count` raw HTTP chunks of its event stream. */
-async function firstPieces(address: string, count: number): Promise<readonly string[]> {
+async function readFirstChunks(address: string, count: number): Promise<readonly string[]> {
   const [host = '', port] = address.replace(/^http:\/\//, '').split(':');
   const framework_info = { user: userInfo().username, name: 'pieces' };
   const body = JSON.stringify({ type: 'SUBSCRIBE', subscribe: { framework_info } });

@@ -6,7 +6,7 @@ import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { messageOf } from '../../src/base/error.js';
 import type { MasterConfig } from '../../src/daemon/config/master-config.js';
 import { type MasterHandle, startMaster } from '../../src/daemon/master/main.js';
-import { ask, Framework, LinkedAgent, masterConfig, openHandles, post } from '../e2e/bad-input-fixture.js';
+import { Framework, LinkedAgent, masterConfig, openHandles, post, sendHttpRequest } from '../e2e/bad-input-fixture.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { freePorts } from '../harness/cluster.mjs';
 import { silentLogger, until } from '../unit/http/fixture.js';
@@ -76,7 +76,7 @@ describe('master startup errors', () => {
   test('rejects a work directory in use without disturbing the first master', async () => {
     const first = await start();
     await expect(start()).rejects.toMatchObject({ code: 'WORK_DIR_LOCKED' });
-    expect((await ask(first.address.port, { method: 'GET', path: '/state' })).status).toBe(200);
+    expect((await sendHttpRequest(first.address.port, { method: 'GET', path: '/state' })).status).toBe(200);
   });
 
   test('names the file of a damaged registry', async () => {
@@ -126,7 +126,7 @@ describe('master lifecycle', () => {
       (await post(second.address.port, '/api/v1', { type: 'GET_AGENTS' })).body,
     );
     expect(agents.recovered_agents.map((each: { id: { value: string } }) => each.id.value)).toEqual([agentId]);
-    const state = JSON.parse((await ask(second.address.port, { method: 'GET', path: '/state' })).body);
+    const state = JSON.parse((await sendHttpRequest(second.address.port, { method: 'GET', path: '/state' })).body);
     expect(state.frameworks.map((each: { id: string; recovered: boolean }) => [each.id, each.recovered])).toEqual([
       [frameworkId, true],
     ]);

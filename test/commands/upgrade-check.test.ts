@@ -9,8 +9,8 @@ import { FakeDriver } from '../harness/fake-driver.js';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 
-const OWN = readProductVersion();
-const PATIENT = ['--wait', '--timeout', '50secs'];
+const CURRENT_VERSION = readProductVersion();
+const WAIT_FLAGS = ['--wait', '--timeout', '50secs'];
 
 const commands = new CommandHost();
 afterAll(commands.stop);
@@ -36,11 +36,13 @@ async function check(...args: string[]) {
 }
 
 it('--version prints the product version, the platform and the Node version', async () => {
-  expect((await run('--version')).stdout).toBe(`mesoctl/${OWN} linux-${process.arch} node-${process.version}\n`);
+  expect((await run('--version')).stdout).toBe(
+    `mesoctl/${CURRENT_VERSION} linux-${process.arch} node-${process.version}\n`,
+  );
 });
 
 it('reports that a master of this release needs no upgrade', async () => {
-  expect(await check(...PATIENT)).toMatchObject({ status: 0, verdict: 'DONE', target: OWN });
+  expect(await check(...WAIT_FLAGS)).toMatchObject({ status: 0, verdict: 'DONE', target: CURRENT_VERSION });
 });
 
 it('reports that masters cannot be downgraded once a v0 driver has registered, even after its teardown', async () => {
@@ -48,7 +50,7 @@ it('reports that masters cannot be downgraded once a v0 driver has registered, e
   const operator = new OperatorClient({ masters: cluster.master.address });
   const holding = (contents: string) =>
     until(`the registry holds "${contents}"`, async () => {
-      const said = await check(...PATIENT);
+      const said = await check(...WAIT_FLAGS);
       return said.registry?.contents.join() === contents && said;
     });
   const closed = { registry: { format: 4 }, back: { masters: { possible: false } } };
@@ -66,8 +68,11 @@ it('reports that masters cannot be downgraded once a v0 driver has registered, e
 it('reports that the masters of a secured cluster cannot be downgraded', async () => {
   const env = { MESOCTL_ADMIN_SOCKET: join(secured.master.workDir, 'security/admin.sock') };
   const said = await until('its certificates are kept', async () => {
-    const { stdout } = await commands.run(['upgrade', 'check', '--json', ...PATIENT], env);
+    const { stdout } = await commands.run(['upgrade', 'check', '--json', ...WAIT_FLAGS], env);
     return stdout.includes('CERTIFICATES') && JSON.parse(stdout);
   });
-  expect(said).toMatchObject({ masters: [{ mesoctl_version: OWN }], back: { masters: { possible: false } } });
+  expect(said).toMatchObject({
+    masters: [{ mesoctl_version: CURRENT_VERSION }],
+    back: { masters: { possible: false } },
+  });
 });

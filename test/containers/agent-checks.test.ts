@@ -40,7 +40,7 @@ describe('task checks', () => {
   }
 
   /** Acknowledges updates until a status satisfies `isSo`, and returns that status. */
-  async function tells(task: Task, what: string, isSo: (status: Json) => boolean): Promise<Json> {
+  async function waitForStatus(task: Task, what: string, isSo: (status: Json) => boolean): Promise<Json> {
     return until(
       what,
       async () => {
@@ -57,11 +57,11 @@ describe('task checks', () => {
     const command = { command: { value: `(${seen}) > seen 2>&1 || exit 4`, environment } };
     const task = await start({ check: { type: 'COMMAND', command, delay_seconds: 0, interval_seconds: 0.1 } });
     const code = (wanted: number) => (status: Json) => status.check_status?.command?.exit_code === wanted;
-    const found = await tells(task, 'exit status 4', code(4));
+    const found = await waitForStatus(task, 'exit status 4', code(4));
     expect(found).toMatchObject({ state: 'TASK_RUNNING', reason: 'REASON_TASK_CHECK_STATUS_UPDATED' });
     expect(task.file('seen')).toMatch(new RegExp(`^${task.sandbox}\\n\\d+\\n${task.id} 1\\n$`));
     writeFileSync(join(task.sandbox, 'ready'), '');
-    await tells(task, 'exit status 0', code(0));
+    await waitForStatus(task, 'exit status 0', code(0));
     await task.kill();
     expect(await task.ended()).toMatchObject({ state: 'TASK_KILLED', check_status: { type: 'COMMAND', command: {} } });
     expect(task.statuses().map((status) => status.check_status?.command?.exit_code)).toEqual(
@@ -74,7 +74,7 @@ describe('task checks', () => {
   it('kill a task after three failed HTTP health checks', async () => {
     answer = 200;
     const task = await start({ health_check: { ...QUICK, type: 'HTTP', http: { port: port(), path: '/ready' } } });
-    await tells(task, 'healthy', ({ healthy }) => healthy === true);
+    await waitForStatus(task, 'healthy', ({ healthy }) => healthy === true);
     answer = 503;
     expect(await task.ended()).toMatchObject({ state: 'TASK_KILLED', healthy: false });
     expect(task.statuses().flatMap(({ healthy, message }) => (healthy === false ? [message] : []))).toEqual([
@@ -85,12 +85,12 @@ describe('task checks', () => {
 
   it('pass a TCP health check, and fail a command that times out', async () => {
     const open = await start({ health_check: { ...QUICK, type: 'TCP', tcp: { port: port() } } });
-    await tells(open, 'healthy', ({ healthy }) => healthy === true);
+    await waitForStatus(open, 'healthy', ({ healthy }) => healthy === true);
     await open.kill();
     await open.ended();
     const command = { value: 'exec sleep 1001' };
     const stuck = await start({ health_check: { ...QUICK, type: 'COMMAND', command, timeout_seconds: 0.3 } });
-    const unhealthy = await tells(stuck, 'unhealthy', ({ healthy }) => healthy === false);
+    const unhealthy = await waitForStatus(stuck, 'unhealthy', ({ healthy }) => healthy === false);
     expect(unhealthy.message).toBe('Health check failed (1 of 3): Command timed out after 300ms');
     expect(await stuck.ended()).toMatchObject({ state: 'TASK_KILLED', healthy: false });
     expect(findMarked('sleep\x001001')).toEqual([]);
@@ -106,9 +106,9 @@ describe('task checks', () => {
       interval_seconds: 0.5,
     };
     const task = await start({ health_check });
-    await tells(task, 'healthy', ({ healthy }) => healthy === true);
+    await waitForStatus(task, 'healthy', ({ healthy }) => healthy === true);
     answer = 500;
-    await tells(task, 'two failures', ({ message }) => message?.includes('(2 of 5)'));
+    await waitForStatus(task, 'two failures', ({ message }) => message?.includes('(2 of 5)'));
     await agentOf(cluster).kill();
     await agentOf(cluster).restart();
     await task.ended();

@@ -10,9 +10,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { isRejection } from '../../src/base/rejection.js';
 import * as agent from '../../src/wire/gen/agent.js';
 import { encodeRecord, RecordDecoder } from '../../src/wire/recordio.js';
-import { CallsOf, type GoodCall, type Json } from '../contract/api/calls.js';
+import { type Json, OperatorCallChecker, type ValidCall } from '../contract/api/calls.js';
 import { AGENT_DOCUMENTS } from '../contract/api/documents.js';
-import { schemaFaults } from '../contract/api/schema-faults.js';
+import { schemaViolations } from '../contract/api/schema-faults.js';
 import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
@@ -29,7 +29,7 @@ const [first, second] = ['first', 'second'].map((value) => ({ value, parent }));
 const provider = { type: 'org.example.disk', name: 'a' };
 
 /** A valid request for each call. The order matters, because some calls depend on earlier ones. */
-const GOOD: Readonly<Record<Exclude<agent.Call_Type, 'UNKNOWN' | Streaming>, GoodCall>> = {
+const GOOD: Readonly<Record<Exclude<agent.Call_Type, 'UNKNOWN' | Streaming>, ValidCall>> = {
   GET_HEALTH: {},
   GET_FLAGS: {},
   GET_VERSION: {},
@@ -67,7 +67,7 @@ type Streaming = (typeof STREAMING)[number];
 describe('the agent API contract', () => {
   let cluster: Cluster;
   const url = () => agentOf(cluster).url;
-  const calls = new CallsOf(() => `${url()}/api/v1`, agent.Call, agent.Response);
+  const calls = new OperatorCallChecker(() => `${url()}/api/v1`, agent.Call, agent.Response);
 
   beforeAll(async () => {
     writeFileSync(logFile, 'this agent is ready\n');
@@ -112,7 +112,7 @@ describe('the agent API contract', () => {
     expect((await calls.send(body, types)).status).toBe(200);
     for (const stream of [session, watched]) {
       const records = recordsOf(Buffer.from(await stream.arrayBuffer()));
-      expect(records.flatMap((record) => schemaFaults(agent.ProcessIO, record))).toEqual([]);
+      expect(records.flatMap((record) => schemaViolations(agent.ProcessIO, record))).toEqual([]);
       const output = records.filter(({ type }) => type === 'DATA').map((record) => atob(record.data.data));
       expect(output.join('')).toBe('hi\n');
     }

@@ -7,11 +7,11 @@ import { type Daemon, startCluster } from '../harness/cluster.mjs';
 import { isAlive, until } from '../harness/process.mjs';
 
 const ONE_CPU = ['taskset', '-c', '0'];
-const WHOLE = cpus().length;
+const CPU_COUNT = cpus().length;
 
 const stateOf = async (agent: Daemon): Promise<Json> => JSON.parse((await get(`${agent.url}/state`)).text);
 
-it.skipIf(WHOLE === 1)(
+it.skipIf(CPU_COUNT === 1)(
   'an agent that restarts on one CPU keeps its id, its tasks and its registered resources (needs two CPUs)',
   async () => {
     const cluster = await startCluster({ agents: 0 });
@@ -25,7 +25,7 @@ it.skipIf(WHOLE === 1)(
     await before.stop();
     const after = await cluster.addAgent({ launcher: ONE_CPU, name: before.name, port: before.port });
     await until('it is registered', async () => (await stateOf(after)).id === id);
-    expect((await stateOf(after)).resources.cpus).toBe(WHOLE);
+    expect((await stateOf(after)).resources.cpus).toBe(CPU_COUNT);
     expect(after.log()).toContain('this agent goes on offering what its cluster was told');
     expect(isAlive(init)).toBe(true);
     await task.kill();

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { savedFiles } from '../contract/images/saved-image.js';
 import { mesoctl } from '../e2e/cli-process.js';
-import { ask, running } from '../e2e/services-fixture.js';
+import { requestApi, running } from '../e2e/services-fixture.js';
 import { type Cluster, freePorts, startCluster } from '../harness/cluster.mjs';
 import { FakeEngine } from '../harness/fake-engine.js';
 import { until } from '../harness/process.mjs';
@@ -55,13 +55,13 @@ describe('apps with images', () => {
   test('run without Docker Engine, and keep the type DOCKER in the API', async () => {
     const cmd = 'read it </etc/release; echo "$it, $MARATHON_APP_DOCKER_IMAGE"; while :; do busybox sleep 1; done';
     const app = { id: '/web', cmd, cpus: 0.1, mem: 32, container: { docker: { image: 'web:1.0' } } };
-    await ask(api, '/v2/apps', app);
+    await requestApi(api, '/v2/apps', app);
     await running(api, '/web', 1);
     await until('it has the files of the image', async () => {
       const { stdout } = await mesoctl(['app', 'logs', 'web'], env);
       return stdout.includes('web 1.0, web:1.0');
     });
-    const shown = await (await ask(api, '/v2/apps/web')).json();
+    const shown = await (await requestApi(api, '/v2/apps/web')).json();
     expect(shown).toMatchObject({ app: { container: { type: 'DOCKER', docker: { image: 'web:1.0' } } } });
   });
 
@@ -75,7 +75,7 @@ describe('apps with images', () => {
   test("report the image's HEALTHCHECK, its VOLUME, and a kill after the grace period", async () => {
     const started = await mesoctl(['app', 'run', 'db', '--image', 'db:1', '--mem', '32', '--grace', '1s'], env);
     expect(started.stderr).toContain("db: warning: The image's VOLUME /data has no persistent volume");
-    expect(await (await ask(api, '/v2/apps/db')).json()).toMatchObject({ app: { tasksHealthy: 1 } });
+    expect(await (await requestApi(api, '/v2/apps/db')).json()).toMatchObject({ app: { tasksHealthy: 1 } });
     // As process 1, sleep ignores SIGTERM.
     expect((await mesoctl(['app', 'restart', 'db'], env)).stderr).toContain('SIGKILL after the grace period of 1s');
   });
@@ -103,7 +103,7 @@ describe('apps with images', () => {
 
   test('wait for an agent with Docker Engine if their parameters need one, and why explains it', async () => {
     const docker = { image: 'web:1.0', parameters: [{ key: 'sysctl', value: 'net.core.somaxconn=1024' }] };
-    await ask(api, '/v2/apps', {
+    await requestApi(api, '/v2/apps', {
       id: '/sysctl',
       cmd: 'true',
       cpus: 0.1,
@@ -114,7 +114,7 @@ describe('apps with images', () => {
       const { stdout } = await mesoctl(['why', 'app', 'sysctl'], env);
       return stdout.includes('docker.parameters needs an agent with a Docker engine and --containerizers mesos,docker');
     });
-    const { app } = (await (await ask(api, '/v2/apps/sysctl')).json()) as { readonly app: object };
+    const { app } = (await (await requestApi(api, '/v2/apps/sysctl')).json()) as { readonly app: object };
     expect(app).toMatchObject({ tasksRunning: 0, tasksStaged: 0 });
     expect(app).not.toHaveProperty('lastTaskFailure');
   });
@@ -127,10 +127,10 @@ describe('apps with images', () => {
     });
     const docker = { image: 'test', parameters: [{ key: 'dns-search', value: 'lan' }] };
     const app = { cmd: 'exec sleep 1000', cpus: 0.1, mem: 32, container: { docker } };
-    await ask(api, '/v2/apps', { ...app, id: '/before' });
+    await requestApi(api, '/v2/apps', { ...app, id: '/before' });
     await running(api, '/before', 1);
     await engine.die();
-    await ask(api, '/v2/apps', { ...app, id: '/after', backoffSeconds: 300 });
+    await requestApi(api, '/v2/apps', { ...app, id: '/after', backoffSeconds: 300 });
     for (const name of ['before', 'after'])
       await until(`why app ${name} names the engine`, async () =>
         (await mesoctl(['why', 'app', name], env)).stdout.includes('Start the Docker engine on'),

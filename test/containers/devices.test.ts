@@ -8,9 +8,9 @@ import { Framework } from '../e2e/agent-fixture.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 
 const findings = evaluateIsolators(await probeIsolationSupport());
-const lack = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;
+const missingFeature = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;
 // The prerequisites of the tier cannot express that the kernel must support device filters for cgroups.
-const canRun = lack === undefined;
+const canRun = missingFeature === undefined;
 
 describe.skipIf(!canRun)('devices of tasks (needs cgroup device filters)', () => {
   const dir = canRun ? mkdtempSync('/var/tmp/mesoctl-devices-') : '';

@@ -30,7 +30,7 @@ import { until } from '../harness/process.mjs';
 const missing = RealDisks.missing();
 
 const RELATIVE = path('roots/a');
-const PLACE = 'volumes/roles/eng db';
+const ROLE_VOLUMES_DIR = 'volumes/roles/eng db';
 
 describe.skipIf(missing !== undefined)(
   'persistent volumes on real disks (needs loop devices)',
@@ -65,9 +65,9 @@ describe.skipIf(missing !== undefined)(
 
     describe('a volume', () => {
       it.each<[string, string, () => Json, () => string, number]>([
-        ['below the work directory', 'root', () => undefined, () => root(PLACE, 'v'), 64],
-        ['on a PATH disk of the agent', 'own', () => RELATIVE, () => root('roots/a', PLACE, 'v'), 64],
-        ['on a PATH disk', 'path', () => path(pathRoot), () => join(pathRoot, PLACE, 'v'), 64],
+        ['below the work directory', 'root', () => undefined, () => root(ROLE_VOLUMES_DIR, 'v'), 64],
+        ['on a PATH disk of the agent', 'own', () => RELATIVE, () => root('roots/a', ROLE_VOLUMES_DIR, 'v'), 64],
+        ['on a PATH disk', 'path', () => path(pathRoot), () => join(pathRoot, ROLE_VOLUMES_DIR, 'v'), 64],
         ['on a MOUNT disk', 'mount', () => mount(mountRoot), () => mountRoot, 16],
       ])(
         '%s is stored there, keeps its data, and is deleted by DESTROY',
@@ -145,7 +145,7 @@ describe.skipIf(missing !== undefined)(
 
     describe('a shared volume', () => {
       const shared = volume('s', 64, { shared: true });
-      const directory = () => root(PLACE, 's');
+      const directory = () => root(ROLE_VOLUMES_DIR, 's');
       const waits = (name: string) => `touch data/${name}; while [ ! -e data/stop ]; do sleep 0.05; done; ls data`;
       let running: Task[] = [];
 
@@ -235,7 +235,7 @@ describe.skipIf(missing !== undefined)(
     });
 
     describe('a resizable volume', () => {
-      const directory = () => root('roots/a', PLACE, 'g');
+      const directory = () => root('roots/a', ROLE_VOLUMES_DIR, 'g');
       const of = (mb: number) => volume('g', mb, { source: RELATIVE });
       const spare = (mb: number) => disk(mb, { source: RELATIVE });
       const sizes = async () =>

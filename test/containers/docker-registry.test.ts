@@ -83,7 +83,7 @@ describe('pulling from docker-registry', () => {
     registry = await DockerRegistry.start(dir);
     const plain = randomBytes(900_000);
     await putImage(registry, 'shop/web', '1', [plain]);
-    const line = await BadLine.to(registry.name, 200_000);
+    const line = await FlakyProxy.to(registry.name, 200_000);
     try {
       expect(await pull(open('shop/web:1', {}, line.name))).toBe(1);
       expect(line.broken).toBeGreaterThan(3);
@@ -130,12 +130,12 @@ describe('pulling from docker-registry', () => {
 });
 
 /** A TCP proxy that breaks each connection after a given number of response bytes. */
-class BadLine {
+class FlakyProxy {
   broken = 0;
   readonly #server = createServer();
 
-  static async to(name: string, bytes: number): Promise<BadLine> {
-    const line = new BadLine();
+  static async to(name: string, bytes: number): Promise<FlakyProxy> {
+    const line = new FlakyProxy();
     const [host = '', port] = name.split(':');
     line.#server.on('connection', (socket) => {
       const far = connect(Number(port), host);

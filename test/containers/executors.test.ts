@@ -16,8 +16,8 @@ import { SecuredCluster } from '../harness/secured-cluster.js';
 import { frameworksDir } from '../harness/work-dir.js';
 
 const PROGRAM = join(import.meta.dirname, '../e2e/many-tasks-executor.mjs');
-const OWN = { cpus: 0.1, mem: 64 };
-const ASKED = { cpus: 0.2, mem: 32 };
+const EXECUTOR_RESOURCES = { cpus: 0.1, mem: 64 };
+const TASK_RESOURCES = { cpus: 0.2, mem: 32 };
 
 class Scheduler extends SdkScheduler {
   /** Launches all commands with one offer, and returns the id of its agent. */
@@ -30,7 +30,7 @@ class Scheduler extends SdkScheduler {
       name: executor,
       // The program is fetched into the sandbox, as with real frameworks.
       command: { value: `exec ${process.execPath} ${basename(PROGRAM)}`, uris: [{ value: PROGRAM }] },
-      resources: take(OWN),
+      resources: take(EXECUTOR_RESOURCES),
       ...more,
     };
     const tasks = Object.entries(commands).map(
@@ -40,7 +40,7 @@ class Scheduler extends SdkScheduler {
         agent_id: offer.agent_id,
         executor: info,
         data: Buffer.from(command),
-        resources: take(ASKED),
+        resources: take(TASK_RESOURCES),
       }),
     );
     await this.client.launch([offer.id], tasks, { refuse_seconds: 0 });
@@ -49,7 +49,7 @@ class Scheduler extends SdkScheduler {
 }
 
 /** A cluster with the queries that the tests need. */
-interface Site {
+interface ClusterFixture {
   readonly cluster: Cluster;
   /** The framework's credentials. */
   readonly access?: Access | undefined;
@@ -58,7 +58,7 @@ interface Site {
   stop(): Promise<void>;
 }
 
-async function openSite(): Promise<Site> {
+async function startOpenFixture(): Promise<ClusterFixture> {
   const cluster = await startAgentCluster();
   return {
     cluster,
@@ -69,7 +69,7 @@ async function openSite(): Promise<Site> {
 }
 
 /** Starts a secured cluster. The executor program runs there unchanged and is unaware of the security. */
-async function securedSite(): Promise<Site> {
+async function startSecuredFixture(): Promise<ClusterFixture> {
   const secured = await SecuredCluster.start({ resources: AGENT_RESOURCES });
   const { daemons: cluster } = secured;
   await secured.accessOf({ name: 'ann', level: 'OPERATE' });
@@ -91,10 +91,10 @@ async function securedSite(): Promise<Site> {
 }
 
 describe.each([
-  ['', openSite],
-  [' of a secured cluster', securedSite],
+  ['', startOpenFixture],
+  [' of a secured cluster', startSecuredFixture],
 ])('an executor%s', (_where, open) => {
-  let site: Site;
+  let site: ClusterFixture;
   let cluster: Cluster;
   let scheduler: Scheduler;
 
@@ -210,11 +210,11 @@ describe('a custom executor', () => {
       name: 'with',
       task_id: { value: 'with' },
       agent_id: offer.agent_id,
-      resources: scalars(ASKED),
+      resources: scalars(TASK_RESOURCES),
       executor: {
         executor_id: { value: 'keeper' },
         command: { value: 'echo kept > data/file' },
-        resources: [...scalars(OWN), kept],
+        resources: [...scalars(EXECUTOR_RESOURCES), kept],
       },
     };
     const launch = { type: 'LAUNCH', launch: { task_infos: [task] } };
@@ -236,12 +236,12 @@ describe('a custom executor', () => {
         value: `touch data/early && exec ${process.execPath} ${basename(PROGRAM)}`,
         uris: [{ value: PROGRAM }],
       },
-      resources: scalars(OWN),
+      resources: scalars(EXECUTOR_RESOURCES),
     };
     async function launch(id: string, command: string, own: Json[], ...before: Json[]): Promise<Task> {
       const offer = await user.takeOffer(before.length === 0 ? own : [], { cpus: 0.5, mem: 128 });
       const data = Buffer.from(command).toString('base64');
-      const resources = [...scalars(ASKED), ...own];
+      const resources = [...scalars(TASK_RESOURCES), ...own];
       const info = { name: id, task_id: { value: id }, agent_id: offer.agent_id, executor, data, resources };
       await user.accept(offer, ...before, { type: 'LAUNCH', launch: { task_infos: [info] } });
       return new Task(user.framework, id);

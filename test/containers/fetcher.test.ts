@@ -28,24 +28,24 @@ import { identityOf, newAuthority } from '../harness/identities.js';
 import { tar, zip } from '../unit/fetcher/archives.js';
 import { serveFtp } from './fake-ftp-server.js';
 
-type Answer = (request: IncomingMessage, response: ServerResponse) => void;
+type RouteHandler = (request: IncomingMessage, response: ServerResponse) => void;
 
 let scratch: string;
 let server: Server;
 let url: string;
-let answers: Record<string, Answer>;
-let asked: string[];
+let routes: Record<string, RouteHandler>;
+let requestedPaths: string[];
 let notes: object[];
-let made = 0;
+let sandboxCount = 0;
 
 beforeEach(async () => {
   scratch = mkdtempSync(join(tmpdir(), 'mesoctl-fetcher-'));
-  answers = {};
-  asked = [];
+  routes = {};
+  requestedPaths = [];
   notes = [];
   server = createServer((request, response) => {
-    asked.push(request.url ?? '');
-    const answer = answers[request.url ?? ''];
+    requestedPaths.push(request.url ?? '');
+    const answer = routes[request.url ?? ''];
     if (answer === undefined) response.writeHead(404).end('no');
     else answer(request, response);
   });
@@ -59,7 +59,7 @@ afterEach(() => {
 });
 
 const body =
-  (data: Buffer | string): Answer =>
+  (data: Buffer | string): RouteHandler =>
   (_request, response) =>
     response.end(data);
 
@@ -82,18 +82,18 @@ async function fetchInto(
     watch = confine as (pid: number) => Promise<undefined>,
   } = {},
 ): Promise<string> {
-  made += 1;
-  const sandboxDir = join(scratch, `sandbox-${made}`);
+  sandboxCount += 1;
+  const sandboxDir = join(scratch, `sandbox-${sandboxCount}`);
   mkdirSync(sandboxDir);
-  await fetcher.fetch({ containerId: `c${made}`, uris, sandboxDir, user, confine: watch }, signal);
+  await fetcher.fetch({ containerId: `c${sandboxCount}`, uris, sandboxDir, user, confine: watch }, signal);
   return sandboxDir;
 }
 
 describe('the fetcher', () => {
   test('fetches from HTTP servers, local files, frameworks-home and scheme commands', async () => {
-    answers['/app.tgz'] = body(tar([{ path: 'app/run', data: 'run', mode: 0o755 }]));
-    answers['/tool?x=1'] = body('tool');
-    answers['/moved'] = (_request, response) => response.writeHead(302, { location: '/tool?x=1' }).end();
+    routes['/app.tgz'] = body(tar([{ path: 'app/run', data: 'run', mode: 0o755 }]));
+    routes['/tool?x=1'] = body('tool');
+    routes['/moved'] = (_request, response) => response.writeHead(302, { location: '/tool?x=1' }).end();
     mkdirSync(join(scratch, 'home'));
     writeFileSync(join(scratch, 'home/relative'), 'relative');
     const fetcher = createFetcher({
@@ -138,7 +138,7 @@ describe('the fetcher', () => {
       { method: 93, bytes: compress('zstd') },
       { method: 95, bytes: compress('xz', '-0') },
     ];
-    answers['/app.zip'] = body(
+    routes['/app.zip'] = body(
       zip(methods.map((compressed) => ({ path: `${compressed.method}`, data, flags: 2, compressed }))),
     );
     const sandbox = await fetchInto(createFetcher(), [{ value: `${url}/app.zip` }]);
@@ -170,7 +170,7 @@ describe('the fetcher', () => {
   test('resumes a download after a dropped connection', async () => {
     const data = Buffer.alloc(600_000, 'abcdefg');
     const ranges: (string | undefined)[] = [];
-    answers['/large'] = ({ headers }, response) => {
+    routes['/large'] = ({ headers }, response) => {
       ranges.push(headers.range);
       const from = Number(/bytes=(\d+)-/.exec(headers.range ?? '')?.[1] ?? 0);
       const rest = data.subarray(from);
@@ -187,7 +187,7 @@ describe('the fetcher', () => {
 
   test('downloads 150 MB with little extra memory', async () => {
     const piece = Buffer.alloc(1 << 20);
-    answers['/large'] = async (_request, response) => {
+    routes['/large'] = async (_request, response) => {
       for (let i = 0; i < 150; i++) if (!response.write(piece)) await once(response, 'drain');
       response.end();
     };
@@ -210,27 +210,27 @@ describe('the fetcher', () => {
 
 describe('the fetcher cache', () => {
   test('downloads a file once for concurrent tasks, and evicts the least recently used file', async () => {
-    for (const name of ['a', 'b', 'c']) answers[`/${name}`] = body(Buffer.alloc(400_000, name));
-    answers['/d.tar'] = body(tar([{ path: 'd', data: 'd' }]));
+    for (const name of ['a', 'b', 'c']) routes[`/${name}`] = body(Buffer.alloc(400_000, name));
+    routes['/d.tar'] = body(tar([{ path: 'd', data: 'd' }]));
     const fetcher = createFetcher();
     const get = (name: string) => fetchInto(fetcher, [{ value: `${url}/${name}`, cache: true }]);
     const both = await Promise.all([get('a'), get('a')]);
     expect(both.map((sandbox) => statSync(join(sandbox, 'a')).size)).toEqual([400_000, 400_000]);
-    expect(asked).toEqual(['/a']);
+    expect(requestedPaths).toEqual(['/a']);
     await get('b');
     await get('a');
     await get('c');
     await get('a');
-    expect(asked).toEqual(['/a', '/b', '/c']);
+    expect(requestedPaths).toEqual(['/a', '/b', '/c']);
     await get('b');
-    expect(asked).toEqual(['/a', '/b', '/c', '/b']);
+    expect(requestedPaths).toEqual(['/a', '/b', '/c', '/b']);
     expect(fetcher.counts).toMatchObject({ cacheTotalBytes: 1 << 20, cacheUsedBytes: 800_000 });
     for (let i = 0; i < 2; i++) expect(readdirSync(await get('d.tar'))).toEqual(['d']);
-    expect(asked).toHaveLength(5);
+    expect(requestedPaths).toHaveLength(5);
   });
 
   test('downloads a file once when one task lists it several times', async () => {
-    answers['/d.tar'] = body(tar([{ path: 'd', data: 'd' }]));
+    routes['/d.tar'] = body(tar([{ path: 'd', data: 'd' }]));
     const fetcher = createFetcher();
     const uris = ['one/x', 'two.tar', 'three/x'].map((output_file) => ({
       value: `${url}/d.tar`,
@@ -242,12 +242,12 @@ describe('the fetcher cache', () => {
       expect(readdirSync(sandbox).sort()).toEqual(['d', 'one', 'three']);
       expect(['one/x', 'three/x'].map((name) => statSync(join(sandbox, name)).size)).toEqual([2048, 2048]);
     }
-    expect(asked).toEqual(['/d.tar']);
+    expect(requestedPaths).toEqual(['/d.tar']);
   });
 
   test('keeps archives that Mesos would not extract, and skips extraction if the decompressor is missing', async () => {
-    answers['/D.TAR'] = body(tar([{ path: 'd', data: 'd' }]));
-    answers['/x.tar.BZ2'] = body('BZh91AY&SY');
+    routes['/D.TAR'] = body(tar([{ path: 'd', data: 'd' }]));
+    routes['/x.tar.BZ2'] = body('BZh91AY&SY');
     const fetcher = createFetcher();
     for (let i = 0; i < 2; i++)
       expect(readdirSync(await fetchInto(fetcher, [{ value: `${url}/D.TAR`, cache: true }])).sort()).toEqual([
@@ -269,16 +269,16 @@ describe('the fetcher cache', () => {
     const sumOf = (text: string) => createHash('sha256').update(text).digest('hex');
     const fetcher = createFetcher();
     for (const content of ['old', 'new']) {
-      answers['/app'] = body(content);
+      routes['/app'] = body(content);
       const sandbox = await fetchInto(fetcher, [{ value: `${url}/app#sha256=${sumOf(content)}`, cache: true }]);
       expect(readFileSync(join(sandbox, 'app'), 'utf8')).toBe(content);
     }
   });
 
   test('is bypassed for a file that is too large, or whose download failed for another task', async () => {
-    answers['/large'] = body(Buffer.alloc(100_000));
+    routes['/large'] = body(Buffer.alloc(100_000));
     let requests = 0;
-    answers['/once'] = (_request, response) => {
+    routes['/once'] = (_request, response) => {
       requests += 1;
       setTimeout(() => response.writeHead(requests === 1 ? 500 : 200).end('x'), requests === 1 ? 500 : 0);
     };
@@ -332,32 +332,32 @@ describe('a failed fetch', () => {
     ['no name', () => ({ value: `${url}` }), /does not end with the name of a file/],
   ];
   test.each(cases)('reports the cause and removes the sandbox: %s', async (what, uri, message) => {
-    answers['/file'] = body('x');
-    answers['/x.tgz'] = body('x'.repeat(1000));
-    answers['/away'] = (_request, response) => response.writeHead(302, { location: `file://${scratch}/own` }).end();
+    routes['/file'] = body('x');
+    routes['/x.tgz'] = body('x'.repeat(1000));
+    routes['/away'] = (_request, response) => response.writeHead(302, { location: `file://${scratch}/own` }).end();
     writeFileSync(join(scratch, 'own'), 'x');
-    answers['/cut'] = (request) => request.socket.destroy();
-    answers['/ring'] = (_request, response) => response.writeHead(302, { location: '/ring' }).end();
-    answers['/stall'] = (_request, response) => response.writeHead(200, { 'content-length': 10 }).write('x');
+    routes['/cut'] = (request) => request.socket.destroy();
+    routes['/ring'] = (_request, response) => response.writeHead(302, { location: '/ring' }).end();
+    routes['/stall'] = (_request, response) => response.writeHead(200, { 'content-length': 10 }).write('x');
     const fetcher = createFetcher({
       stallTimeoutMs: what === 'a server that stalls' ? 1000 : 60_000,
       commands: { fail: 'echo sorry >&2; exit 3', mute: 'exit 4' },
     });
     await expect(fetchInto(fetcher, [uri()])).rejects.toThrow(message);
     expect(fetcher.counts).toMatchObject({ succeeded: 0, failed: 1 });
-    await expect.poll(() => existsSync(join(scratch, `sandbox-${made}`))).toBe(false);
+    await expect.poll(() => existsSync(join(scratch, `sandbox-${sandboxCount}`))).toBe(false);
   });
 
   test('rejects when it is aborted, and leaves nothing in the cache', async () => {
-    answers['/slow'] = (_request, response) => response.writeHead(200, { 'content-length': 10 }).write('x');
+    routes['/slow'] = (_request, response) => response.writeHead(200, { 'content-length': 10 }).write('x');
     const fetcher = createFetcher({ commands: { wait: 'sleep 1000' } });
     for (const uri of [`${url}/slow`, 'wait://x/y']) {
       const giveUp = new AbortController();
       const fetching = fetchInto(fetcher, [{ value: uri, cache: true }], { signal: giveUp.signal });
-      await expect.poll(() => fetcher.progressOf(`c${made}`)?.uri).toBe(uri);
+      await expect.poll(() => fetcher.progressOf(`c${sandboxCount}`)?.uri).toBe(uri);
       giveUp.abort();
       await expect(fetching).rejects.toThrow('the fetch was given up');
-      expect(fetcher.progressOf(`c${made}`)).toBeUndefined();
+      expect(fetcher.progressOf(`c${sandboxCount}`)).toBeUndefined();
     }
     expect(readdirSync(join(scratch, 'cache'))).toEqual([]);
   });

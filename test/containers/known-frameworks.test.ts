@@ -16,8 +16,8 @@ import { firstPort, launch } from '../e2e/frameworks/parts.js';
 import * as singularity from '../e2e/frameworks/singularity.js';
 import * as spark from '../e2e/frameworks/spark.js';
 import { ReplayedExecutor, STAND_IN } from '../e2e/replayed-executor.js';
-import { byDriver, byHttp, type Dial, ReplayedScheduler } from '../e2e/replayed-scheduler.js';
-import { apiBeside } from '../e2e/services-fixture.js';
+import { type Dial, dialDriver, dialHttp, ReplayedScheduler } from '../e2e/replayed-scheduler.js';
+import { waitForServicesApi } from '../e2e/services-fixture.js';
 import { get, type Json, postJson } from '../harness/api.mjs';
 import { type Cluster, freePorts, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
@@ -32,7 +32,7 @@ const RECONCILED = { reason: 'REASON_RECONCILIATION' } as const;
 let cluster: Cluster;
 const started: ReplayedScheduler[] = [];
 
-async function start(info: mesos.FrameworkInfo, dial: Dial = byDriver): Promise<ReplayedScheduler> {
+async function start(info: mesos.FrameworkInfo, dial: Dial = dialDriver): Promise<ReplayedScheduler> {
   const scheduler = await ReplayedScheduler.start(cluster.master, dial, info);
   started.push(scheduler);
   return scheduler;
@@ -112,10 +112,12 @@ describe('frameworks that were written for Mesos', () => {
   describe('Marathon', () => {
     it('accepts the master version, gets heartbeat responses, and reconciles a healthy app after a failover', async () => {
       const first = await start(marathon.INFO);
-      expect(marathon.takesVersion(first.subscribed.master_info?.version)).toBe(true);
+      expect(marathon.supportsVersion(first.subscribed.master_info?.version)).toBe(true);
       await first.call(marathon.wantOffers(first.id, false));
-      await first.reconcile(marathon.PULSE);
-      expect(await first.status(marathon.PULSE, { state: 'TASK_UNKNOWN' })).toMatchObject(marathon.PULSE_ANSWER);
+      await first.reconcile(marathon.HEARTBEAT_TASK);
+      expect(await first.status(marathon.HEARTBEAT_TASK, { state: 'TASK_UNKNOWN' })).toMatchObject(
+        marathon.HEARTBEAT_RESPONSE,
+      );
       const suppressed = `master/frameworks/marathon/${first.id.value}/roles/${marathon.ROLE}/suppressed`;
       await until('it wants no offers', async () => (await read(`${cluster.master.url}/metrics/snapshot`))[suppressed]);
 
@@ -170,7 +172,7 @@ describe('frameworks that were written for Mesos', () => {
 
       // All unused resources, including the volume, are now offered to other frameworks.
       scheduler.close();
-      const api = await apiBeside(cluster.master);
+      const api = await waitForServicesApi(cluster.master);
       const volumes = [{ containerPath: 'data', mode: 'RW', persistent: { size: 10 } }];
       const app = {
         id: '/db',
@@ -283,7 +285,7 @@ describe('frameworks that were written for Mesos', () => {
 
   it('Singularity: registers under its configured id, and finds the master and agent fields that it reads', async () => {
     const { url } = agentOf(cluster);
-    const scheduler = await start(singularity.INFO, byHttp);
+    const scheduler = await start(singularity.INFO, dialHttp);
     expect(scheduler.id).toEqual(singularity.INFO.id);
     const state = await read(
       `http://${singularity.masterAddress(present(scheduler.subscribed.master_info))}/master/state`,

@@ -6,13 +6,13 @@ import { get, type Json } from '../harness/api.mjs';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import { isAlive, until } from '../harness/process.mjs';
 
-const LENDING = [
+const OVERSUBSCRIPTION_FLAGS = [
   '--resource-estimator=org_apache_mesos_FixedResourceEstimator',
   '--oversubscribed-resources=cpus:4;mem:512',
 ];
 /** A load threshold of 0, which every machine that runs this test exceeds. */
 const NO_LOAD = ['--qos-controller=org_apache_mesos_LoadQoSController', '--qos-load15-threshold=0'];
-const LENT = [
+const REVOCABLE = [
   { name: 'cpus', type: 'SCALAR', scalar: { value: 3 }, revocable: {} },
   { name: 'mem', type: 'SCALAR', scalar: { value: 64 }, revocable: {} },
 ];
@@ -24,7 +24,7 @@ const read = async (url: string): Promise<Json> => JSON.parse((await get(url)).t
 
 it('an agent offers revocable resources, reports them in metrics, and preempts their task under load', async () => {
   const resources = 'cpus:1;mem:512';
-  cluster = await startCluster({ agents: 1, agent: { resources, args: LENDING } });
+  cluster = await startCluster({ agents: 1, agent: { resources, args: OVERSUBSCRIPTION_FLAGS } });
   const [before] = cluster.agents;
   if (before === undefined) throw new Error('there is no agent');
   const size = ['--cpus', '3', '--mem', '64', '--master', cluster.master.address];
@@ -39,7 +39,7 @@ it('an agent offers revocable resources, reports them in metrics, and preempts t
 
   const capabilities = [{ type: 'REVOCABLE_RESOURCES' }, { type: 'PARTITION_AWARE' }];
   const framework = await Framework.subscribe(cluster, { capabilities });
-  const task = await framework.start('sleep 1000', { cpus: 3, mem: 64, info: { resources: LENT } });
+  const task = await framework.start('sleep 1000', { cpus: 3, mem: 64, info: { resources: REVOCABLE } });
   await task.reaches('TASK_RUNNING');
   const { init } = processesOf(task);
   const counts = await read(`${cluster.master.url}/metrics/snapshot`);
@@ -49,7 +49,7 @@ it('an agent offers revocable resources, reports them in metrics, and preempts t
   expect([total.cpus, total.cpus_revocable, used.cpus_revocable]).toEqual([1, 4, 3]);
 
   await before.stop();
-  const args = [...LENDING, ...NO_LOAD];
+  const args = [...OVERSUBSCRIPTION_FLAGS, ...NO_LOAD];
   const after = await cluster.addAgent({ resources, args, name: before.name, port: before.port });
   const status = await task.ended();
   expect(status).toMatchObject({ state: 'TASK_GONE', reason: 'REASON_CONTAINER_PREEMPTED' });

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { CliRun, mesoctl } from '../e2e/cli-process.js';
-import { ask, SLEEP, startServicesCluster } from '../e2e/services-fixture.js';
+import { requestApi, SLEEP, startServicesCluster } from '../e2e/services-fixture.js';
 import { mesoctlPath, until } from '../harness/process.mjs';
 
 const UID = 54_322;
@@ -44,7 +44,7 @@ describe.skipIf(!canRun)('the work directory of another user (needs a checkout t
     const file = join(scratch, 'snapshot');
     const cluster = await startServicesCluster({ agents: 0 });
     try {
-      await ask(cluster.apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web' });
+      await requestApi(cluster.apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web' });
       const saved = await mesoctl(['master', 'snapshot', 'save', file, '--master', cluster.master.address]);
       expect(saved.status, saved.stderr).toBe(0);
     } finally {

@@ -159,7 +159,7 @@ describe('an account that is bound to a role', () => {
   });
 
   it('is restricted to its own tasks by the agent API as well', async () => {
-    const [own, whole] = [reach('ann'), reach('all')];
+    const [own, whole] = [createClients('ann'), createClients('all')];
     const containers = await whole.agent.getContainers();
     const containerOf = (key: string) =>
       containers.find(({ framework_id }) => framework_id?.value === key.slice(0, key.indexOf('/')))?.container_id;
@@ -195,7 +195,7 @@ describe('an account that is bound to a role', () => {
   });
 });
 
-function reach(name: string) {
+function createClients(name: string) {
   const { MESOCTL_CA_FILE: ca = '', MESOCTL_TOKEN_FILE: token = '' } = as(name);
   const access = {
     authorities: [readFileSync(ca, 'utf8')],

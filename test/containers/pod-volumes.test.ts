@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { present } from '../../src/base/assert.js';
 import { OperatorClient } from '../../src/client/operator-client.js';
-import { ask, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
+import { requestApi, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
 
 const containerOf = (name: string, shell: string) => ({
@@ -55,7 +55,7 @@ test("a pod's containers share a persistent volume until it is wiped or the pod 
     until(
       `${count} lines are read`,
       async () => {
-        const { instances } = (await (await ask(api, '/v2/pods/db::status')).json()) as SeenPod;
+        const { instances } = (await (await requestApi(api, '/v2/pods/db::status')).json()) as SeenPod;
         const volume = instances[0]?.localVolumes?.[0]?.persistenceId ?? 'none';
         const file = join(volumes, volume, 'read');
         try {
@@ -68,16 +68,16 @@ test("a pod's containers share a persistent volume until it is wiped or the pod 
       { explain },
     );
 
-  await ask(api, '/v2/pods', DB);
+  await requestApi(api, '/v2/pods', DB);
   const first = await read(1);
-  await ask(api, `/v2/pods/db::instances/${first.id}`, undefined, 'DELETE');
+  await requestApi(api, `/v2/pods/db::instances/${first.id}`, undefined, 'DELETE');
   expect(await read(2)).toEqual({ ...first, lines: [...first.lines, expect.stringMatching(/\.2$/)] });
 
-  await ask(api, `/v2/pods/db::instances/${first.id}?wipe=true`, undefined, 'DELETE');
+  await requestApi(api, `/v2/pods/db::instances/${first.id}?wipe=true`, undefined, 'DELETE');
   expect((await read(1)).volume).not.toBe(first.volume);
   await until('the wiped volume is gone', () => !existsSync(join(volumes, first.volume)), { explain });
 
-  await ask(api, '/v2/pods/db?force=true', undefined, 'DELETE');
+  await requestApi(api, '/v2/pods/db?force=true', undefined, 'DELETE');
   await until(
     'neither volume nor reservation',
     async () => {

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { present } from '../../src/base/assert.js';
 import { mesoctl } from '../e2e/cli-process.js';
-import { ask, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
+import { requestApi, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 
@@ -66,7 +66,7 @@ test('a pod shares files, restarts as a whole when a container fails, and can be
     until(
       `task ${incarnation} of the pod is stable`,
       async () => {
-        const pod = (await (await ask(api, '/v2/pods/site::status')).json()) as SeenPod;
+        const pod = (await (await requestApi(api, '/v2/pods/site::status')).json()) as SeenPod;
         const [instance] = pod.instances;
         const [fill, web, side] = instance?.containers ?? [];
         const isIt = fill?.status === 'TASK_FINISHED' && fill.containerId.endsWith(`.fill.${incarnation}`);
@@ -79,7 +79,7 @@ test('a pod shares files, restarts as a whole when a container fails, and can be
   const [file, orders] = [join(directory, 'site.yaml'), join(directory, 'orders')];
   mkdirSync(orders);
   writeFileSync(file, podOf(orders));
-  await ask(api, '/v2/pods');
+  await requestApi(api, '/v2/pods');
   expect(await app('deploy', file, '--detach')).toMatchObject({ status: 0 });
   const first = await stable(1);
   expect(await (await fetch(`http://127.0.0.1:${first.port}/page`)).text()).toBe('hello from fill\n');
@@ -99,5 +99,5 @@ test('a pod shares files, restarts as a whole when a container fails, and can be
 
   expect(await app('scale', 'site', '0')).toMatchObject({ status: 0 });
   expect(await app('delete', 'site')).toMatchObject({ status: 0 });
-  expect(await (await ask(api, '/v2/pods/::status')).json()).toEqual([]);
+  expect(await (await requestApi(api, '/v2/pods/::status')).json()).toEqual([]);
 });

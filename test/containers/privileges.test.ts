@@ -18,7 +18,7 @@ const PROFILE = {
   syscalls: [{ names: ['mkdir', 'mkdirat'], action: 'SCMP_ACT_ERRNO' }],
 };
 const SHOW = 'mkdir d 2>&1 | grep -o "not permitted"; grep -E "^(CapPrm|NoNewPrivs)" /proc/self/status';
-const HELD = 'not permitted\nCapPrm:\t0000000000002000\nNoNewPrivs:\t1\n';
+const CONFINED_OUTPUT = 'not permitted\nCapPrm:\t0000000000002000\nNoNewPrivs:\t1\n';
 
 describe('task privileges', () => {
   let profiles: string;
@@ -49,12 +49,12 @@ describe('task privileges', () => {
   it("are granted within the agent's limits, and apply to exec across an agent restart", async () => {
     const task = await framework.start({ value: `${SHOW}; sleep 1000`, user: 'nobody' }, asking('NET_RAW'));
     await task.prints('NoNewPrivs:\t1\n');
-    expect(task.stdout).toBe(HELD);
+    expect(task.stdout).toBe(CONFINED_OUTPUT);
     const look = () => mesoctl(['task', 'exec', '--master', cluster.master.address, task.id, '--', 'sh', '-c', SHOW]);
-    expect((await look()).stdout).toBe(HELD);
+    expect((await look()).stdout).toBe(CONFINED_OUTPUT);
     await agentOf(cluster).kill();
     await agentOf(cluster).restart();
-    await until('a shell is held as before', async () => (await look()).stdout === HELD);
+    await until('a shell is held as before', async () => (await look()).stdout === CONFINED_OUTPUT);
     await task.kill();
   });
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, test, vi } from 'vitest';
-import { ask, running } from '../e2e/services-fixture.js';
+import { requestApi, running } from '../e2e/services-fixture.js';
 import { type Cluster, freePorts, startCluster } from '../harness/cluster.mjs';
 import { tar } from '../unit/fetcher/archives.js';
 import { FakeRegistry } from '../unit/images/fake-registry.js';
@@ -51,7 +51,7 @@ afterAll(async () => {
 
 async function expectRunning(name: string, fetch: readonly object[]): Promise<void> {
   const container = { type: 'DOCKER', docker: { image: `${registry.name}/${name}:1` } };
-  await ask(api, '/v2/apps', { id: `/${name}`, cmd: 'busybox sleep 600', cpus: 0.1, mem: 32, fetch, container });
+  await requestApi(api, '/v2/apps', { id: `/${name}`, cmd: 'busybox sleep 600', cpus: 0.1, mem: 32, fetch, container });
   await running(api, `/${name}`, 1);
 }
 

@@ -31,7 +31,7 @@ function connectionsOf({ pid }: Daemon, master: Daemon): string[] {
   return inodes.filter((inode) => own.includes(`socket:[${inode}]`));
 }
 
-const returnsOf = (agent: Daemon) => agent.log().split('reregistered').length - 1;
+const countReregistrations = (agent: Daemon) => agent.log().split('reregistered').length - 1;
 
 describe('agents whose links are relayed by standby masters', () => {
   let cluster: SecuredCluster;
@@ -117,9 +117,11 @@ describe('agents whose links are relayed by standby masters', () => {
   it('keep their connections and their tasks when the leader is killed', async () => {
     await carryAllToFirst();
     const links = await Promise.all(agents.map(linkOf));
-    const before = agents.map(returnsOf);
+    const before = agents.map(countReregistrations);
     await first.kill();
-    await until('all have registered again', () => agents.every((agent, at) => returnsOf(agent) > present(before[at])));
+    await until('all have registered again', () =>
+      agents.every((agent, at) => countReregistrations(agent) > present(before[at])),
+    );
     await allIsWell();
     for (const [at, { inode, master }] of links.entries())
       expect(connectionsOf(present(agents[at]), master)).toContain(inode);
@@ -132,9 +134,9 @@ describe('agents whose links are relayed by standby masters', () => {
       await carryAllToFirst();
       const agent = present(agents[0]);
       const { master } = await linkOf(agent);
-      const before = returnsOf(agent);
+      const before = countReregistrations(agent);
       await master[end]();
-      await until('it has registered again', () => returnsOf(agent) > before);
+      await until('it has registered again', () => countReregistrations(agent) > before);
       await allIsWell();
       const states = TASKS.flatMap((name) => scheduler.statuses(name).map(({ state }) => state));
       expect(states.filter((state) => state !== 'TASK_STARTING' && state !== 'TASK_RUNNING')).toEqual([]);

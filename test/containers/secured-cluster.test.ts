@@ -80,7 +80,7 @@ async function agents(admin?: string): Promise<readonly Listed[]> {
 }
 
 /** Returns the SHA-256 fingerprints of the cluster's CAs, newest first. */
-async function shownAuthorities(): Promise<readonly string[]> {
+async function listCaFingerprints(): Promise<readonly string[]> {
   return (await expectWell(['security', 'show', '-o', 'name'])).split('\n');
 }
 
@@ -186,9 +186,9 @@ describe('a cluster on non-loopback addresses', () => {
     const [before] = await agents();
     const losses = lossesOf('a1');
     const job = await jobOf('ci');
-    const old = await shownAuthorities();
+    const old = await listCaFingerprints();
     await expectWell(['security', 'rotate', '--wait', '--timeout', '60s']);
-    const both = await shownAuthorities();
+    const both = await listCaFingerprints();
     expect(both.slice(1)).toEqual(old);
     await job.expectWell();
     // A client can log in with either CA, and still with the old one after the rotation has finished.

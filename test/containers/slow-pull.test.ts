@@ -4,7 +4,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { gzipSync } from 'node:zlib';
 import { expect, onTestFinished, test } from 'vitest';
 import { mesoctl } from '../e2e/cli-process.js';
-import { ask, running, startServicesCluster } from '../e2e/services-fixture.js';
+import { requestApi, running, startServicesCluster } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
 import { tar } from '../unit/fetcher/archives.js';
 import { descriptorOf, digestOf, FakeRegistry, OCI } from '../unit/images/fake-registry.js';
@@ -51,7 +51,7 @@ test('a pull that takes longer than the launch timeout is not restarted, and why
   const [api = ''] = cluster.apis;
   const env = { MESOCTL_MASTER: cluster.master.address };
   const container = { docker: { image: `${registry.name}/slow:1` } };
-  await ask(api, '/v2/apps', { id: '/slow', cmd: 'busybox sleep 1000', cpus: 0.1, mem: 32, container });
+  await requestApi(api, '/v2/apps', { id: '/slow', cmd: 'busybox sleep 1000', cpus: 0.1, mem: 32, container });
   let answer = '';
   const showsProgress = async () => {
     answer = (await mesoctl(['why', 'app', 'slow'], env)).stdout;
@@ -60,7 +60,7 @@ test('a pull that takes longer than the launch timeout is not restarted, and why
   await until('why shows the progress', showsProgress, { pollMs: 2_000, explain: () => answer });
   isProgressShown = true;
   await running(api, '/slow', 1);
-  const { app } = (await (await ask(api, '/v2/apps/slow')).json()) as { readonly app: object };
+  const { app } = (await (await requestApi(api, '/v2/apps/slow')).json()) as { readonly app: object };
   expect(app).not.toHaveProperty('lastTaskFailure');
   expect(downloads).toBe(1);
 });

@@ -3,7 +3,7 @@ import { startDocker } from '../contract/docker/engines.js';
 import { type CliResult, CommandHost } from '../e2e/cli-process.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
 import type { DockerEngine } from '../harness/docker-engine.js';
-import type { FakeHost, Ran } from '../harness/fake-host.js';
+import type { FakeHost, HostCommandResult } from '../harness/fake-host.js';
 import { mesoctlPath } from '../harness/process.mjs';
 
 type Docker = Awaited<ReturnType<typeof startDocker>>;
@@ -46,7 +46,7 @@ export class DockerCluster {
     return [mesoctlPath, noun, verb, '--master', this.cluster.master.address, ...more];
   }
 
-  mesoctl(...words: Parameters<DockerCluster['words']>): Ran {
+  mesoctl(...words: Parameters<DockerCluster['words']>): HostCommandResult {
     return this.host.try(process.execPath, this.words(...words));
   }
 

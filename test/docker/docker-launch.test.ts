@@ -1,6 +1,6 @@
 /** `mesoctl task launch --runtime docker` with flags in the style of `docker run`, on a real Docker Engine. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { Ran } from '../harness/fake-host.js';
+import type { HostCommandResult } from '../harness/fake-host.js';
 import { mesoctlPath } from '../harness/process.mjs';
 import { DockerCluster } from './docker-cluster.js';
 
@@ -14,7 +14,7 @@ describe('a task in a Docker container', () => {
   });
   afterAll(() => docker?.stop());
 
-  const task = (verb: string, ...args: readonly string[]): Ran => docker.mesoctl('task', verb, ...args);
+  const task = (verb: string, ...args: readonly string[]): HostCommandResult => docker.mesoctl('task', verb, ...args);
   const launch = (...args: readonly string[]) =>
     task('launch', '--runtime', 'docker', '--image', docker.engine.image, ...args);
 

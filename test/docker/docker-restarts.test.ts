@@ -5,7 +5,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { CliResult } from '../e2e/cli-process.js';
-import type { Ran } from '../harness/fake-host.js';
+import type { HostCommandResult } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
 import { DockerCluster } from './docker-cluster.js';
 
@@ -120,7 +120,7 @@ describe('a Docker container', () => {
 
   it('can be launched standalone through the agent API', () => {
     const agent = docker.cluster.agents[0]?.url ?? '';
-    const call = (type: string, body: object): Ran =>
+    const call = (type: string, body: object): HostCommandResult =>
       docker.host.try('curl', [
         ...['-sS', '-H', 'Content-Type: application/json', '-H', 'Accept: application/json'],
         ...['-w', '%{http_code}', '-d', JSON.stringify({ type, [type.toLowerCase()]: body }), `${agent}/api/v1`],

@@ -1,6 +1,6 @@
 /** Exec, terminals, stdin and health checks of tasks in real Docker containers, through the CLI. */
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import type { Ran } from '../harness/fake-host.js';
+import type { HostCommandResult } from '../harness/fake-host.js';
 import { until } from '../harness/process.mjs';
 import { endAllPrograms, PtyProgram } from '../harness/pty.js';
 import { DockerCluster } from './docker-cluster.js';
@@ -15,7 +15,7 @@ describe('a task in a Docker container', () => {
   afterEach(endAllPrograms);
   afterAll(() => docker?.stop());
 
-  const task = (verb: string, args: readonly string[], input?: string): Ran =>
+  const task = (verb: string, args: readonly string[], input?: string): HostCommandResult =>
     docker.host.try(process.execPath, docker.words('task', verb, ...args), input);
 
   function inTerminal(verb: string, ...args: readonly string[]): PtyProgram {

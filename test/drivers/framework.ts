@@ -9,7 +9,7 @@ import { cleanEnvironment } from '../harness/cluster.mjs';
 import { type Exit, StartedProcess, until } from '../harness/process.mjs';
 import { buildGo } from '../interop/go-programs.mjs';
 
-export type Order =
+export type SchedulerCommand =
   /** Launches a task. `text` is a shell command that runs with MESOS_TASK_ID set. */
   | { readonly kind: 'launch'; readonly id: string; readonly text: string }
   /** Launches the command `text` on every offer from now on. An empty `text` stops this. */
@@ -52,7 +52,7 @@ export interface FrameworkOptions {
 }
 
 /** Agent flags that give executors enough time to reregister after a restart, even on a busy machine. */
-export const PATIENT_AGENT = ['--executor-reregistration-timeout', '15secs'];
+export const LONG_REREGISTRATION_FLAGS = ['--executor-reregistration-timeout', '15secs'];
 
 const LAST_ENTRIES = 20;
 
@@ -89,7 +89,7 @@ export class Framework {
     this.#process = this.#start();
   }
 
-  order(order: Order): void {
+  order(order: SchedulerCommand): void {
     appendFileSync(join(this.#directory, 'orders'), `${JSON.stringify(order)}\n`);
   }
 

@@ -10,7 +10,7 @@ import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs'
 import { findProcesses, until } from '../harness/process.mjs';
 import { frameworksDir } from '../harness/work-dir.js';
 import { BUILD_DEADLINE_MS } from '../interop/go-programs.mjs';
-import { Framework, goScheduler, PATIENT_AGENT } from './framework.js';
+import { Framework, goScheduler, LONG_REREGISTRATION_FLAGS } from './framework.js';
 import { shareZooKeeper } from './shared-zookeeper.js';
 
 const OPTIONS = { timeout: 300_000 };
@@ -21,7 +21,7 @@ const zooKeeper = shareZooKeeper();
 beforeAll(() => void goScheduler(), BUILD_DEADLINE_MS);
 
 async function clusterOn(context: TestContext, args: readonly string[] = [], masters?: number): Promise<Cluster> {
-  const agent = { resources: 'cpus:4;mem:1024', args: PATIENT_AGENT };
+  const agent = { resources: 'cpus:4;mem:1024', args: LONG_REREGISTRATION_FLAGS };
   const cluster = await startCluster({ masters, master: { args }, agent });
   context.onTestFinished(() => cluster.stop());
   return cluster;
@@ -64,12 +64,12 @@ class HeldTask {
   /** Releases the task, and asserts that it ran once and that its scheduler receives TASK_FINISHED. */
   async finish(): Promise<void> {
     this.letGo();
-    await ends(this.#framework, this.id, 'TASK_FINISHED');
+    await expectTerminalState(this.#framework, this.id, 'TASK_FINISHED');
     strictEqual(readFileSync(`${this.#path}.starts`, 'utf8'), 'began\n');
   }
 }
 
-async function ends(framework: Framework, id: string, state: string): Promise<void> {
+async function expectTerminalState(framework: Framework, id: string, state: string): Promise<void> {
   const end = await framework.until(`hears the end of ${id}`, () =>
     framework.entries({ kind: 'status', id }).find((entry) => TERMINAL_STATES.has(entry.state ?? '')),
   );
@@ -78,7 +78,7 @@ async function ends(framework: Framework, id: string, state: string): Promise<vo
 
 async function runOne(framework: Framework, id: string): Promise<void> {
   framework.order({ kind: 'launch', id, text: 'true' });
-  await ends(framework, id, 'TASK_FINISHED');
+  await expectTerminalState(framework, id, 'TASK_FINISHED');
 }
 
 async function echo(framework: Framework, task: HeldTask, text: string): Promise<void> {
@@ -93,7 +93,7 @@ async function echo(framework: Framework, task: HeldTask, text: string): Promise
 }
 
 /** Waits until the driver has no message in flight. It sends in order, so a response to the last one proves this. */
-async function fallsSilent(cluster: Cluster, framework: Framework): Promise<void> {
+async function waitUntilDriverIdle(cluster: Cluster, framework: Framework): Promise<void> {
   const holdsNoOffer = async () => (await frameworksOf(cluster))?.every(({ offers }) => offers.length === 0);
   await framework.until('has declined what it does not need', holdsNoOffer);
   const id = `nobody-${framework.entries().length}`;
@@ -104,7 +104,7 @@ async function fallsSilent(cluster: Cluster, framework: Framework): Promise<void
 /** Stops the driver, and asserts a clean exit that leaves no framework or executor behind. */
 async function tearDown(cluster: Cluster, framework: Framework): Promise<void> {
   // The driver allows only two seconds for sending its last message.
-  await fallsSilent(cluster, framework);
+  await waitUntilDriverIdle(cluster, framework);
   deepStrictEqual(await framework.stop(), { code: 0, signal: null });
   deepStrictEqual(framework.entries().at(-1), { kind: 'ended', state: 'DRIVER_STOPPED' });
   deepStrictEqual(framework.entries({ kind: 'error' }), []);
@@ -124,7 +124,7 @@ function leaderOf(cluster: Cluster): Promise<Daemon> {
 }
 
 /** Waits until the framework's only executor has printed `word`. */
-function executorSays(cluster: Cluster, framework: Framework, word: string): Promise<boolean> {
+function waitForExecutorOutput(cluster: Cluster, framework: Framework, word: string): Promise<boolean> {
   const [{ id = '' } = {}] = framework.entries({ kind: 'registered' });
   const sandbox = join(frameworksDir(agentOf(cluster).workDir), id, 'executors/own/runs/latest');
   return framework.until(`has an executor that says "${word}"`, () =>
@@ -148,10 +148,10 @@ test.concurrent(
     const task = await HeldTask.launch(cluster, framework, 'held');
     await echo(framework, task, 'grüße');
     framework.order({ kind: 'launch', id: 'failing', text: 'exit 3' });
-    await ends(framework, 'failing', 'TASK_FAILED');
+    await expectTerminalState(framework, 'failing', 'TASK_FAILED');
     await HeldTask.launch(cluster, framework, 'unwanted');
     framework.order({ kind: 'kill', id: 'unwanted' });
-    await ends(framework, 'unwanted', 'TASK_KILLED');
+    await expectTerminalState(framework, 'unwanted', 'TASK_KILLED');
     await task.finish();
     await tearDown(cluster, framework);
   },
@@ -165,7 +165,7 @@ test.concurrent(
     const framework = frameworkOn(context, cluster, 'go', '--master', cluster.master.address);
     const task = await HeldTask.launch(cluster, framework, 'held');
     // After one failed message, the driver never contacts this master again.
-    await fallsSilent(cluster, framework);
+    await waitUntilDriverIdle(cluster, framework);
     await cluster.master.kill();
     await cluster.master.restart();
     await task.finish();
@@ -214,9 +214,9 @@ test.concurrent(
     await echo(framework, late, 'before');
     await agentOf(cluster).kill();
     early.letGo();
-    await executorSays(cluster, framework, 'disconnected');
+    await waitForExecutorOutput(cluster, framework, 'disconnected');
     await agentOf(cluster).restart();
-    await executorSays(cluster, framework, 'reregistered');
+    await waitForExecutorOutput(cluster, framework, 'reregistered');
     await early.finish();
     await echo(framework, late, 'after');
     await runOne(framework, 'later');

@@ -49,7 +49,7 @@ function fileOf(name: string, text: string): string {
 }
 
 /** Replaces durations, hostnames and ports, which vary between runs, with placeholders. */
-function words(text: string): string {
+function normalizeOutput(text: string): string {
   return text
     .replaceAll(/\((\d+ms|[\d.]+s)\)/g, '(TIME)')
     .replaceAll(/node-1[789]/g, 'NODE')
@@ -60,7 +60,7 @@ describe('basic app commands', () => {
   test('run, scale, update and delete an app with piped output', async () => {
     const run = async (...args: string[]) => {
       const { status, stderr, stdout } = await mesoctl(['app', ...args], env);
-      return { status, stderr: words(stderr), stdout: words(stdout) };
+      return { status, stderr: normalizeOutput(stderr), stdout: normalizeOutput(stdout) };
     };
     expect(await run('run', 'hello', '--port', 'http', '--', 'python3 -m http.server $PORT')).toEqual({
       status: 0,
@@ -116,7 +116,7 @@ describe('basic app commands', () => {
     expect(await terminal.exited).toMatchObject({ code: 0 });
     const lines = (await terminal.waitForText('http://'))
       .split('\n')
-      .map((line) => words(line.trimEnd()))
+      .map((line) => normalizeOutput(line.trimEnd()))
       .filter((line) => line !== '');
     expect(lines).toEqual(['shown runs on NODE (TIME). Logs: mesoctl app logs -f shown', 'http://NODE:PORT']);
     expect((await mesoctl(['app', 'delete', 'shown'], env)).status).toBe(0);

@@ -9,7 +9,7 @@ import type { MasterConfig } from '../../src/daemon/config/master-config.js';
 import { type MasterHandle, startMaster } from '../../src/daemon/master/main.js';
 import { parseAcls } from '../../src/security/rules/acls.js';
 import { silentLogger } from '../unit/http/fixture.js';
-import { ask, Framework, masterConfig, post } from './bad-input-fixture.js';
+import { Framework, masterConfig, post, sendHttpRequest } from './bad-input-fixture.js';
 
 const scratch = mkdtempSync(join(tmpdir(), 'mesoctl-authentication-'));
 const running: MasterHandle[] = [];
@@ -35,7 +35,7 @@ function credentials(name: string, text: string): string {
 
 const as = (pair: string) => ({ authorization: `Basic ${Buffer.from(pair).toString('base64')}` });
 const get = (port: number, path: string, headers: Readonly<Record<string, string>> = {}) =>
-  ask(port, { method: 'GET', path, headers });
+  sendHttpRequest(port, { method: 'GET', path, headers });
 
 afterAll(async () => {
   for (const handle of running) await handle.stop();
@@ -60,7 +60,7 @@ describe('a master that requires credentials', () => {
     ['POST', '/teardown', 'mesos-master-readwrite'],
     ['POST', '/api/v1/scheduler', 'mesos-master-scheduler'],
   ])('responds to an anonymous %s %s with 401 and the realm', async (method, path, realm) => {
-    const answer = await ask(port, { method, path });
+    const answer = await sendHttpRequest(port, { method, path });
     expect([answer.status, answer.headers['www-authenticate'], answer.body]).toEqual([
       401,
       `Basic realm="${realm}"`,
@@ -86,9 +86,11 @@ describe('a master that requires credentials', () => {
     expect((await get(port, '/state', as('old:pw'))).status).toBe(200);
     expect((await get(port, '/state', as('old:no'))).status).toBe(401);
     for (const path of ['//state', '/master//state'])
-      expect((await ask(port, { method: 'OPTIONS', path })).status).toBe(401);
+      expect((await sendHttpRequest(port, { method: 'OPTIONS', path })).status).toBe(401);
     expect((await get(port, '/state', { authorization: 'Basic ***' })).status).toBe(401);
-    expect((await ask(port, { method: 'DELETE', path: '/teardown', headers: as('old:pw') })).status).toBe(405);
+    expect((await sendHttpRequest(port, { method: 'DELETE', path: '/teardown', headers: as('old:pw') })).status).toBe(
+      405,
+    );
     expect((await post(port, '/api/v1', { type: 'GET_STATE' }, as('old:pw'))).status).toBe(200);
     expect((await post(port, '/api/v1/scheduler', { type: 'REVIVE' }, as('old:pw'))).status).toBe(400);
   });
@@ -139,9 +141,9 @@ test('an unsecured master rejects cross-site browser requests and accepts other 
   const type = { 'content-type': 'application/x-www-form-urlencoded' };
   const refused = { status: 403, body: expect.stringContaining('Requests from other sites are refused') };
   const form = { path: '/teardown', headers: { ...type, origin: 'http://evil.example' }, body };
-  expect(await ask(port, form)).toMatchObject(refused);
+  expect(await sendHttpRequest(port, form)).toMatchObject(refused);
   expect(JSON.parse((await get(port, '/frameworks')).body).frameworks).toHaveLength(1);
-  expect((await ask(port, { ...form, headers: type })).status).toBe(200);
+  expect((await sendHttpRequest(port, { ...form, headers: type })).status).toBe(200);
 
   expect(await get(port, '/state?jsonp=f')).toMatchObject({ status: 200, body: expect.stringMatching(/^f\(\{/) });
   expect(await get(port, '/state?jsonp=f', { 'sec-fetch-site': 'cross-site' })).toMatchObject(refused);

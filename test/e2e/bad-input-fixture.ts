@@ -92,7 +92,7 @@ export interface RequestOptions {
 }
 
 /** Sends one request on a new connection. The status is 0 if the connection closes without a response. */
-export function ask(port: number, options: RequestOptions): Promise<Reply> {
+export function sendHttpRequest(port: number, options: RequestOptions): Promise<Reply> {
   return new Promise((resolve) => {
     const request = open(port, options, (response) => {
       let body = '';
@@ -112,7 +112,7 @@ export const JSON_TYPE = { 'content-type': 'application/json' } as const;
 
 export function post(port: number, path: string, call: unknown, headers: Readonly<Record<string, string>> = {}) {
   const body = typeof call === 'string' ? call : JSON.stringify(call);
-  return ask(port, { path, headers: { ...JSON_TYPE, ...headers }, body });
+  return sendHttpRequest(port, { path, headers: { ...JSON_TYPE, ...headers }, body });
 }
 
 function open(port: number, options: RequestOptions, onResponse: (response: IncomingMessage) => void) {

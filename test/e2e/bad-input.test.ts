@@ -4,13 +4,13 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { rawClient, until } from '../unit/http/fixture.js';
 import {
   type AnyEvent,
-  ask,
   Framework,
   JSON_TYPE,
   LinkedAgent,
   openHandles,
   post,
   Subscriber,
+  sendHttpRequest,
   startTestMaster,
   type TestMaster,
 } from './bad-input-fixture.js';
@@ -45,7 +45,7 @@ beforeAll(async () => {
 afterEach(async () => {
   for (const framework of frameworks.splice(0)) framework.disconnect();
   // After every test, the master still responds and has leaked no connection.
-  expect((await ask(port, { method: 'GET', path: '/health' })).status).toBe(200);
+  expect((await sendHttpRequest(port, { method: 'GET', path: '/health' })).status).toBe(200);
   await until('no connection is left', () => master.handle.counts().connections === 0);
   expect(master.handle.counts()).toEqual({
     connections: 0,
@@ -83,12 +83,13 @@ describe('malformed request bodies', () => {
     ['an endless varint', Buffer.alloc(200, 0xff)],
   ])('rejects invalid protobuf (%s) with 400', async (_what, body) => {
     const headers = { 'content-type': 'application/x-protobuf' };
-    for (const path of [SCHEDULER, OPERATOR]) expect((await ask(port, { path, headers, body })).status).toBe(400);
+    for (const path of [SCHEDULER, OPERATOR])
+      expect((await sendHttpRequest(port, { path, headers, body })).status).toBe(400);
   });
 
   test('rejects invalid UTF-8 with 400', async () => {
     const body = Buffer.from([0x7b, 0x22, 0xff, 0xfe, 0x22, 0x7d]);
-    expect((await ask(port, { path: SCHEDULER, headers: JSON_TYPE, body })).status).toBe(400);
+    expect((await sendHttpRequest(port, { path: SCHEDULER, headers: JSON_TYPE, body })).status).toBe(400);
   });
 
   test.each([
@@ -124,11 +125,11 @@ describe('call validation', () => {
       400,
     ],
   ] as const)('rejects a call with %s', async (_what, headers, body, status) => {
-    expect((await ask(port, { path: SCHEDULER, headers, body })).status).toBe(status);
+    expect((await sendHttpRequest(port, { path: SCHEDULER, headers, body })).status).toBe(status);
   });
 
   test('rejects GET with 405 and an Allow header', async () => {
-    const reply = await ask(port, { method: 'GET', path: SCHEDULER });
+    const reply = await sendHttpRequest(port, { method: 'GET', path: SCHEDULER });
     expect([reply.status, reply.headers.allow]).toEqual([405, 'POST']);
   });
 
@@ -232,18 +233,18 @@ describe('extension API validation', () => {
       409,
     ],
   ] as const)('rejects %s', async (_what, headers, body, status) => {
-    const reply = await ask(port, { path: EXTENSION, headers, body });
+    const reply = await sendHttpRequest(port, { path: EXTENSION, headers, body });
     expect([reply.status, reply.body.length > 0]).toEqual([status, true]);
   });
 
   test('rejects GET with 405 and an Allow header', async () => {
-    const reply = await ask(port, { method: 'GET', path: EXTENSION });
+    const reply = await sendHttpRequest(port, { method: 'GET', path: EXTENSION });
     expect([reply.status, reply.headers.allow]).toEqual([405, 'POST']);
   });
 
   test('responds with 501 to an unknown call type in protobuf', async () => {
     const headers = { 'content-type': 'application/x-protobuf' };
-    const reply = await ask(port, { path: EXTENSION, headers, body: Buffer.from([0x08, 0x63]) });
+    const reply = await sendHttpRequest(port, { path: EXTENSION, headers, body: Buffer.from([0x08, 0x63]) });
     expect(reply.status).toBe(501);
   });
 });
@@ -367,14 +368,14 @@ describe('invalid launches', () => {
 describe('clients that misbehave', () => {
   test('a 100 MB body gets 413', async () => {
     const body = Buffer.alloc(100 * 1024 * 1024, ' ');
-    const reply = await ask(port, { path: SCHEDULER, headers: JSON_TYPE, body });
+    const reply = await sendHttpRequest(port, { path: SCHEDULER, headers: JSON_TYPE, body });
     expect([reply.status, reply.body]).toEqual([413, 'The body is larger than 16777216 bytes']);
   });
 
   test('an operator request above 8 MB gets 413', async () => {
     const body = Buffer.alloc(8 * 1024 * 1024 + 1, ' ');
     for (const path of ['/api/v1', '/maintenance/schedule']) {
-      const reply = await ask(port, { path, headers: JSON_TYPE, body });
+      const reply = await sendHttpRequest(port, { path, headers: JSON_TYPE, body });
       expect([reply.status, reply.body]).toEqual([413, 'The body is larger than 8388608 bytes']);
     }
   });
@@ -406,7 +407,11 @@ describe('clients that misbehave', () => {
 
   test('an unknown Host header gets 403 on every path', async () => {
     for (const path of ['/health', SCHEDULER, OPERATOR, '/nowhere']) {
-      const reply = await ask(port, { path, headers: { ...JSON_TYPE, host: 'evil.example:5050' }, body: '{}' });
+      const reply = await sendHttpRequest(port, {
+        path,
+        headers: { ...JSON_TYPE, host: 'evil.example:5050' },
+        body: '{}',
+      });
       expect(reply.status).toBe(403);
       expect(reply.body).toContain('evil.example');
     }
@@ -419,7 +424,7 @@ describe('clients that misbehave', () => {
     await until('the stream is gone', () => master.handle.counts().streams === 0);
     let counts = '';
     await until('it is completed', () => {
-      void ask(port, { method: 'GET', path: `/frameworks?framework_id=${value}` }).then(({ body }) => {
+      void sendHttpRequest(port, { method: 'GET', path: `/frameworks?framework_id=${value}` }).then(({ body }) => {
         const { frameworks: live, completed_frameworks: completed } = JSON.parse(body);
         counts = `${live.length} live, ${completed.length} completed`;
       });
@@ -477,7 +482,7 @@ describe('clients that misbehave', () => {
       reply = await post(port, SCHEDULER, call, { 'mesos-stream-id': streamId });
     expect(reply.status).toBe(403);
     expect(master.handle.counts().streams).toBe(0);
-    const list = JSON.parse((await ask(port, { method: 'GET', path: '/frameworks' })).body);
+    const list = JSON.parse((await sendHttpRequest(port, { method: 'GET', path: '/frameworks' })).body);
     expect(list.frameworks.find((each: AnyEvent) => each.name === 'deaf')).toMatchObject({
       connected: false,
       active: false,

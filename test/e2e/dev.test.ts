@@ -3,7 +3,7 @@ import { afterAll, describe, expect, it } from 'vitest';
 import { findProcesses } from '../harness/process.mjs';
 import { CommandHost } from './cli-process.js';
 import { MARK, startDev } from './dev-fixture.js';
-import { ask, running, SLEEP } from './services-fixture.js';
+import { requestApi, running, SLEEP } from './services-fixture.js';
 
 const commands = new CommandHost();
 afterAll(commands.stop);
@@ -55,7 +55,7 @@ describe('mesoctl dev', () => {
     const dev = startDev(['--agents', '2', '--port', '0']);
     await dev.shows('stderr', 'apps and jobs ');
     const api = /apps and jobs (\S+)\/v2\/apps/.exec(dev.stderr)?.[1] ?? '';
-    await ask(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 4, env: { MARK } });
+    await requestApi(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 4, env: { MARK } });
     await running(api, '/web', 4);
     // When root starts the cluster, apps and jobs run as the user `nobody`.
     const master = /--master (\S+)/.exec(dev.stderr)?.[1] ?? '';

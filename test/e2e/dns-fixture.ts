@@ -2,11 +2,11 @@
 import { Resolver } from 'node:dns/promises';
 import type { Daemon } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
-import { API_POLL, dnsPortBeside } from './services-fixture.js';
+import { API_POLL, waitForDnsPort } from './services-fixture.js';
 
 export async function resolverOf(master: Daemon): Promise<Resolver> {
   const resolver = new Resolver({ timeout: 10_000, tries: 3 });
-  resolver.setServers([`127.0.0.1:${await dnsPortBeside(master)}`]);
+  resolver.setServers([`127.0.0.1:${await waitForDnsPort(master)}`]);
   return resolver;
 }
 

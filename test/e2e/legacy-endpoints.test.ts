@@ -4,10 +4,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../unit/http/fixture.js';
 import {
   type AnyEvent,
-  ask,
   Framework,
   LinkedAgent,
   post,
+  sendHttpRequest,
   startTestMaster,
   type TestMaster,
 } from './bad-input-fixture.js';
@@ -19,7 +19,7 @@ let agentId = '';
 let framework: Framework;
 
 async function get(path: string): Promise<AnyEvent> {
-  const reply = await ask(port, { method: 'GET', path });
+  const reply = await sendHttpRequest(port, { method: 'GET', path });
   expect([reply.status, reply.headers['content-type']]).toEqual([200, 'application/json']);
   return JSON.parse(reply.body);
 }
@@ -129,20 +129,20 @@ describe('read-only endpoints', () => {
 
   test('accept POST with ids and queries in the path, as old clients send it', async () => {
     for (const path of [`/slaves/${agentId}`, '/tasks/?task_id=t1', '/master/frameworks/', '/state?_ts=1'])
-      expect((await ask(port, { path })).status).toBe(200);
+      expect((await sendHttpRequest(port, { path })).status).toBe(200);
     expect((await post(port, '/api/v1/operator?_ts=1', { type: 'GET_HEALTH' })).body).toBe(
       '{"type":"GET_HEALTH","get_health":{"healthy":true}}',
     );
-    expect((await ask(port, { method: 'DELETE', path: '/state' })).status).toBe(200);
+    expect((await sendHttpRequest(port, { method: 'DELETE', path: '/state' })).status).toBe(200);
   });
 
   test('/redirect returns 307 even on the leader, /version has build details, and /health is empty', async () => {
-    const redirect = await ask(port, { method: 'GET', path: '/redirect' });
+    const redirect = await sendHttpRequest(port, { method: 'GET', path: '/redirect' });
     expect([redirect.status, redirect.headers.location]).toEqual([307, `//127.0.0.1:${port}`]);
-    expect((await ask(port, { method: 'GET', path: '/master/redirect' })).status).toBe(307);
+    expect((await sendHttpRequest(port, { method: 'GET', path: '/master/redirect' })).status).toBe(307);
     // Mesos' Http::redirect returns NotFound here to prevent redirect loops.
     for (const path of ['/redirect/state', '/master/redirect/x'])
-      expect((await ask(port, { method: 'GET', path })).status).toBe(404);
+      expect((await sendHttpRequest(port, { method: 'GET', path })).status).toBe(404);
     // The build fields of /version, /state and GET_VERSION. The date has the format of `date "+%Y-%m-%d %H:%M:%S"`.
     const built = {
       build_date: expect.stringMatching(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d$/),
@@ -150,9 +150,9 @@ describe('read-only endpoints', () => {
     };
     expect(await get('/version')).toMatchObject({ version: '1.12.0', ...built });
     expect(await get('/state')).toMatchObject(built);
-    const jsonp = await ask(port, { method: 'GET', path: '/version?jsonp=cb' });
+    const jsonp = await sendHttpRequest(port, { method: 'GET', path: '/version?jsonp=cb' });
     expect(jsonp.body).toMatch(/^cb\(\{.*\}\);$/);
-    expect((await ask(port, { method: 'GET', path: '/health' })).body).toBe('');
+    expect((await sendHttpRequest(port, { method: 'GET', path: '/health' })).body).toBe('');
   });
 });
 
@@ -173,7 +173,7 @@ describe('operator API', () => {
     expect([json.status, JSON.parse(json.body).type]).toEqual([200, type]);
     expect(json.headers['content-length']).toBeDefined();
     const headers = { 'content-type': 'application/json', accept: 'application/x-protobuf' };
-    const protobuf = await ask(port, { path: '/api/v1', headers, body: JSON.stringify({ type }) });
+    const protobuf = await sendHttpRequest(port, { path: '/api/v1', headers, body: JSON.stringify({ type }) });
     expect([protobuf.status, protobuf.headers['content-type']]).toEqual([200, 'application/x-protobuf']);
   });
 
@@ -189,7 +189,7 @@ describe('operator API', () => {
     expect(first_step).toMatch(/^Ask for no more than cpus/);
     expect(findings[0]).toMatchObject({ hostname: 'agent.example', code: 'TOO_SMALL' });
     const headers = { 'content-type': 'application/json', accept: 'application/x-protobuf' };
-    const protobuf = await ask(port, {
+    const protobuf = await sendHttpRequest(port, {
       path: '/api/mesoctl/v1',
       headers,
       body: JSON.stringify({ type: 'WHY', why }),
@@ -228,7 +228,7 @@ describe('reservations', () => {
 
 describe('POST /teardown', () => {
   const form = { 'content-type': 'application/x-www-form-urlencoded' };
-  const teardown = (path: string, body: string) => ask(port, { path, headers: form, body });
+  const teardown = (path: string, body: string) => sendHttpRequest(port, { path, headers: form, body });
 
   test('removes a framework', async () => {
     for (const path of ['/teardown', '/master/teardown']) {
@@ -254,9 +254,9 @@ describe('POST /teardown', () => {
   test('rejects a cross-site form with 403 and keeps the framework', async () => {
     const body = `frameworkId=${framework.id.value}`;
     const headers = { ...form, origin: 'http://other.example', 'sec-fetch-site': 'cross-site' };
-    expect((await ask(port, { path: '/teardown', headers, body })).status).toBe(403);
+    expect((await sendHttpRequest(port, { path: '/teardown', headers, body })).status).toBe(403);
     expect((await get('/frameworks')).frameworks[0]).toMatchObject({ id: framework.id.value, active: true });
-    const script = await ask(port, {
+    const script = await sendHttpRequest(port, {
       method: 'GET',
       path: '/state?jsonp=f',
       headers: { 'sec-fetch-site': 'cross-site' },
@@ -268,7 +268,7 @@ describe('POST /teardown', () => {
   });
 
   test('rejects GET with 405', async () => {
-    const reply = await ask(port, { method: 'GET', path: '/master/teardown' });
+    const reply = await sendHttpRequest(port, { method: 'GET', path: '/master/teardown' });
     expect([reply.status, reply.headers.allow]).toEqual([405, 'POST']);
   });
 });

@@ -1,7 +1,15 @@
 // Tests quota, maintenance and draining through the operator API and the legacy endpoints, including invalid input.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { until } from '../harness/process.mjs';
-import { ask, Framework, JSON_TYPE, LinkedAgent, post, startTestMaster, type TestMaster } from './bad-input-fixture.js';
+import {
+  Framework,
+  JSON_TYPE,
+  LinkedAgent,
+  post,
+  sendHttpRequest,
+  startTestMaster,
+  type TestMaster,
+} from './bad-input-fixture.js';
 
 let running: TestMaster;
 let port = 0;
@@ -22,7 +30,7 @@ afterAll(async () => {
 
 const call = (type: string, more: Readonly<Record<string, unknown>> = {}) => post(port, '/api/v1', { type, ...more });
 const request = (method: string, path: string, body?: unknown) =>
-  ask(port, {
+  sendHttpRequest(port, {
     method,
     path,
     headers: JSON_TYPE,

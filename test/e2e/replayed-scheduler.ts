@@ -24,14 +24,18 @@ const LARGEST = { cpus: 2, mem: 2048, disk: 512 };
 const NOW = { refuse_seconds: 0 };
 
 /** A connection to a master. */
-export interface Line {
+export interface SchedulerConnection {
   call(call: scheduler.Call): Promise<void>;
   close(): void;
 }
 
-export type Dial = (master: Daemon, info: mesos.FrameworkInfo, hear: (event: SchedulerEvent) => void) => Promise<Line>;
+export type Dial = (
+  master: Daemon,
+  info: mesos.FrameworkInfo,
+  hear: (event: SchedulerEvent) => void,
+) => Promise<SchedulerConnection>;
 
-export const byHttp: Dial = async (master, framework, hear) => {
+export const dialHttp: Dial = async (master, framework, hear) => {
   const client = new SchedulerClient({ masters: master.address, framework, format: 'protobuf' });
   void (async () => {
     for await (const event of client.events()) hear(event);
@@ -40,7 +44,7 @@ export const byHttp: Dial = async (master, framework, hear) => {
 };
 
 /** Connects like libmesos 1.0 and later, which sends `Call` messages and receives legacy messages. */
-export const byDriver: Dial = async (master, info, hear) => {
+export const dialDriver: Dial = async (master, info, hear) => {
   const peer = await LibprocessPeer.start({ id: `scheduler-${randomUUID()}`, form: 'libmesos' });
   const to = `master@${master.address}`;
   peer.onMessage = (message) => {
@@ -75,7 +79,7 @@ export class ReplayedScheduler {
   readonly #events: SchedulerEvent[] = [];
   /** The ids of offers that were accepted, declined or rescinded. */
   readonly #spent = new Set<string>();
-  #line: Line | undefined;
+  #line: SchedulerConnection | undefined;
 
   static async start(master: Daemon, dial: Dial, info: mesos.FrameworkInfo): Promise<ReplayedScheduler> {
     const replayed = new ReplayedScheduler();

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { type MasterHandle, startMaster } from '../../src/daemon/master/main.js';
 import { silentLogger, until } from '../unit/http/fixture.js';
-import { ask, Framework, LinkedAgent, masterConfig, post } from './bad-input-fixture.js';
+import { Framework, LinkedAgent, masterConfig, post, sendHttpRequest } from './bad-input-fixture.js';
 
 const workDir = mkdtempSync(join(tmpdir(), 'mesoctl-accounts-'));
 const tokens = new Map<string, string>();
@@ -83,7 +83,7 @@ describe('a framework with an account', () => {
     const framework = subscribe('fw', { principal: '' });
     await framework.waitFor('SUBSCRIBED');
     const { frameworks } = JSON.parse(
-      (await ask(port, { method: 'GET', path: '/frameworks', headers: as('fw') })).body,
+      (await sendHttpRequest(port, { method: 'GET', path: '/frameworks', headers: as('fw') })).body,
     );
     expect(frameworks.map(({ principal }: { principal: string }) => principal)).toEqual(['fw']);
     const info = { user: 'www', name: 'x', role: 'web', principal: 'x' };
@@ -119,14 +119,14 @@ describe('a framework with an account', () => {
       ids.push(framework.id.value);
     }
     const tasksFor = async (name: string) => {
-      const { body, status } = await ask(port, { method: 'GET', path: '/tasks', headers: as(name) });
+      const { body, status } = await sendHttpRequest(port, { method: 'GET', path: '/tasks', headers: as(name) });
       expect(status).toBe(200);
       return JSON.parse(body).tasks.map(({ framework_id }: { framework_id: string }) => framework_id);
     };
     expect(await tasksFor('fw')).toEqual(ids.slice(0, 1));
     expect((await tasksFor('vic')).toSorted()).toEqual(ids.toSorted());
     const namesFor = async (name: string) => {
-      const { body } = await ask(port, { method: 'GET', path: '/frameworks', headers: as(name) });
+      const { body } = await sendHttpRequest(port, { method: 'GET', path: '/frameworks', headers: as(name) });
       return new Set(JSON.parse(body).frameworks.map(({ principal }: { principal: string }) => principal));
     };
     expect(await namesFor('fw')).toEqual(new Set(['fw']));

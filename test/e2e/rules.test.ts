@@ -7,11 +7,11 @@ import { isRejection } from '../../src/base/rejection.js';
 import { loadMasterConfig } from '../../src/daemon/config/load-config.js';
 import { parseAcls } from '../../src/security/rules/acls.js';
 import {
-  ask,
   Framework,
   LinkedAgent,
   post,
   Subscriber,
+  sendHttpRequest,
   startTestMaster,
   type TestMaster,
 } from './bad-input-fixture.js';
@@ -40,7 +40,8 @@ async function masterWith(rules: unknown): Promise<TestMaster> {
 }
 
 const as = (name: string) => ({ authorization: `Basic ${Buffer.from(`${name}:pw`).toString('base64')}` });
-const get = (port: number, path: string, name: string) => ask(port, { method: 'GET', path, headers: as(name) });
+const get = (port: number, path: string, name: string) =>
+  sendHttpRequest(port, { method: 'GET', path, headers: as(name) });
 
 /** A framework with one task. */
 async function frameworkWithTask(port: number): Promise<Framework> {
@@ -111,7 +112,7 @@ test('non-permissive ACLs deny actions that no rule allows', async () => {
   const teardown = { type: 'TEARDOWN', teardown: { framework_id: framework.id } };
   expect(await post(port, '/api/v1', teardown, as('old'))).toMatchObject({ status: 403, body: '403 Forbidden.' });
   const form = { path: '/teardown', headers: as('old'), body: `frameworkId=${framework.id.value}` };
-  expect(await ask(port, form)).toMatchObject({ status: 403, body: '403 Forbidden.' });
+  expect(await sendHttpRequest(port, form)).toMatchObject({ status: 403, body: '403 Forbidden.' });
   const refused = new Framework(port, { role: 'db' }, as('fw'));
   expect((await refused.waitFor('ERROR')).error.message).toBe(
     'Not authorized to register framework  with roles { db }',

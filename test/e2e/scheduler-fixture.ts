@@ -226,7 +226,7 @@ export class Frameworks {
 }
 
 /** Returns the status, body and content type of a response. */
-export function seen({ status, text, headers }: Answer): readonly [number, string, string | undefined] {
+export function summarizeResponse({ status, text, headers }: Answer): readonly [number, string, string | undefined] {
   return [status, text, headers['content-type']];
 }
 

@@ -16,7 +16,7 @@ import {
   rawPost,
   recordOf,
   ScriptedAgent,
-  seen,
+  summarizeResponse,
 } from './scheduler-fixture.js';
 
 const PATH = '/api/v1/scheduler';
@@ -238,7 +238,7 @@ describe('requests', () => {
     };
     const text = `\n  ${JSON.stringify({ framework_id: framework.frameworkId, ...decline }, null, '\t')}\r\n `;
     const answer = await post(text, { 'mesos-stream-id': framework.streamId });
-    expect(seen(answer)).toEqual([202, '', undefined]);
+    expect(summarizeResponse(answer)).toEqual([202, '', undefined]);
     await until('the offer comes again', () => framework.offers().length === 2);
     expect((await framework.call({ type: 'DECLINE', decline: { offer_ids: [] } })).status).toBe(202);
   });
@@ -282,7 +282,7 @@ describe('the validation order', () => {
     expect((await post({ type: 'UNKNOWN', framework_id }, { 'mesos-stream-id': streamId })).status).toBe(501);
     const reconcile = { type: 'RECONCILE_OPERATIONS', framework_id, reconcile_operations: {} };
     expect((await post(reconcile, { ...html, 'mesos-stream-id': streamId })).status).toBe(406);
-    expect(seen(await post(reconcile, { 'mesos-stream-id': streamId }))).toEqual([202, '', undefined]);
+    expect(summarizeResponse(await post(reconcile, { 'mesos-stream-id': streamId }))).toEqual([202, '', undefined]);
     framework.close();
     await until('403', async () => (await post(revive)).status === 403);
     expect((await post(revive, { 'mesos-stream-id': streamId })).status).toBe(403);

@@ -25,14 +25,14 @@ export async function startServicesCluster({
   const port = masters === undefined ? (await freePorts(1))[0] : 0;
   const args = ['--services', '--services-port', String(port), ...masterArgs];
   const cluster = await startCluster({ agents, masters, master: { args } });
-  const apis = await Promise.all(cluster.masters.map((master) => apiBeside(master)));
+  const apis = await Promise.all(cluster.masters.map((master) => waitForServicesApi(master)));
   return Object.assign(cluster, { apis });
 }
 
 /**
  * Waits for the master's services API and returns the URL that was logged last, because the port can change on restart.
  */
-export function apiBeside(master: Daemon): Promise<string> {
+export function waitForServicesApi(master: Daemon): Promise<string> {
   return until(`services beside ${master.name}`, () => lastApiOf(master), {
     explain: () => master.log(),
   });
@@ -42,7 +42,7 @@ export function lastApiOf(master: Daemon): string | undefined {
   return [...master.log().matchAll(/"url":"([^"]+)","msg":"services are ready"/g)].at(-1)?.[1];
 }
 
-export function dnsPortBeside(master: Daemon): Promise<number> {
+export function waitForDnsPort(master: Daemon): Promise<number> {
   const find = () => [...master.log().matchAll(/"port":(\d+),"msg":"DNS is ready"/g)].at(-1)?.[1];
   return until(`DNS beside ${master.name}`, find, { explain: () => master.log() }).then(Number);
 }
@@ -90,20 +90,20 @@ function textOf(pid: number, file: string): string {
   }
 }
 
-export interface SeenTask {
+export interface ReportedTask {
   readonly id: string;
   readonly state: string;
   readonly ports: readonly number[];
 }
 
-export interface SeenApp {
+export interface ReportedApp {
   readonly tasksRunning: number;
-  readonly tasks: readonly SeenTask[];
+  readonly tasks: readonly ReportedTask[];
   readonly deployments: readonly unknown[];
 }
 
 /** Retries a request until the API responds with 2xx. Throws immediately on a client error. */
-export async function ask(
+export async function requestApi(
   api: string,
   path: string,
   body?: unknown,
@@ -128,19 +128,19 @@ export async function ask(
 
 /** Resolves when the services process of the master schedules, so that commands can use it. */
 export async function waitForScheduler(master: Daemon): Promise<string> {
-  const api = await apiBeside(master);
-  await (await ask(api, '/v2/apps')).arrayBuffer();
+  const api = await waitForServicesApi(master);
+  await (await requestApi(api, '/v2/apps')).arrayBuffer();
   return api;
 }
 
 export const SLEEP = { cmd: 'sleep 1000', cpus: 0.01, mem: 32 };
 
 /** Resolves when `count` tasks of the app are running and it has no deployment in progress. */
-export function running(api: string, id: string, count: number): Promise<SeenApp> {
+export function running(api: string, id: string, count: number): Promise<ReportedApp> {
   return until(
     `${count} tasks of ${id}`,
     async () => {
-      const { app } = (await (await ask(api, `/v2/apps${id}`)).json()) as { readonly app: SeenApp };
+      const { app } = (await (await requestApi(api, `/v2/apps${id}`)).json()) as { readonly app: ReportedApp };
       return app.tasksRunning === count && app.deployments.length === 0 ? app : undefined;
     },
     API_POLL,
@@ -150,6 +150,6 @@ export function running(api: string, id: string, count: number): Promise<SeenApp
 /**
  * Returns the app's sorted task ids. A scheduler failover must not change them; a new id means that a task restarted.
  */
-export function idsOf({ tasks }: SeenApp): readonly string[] {
+export function idsOf({ tasks }: ReportedApp): readonly string[] {
   return tasks.map(({ id }) => id).sort();
 }

@@ -5,12 +5,12 @@ import { isRejection } from '../../src/base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../src/wire/codec.js';
 import * as master from '../../src/wire/gen/master.js';
 import {
-  ask,
   Framework,
   JSON_TYPE,
   LinkedAgent,
   post,
   Subscriber,
+  sendHttpRequest,
   startTestMaster,
   type TestMaster,
 } from './bad-input-fixture.js';
@@ -26,8 +26,8 @@ beforeAll(async () => {
 afterAll(() => running.stop());
 
 const update = (...weight_infos: readonly unknown[]) => ({ type: 'UPDATE_WEIGHTS', update_weights: { weight_infos } });
-const put = (body: string) => ask(port, { method: 'PUT', path: '/weights', headers: JSON_TYPE, body });
-const get = async (path: string) => JSON.parse((await ask(port, { method: 'GET', path })).body);
+const put = (body: string) => sendHttpRequest(port, { method: 'PUT', path: '/weights', headers: JSON_TYPE, body });
+const get = async (path: string) => JSON.parse((await sendHttpRequest(port, { method: 'GET', path })).body);
 
 async function weights(): Promise<Readonly<Record<string, number>>> {
   const reply = await post(port, '/api/v1', { type: 'GET_WEIGHTS' });
@@ -144,7 +144,7 @@ describe('/weights', () => {
   });
 
   test('rejects other methods with 405', async () => {
-    const reply = await ask(port, { method: 'POST', path: '/weights', headers: JSON_TYPE, body: '[]' });
+    const reply = await sendHttpRequest(port, { method: 'POST', path: '/weights', headers: JSON_TYPE, body: '[]' });
     expect([reply.status, reply.headers.allow]).toEqual([405, 'GET, PUT']);
   });
 });

@@ -1,6 +1,6 @@
 /** A minimal operator API client that does not use the SDK. Every request has a deadline. */
 
-export interface Answer {
+export interface OperatorResponse {
   /** HTTP status, or 0 after a timeout or a connection error. */
   readonly status: number;
   readonly body: unknown;
@@ -21,7 +21,11 @@ interface Read {
  * Returns the status and body, or undefined after a timeout or a connection error. The deadline uses its own timer,
  * because `fetch` loses its abort signal when the request is garbage-collected and then waits forever for the body.
  */
-async function ask(url: string, timeoutMs: number, init: Omit<RequestInit, 'signal'> = {}): Promise<Read | undefined> {
+async function fetchWithDeadline(
+  url: string,
+  timeoutMs: number,
+  init: Omit<RequestInit, 'signal'> = {},
+): Promise<Read | undefined> {
   const abort = new AbortController();
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<undefined>((resolve) => {
@@ -48,8 +52,8 @@ function posted(call: object): Omit<RequestInit, 'signal'> {
   };
 }
 
-export async function callMaster(url: string, call: object, timeoutMs: number): Promise<Answer> {
-  const answer = await ask(`${url}/api/v1`, timeoutMs, posted(call));
+export async function callMaster(url: string, call: object, timeoutMs: number): Promise<OperatorResponse> {
+  const answer = await fetchWithDeadline(`${url}/api/v1`, timeoutMs, posted(call));
   if (answer === undefined) return { status: 0, body: undefined };
   const { status, ok, text } = answer;
   return { status, body: ok && text !== '' ? JSON.parse(text) : text };
@@ -62,7 +66,7 @@ export async function findLeader<Master extends MasterAt>(
 ): Promise<Master | undefined> {
   const asked = masters.map(async (master) => {
     if (master === except) return undefined;
-    const answer = await ask(`${master.url}/leader`, 400);
+    const answer = await fetchWithDeadline(`${master.url}/leader`, 400);
     const isLeader = answer?.ok === true && (JSON.parse(answer.text) as { readonly self: boolean }).self;
     return isLeader ? master : undefined;
   });
@@ -104,6 +108,6 @@ export interface Members {
 
 /** Returns one master's view of the Raft membership, or undefined if the request fails. */
 export async function membersOf(url: string): Promise<Members | undefined> {
-  const answer = await ask(`${url}/api/mesoctl/v1`, 1_000, posted({ type: 'MEMBERS' }));
+  const answer = await fetchWithDeadline(`${url}/api/mesoctl/v1`, 1_000, posted({ type: 'MEMBERS' }));
   return answer?.ok === true ? (JSON.parse(answer.text) as { readonly members: Members }).members : undefined;
 }

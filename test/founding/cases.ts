@@ -3,12 +3,12 @@
  * line. Cases use the round number to vary their steps.
  */
 import type { Machine } from './machine.js';
-import type { Site } from './site.js';
+import type { DiskLossCluster } from './site.js';
 
 interface Case {
   readonly title: string;
   /** A string that it resolves with is reported with the test. */
-  run(site: Site, round: number): Promise<string | undefined>;
+  run(site: DiskLossCluster, round: number): Promise<string | undefined>;
 }
 
 export const CASES: readonly Case[] = [
@@ -21,12 +21,12 @@ export const CASES: readonly Case[] = [
   },
   { title: 'E: the cluster recovers when all masters restart at once, one with an empty disk', run: powerCut },
   { title: 'F: a master with an empty disk that starts first waits for the others', run: emptyOneFirst },
-  { title: 'G: the cluster survives the sequential reinstallation of three of five masters', run: installedAnew },
+  { title: 'G: the cluster survives the sequential reinstallation of three of five masters', run: rollingReinstall },
   { title: 'H: three new masters bootstrap a cluster', run: threeNewOnes },
   { title: 'I: a single new master bootstraps a cluster of one', run: newOneAlone },
 ];
 
-async function firstOfThree(site: Site, round: number): Promise<undefined> {
+async function firstOfThree(site: DiskLossCluster, round: number): Promise<undefined> {
   const [m1, m2, m3] = await grownToThree(site);
   await m1.loseDisk();
   if (round % 2 === 0) await site.leads([m2, m3]);
@@ -36,7 +36,7 @@ async function firstOfThree(site: Site, round: number): Promise<undefined> {
 }
 
 /** The `--peers` of m1 to m3 list only those three. In odd rounds the leader also crashes, but keeps its disk. */
-async function lastOfTheFirst(site: Site, round: number): Promise<undefined> {
+async function lastOfTheFirst(site: DiskLossCluster, round: number): Promise<undefined> {
   const [m1, m2, m3, m4, m5] = await grownToFive(site);
   await site.mesoctl('master', 'transfer', 'm4');
   for (const machine of [m1, m2]) {
@@ -57,8 +57,8 @@ async function lastOfTheFirst(site: Site, round: number): Promise<undefined> {
  * The two survivors have all data but no majority. In odd rounds the `--peers` of the three wiped masters list only
  * those three, otherwise all five.
  */
-async function threeOfFive(site: Site, round: number): Promise<undefined> {
-  const [m1, m2, m3, m4, m5] = round % 2 === 1 ? await grownToFive(site) : await foundedByFive(site);
+async function threeOfFive(site: DiskLossCluster, round: number): Promise<undefined> {
+  const [m1, m2, m3, m4, m5] = round % 2 === 1 ? await grownToFive(site) : await bootstrapFive(site);
   await site.loseMajority([m1, m2, m3], [m4, m5]);
   for (const machine of [m1, m2, m3]) machine.start();
   await site.takesNothing();
@@ -66,7 +66,7 @@ async function threeOfFive(site: Site, round: number): Promise<undefined> {
   site.keepEverything([m4, m5]);
 }
 
-async function firstOfTwo(site: Site): Promise<undefined> {
+async function firstOfTwo(site: DiskLossCluster): Promise<undefined> {
   const [m1, m2] = site.machines('m1', 'm2');
   m1.start([]);
   await site.leads([m1]);
@@ -83,9 +83,9 @@ async function firstOfTwo(site: Site): Promise<undefined> {
  * In even rounds m1 began as a single master. It restarts with `--join`, as the manual advises, because its peers may
  * not be up in time.
  */
-async function powerCut(site: Site, round: number): Promise<undefined> {
+async function powerCut(site: DiskLossCluster, round: number): Promise<undefined> {
   const hasList = round % 2 === 1;
-  const [m1, m2, m3] = hasList ? await foundedByThree(site) : await grownToThree(site);
+  const [m1, m2, m3] = hasList ? await bootstrapThree(site) : await grownToThree(site);
   await Promise.all([m1, m2, m3].map((machine) => machine.kill()));
   await m1.loseDisk();
   if (hasList) m1.start();
@@ -95,8 +95,8 @@ async function powerCut(site: Site, round: number): Promise<undefined> {
   await site.holdsEverything([m1, m2, m3]);
 }
 
-async function emptyOneFirst(site: Site): Promise<undefined> {
-  const [m1, m2, m3] = await foundedByThree(site);
+async function emptyOneFirst(site: DiskLossCluster): Promise<undefined> {
+  const [m1, m2, m3] = await bootstrapThree(site);
   await Promise.all([m1, m2, m3].map((machine) => machine.kill()));
   await m1.loseDisk();
   m1.start();
@@ -110,7 +110,7 @@ async function emptyOneFirst(site: Site): Promise<undefined> {
  * Between reinstallations, this waits only until `master list` would show the new member. Even rounds use `--join`, as
  * the manual advises.
  */
-async function installedAnew(site: Site, round: number): Promise<undefined> {
+async function rollingReinstall(site: DiskLossCluster, round: number): Promise<undefined> {
   const machines = await grownToFive(site);
   for (const machine of machines.slice(0, 3)) {
     await machine.loseDisk();
@@ -123,7 +123,7 @@ async function installedAnew(site: Site, round: number): Promise<undefined> {
 }
 
 /** In even rounds the third master starts late. */
-async function threeNewOnes(site: Site, round: number): Promise<string> {
+async function threeNewOnes(site: DiskLossCluster, round: number): Promise<string> {
   const [m1, m2, m3] = site.machines('m1', 'm2', 'm3');
   const founders = [m1, m2, m3];
   const flags = peersOf(founders);
@@ -138,7 +138,7 @@ async function threeNewOnes(site: Site, round: number): Promise<string> {
   return `first write after ${time}`;
 }
 
-async function newOneAlone(site: Site): Promise<string> {
+async function newOneAlone(site: DiskLossCluster): Promise<string> {
   const [m1] = site.machines('m1');
   const time = await site.untilWritten(() => m1.start([]));
   await m1.kill();
@@ -157,25 +157,25 @@ function peersOf(machines: readonly Machine[]): readonly string[] {
   return ['--peers', machines.map(({ name, raftAddress }) => `${name}=${raftAddress}`).join(',')];
 }
 
-async function found(site: Site, machines: readonly Machine[]): Promise<void> {
+async function bootstrapCluster(site: DiskLossCluster, machines: readonly Machine[]): Promise<void> {
   for (const machine of machines) machine.start(peersOf(machines));
   await site.whole(machines);
 }
 
-async function foundedByThree(site: Site): Promise<Three> {
+async function bootstrapThree(site: DiskLossCluster): Promise<Three> {
   const machines = site.machines('m1', 'm2', 'm3');
-  await found(site, machines);
+  await bootstrapCluster(site, machines);
   return machines;
 }
 
-async function foundedByFive(site: Site): Promise<Five> {
+async function bootstrapFive(site: DiskLossCluster): Promise<Five> {
   const machines = site.machines('m1', 'm2', 'm3', 'm4', 'm5');
-  await found(site, machines);
+  await bootstrapCluster(site, machines);
   return machines;
 }
 
 /** Starts m1 without `--peers` or `--join`, then adds two masters. */
-async function grownToThree(site: Site): Promise<Three> {
+async function grownToThree(site: DiskLossCluster): Promise<Three> {
   const [m1, m2, m3] = site.machines('m1', 'm2', 'm3');
   m1.start([]);
   await site.leads([m1]);
@@ -185,9 +185,9 @@ async function grownToThree(site: Site): Promise<Three> {
 }
 
 /** Bootstraps m1 to m3 with `--peers` that list only those three, then adds two masters. */
-async function grownToFive(site: Site): Promise<Five> {
+async function grownToFive(site: DiskLossCluster): Promise<Five> {
   const [m1, m2, m3, m4, m5] = site.machines('m1', 'm2', 'm3', 'm4', 'm5');
-  await found(site, [m1, m2, m3]);
+  await bootstrapCluster(site, [m1, m2, m3]);
   await site.add([m4, m5], m1);
   await site.whole([m1, m2, m3, m4, m5]);
   return [m1, m2, m3, m4, m5];

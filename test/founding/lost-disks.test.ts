@@ -9,7 +9,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Semaphore } from '../../src/base/system/semaphore.js';
 import { isLong } from '../harness/long.js';
 import { CASES } from './cases.js';
-import { Site } from './site.js';
+import { DiskLossCluster } from './site.js';
 
 const ROUNDS = isLong ? 10 : 1;
 const OPTIONS = { timeout: 20 * 60_000 };
@@ -33,7 +33,7 @@ async function claimAddresses(): Promise<{ readonly prefix: string; readonly loc
 
 const slots = new Semaphore(CONCURRENT_CASES);
 /** The cluster of each case, by test title. */
-const sites = new Map<string, Site>();
+const sites = new Map<string, DiskLossCluster>();
 let addresses: Awaited<ReturnType<typeof claimAddresses>>;
 
 beforeAll(async () => {
@@ -48,7 +48,7 @@ for (let round = 1; round <= ROUNDS; round++)
   for (const { title, run } of CASES)
     test.concurrent(isLong ? `${title} (round ${round})` : title, OPTIONS, async (context) => {
       context.onTestFinished(await slots.take(context.signal));
-      const site = new Site(`${addresses.prefix}.${1 + (sites.size % SUBNETS)}`);
+      const site = new DiskLossCluster(`${addresses.prefix}.${1 + (sites.size % SUBNETS)}`);
       sites.set(context.task.name, site);
       context.onTestFinished(() => site.end());
       const note = await run(site, round);

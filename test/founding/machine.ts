@@ -11,7 +11,7 @@ import { mesoctlPath, StartedProcess } from '../harness/process.mjs';
 /** Delay before a master that exited is restarted, as a service manager would do. */
 const RESTART_MS = 1_000;
 /** Number of log lines per master in a failure message. */
-const TOLD_LINES = 20;
+const LOG_TAIL_LINES = 20;
 
 /** A line of the log of a master. */
 export interface LogLine {
@@ -94,7 +94,7 @@ export class Machine {
 
   /** Returns the tail of the current log, for failure messages. */
   words(): string {
-    return this.#starts === 0 ? 'never started' : this.#lines(this.#starts).slice(-TOLD_LINES).join('\n');
+    return this.#starts === 0 ? 'never started' : this.#lines(this.#starts).slice(-LOG_TAIL_LINES).join('\n');
   }
 
   /** Returns the log lines of process number `start`, without the frequent ones about writes. */

@@ -17,13 +17,13 @@ import { type Write, Writers } from './writers.js';
 const DEADLINE_MS = 120_000;
 const POLL_MS = 150;
 /**
- * CLI exit status for an unknown master. `NOT_NOW` holds the retryable ones: no leader, temporarily rejected, timed out
+ * CLI exit status for an unknown master. `RETRYABLE_STATUSES` holds the retryable ones: no leader, temporarily rejected, timed out
  * and outcome unknown.
  */
 const NOT_FOUND = 3;
-const NOT_NOW: ReadonlySet<number> = new Set([5, 6, 7, 8]);
+const RETRYABLE_STATUSES: ReadonlySet<number> = new Set([5, 6, 7, 8]);
 
-export class Site {
+export class DiskLossCluster {
   /** The safety violations found so far: a second cluster, a lost write, or a write without a majority. */
   readonly violations: string[] = [];
   readonly #network: string;
@@ -96,7 +96,7 @@ export class Site {
       const { code, text } = await this.#run(args);
       // An earlier attempt may have taken effect although it reported failure.
       if (code === 0 || (attempts > 1 && (code === NOT_FOUND || text.includes('is a member already')))) return true;
-      if (code !== null && NOT_NOW.has(code)) return false;
+      if (code !== null && RETRYABLE_STATUSES.has(code)) return false;
       throw new Error(`mesoctl ${args.join(' ')}: exit status ${code}\n${text}\n${this.#explain()}`);
     });
   }

@@ -18,7 +18,7 @@ export interface EngineCall {
 /** An injected fault. `lose` applies the call and then closes the connection instead of responding. */
 export type Misbehaviour = 'hang' | 'cut' | 'lose' | { readonly status: number; readonly message: string };
 
-export class EngineRefusal extends Error {
+export class FakeDockerError extends Error {
   constructor(
     readonly status: number,
     message: string,
@@ -56,7 +56,7 @@ export class Reply {
 
   /** Upgrades the connection so that it can carry a process's standard streams. */
   upgrade(): Socket {
-    if (this.response !== undefined) throw new EngineRefusal(400, 'this client asks for no upgrade');
+    if (this.response !== undefined) throw new FakeDockerError(400, 'this client asks for no upgrade');
     if (this.isLost) this.socket.destroy();
     this.socket.write('HTTP/1.1 101 UPGRADED\r\nConnection: Upgrade\r\nUpgrade: tcp\r\n\r\n');
     return this.socket;
@@ -75,7 +75,7 @@ export abstract class EngineServer {
 
   constructor(readonly socketPath: string) {}
 
-  /** Handles one call. Throws `EngineRefusal` for a specific status; any other error becomes a 500. */
+  /** Handles one call. Throws `FakeDockerError` for a specific status; any other error becomes a 500. */
   protected abstract carryOut(call: EngineCall, reply: Reply): Promise<void>;
 
   async listen(): Promise<void> {
@@ -123,7 +123,7 @@ export abstract class EngineServer {
     const reply = new Reply(request.socket, response, misbehaviour === 'lose');
     if (misbehaviour === 'cut') return reply.cut();
     try {
-      if (typeof misbehaviour === 'object') throw new EngineRefusal(misbehaviour.status, misbehaviour.message);
+      if (typeof misbehaviour === 'object') throw new FakeDockerError(misbehaviour.status, misbehaviour.message);
       await this.carryOut(call, reply);
     } catch (error) {
       const { message, status = 500 } = error as Error & { readonly status?: number };

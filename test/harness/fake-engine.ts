@@ -6,7 +6,7 @@
 import { randomBytes } from 'node:crypto';
 import { constants } from 'node:os';
 import type { EngineContainerConfig, EngineExec } from '../../src/runtime/docker/engine/engine.js';
-import { type EngineCall, EngineRefusal, EngineServer, type Reply } from './engine-server.js';
+import { type EngineCall, EngineServer, FakeDockerError, type Reply } from './engine-server.js';
 import { FakeContainer, type FakeImage, type FakeLogEntry } from './fake-container.js';
 import type { FakeProgram, StreamName } from './fake-program.js';
 
@@ -95,19 +95,19 @@ export class FakeEngine extends EngineServer {
   /** Finds a container by name, id or id prefix. */
   find(name: string): FakeContainer {
     const found = this.containers.find((one) => one.name === name || one.id.startsWith(name));
-    if (found === undefined) throw new EngineRefusal(404, `No such container: ${name}`);
+    if (found === undefined) throw new FakeDockerError(404, `No such container: ${name}`);
     return found;
   }
 
   findExec(id: string): FakeExec {
     const found = this.#execs.get(id);
-    if (found === undefined) throw new EngineRefusal(404, `No such exec instance: ${id}`);
+    if (found === undefined) throw new FakeDockerError(404, `No such exec instance: ${id}`);
     return found;
   }
 
   inspectImage(name: string): object {
     const image = this.images.get(tagged(name));
-    if (image === undefined) throw new EngineRefusal(404, `No such image: ${tagged(name)}`);
+    if (image === undefined) throw new FakeDockerError(404, `No such image: ${tagged(name)}`);
     return {
       Id: `sha256:${Buffer.from(name).toString('hex').padEnd(64, '0').slice(0, 64)}`,
       RepoTags: [tagged(name)],
@@ -141,7 +141,7 @@ export class FakeEngine extends EngineServer {
     const config = body as EngineContainerConfig;
     this.inspectImage(config.Image);
     if (this.containers.some((one) => one.name === name))
-      throw new EngineRefusal(409, `Conflict. The container name "/${name}" is already in use`);
+      throw new FakeDockerError(409, `Conflict. The container name "/${name}" is already in use`);
     const container = new FakeContainer(name, config, this.images.get(tagged(config.Image)) ?? {});
     this.containers.push(container);
     this.onCreated(container);
@@ -158,7 +158,7 @@ export class FakeEngine extends EngineServer {
 
   createExec(name: string, body: unknown, reply: Reply): void {
     const container = this.find(name);
-    if (!container.isRunning) throw new EngineRefusal(409, `Container ${container.id} is not running`);
+    if (!container.isRunning) throw new FakeDockerError(409, `Container ${container.id} is not running`);
     const id = randomBytes(32).toString('hex');
     this.#execs.set(id, { container, spec: body as EngineExec });
     reply.json(201, { Id: id });
@@ -166,9 +166,9 @@ export class FakeEngine extends EngineServer {
 
   async pull({ headers, query: { fromImage = '' } }: EngineCall, reply: Reply): Promise<void> {
     const found = this.registry.get(fromImage);
-    if (found === undefined) throw new EngineRefusal(404, `manifest for ${fromImage} not found: manifest unknown`);
+    if (found === undefined) throw new FakeDockerError(404, `manifest for ${fromImage} not found: manifest unknown`);
     if (found.credentials !== undefined && !isSame(found.credentials, headers['x-registry-auth']))
-      throw new EngineRefusal(500, `pull access denied for ${fromImage}: unauthorized: authentication required`);
+      throw new FakeDockerError(500, `pull access denied for ${fromImage}: unauthorized: authentication required`);
     const answer = reply.begin(200, 'application/json');
     const tell = (news: object) => answer.write(`${JSON.stringify(news)}\r\n`);
     const layers = [...(found.layerBytes ?? [1000]).entries()].map(([at, total]) => ({ id: `layer${at}`, total }));
@@ -195,7 +195,7 @@ export class FakeEngine extends EngineServer {
       const match = pattern.exec(`${call.method} ${call.path}`);
       if (match !== null) return void (await handler(this, call, reply, match[1] ?? ''));
     }
-    throw new EngineRefusal(404, 'page not found');
+    throw new FakeDockerError(404, 'page not found');
   }
 
   #refuseVersion(version: string | undefined): void {
@@ -204,9 +204,9 @@ export class FakeEngine extends EngineServer {
     const minor = minorOf(version);
     const words = `client version ${version} is too`;
     if (minor > minorOf(ApiVersion))
-      throw new EngineRefusal(400, `${words} new. Maximum supported API version is ${ApiVersion}`);
+      throw new FakeDockerError(400, `${words} new. Maximum supported API version is ${ApiVersion}`);
     if (minor < minorOf(MinAPIVersion))
-      throw new EngineRefusal(400, `${words} old. Minimum supported API version is ${MinAPIVersion}`);
+      throw new FakeDockerError(400, `${words} old. Minimum supported API version is ${MinAPIVersion}`);
   }
 }
 
@@ -231,7 +231,7 @@ function isSame(wanted: NonNullable<FakePull['credentials']>, header: string | s
 async function start(container: FakeContainer, reply: Reply): Promise<void> {
   if (container.isRunning) return reply.json(304);
   await container.start().catch((error: Error) => {
-    throw new EngineRefusal(400, `failed to create shim task: OCI runtime create failed: ${error.message}`);
+    throw new FakeDockerError(400, `failed to create shim task: OCI runtime create failed: ${error.message}`);
   });
   reply.json(204);
 }
@@ -246,7 +246,7 @@ function wait(container: FakeContainer, { condition }: EngineCall['query'], repl
 
 async function kill(container: FakeContainer, { signal }: EngineCall['query'], reply: Reply): Promise<void> {
   if (!container.isRunning)
-    throw new EngineRefusal(409, `Cannot kill container: ${container.id}: Container ${container.id} is not running`);
+    throw new FakeDockerError(409, `Cannot kill container: ${container.id}: Container ${container.id} is not running`);
   const signalNumber = signalNumberOf(signal ?? 'SIGKILL');
   if (signalNumber === SIGKILL) await container.kill(SIGKILL);
   else container.program?.signal(signalNumber);
@@ -257,7 +257,7 @@ function signalNumberOf(signal: string): number {
   const [isRealTime, offset = 0] = /^SIGRTMIN(?:\+(\d+))?$/.exec(signal) ?? [];
   if (isRealTime !== undefined) return SIGRTMIN + Number(offset);
   const found = Number(signal) || constants.signals[signal as NodeJS.Signals];
-  if (found === undefined) throw new EngineRefusal(400, `Invalid signal: ${signal}`);
+  if (found === undefined) throw new FakeDockerError(400, `Invalid signal: ${signal}`);
   return found;
 }
 
@@ -267,7 +267,7 @@ function update(container: FakeContainer, resources: unknown, reply: Reply): voi
 }
 
 function resize(program: FakeProgram | undefined, { h, w }: EngineCall['query'], reply: Reply): void {
-  if (program === undefined || program.exitCode !== undefined) throw new EngineRefusal(409, 'it is not running');
+  if (program === undefined || program.exitCode !== undefined) throw new FakeDockerError(409, 'it is not running');
   program.resize(Number(h), Number(w));
   reply.json(200);
 }

@@ -19,7 +19,7 @@ function defaultEnvironment(): NodeJS.ProcessEnv {
   return env;
 }
 
-export interface Ran {
+export interface HostCommandResult {
   /** The exit status. Undefined if the process was killed by a signal or timed out. */
   readonly status: number | undefined;
   readonly stdout: string;
@@ -72,7 +72,7 @@ export class FakeHost {
   }
 
   /** Runs a program on this host and returns its result, even if it fails. */
-  try(program: string, args: readonly string[] = [], input = ''): Ran {
+  try(program: string, args: readonly string[] = [], input = ''): HostCommandResult {
     const [command = '', ...before] = this.launcher;
     const { error, status, stderr, stdout } = spawnSync(command, [...before, program, ...args], {
       encoding: 'utf8',

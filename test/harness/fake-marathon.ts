@@ -6,7 +6,7 @@ import type { AddressInfo } from 'node:net';
 
 const SMALL = { cmd: 'sleep 1000', cpus: 0.01, mem: 16, instances: 1 };
 /** The status fields that Marathon reports for every app. */
-const TOLD = {
+const STATUS_FIELDS = {
   tasksStaged: 0,
   tasksRunning: 1,
   tasksHealthy: 0,
@@ -15,7 +15,7 @@ const TOLD = {
   version: '2021-03-04T05:06:07.890Z',
   versionInfo: { lastScalingAt: '2021-03-04T05:06:07.890Z', lastConfigChangeAt: '2021-03-04T05:06:07.890Z' },
 };
-const app = (id: string, more: object = {}) => ({ id, ...SMALL, ...TOLD, ...more });
+const app = (id: string, more: object = {}) => ({ id, ...SMALL, ...STATUS_FIELDS, ...more });
 
 const nginx = { image: 'nginx:1.25', forcePullImage: false, privileged: false, parameters: [] };
 const mapping = { containerPort: 80, hostPort: 0, servicePort: 10_020, protocol: 'tcp', name: 'http', labels: {} };

@@ -8,7 +8,7 @@ import {
   type RecordValue,
 } from '../../src/daemon/master/registry/record-store.js';
 
-export class MemoryRecordBook extends RecordCache implements RecordStore {
+export class MemoryRecordStore extends RecordCache implements RecordStore {
   async change(changes: readonly RecordValue[], expected: readonly RecordValue[] = []): Promise<RegistryResult> {
     // Yield, so that another change can win the race, as with a real log.
     await Promise.resolve();

@@ -9,7 +9,7 @@ import type { RecordTable } from '../../src/daemon/master/registry/record-operat
 import type { Registry } from '../../src/daemon/master/registry/registry.js';
 import { applyOperation } from '../../src/daemon/master/registry/registry-machine.js';
 import type { RegistryTable, RegistryTables, TimeTable } from '../../src/daemon/master/registry/registry-tables.js';
-import type { StoredNamespace, StoreTables } from '../../src/daemon/master/registry/store-operations.js';
+import type { NamespaceUsage, StoreTables } from '../../src/daemon/master/registry/store-operations.js';
 import { sizeOf } from '../../src/daemon/master/registry/store-operations.js';
 import { encodeProtobuf } from '../../src/wire/codec.js';
 import type * as maintenance from '../../src/wire/gen/maintenance.js';
@@ -65,7 +65,7 @@ export class MemoryStore implements StoreTables {
     this.#revision = revision;
   }
 
-  namespace(name: string): StoredNamespace | undefined {
+  namespace(name: string): NamespaceUsage | undefined {
     const owner = this.owners.get(name);
     if (owner === undefined) return undefined;
     const entries = [...this.entries].filter(([id]) => id.startsWith(`${name}/`)).map(([, entry]) => entry);
@@ -74,7 +74,7 @@ export class MemoryStore implements StoreTables {
     return { owner, keys: entries.length, bytes, leases };
   }
 
-  putNamespace(name: string, namespace: StoredNamespace | undefined): void {
+  putNamespace(name: string, namespace: NamespaceUsage | undefined): void {
     if (namespace === undefined) this.owners.delete(name);
     else this.owners.set(name, namespace.owner);
   }

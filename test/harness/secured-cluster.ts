@@ -45,7 +45,7 @@ export class SecuredCluster {
     const args = ['--security', 'required', '--filter-gpu-resources=false', ...masterArgs];
     const daemons = await (masters === undefined
       ? startCluster({ agents: 0, master: { args } })
-      : found(masters, args));
+      : bootstrapMasters(masters, args));
     const cluster = new SecuredCluster(daemons, join(daemons.scratchDir, 'join-token'));
     try {
       // On a busy machine an election can take longer than the client's timeout.
@@ -144,7 +144,7 @@ export class SecuredCluster {
  * Bootstraps several masters with a shared CA. The CA file can then be deleted, because masters read it only at their
  * first start.
  */
-async function found(masters: number, args: readonly string[]): Promise<Cluster> {
+async function bootstrapMasters(masters: number, args: readonly string[]): Promise<Cluster> {
   const folder = mkdtempSync(join(tmpdir(), 'mesoctl-authority-'));
   const [file, authority] = [join(folder, 'cluster.pem'), newAuthority()];
   try {

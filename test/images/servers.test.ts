@@ -4,7 +4,7 @@ import { type IncomingMessage, request } from 'node:http';
 import { join } from 'node:path';
 import { execa } from 'execa';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ask, running } from '../e2e/services-fixture.js';
+import { requestApi, running } from '../e2e/services-fixture.js';
 import { get } from '../harness/api.mjs';
 import { until } from '../harness/process.mjs';
 import { ImageCluster } from './image-cluster.js';
@@ -150,7 +150,7 @@ async function expectUnprivilegedWithinMemory({ app }: Instance, program: string
   expect(processes.map((status) => field(status, 'Pid'))).toContain(1);
   expect(processes.map((status) => field(status, 'Uid'))).toContain(SERVER_UID);
   const usedKb = processes.reduce((sum, status) => sum + field(status, 'RssAnon') + field(status, 'RssShmem'), 0);
-  const definition = (await (await ask(cluster.api, `/v2/apps/${app}`)).json()) as { app: { mem: number } };
+  const definition = (await (await requestApi(cluster.api, `/v2/apps/${app}`)).json()) as { app: { mem: number } };
   expect(usedKb).toBeGreaterThan(0);
   expect(usedKb / 1024).toBeLessThan(definition.app.mem / 2);
 }

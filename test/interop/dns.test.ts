@@ -3,12 +3,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { execa } from 'execa';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import {
-  ask,
-  dnsPortBeside,
+  requestApi,
   running,
   type ServicesCluster,
   SLEEP,
   startServicesCluster,
+  waitForDnsPort,
 } from '../e2e/services-fixture.js';
 import { get, type Json } from '../harness/api.mjs';
 import type { Daemon } from '../harness/cluster.mjs';
@@ -29,7 +29,7 @@ beforeAll(async () => {
   cluster = await startServicesCluster({ agents: 0, masterArgs: ['--dns-port', '0'] });
   agent = await cluster.addAgent({ resources: 'cpus:4;mem:8192;disk:1024;ports:[31000-31300]' });
   api = cluster.apis[0] as string;
-  dnsPort = await dnsPortBeside(cluster.master);
+  dnsPort = await waitForDnsPort(cluster.master);
 });
 
 afterAll(() => cluster?.stop());
@@ -56,7 +56,7 @@ async function expectOutput(pattern: RegExp, ...args: readonly string[]): Promis
 }
 
 test('dig resolves every kind of record that Mesos-DNS serves', async () => {
-  await ask(api, '/v2/apps', { ...SLEEP, id: '/a/b', portDefinitions: [{ port: 0, name: 'http' }] });
+  await requestApi(api, '/v2/apps', { ...SLEEP, id: '/a/b', portDefinitions: [{ port: 0, name: 'http' }] });
   const [port] = (await running(api, '/a/b', 1)).tasks[0]?.ports ?? [];
   const [first = ''] = await waitFor(['_b-a._tcp.marathon.mesos', 'SRV'], (records) => records.length === 1);
   const one = /^0 1 \d+ (b-a-[a-z0-9]{5}-s\d+\.marathon)\.mesos\.$/.exec(first)?.[1];
@@ -81,7 +81,7 @@ test('dig resolves every kind of record that Mesos-DNS serves', async () => {
 
 test(`a response with ${MANY} instances is truncated over UDP and complete over TCP`, async () => {
   const question = ['_many._tcp.marathon.mesos', 'SRV'];
-  await ask(api, '/v2/apps', { ...SLEEP, id: '/many', instances: MANY });
+  await requestApi(api, '/v2/apps', { ...SLEEP, id: '/many', instances: MANY });
   // The response grows with each task, so this test polls less often than `running` does.
   const allRunning = async () => {
     const { app } = JSON.parse((await get(`${api}/v2/apps/many`)).text);

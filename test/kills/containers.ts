@@ -6,11 +6,11 @@ import { existsSync, type FSWatcher, readFileSync, watch } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type ContainerRecord, findContainerRecord, findStatusRecord } from '../../src/runtime/state/records.js';
-import { type Sightings, sequenceOf } from './sightings.js';
+import { type LifecycleEvents, sequenceOf } from './sightings.js';
 
 /** How long to wait for the record file after its directory appears. An aborted launch never writes one. */
 const RECORD_MS = 2_000;
-const LOOK_MS = 1;
+const POLL_MS = 1;
 
 export class Containers {
   /** The newest record of each sequence. */
@@ -19,7 +19,7 @@ export class Containers {
 
   constructor(
     private readonly dir: string,
-    private readonly sightings: Sightings,
+    private readonly sightings: LifecycleEvents,
   ) {
     this.#watcher = watch(dir, (_, id) => {
       if (id !== null) void this.#await(id);
@@ -61,7 +61,7 @@ export class Containers {
         this.sightings.report(sequence, 'made');
         return;
       }
-      await pause(LOOK_MS);
+      await pause(POLL_MS);
     }
   }
 }

@@ -3,7 +3,7 @@
  */
 import { type FSWatcher, mkdirSync, readFileSync, watch } from 'node:fs';
 import { join } from 'node:path';
-import { type Sightings, sequenceOf } from './sightings.js';
+import { type LifecycleEvents, sequenceOf } from './sightings.js';
 
 export interface Diary {
   /** How many times the task started. */
@@ -22,7 +22,7 @@ export class Diaries {
 
   constructor(
     private readonly dir: string,
-    private readonly sightings: Sightings,
+    private readonly sightings: LifecycleEvents,
   ) {
     mkdirSync(dir);
     this.#watcher = watch(dir, (_, name) => {

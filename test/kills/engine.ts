@@ -6,10 +6,10 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { EngineContainerConfig } from '../../src/runtime/docker/engine/engine.js';
 import type { EngineCall, Misbehaviour } from '../harness/engine-server.js';
 import { FakeEngine } from '../harness/fake-engine.js';
-import { type Sightings, sequenceOf } from './sightings.js';
+import { type LifecycleEvents, sequenceOf } from './sightings.js';
 
 /** The downtime after a kill. By then the agent has noticed, or will retry. */
-const AWAY_MS = 300;
+const DOWNTIME_MS = 300;
 
 export class Engine {
   readonly #fake: FakeEngine;
@@ -20,13 +20,13 @@ export class Engine {
   #isBack: Promise<unknown> = Promise.resolve();
   #isAway = false;
 
-  private constructor(fake: FakeEngine, sightings: Sightings) {
+  private constructor(fake: FakeEngine, sightings: LifecycleEvents) {
     this.#fake = fake;
     fake.misbehave = (call) => this.#misbehave(call);
     fake.onCreated = ({ config }) => sightings.report(sequenceIn(config), 'made');
   }
 
-  static async open(socketPath: string, sightings: Sightings): Promise<Engine> {
+  static async open(socketPath: string, sightings: LifecycleEvents): Promise<Engine> {
     return new Engine(await FakeEngine.start(socketPath), sightings);
   }
 
@@ -63,7 +63,7 @@ export class Engine {
 
   async #restart(): Promise<void> {
     await this.#fake.die();
-    await pause(AWAY_MS);
+    await pause(DOWNTIME_MS);
     await this.#fake.listen();
     this.#isAway = false;
     this.disturbances += 1;

@@ -1,7 +1,7 @@
 /** Serves the file that some tasks fetch: half of it, and the rest a moment later. */
 import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { type Sightings, sequenceOf } from './sightings.js';
+import { type LifecycleEvents, sequenceOf } from './sightings.js';
 
 const HALF = 'x'.repeat(4096);
 const REST_AFTER_MS = 60;
@@ -12,7 +12,7 @@ export class FilesServer {
     private readonly server: Server,
   ) {}
 
-  static async open(sightings: Sightings): Promise<FilesServer> {
+  static async open(sightings: LifecycleEvents): Promise<FilesServer> {
     const server = createServer((request, response) => {
       response.writeHead(200, { 'Content-Length': 2 * HALF.length });
       response.write(HALF);

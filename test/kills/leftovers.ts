@@ -12,7 +12,7 @@ import { frameworksDir } from '../harness/work-dir.js';
 import { childrenOf } from './containers.js';
 import type { Engine } from './engine.js';
 
-export interface Place {
+export interface LeakCheckTarget {
   readonly cluster: Cluster;
   readonly engine: Engine;
   readonly agent: Daemon;
@@ -28,7 +28,7 @@ export function findNamespaces(): Namespaces {
 }
 
 /** Returns a description of each leak. `others` lists the namespaces that existed before the test. */
-export async function findLeftovers(place: Place, others: Namespaces): Promise<readonly string[]> {
+export async function findLeftovers(place: LeakCheckTarget, others: Namespaces): Promise<readonly string[]> {
   return [
     ...findTasks(place).map((what) => `process ${what}`),
     ...place.engine.containers.map((name) => `container ${name} of the engine`),
@@ -37,12 +37,12 @@ export async function findLeftovers(place: Place, others: Namespaces): Promise<r
     ...findNewNamespaces(place, others).map((path) => `network namespace ${path}`),
     ...findSandboxes(place).map((path) => `sandbox ${path}`),
     ...findVolumes(place).map((path) => `volume ${path}`),
-    ...(await findHeld(place)),
+    ...(await findAllocations(place)),
   ];
 }
 
 /** Lists the remaining container records. They stay for a few seconds after termination, so check them last. */
-export function findRecords({ agent }: Place): readonly string[] {
+export function findRecords({ agent }: LeakCheckTarget): readonly string[] {
   return namesIn(join(agent.workDir, 'runtime/containers'));
 }
 
@@ -50,7 +50,7 @@ export function findRecords({ agent }: Place): readonly string[] {
  * Lists processes that mention the scratch directory or are in the agent's cgroups, except the master, the agent and
  * its launcher.
  */
-function findTasks({ agent, cluster }: Place): readonly string[] {
+function findTasks({ agent, cluster }: LeakCheckTarget): readonly string[] {
   const own = new Set([cluster.master.pid, agent.pid, ...childrenOf(agent.pid)]);
   const root = basename(cluster.scratchDir);
   const inCgroups = namesIn('/proc')
@@ -62,7 +62,7 @@ function findTasks({ agent, cluster }: Place): readonly string[] {
     .map((pid) => `${pid} ${textOf(`/proc/${pid}/cmdline`).replaceAll('\0', ' ')}`);
 }
 
-function findCgroups({ cluster }: Place): readonly string[] {
+function findCgroups({ cluster }: LeakCheckTarget): readonly string[] {
   const mount = mounts()
     .find((line) => line.includes(' - cgroup2 '))
     ?.split(' ')[4];
@@ -79,22 +79,22 @@ function findCgroups({ cluster }: Place): readonly string[] {
  * The short form runs at the same time as other tiers, which create network namespaces of their own. It therefore
  * counts only the namespaces in this cluster's directories. The long form runs alone and checks the whole machine.
  */
-function findNewNamespaces(place: Place, others: Namespaces): readonly string[] {
+function findNewNamespaces(place: LeakCheckTarget, others: Namespaces): readonly string[] {
   const directories = directoriesOf(place);
   const isInCluster = (path: string) => directories.some((directory) => path.startsWith(directory));
   return [...findNamespaces()].filter((path) => !others.has(path) && (isLong || isInCluster(path)));
 }
 
-function findMounts(place: Place): readonly string[] {
+function findMounts(place: LeakCheckTarget): readonly string[] {
   const directories = directoriesOf(place);
   return mounts().filter((line) => directories.some((directory) => line.split(' ')[4]?.startsWith(directory)));
 }
 
-function directoriesOf({ agent, cluster }: Place): readonly string[] {
+function directoriesOf({ agent, cluster }: LeakCheckTarget): readonly string[] {
   return [cluster.scratchDir, realpathSync(join(agent.workDir, 'runtime'))];
 }
 
-function findSandboxes({ agent }: Place): readonly string[] {
+function findSandboxes({ agent }: LeakCheckTarget): readonly string[] {
   const frameworks = frameworksDir(agent.workDir);
   return namesIn(frameworks).flatMap((framework) =>
     namesIn(join(frameworks, framework, 'executors')).map((executor) => join(framework, executor)),
@@ -102,14 +102,14 @@ function findSandboxes({ agent }: Place): readonly string[] {
 }
 
 /** Lists volume directories, including those that are still being deleted. */
-function findVolumes({ agent }: Place): readonly string[] {
+function findVolumes({ agent }: LeakCheckTarget): readonly string[] {
   const volumes = join(agent.workDir, 'volumes');
   const ofRoles = namesIn(join(volumes, 'roles')).map((role) => join('roles', role));
   return [...ofRoles, 'destroyed'].flatMap((place) => namesIn(join(volumes, place)).map((id) => join(place, id)));
 }
 
 /** Checks that the agent and the master agree on the resources, and that none are allocated or reserved. */
-async function findHeld({ agent, cluster }: Place): Promise<readonly string[]> {
+async function findAllocations({ agent, cluster }: LeakCheckTarget): Promise<readonly string[]> {
   const [ofAgent, ofMaster] = await Promise.all([stateOf(agent), stateOf(cluster.master)]);
   if (ofAgent === undefined || ofMaster === undefined) return ['no answer of agent or master'];
   const seen: Json = ofMaster.slaves[0] ?? {};

@@ -5,15 +5,15 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Json, TERMINAL_STATES } from '../harness/api.mjs';
 import { ordersOf, taskIdsOf } from './orders.js';
-import { type Blow, describePlan, type Plan, type Victim } from './plan.js';
-import type { Site } from './site.js';
-import { type Outcome, strike } from './strike.js';
-import { judge } from './truth.js';
+import { describePlan, type Plan, type PlannedKill, type Victim } from './plan.js';
+import type { KillTestbed } from './site.js';
+import { injectKill, type Outcome } from './strike.js';
+import { validateStatuses } from './truth.js';
 
 const KILL_AGAIN_MS = 2_000;
-const OF_CONTAINER: ReadonlySet<Victim> = new Set(['supervisor', 'init', 'program']);
+const CONTAINER_VICTIMS: ReadonlySet<Victim> = new Set(['supervisor', 'init', 'program']);
 
-export class Life {
+export class SequenceRun {
   /** The received statuses, by task id. */
   readonly #told: ReadonlyMap<string, Json[]>;
   readonly #lostServants: number;
@@ -24,7 +24,7 @@ export class Life {
 
   /** `name` is the executor id. Task ids append a number to it. */
   constructor(
-    private readonly site: Site,
+    private readonly site: KillTestbed,
     readonly name: string,
     private readonly plan: Plan,
   ) {
@@ -41,7 +41,7 @@ export class Life {
    * Resolves when the scheduler has received all terminal updates. Returns the faults that hit their planned point, and
    * those that found no victim.
    */
-  async run(): Promise<{ readonly hit: readonly Blow[]; readonly missed: readonly Blow[] }> {
+  async run(): Promise<{ readonly hit: readonly PlannedKill[]; readonly missed: readonly PlannedKill[] }> {
     const { name, plan, site } = this;
     site.scheduler.listen(name, (status) => void this.#hear(status));
     this.#blows = Promise.all(plan.blows.map((blow) => this.#strike(blow)));
@@ -64,7 +64,7 @@ export class Life {
   judge(): readonly string[] {
     const { plan, site } = this;
     const wrongs = [...this.#told].flatMap(([taskId, told]) =>
-      judge({
+      validateStatuses({
         taskId,
         told: told.map(({ state, reason, message, uuid }) => ({ state, reason, message, uuid })),
         diary: site.diaries.read(taskId),
@@ -82,9 +82,9 @@ export class Life {
     return others.some(({ state }) => TERMINAL_STATES.has(state) && state !== 'TASK_FINISHED');
   }
 
-  async #strike(blow: Blow): Promise<Outcome> {
-    const outcome = await strike(this.site, this.name, blow);
-    if (outcome !== 'missed' && OF_CONTAINER.has(blow.victim)) this.#wasStruck = true;
+  async #strike(blow: PlannedKill): Promise<Outcome> {
+    const outcome = await injectKill(this.site, this.name, blow);
+    if (outcome !== 'missed' && CONTAINER_VICTIMS.has(blow.victim)) this.#wasStruck = true;
     return outcome;
   }
 

@@ -18,7 +18,7 @@ const LINGERS_S = 0.01;
 /** Builds the operations for an offer from the given agent. */
 export type Order = (agentId: Json) => readonly Json[];
 
-export interface Surroundings {
+export interface OrderContext {
   /** Returns the diary path of a task, or of an executor process if `ofProgram` is set. */
   diary(id: string, ofProgram?: boolean): string;
   /** The URL of a server that responds to any file name. */
@@ -31,7 +31,7 @@ export function taskIdsOf(name: string, { kind }: Plan): readonly string[] {
 }
 
 /** Returns the orders of a sequence, which are sent sequentially. */
-export function ordersOf(name: string, plan: Plan, around: Surroundings): readonly Order[] {
+export function ordersOf(name: string, plan: Plan, around: OrderContext): readonly Order[] {
   const tasks = taskIdsOf(name, plan).map((taskId) => taskOf(name, taskId, plan, around));
   if (plan.kind === 'group') {
     const executor = {
@@ -48,7 +48,7 @@ export function ordersOf(name: string, plan: Plan, around: Surroundings): readon
   ]);
 }
 
-function taskOf(name: string, taskId: string, plan: Plan, around: Surroundings): Json {
+function taskOf(name: string, taskId: string, plan: Plan, around: OrderContext): Json {
   const command = commandOf(taskId, plan, around);
   const resources = [...scalars({ cpus: 0.1, mem: 32 }), ...(plan.hasVolume ? [volumeOf(name)] : [])];
   const task = { name: taskId, task_id: { value: taskId }, resources };
@@ -59,13 +59,13 @@ function taskOf(name: string, taskId: string, plan: Plan, around: Surroundings):
   return { ...task, command: { value: command, uris } };
 }
 
-function commandOf(taskId: string, { isKilled, lastsMs, status, tidiesMs }: Plan, { diary }: Surroundings): string {
+function commandOf(taskId: string, { isKilled, lastsMs, status, tidiesMs }: Plan, { diary }: OrderContext): string {
   const seconds = [isKilled ? FOR_EVER_S : lastsMs / 1000, status, tidiesMs / 1000, LINGERS_S];
   return `exec sh ${WITNESS} ${diary(taskId)} ${seconds.join(' ')}`;
 }
 
 /** Returns the executor info. The executor's output goes to its diary. */
-function executorOf(name: string, { diary }: Surroundings): Json {
+function executorOf(name: string, { diary }: OrderContext): Json {
   return {
     executor_id: { value: name },
     type: 'CUSTOM',

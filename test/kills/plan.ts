@@ -28,7 +28,7 @@ export type Victim = 'agent' | 'launcher' | 'engine' | 'answer' | 'supervisor' |
  * - `recorded`: the exit status is on disk, but the agent has not been notified
  * - `told`: the scheduler has the terminal update, but has not acknowledged it
  */
-const LATEST_MS = {
+const MAX_DELAY_MS = {
   ordered: 15,
   fetching: 50,
   starting: 3,
@@ -42,30 +42,30 @@ const LATEST_MS = {
   told: 20,
 } as const;
 
-export type Point = keyof typeof LATEST_MS;
-const POINTS = Object.keys(LATEST_MS) as readonly Point[];
+export type Point = keyof typeof MAX_DELAY_MS;
+const POINTS = Object.keys(MAX_DELAY_MS) as readonly Point[];
 
-const SERVANTS = ['agent', 'launcher'] as const;
+const AGENT_PROCESSES = ['agent', 'launcher'] as const;
 const ALL = ['agent', 'launcher', 'supervisor', 'init', 'program'] as const;
-const OF_ENGINE = ['agent', 'engine', 'answer'] as const;
+const DOCKER_VICTIMS = ['agent', 'engine', 'answer'] as const;
 
 /** The possible victims at each point, by kind of container. */
 const KINDS = {
   /** A command task. */
   command: {
-    ordered: SERVANTS,
-    fetching: SERVANTS,
+    ordered: AGENT_PROCESSES,
+    fetching: AGENT_PROCESSES,
     starting: ['agent', 'launcher', 'supervisor', 'init'],
     released: ALL,
     running: ALL,
     asked: ALL,
     ending: ALL,
-    recorded: SERVANTS,
-    told: SERVANTS,
+    recorded: AGENT_PROCESSES,
+    told: AGENT_PROCESSES,
   },
   /** A custom executor with two tasks. */
   executor: {
-    ordered: SERVANTS,
+    ordered: AGENT_PROCESSES,
     starting: ['agent', 'launcher', 'supervisor', 'init'],
     released: ALL,
     subscribing: ALL,
@@ -73,33 +73,33 @@ const KINDS = {
     resizing: ALL,
     asked: ALL,
     ending: ALL,
-    told: [...SERVANTS, 'program'],
+    told: [...AGENT_PROCESSES, 'program'],
   },
   /** Two tasks under the default executor. Faults target the container that was created last. */
   group: {
-    ordered: SERVANTS,
-    fetching: SERVANTS,
+    ordered: AGENT_PROCESSES,
+    fetching: AGENT_PROCESSES,
     starting: ['agent', 'launcher', 'supervisor', 'init'],
     released: ALL,
     running: ALL,
     asked: ALL,
     ending: ALL,
-    told: SERVANTS,
+    told: AGENT_PROCESSES,
   },
   /** A task in a Docker container. */
   docker: {
-    ordered: OF_ENGINE,
-    starting: OF_ENGINE,
-    running: [...OF_ENGINE, 'program'],
-    asked: [...OF_ENGINE, 'program'],
-    ending: [...OF_ENGINE, 'program'],
-    told: OF_ENGINE,
+    ordered: DOCKER_VICTIMS,
+    starting: DOCKER_VICTIMS,
+    running: [...DOCKER_VICTIMS, 'program'],
+    asked: [...DOCKER_VICTIMS, 'program'],
+    ending: [...DOCKER_VICTIMS, 'program'],
+    told: DOCKER_VICTIMS,
   },
 } as const satisfies Record<string, Partial<Record<Point, readonly Victim[]>>>;
 
 export type Kind = keyof typeof KINDS;
 
-export interface Blow {
+export interface PlannedKill {
   readonly point: Point;
   readonly victim: Victim;
   readonly afterMs: number;
@@ -109,7 +109,7 @@ export interface Blow {
 
 export interface Plan {
   readonly kind: Kind;
-  readonly blows: readonly Blow[];
+  readonly blows: readonly PlannedKill[];
   readonly fetches: boolean;
   readonly hasVolume: boolean;
   /** Whether the scheduler kills the task after `lastsMs`. Otherwise the task exits at that time. */
@@ -133,8 +133,8 @@ export const CELLS: readonly Cell[] = (Object.keys(KINDS) as Kind[]).flatMap((ki
 );
 /** The step through `CELLS`, so that consecutive sequences use cells from all over the list. */
 const STRIDE = 29;
-const LONGEST_LIFE_MS = 1_500;
-const LONGEST_START_MS = 900;
+const MAX_TASK_DURATION_MS = 1_500;
+const MAX_SECOND_KILL_DELAY_MS = 900;
 
 /** Returns the plan of sequence number `at`. One fault cycles through `CELLS`; everything else is random. */
 export function drawPlan(seed: number, at: number): Plan {
@@ -145,7 +145,7 @@ export function drawPlan(seed: number, at: number): Plan {
   const second = chance(0.5) ? others[Math.floor(random.next() * others.length)] : undefined;
   const blows = [first, ...(second === undefined ? [] : [second])]
     .sort((a, b) => POINTS.indexOf(a.point) - POINTS.indexOf(b.point))
-    .map((cell) => drawBlow(cell, random));
+    .map((cell) => drawKill(cell, random));
   const meets = (point: Point) => blows.some((blow) => blow.point === point);
   return {
     kind: first.kind,
@@ -153,16 +153,16 @@ export function drawPlan(seed: number, at: number): Plan {
     fetches: meets('fetching') || (first.kind === 'command' && chance(0.1)),
     hasVolume: first.kind === 'command' && chance(0.2),
     isKilled: meets('asked') || chance(0.2),
-    lastsMs: Math.floor(random.next() * LONGEST_LIFE_MS),
+    lastsMs: Math.floor(random.next() * MAX_TASK_DURATION_MS),
     status: chance(0.5) ? 0 : 1 + Math.floor(random.next() * 100),
     tidiesMs: Math.floor(random.next() * 300),
   };
 }
 
 /** Draws the timing of a fault. Delays are skewed towards short ones, down to microseconds. */
-function drawBlow({ point, victim }: Cell, random: Random): Blow {
-  const afterMs = LATEST_MS[point] * random.next() ** 3;
-  const again = victim === 'agent' && random.next() < 0.25 ? random.next() * LONGEST_START_MS : undefined;
+function drawKill({ point, victim }: Cell, random: Random): PlannedKill {
+  const afterMs = MAX_DELAY_MS[point] * random.next() ** 3;
+  const again = victim === 'agent' && random.next() < 0.25 ? random.next() * MAX_SECOND_KILL_DELAY_MS : undefined;
   return { point, victim, afterMs, againAfterMs: again };
 }
 

@@ -9,8 +9,8 @@ import { join } from 'node:path';
 import { projectRoot } from '../harness/process.mjs';
 import { findLeftovers, findNamespaces } from './leftovers.js';
 import type { Plan, Point, Victim } from './plan.js';
-import { mustForgetAll, runRound } from './round.js';
-import { Site } from './site.js';
+import { expectRecordsDeleted, runRound } from './round.js';
+import { KillTestbed } from './site.js';
 
 interface Fault {
   readonly name: string;
@@ -26,7 +26,7 @@ interface Fault {
 }
 
 const VARIABLE = 'PLANTED_FAULT';
-const PATIENCE = { tellMs: 12_000, cleanMs: 14_000 };
+const SHORT_TIMEOUTS = { tellMs: 12_000, cleanMs: 14_000 };
 
 function plan(kind: Plan['kind'], point?: Point, victim: Victim = 'agent', lastsMs = 500): Plan {
   const blows = point === undefined ? [] : [{ point, victim, afterMs: 0 }];
@@ -109,11 +109,11 @@ export const FAULTS: readonly Fault[] = [
 ];
 
 /** Runs one sequence on an agent that has the fault. */
-export async function isFound(binPath: string, { name, plan, found }: Fault): Promise<undefined> {
-  const site = await Site.open({ binPath, env: { [VARIABLE]: name } });
+export async function expectFaultDetected(binPath: string, { name, plan, found }: Fault): Promise<undefined> {
+  const site = await KillTestbed.open({ binPath, env: { [VARIABLE]: name } });
   try {
-    await runRound(site, new Map([['0', plan]]), PATIENCE);
-    await mustForgetAll(site, PATIENCE);
+    await runRound(site, new Map([['0', plan]]), SHORT_TIMEOUTS);
+    await expectRecordsDeleted(site, SHORT_TIMEOUTS);
   } catch (error) {
     if (error instanceof Error && found.test(error.message)) return;
     throw error;
@@ -169,8 +169,8 @@ export function plant({ before, file, name, statement }: Fault, root: string): s
 }
 
 /** Creates a leftover process, mount, network namespace and volume, and throws unless the leak check finds them all. */
-export async function seesAll(): Promise<undefined> {
-  const site = await Site.open();
+export async function expectLeaksDetected(): Promise<undefined> {
+  const site = await KillTestbed.open();
   const others = findNamespaces();
   const place = (name: string) => join(site.cluster.scratchDir, name);
   const process = spawn('sleep', ['1000'], { env: { LEFT_BY: site.cluster.scratchDir } });

@@ -2,15 +2,15 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { get, type Json } from '../harness/api.mjs';
 import { findLeftovers, findNamespaces, findRecords } from './leftovers.js';
-import { Life } from './life.js';
+import { SequenceRun } from './life.js';
 import type { Plan } from './plan.js';
-import type { Site } from './site.js';
+import type { KillTestbed } from './site.js';
 
 const POLL_MS = 100;
 const SHUT_DOWN_AGAIN_MS = 1_000;
 const MAX_ATTEMPTS = 8;
 
-export interface Patience {
+export interface RoundTimeouts {
   /** The time limit for receiving all terminal updates of a round. */
   readonly tellMs: number;
   /** The time limit for leftovers to disappear. */
@@ -18,22 +18,22 @@ export interface Patience {
 }
 
 /** These deadlines only detect hangs. They are long because a failed round is never rerun. */
-export const PATIENCE: Patience = { tellMs: 300_000, cleanMs: 120_000 };
+export const DEFAULT_TIMEOUTS: RoundTimeouts = { tellMs: 300_000, cleanMs: 120_000 };
 
 /**
  * Runs the plans, which are keyed by sequence name. Returns a description of each fault that hit its point. Throws an
  * error that lists all violations.
  */
 export async function runRound(
-  site: Site,
+  site: KillTestbed,
   plans: ReadonlyMap<string, Plan>,
-  patience: Patience = PATIENCE,
+  timeouts: RoundTimeouts = DEFAULT_TIMEOUTS,
 ): Promise<readonly string[]> {
   const others = findNamespaces();
-  const lives: Life[] = [];
+  const lives: SequenceRun[] = [];
   const all = Promise.all([...plans].map(([name, plan]) => runSequence(site, name, plan, lives)));
-  const hits = await Promise.race([all, pause(patience.tellMs, undefined, { ref: false })]);
-  const left = hits === undefined ? [] : await untilClean(site, patience.cleanMs, () => findLeftovers(site, others));
+  const hits = await Promise.race([all, pause(timeouts.tellMs, undefined, { ref: false })]);
+  const left = hits === undefined ? [] : await untilClean(site, timeouts.cleanMs, () => findLeftovers(site, others));
   const wrongs = [
     ...site.faults.splice(0),
     ...left.map((what) => `left: ${what}`),
@@ -47,8 +47,14 @@ export async function runRound(
  * Runs a sequence, and retries it if none of its tasks started. That happens when an agent dies before it has
  * checkpointed the launch, or when the offer is lost with the agent.
  */
-async function runSequence(site: Site, name: string, plan: Plan, lives: Life[], attempt = 1): Promise<string[]> {
-  const life = new Life(site, `${name}-${attempt}`, plan);
+async function runSequence(
+  site: KillTestbed,
+  name: string,
+  plan: Plan,
+  lives: SequenceRun[],
+  attempt = 1,
+): Promise<string[]> {
+  const life = new SequenceRun(site, `${name}-${attempt}`, plan);
   lives.push(life);
   const { hit, missed } = await life.run();
   const hits = hit.map(({ point, victim }) => `${plan.kind} ${point} ${victim}`);
@@ -57,8 +63,11 @@ async function runSequence(site: Site, name: string, plan: Plan, lives: Life[], 
 }
 
 /** Checks, after the last round, that the records of terminated containers are deleted. That takes a few seconds. */
-export async function mustForgetAll(site: Site, patience: Patience = PATIENCE): Promise<void> {
-  const left = await untilClean(site, patience.cleanMs, () => Promise.resolve(findRecords(site)));
+export async function expectRecordsDeleted(
+  site: KillTestbed,
+  timeouts: RoundTimeouts = DEFAULT_TIMEOUTS,
+): Promise<void> {
+  const left = await untilClean(site, timeouts.cleanMs, () => Promise.resolve(findRecords(site)));
   if (left.length > 0) throw new Error(`${left.length} records are left: ${left.join(', ')}`);
 }
 
@@ -67,8 +76,8 @@ export async function mustForgetAll(site: Site, patience: Patience = PATIENCE): 
  * executors.
  */
 async function untilClean(
-  site: Site,
-  patienceMs: number,
+  site: KillTestbed,
+  timeoutMs: number,
   look: () => Promise<readonly string[]>,
 ): Promise<readonly string[]> {
   const beganMs = performance.now();
@@ -78,11 +87,11 @@ async function untilClean(
       await shutDownExecutors(site);
     }
     const left = await look();
-    if (left.length === 0 || performance.now() - beganMs > patienceMs) return left;
+    if (left.length === 0 || performance.now() - beganMs > timeoutMs) return left;
   }
 }
 
-async function shutDownExecutors({ cluster, scheduler }: Site): Promise<void> {
+async function shutDownExecutors({ cluster, scheduler }: KillTestbed): Promise<void> {
   const state: Json = JSON.parse((await get(`${cluster.master.url}/state`)).text);
   for (const { executors } of state.frameworks)
     for (const { executor_id, slave_id } of executors) await scheduler.shutDown(executor_id, slave_id);

@@ -5,12 +5,12 @@
 import { type Json, offered, TestScheduler } from '../harness/api.mjs';
 import type { Order } from './orders.js';
 import { sequenceOf } from './sightings.js';
-import { giveBack, ROLE } from './volumes.js';
+import { ROLE, releaseUnneeded } from './volumes.js';
 
 /** The maximum resources of one order. */
-const ROOM = { cpus: 0.5, mem: 192, disk: 2 };
+const MAX_ORDER_RESOURCES = { cpus: 0.5, mem: 192, disk: 2 };
 /** The maximum number of orders per offer. More would start in lockstep. */
-const ORDERS_AT_ONCE = 5;
+const MAX_ORDERS_PER_OFFER = 5;
 
 const INFO = {
   user: 'root',
@@ -115,10 +115,12 @@ export class Scheduler {
 
   #spendOffers(): void {
     for (const [id, offer] of this.#offers) {
-      const room = Math.min(...Object.entries(ROOM).map(([name, one]) => Math.floor(offered([offer], name) / one)));
-      const orders = this.#waiting.splice(0, Math.min(room, ORDERS_AT_ONCE));
+      const room = Math.min(
+        ...Object.entries(MAX_ORDER_RESOURCES).map(([name, one]) => Math.floor(offered([offer], name) / one)),
+      );
+      const orders = this.#waiting.splice(0, Math.min(room, MAX_ORDERS_PER_OFFER));
       const operations = [
-        ...giveBack(offer, (sequence) => this.#live.has(sequence)),
+        ...releaseUnneeded(offer, (sequence) => this.#live.has(sequence)),
         ...orders.flatMap(({ order }) => order(offer.agent_id)),
       ];
       if (operations.length === 0) continue;

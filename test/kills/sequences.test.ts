@@ -9,7 +9,7 @@
 import { afterAll, describe, expect, test } from 'vitest';
 import { commitSeed } from '../harness/commit-seed.js';
 import { isLong } from '../harness/long.js';
-import { FAULTS, FaultyCopy, isFound, seesAll } from './planted-faults.js';
+import { expectFaultDetected, expectLeaksDetected, FAULTS, FaultyCopy } from './planted-faults.js';
 import { LONG_SEQUENCES, nameOfRound, ROUND, Suite } from './suite.js';
 
 const SEQUENCES = isLong ? LONG_SEQUENCES : 10;
@@ -45,11 +45,11 @@ if (isLong)
     let copy: FaultyCopy | undefined;
     afterAll(() => copy?.remove());
 
-    test('find a leftover process, mount, network namespace and volume', OPTIONS, seesAll);
+    test('find a leftover process, mount, network namespace and volume', OPTIONS, expectLeaksDetected);
 
     for (const fault of FAULTS)
       test(`find the planted fault "${fault.name}"`, OPTIONS, () => {
         copy ??= new FaultyCopy();
-        return isFound(copy.binPath, fault);
+        return expectFaultDetected(copy.binPath, fault);
       });
   });

@@ -3,7 +3,7 @@
  */
 import { type Deferred, deferred } from '../../src/runtime/util/deferred.js';
 
-export type Sight =
+export type LifecycleEvent =
   | 'ordered'
   | 'fetching'
   /** The container exists and waits for "go". */
@@ -16,18 +16,18 @@ export type Sight =
   /** The scheduler has received a terminal update for every task. */
   | 'told';
 
-export class Sightings {
+export class LifecycleEvents {
   readonly #seen = new Map<string, Deferred<void>>();
 
-  report(sequence: string, sight: Sight): void {
+  report(sequence: string, sight: LifecycleEvent): void {
     this.#at(sequence, sight).resolve();
   }
 
-  of(sequence: string, sight: Sight): Promise<void> {
+  of(sequence: string, sight: LifecycleEvent): Promise<void> {
     return this.#at(sequence, sight).promise;
   }
 
-  #at(sequence: string, sight: Sight): Deferred<void> {
+  #at(sequence: string, sight: LifecycleEvent): Deferred<void> {
     const key = `${sequence} ${sight}`;
     const known = this.#seen.get(key) ?? deferred<void>();
     this.#seen.set(key, known);

@@ -13,7 +13,7 @@ import { Engine } from './engine.js';
 import { FilesServer } from './files-server.js';
 import type { Victim } from './plan.js';
 import { Scheduler } from './scheduler.js';
-import { Sightings } from './sightings.js';
+import { LifecycleEvents } from './sightings.js';
 
 const AGENT_ARGS = [
   // Short delays, so that all cleanup happens while the test is watching.
@@ -23,7 +23,7 @@ const AGENT_ARGS = [
   ...['--containerizers', 'mesos,docker'],
 ];
 
-export class Site {
+export class KillTestbed {
   /** Descriptions of unexpected agent exits. */
   readonly faults: string[] = [];
   #lostLaunchers = 0;
@@ -36,7 +36,7 @@ export class Site {
   private constructor(
     readonly cluster: Cluster,
     readonly agent: Daemon,
-    readonly sightings: Sightings,
+    readonly sightings: LifecycleEvents,
     readonly diaries: Diaries,
     readonly containers: Containers,
     readonly engine: Engine,
@@ -46,7 +46,7 @@ export class Site {
     void this.#keepAgent();
   }
 
-  static async open(options: Pick<AgentOptions, 'binPath' | 'env'> = {}): Promise<Site> {
+  static async open(options: Pick<AgentOptions, 'binPath' | 'env'> = {}): Promise<KillTestbed> {
     const socket = join(tmpdir(), `mesoctl-kills-${randomUUID()}.sock`);
     const cluster = await startCluster({
       agents: 1,
@@ -58,13 +58,13 @@ export class Site {
     });
     try {
       const agent = cluster.agents[0] as Daemon;
-      const sightings = new Sightings();
+      const sightings = new LifecycleEvents();
       const engine = await Engine.open(socket, sightings);
       const diaries = new Diaries(join(cluster.scratchDir, 'diaries'), sightings);
       const containers = new Containers(join(agent.workDir, 'runtime/containers'), sightings);
       const files = await FilesServer.open(sightings);
       const scheduler = await Scheduler.subscribe(cluster.master.url);
-      return new Site(cluster, agent, sightings, diaries, containers, engine, files, scheduler);
+      return new KillTestbed(cluster, agent, sightings, diaries, containers, engine, files, scheduler);
     } catch (error) {
       await cluster.stop();
       throw error;

@@ -4,12 +4,12 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import { nameOf } from './containers.js';
-import type { Blow, Point } from './plan.js';
-import type { Sight } from './sightings.js';
-import { type Site, signal } from './site.js';
+import type { PlannedKill, Point } from './plan.js';
+import type { LifecycleEvent } from './sightings.js';
+import { type KillTestbed, signal } from './site.js';
 
 /** The observed event that marks each point. */
-const SIGHTS: Readonly<Record<Point, Sight>> = {
+const POINT_EVENTS: Readonly<Record<Point, LifecycleEvent>> = {
   ordered: 'ordered',
   fetching: 'fetching',
   starting: 'made',
@@ -24,7 +24,7 @@ const SIGHTS: Readonly<Record<Point, Sight>> = {
 };
 /** The time from the creation of a container to "go", during which the agent writes its checkpoint. */
 const GO_MS = 25;
-const LONGEST_HOLD_MS = 2_000;
+const MAX_HOLD_MS = 2_000;
 
 /**
  * The result of a fault. `late`: the victim was killed after the point had passed. `missed`: nothing was killed,
@@ -32,8 +32,8 @@ const LONGEST_HOLD_MS = 2_000;
  */
 export type Outcome = 'hit' | 'late' | 'missed';
 
-export async function strike(site: Site, sequence: string, blow: Blow): Promise<Outcome> {
-  const reached = site.sightings.of(sequence, SIGHTS[blow.point]).then(() => true);
+export async function injectKill(site: KillTestbed, sequence: string, blow: PlannedKill): Promise<Outcome> {
+  const reached = site.sightings.of(sequence, POINT_EVENTS[blow.point]).then(() => true);
   const over = site.sightings.of(sequence, 'told').then(() => blow.point === 'told');
   if (!(await Promise.race([reached, over]))) return 'missed';
   const hold = await holdAt(site, sequence, blow.point);
@@ -57,14 +57,14 @@ interface Hold {
   readonly isLate: boolean;
 }
 
-async function holdAt(site: Site, sequence: string, point: Point): Promise<Hold | undefined> {
+async function holdAt(site: KillTestbed, sequence: string, point: Point): Promise<Hold | undefined> {
   if (point === 'released') return holdProgram(site, sequence);
-  if (point === 'recorded') return holdNews(site, sequence);
+  if (point === 'recorded') return holdLauncher(site, sequence);
   return undefined;
 }
 
 /** Stops the process that will exec the program, so that it is suspended when "go" arrives. */
-async function holdProgram(site: Site, sequence: string): Promise<Hold> {
+async function holdProgram(site: KillTestbed, sequence: string): Promise<Hold> {
   const pid = await soon(() => site.containers.findProcess(sequence, 'program'));
   if (pid === undefined || !signal(pid, 'SIGSTOP')) return { release: () => undefined, isLate: true };
   await pause(GO_MS);
@@ -72,7 +72,7 @@ async function holdProgram(site: Site, sequence: string): Promise<Hold> {
 }
 
 /** Stops the launcher, so that the supervisor writes the status and exits without the agent being notified. */
-async function holdNews(site: Site, sequence: string): Promise<Hold> {
+async function holdLauncher(site: KillTestbed, sequence: string): Promise<Hold> {
   const pid = site.findLauncher();
   if (pid === undefined || !signal(pid, 'SIGSTOP')) return { release: () => undefined, isLate: true };
   const hasEnded = await soon(() => site.containers.hasEnded(sequence) || undefined);
@@ -80,7 +80,7 @@ async function holdNews(site: Site, sequence: string): Promise<Hold> {
 }
 
 async function soon<T>(find: () => T | undefined): Promise<T | undefined> {
-  for (const began = performance.now(); performance.now() - began < LONGEST_HOLD_MS; await pause(1)) {
+  for (const began = performance.now(); performance.now() - began < MAX_HOLD_MS; await pause(1)) {
     const found = find();
     if (found !== undefined) return found;
   }

@@ -4,14 +4,14 @@
  */
 import { isLong } from '../harness/long.js';
 import { CELLS, drawPlan } from './plan.js';
-import { mustForgetAll, runRound } from './round.js';
-import { Site } from './site.js';
+import { expectRecordsDeleted, runRound } from './round.js';
+import { KillTestbed } from './site.js';
 
 /** The number of concurrent sequences on one agent. More would mostly wait for the agent to restart. */
 export const ROUND = 40;
 /** The number of sequences in the long form. */
 export const LONG_SEQUENCES = 500;
-const MOST_MORE = 6 * ROUND;
+const MAX_EXTRA_SEQUENCES = 6 * ROUND;
 
 /** Returns the name that test titles use for the round of sequences `from` (inclusive) to `to` (exclusive). */
 export function nameOfRound(from: number, to: number): string {
@@ -21,7 +21,7 @@ export function nameOfRound(from: number, to: number): string {
 export class Suite {
   readonly #seed: number;
   readonly #hits = new Map<string, number>();
-  #site: Site | undefined;
+  #site: KillTestbed | undefined;
 
   constructor(seed: number) {
     this.#seed = seed;
@@ -29,7 +29,7 @@ export class Suite {
 
   /** Runs the sequences `from` (inclusive) to `to` (exclusive), and returns a human-readable summary. */
   async round(from: number, to: number): Promise<string> {
-    this.#site ??= await Site.open();
+    this.#site ??= await KillTestbed.open();
     const plans = Array.from({ length: to - from }, (_, at) => drawPlan(this.#seed, from + at));
     try {
       const hits = await runRound(this.#site, new Map(plans.map((plan, at) => [`${from + at}`, plan])));
@@ -45,7 +45,7 @@ export class Suite {
   }
 
   async forgetAll(): Promise<undefined> {
-    if (this.#site !== undefined) await mustForgetAll(this.#site);
+    if (this.#site !== undefined) await expectRecordsDeleted(this.#site);
   }
 
   /**
@@ -56,7 +56,8 @@ export class Suite {
     const names = CELLS.map(({ kind, point, victim }) => `${kind} ${point} ${victim}`);
     const missed = () => names.filter((name) => !this.#hits.has(name));
     let next = from;
-    for (; missed().length > 0 && next < from + MOST_MORE; next += ROUND) await this.round(next, next + ROUND);
+    for (; missed().length > 0 && next < from + MAX_EXTRA_SEQUENCES; next += ROUND)
+      await this.round(next, next + ROUND);
     if (missed().length > 0) throw new Error(`nobody was killed at ${missed().length} points: ${missed().join('; ')}`);
     const least = Math.min(...this.#hits.values());
     const more = next === from ? '' : `, after ${next - from} more sequences`;

@@ -1,21 +1,21 @@
 /** The status validator of the kills tier detects each kind of false report, and accepts correct ones. */
 import { expect, it } from 'vitest';
-import { type Evidence, judge, type Told } from './truth.js';
+import { type Evidence, type ReceivedStatus, validateStatuses } from './truth.js';
 
 const BEGUN = { begins: 1, wasAsked: false };
-const RUNNING: Told = { state: 'TASK_RUNNING', uuid: 'r' };
-const FINISHED: Told = { state: 'TASK_FINISHED', message: 'Command exited with status 0', uuid: 'f' };
-const FAILED: Told = { state: 'TASK_FAILED', message: 'Command exited with status 3', uuid: 'f' };
-const SIGNALLED: Told = { state: 'TASK_FAILED', message: 'Command terminated with signal Killed', uuid: 's' };
-const UNKNOWN: Told = { state: 'TASK_UNKNOWN', reason: 'REASON_RECONCILIATION' };
-const DROPPED: Told = { state: 'TASK_DROPPED', reason: 'REASON_RECONCILIATION', uuid: 'd' };
-const REFUSED: Told = { state: 'TASK_DROPPED', reason: 'REASON_EXECUTOR_TERMINATED', uuid: 'x' };
-const REMOVED: Told = { state: 'TASK_LOST', reason: 'REASON_AGENT_REMOVED' };
-const NOT_LAUNCHED: Told = { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED', uuid: 'l' };
+const RUNNING: ReceivedStatus = { state: 'TASK_RUNNING', uuid: 'r' };
+const FINISHED: ReceivedStatus = { state: 'TASK_FINISHED', message: 'Command exited with status 0', uuid: 'f' };
+const FAILED: ReceivedStatus = { state: 'TASK_FAILED', message: 'Command exited with status 3', uuid: 'f' };
+const SIGNALLED: ReceivedStatus = { state: 'TASK_FAILED', message: 'Command terminated with signal Killed', uuid: 's' };
+const UNKNOWN: ReceivedStatus = { state: 'TASK_UNKNOWN', reason: 'REASON_RECONCILIATION' };
+const DROPPED: ReceivedStatus = { state: 'TASK_DROPPED', reason: 'REASON_RECONCILIATION', uuid: 'd' };
+const REFUSED: ReceivedStatus = { state: 'TASK_DROPPED', reason: 'REASON_EXECUTOR_TERMINATED', uuid: 'x' };
+const REMOVED: ReceivedStatus = { state: 'TASK_LOST', reason: 'REASON_AGENT_REMOVED' };
+const NOT_LAUNCHED: ReceivedStatus = { state: 'TASK_FAILED', reason: 'REASON_CONTAINER_LAUNCH_FAILED', uuid: 'l' };
 
 function faultsOf(facts: Partial<Evidence>): string {
   const none = { taskId: 't', told: [], diary: BEGUN, wasKilled: false, wasStruck: false, lostServant: false };
-  return judge({ ...none, ...facts })
+  return validateStatuses({ ...none, ...facts })
     .map((fault) => fault.slice(0, fault.indexOf(': ')))
     .join('; ');
 }

@@ -3,7 +3,7 @@ import { TERMINAL_STATES } from '../harness/api.mjs';
 import type { Diary } from './diaries.js';
 
 /** The part of a TaskStatus that says what happened. */
-export interface Told {
+export interface ReceivedStatus {
   readonly state: string;
   readonly reason?: string | undefined;
   readonly message?: string | undefined;
@@ -14,7 +14,7 @@ export interface Told {
 export interface Evidence {
   readonly taskId: string;
   /** The received updates in order of arrival, including duplicates. */
-  readonly told: readonly Told[];
+  readonly told: readonly ReceivedStatus[];
   readonly diary: Diary;
   /** Whether the scheduler sent a KILL. */
   readonly wasKilled: boolean;
@@ -25,36 +25,39 @@ export interface Evidence {
 }
 
 /** Returns a description of each violation. */
-export function judge(evidence: Evidence): readonly string[] {
-  const news = onceEach(evidence.told);
+export function validateStatuses(evidence: Evidence): readonly string[] {
+  const news = deduplicate(evidence.told);
   const first = news.findIndex(({ state }) => TERMINAL_STATES.has(state));
   const end = news[first];
   const wrongs = [
     ...(evidence.diary.begins > 1 ? [`ran ${evidence.diary.begins} times`] : []),
     ...(end === undefined ? ['has no end'] : []),
     ...(end !== undefined && news.length > first + 1 ? ['goes on after its end'] : []),
-    ...(end === undefined ? [] : lieOf(end, evidence)),
+    ...(end === undefined ? [] : validateTerminalStatus(end, evidence)),
   ];
   return wrongs.map((wrong) => `${evidence.taskId} ${wrong}: ${describe(evidence)}`);
 }
 
-const ASKED = 'REASON_RECONCILIATION';
+const RECONCILIATION = 'REASON_RECONCILIATION';
 
 /**
  * Removes duplicate updates. An update is resent until it is acknowledged, and again if the acknowledgement was lost
  * with an agent. Reconciliation responses that repeat a known state or report TASK_UNKNOWN are dropped too.
  */
-function onceEach(told: readonly Told[]): readonly Told[] {
+function deduplicate(told: readonly ReceivedStatus[]): readonly ReceivedStatus[] {
   const known = new Set<string>();
   return told.filter(({ reason, state, uuid }) => {
-    const key = reason === ASKED ? state : (uuid ?? `${state} ${reason}`);
-    const isNews = !known.has(key) && !(reason === ASKED && state === 'TASK_UNKNOWN');
+    const key = reason === RECONCILIATION ? state : (uuid ?? `${state} ${reason}`);
+    const isNews = !known.has(key) && !(reason === RECONCILIATION && state === 'TASK_UNKNOWN');
     known.add(key).add(state);
     return isNews;
   });
 }
 
-function lieOf(end: Told, { diary, lostServant, wasKilled, wasStruck }: Evidence): readonly string[] {
+function validateTerminalStatus(
+  end: ReceivedStatus,
+  { diary, lostServant, wasKilled, wasStruck }: Evidence,
+): readonly string[] {
   const claim = (isTrue: boolean, what: string) => (isTrue ? [] : [`is ${end.state}, but ${what}`]);
   const { message = '', reason, state } = end;
   const status = /(?:exited with status|code) (\d+)$/.exec(message)?.[1];

@@ -33,7 +33,7 @@ export function makeVolume(sequence: string): readonly Json[] {
  * Returns the operations that release an offer's unneeded volumes and reservations. A killed agent may have left a
  * reservation without its volume.
  */
-export function giveBack({ resources }: Json, isNeeded: (sequence: string) => boolean): readonly Json[] {
+export function releaseUnneeded({ resources }: Json, isNeeded: (sequence: string) => boolean): readonly Json[] {
   const reserved: readonly Json[] = resources.filter(({ reservations }: Json) => reservations?.length > 0);
   const unneeded = reserved.filter(({ disk: held }) => !isNeeded(held?.persistence?.id ?? ''));
   const volumes = unneeded.filter(({ disk: held }) => held?.persistence !== undefined);

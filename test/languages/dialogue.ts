@@ -42,7 +42,7 @@ async function play(example: Example, script: Script): Promise<Outcome> {
   }
 }
 
-export async function holdDialogue(example: Example): Promise<void> {
+export async function checkScriptedExchange(example: Example): Promise<void> {
   const { status, lines } = await play(example, async (master, hears) => {
     await hears('SUBSCRIBE');
     master.send(...GREETING, offers({ empty: 0, small: 0.2, two: 0.6, large: 8, spare: 8 }));

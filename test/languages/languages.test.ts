@@ -15,7 +15,7 @@ import { OperatorClient } from '../../src/client/index.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { sweep, until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
-import { holdDialogue, sendError } from './dialogue.js';
+import { checkScriptedExchange, sendError } from './dialogue.js';
 import { type Example, type Outcome, run, withEach } from './examples.js';
 import { BUILD_DEADLINE_MS, LANGUAGES, type Language } from './languages.js';
 
@@ -112,7 +112,7 @@ for (const language of languages)
   });
 
 test('each example packs or declines offers, acknowledges updates, replaces lost tasks and reads split records', () =>
-  withEach(examples, holdDialogue));
+  withEach(examples, checkScriptedExchange));
 
 test('each example exits on an ERROR event', () => withEach(examples, sendError));
 

@@ -15,7 +15,7 @@ import { type CliResult, CommandHost } from '../e2e/cli-process.js';
 import { CLIENTS, Network } from '../failover/network.js';
 import type { Daemon } from '../harness/cluster.mjs';
 import { StartedProcess, until } from '../harness/process.mjs';
-import { adminSocketOf, MASTERS, Site } from '../secured/site.js';
+import { adminSocketOf, MASTERS, NamespacedCluster } from '../secured/site.js';
 import { tar } from '../unit/fetcher/archives.js';
 import { type HttpOptions, type HttpResult, sendHttps } from './https.js';
 
@@ -38,7 +38,7 @@ export type User = keyof typeof ACCOUNTS;
 
 export class MultihostCluster {
   readonly network = Network.createAroundTest([...MASTERS, ...AGENTS]);
-  readonly site = new Site(this.network);
+  readonly site = new NamespacedCluster(this.network);
   /** The master that `token create --join agent` named. */
   joinedAt = '';
   readonly #commands = new CommandHost();
@@ -154,7 +154,7 @@ export class MultihostCluster {
     for (const host of [...AGENTS, CLIENTS]) {
       const [command = '', ...launcher] = this.network.launcherOf(host);
       const args = [...launcher, 'dnsmasq', '--no-daemon', `--conf-file=${this.path('dnsmasq.conf')}`];
-      // `Site.end` kills every process that names the scratch directory.
+      // `NamespacedCluster.end` kills every process that names the scratch directory.
       new StartedProcess({ name: `dnsmasq-${host}`, logPath: this.path(`dnsmasq-${host}.log`), command, args });
     }
   }

@@ -4,9 +4,9 @@
  * a shrunk sequence is still valid.
  */
 import fc from 'fast-check';
-import type { Holding } from '../golden/allocator/interpreter.js';
+import type { TrackedAllocation } from '../golden/allocator/interpreter.js';
 import { CROWD_EVENTS } from './crowd.js';
-import { isAncestor, isFirm } from './rules.js';
+import { isAncestor, isQuotaResource } from './rules.js';
 import type { Event, Numbers, Situation } from './situation.js';
 
 const AGENTS = 8;
@@ -115,7 +115,7 @@ const withFramework =
   };
 
 const withOffer =
-  (line: (holding: Readonly<Holding>, numbers: Numbers) => string | undefined): Event =>
+  (line: (holding: Readonly<TrackedAllocation>, numbers: Numbers) => string | undefined): Event =>
   (numbers, { holdings }) => {
     const offers = holdings.filter(({ offered }) => !offered.isEmpty);
     const chosen = pick(offers, numbers[0]);
@@ -123,7 +123,12 @@ const withOffer =
     return command === undefined ? [] : [command];
   };
 
-function about(word: string, { frameworkId, agentId }: Readonly<Holding>, what: string, role: string): string {
+function about(
+  word: string,
+  { frameworkId, agentId }: Readonly<TrackedAllocation>,
+  what: string,
+  role: string,
+): string {
   return [word, frameworkId, agentId, what, `role=${role}`].filter((part) => part !== '').join(' ');
 }
 
@@ -131,9 +136,9 @@ function about(word: string, { frameworkId, agentId }: Readonly<Holding>, what: 
  * Returns one to four quarters of each unreserved, non-revocable scalar in whole units, or `all`, depending on
  * `number`.
  */
-function partOf(holding: Readonly<Holding>, which: 'offered' | 'launched', number: number): string {
+function partOf(holding: Readonly<TrackedAllocation>, which: 'offered' | 'launched', number: number): string {
   const quarters = (number % 4) + 1;
-  const amounts = Array.from(holding[which].filter(isFirm).scalars(), ([name, amount]) => ({
+  const amounts = Array.from(holding[which].filter(isQuotaResource).scalars(), ([name, amount]) => ({
     name,
     amount: Math.floor((amount * quarters) / 4),
   }));
@@ -142,8 +147,8 @@ function partOf(holding: Readonly<Holding>, which: 'offered' | 'launched', numbe
 }
 
 /** Formats the launched part of an allocation, as a reregistering agent reports it. */
-function usedOf({ frameworkId, role, launched }: Readonly<Holding>): string[] {
-  const firm = Array.from(launched.filter(isFirm).scalars(), ([name, amount]) => `${name}:${amount}`);
+function usedOf({ frameworkId, role, launched }: Readonly<TrackedAllocation>): string[] {
+  const firm = Array.from(launched.filter(isQuotaResource).scalars(), ([name, amount]) => `${name}:${amount}`);
   return firm.length === 0 ? [] : [`${frameworkId}/${role}/${firm.join(';')}`];
 }
 
@@ -262,11 +267,11 @@ const EVENTS = {
   },
   share: ([which, name], { holdings, volumes }) => {
     const chosen = pick(
-      holdings.filter(({ offered, role }) => role !== '*' && offered.filter(isFirm).scalar('disk') > 0),
+      holdings.filter(({ offered, role }) => role !== '*' && offered.filter(isQuotaResource).scalar('disk') > 0),
       which,
     );
     if (chosen === undefined || volumes.has(`v${name}`)) return [];
-    const mb = chosen.offered.filter(isFirm).scalar('disk') / (1 + (name & 1));
+    const mb = chosen.offered.filter(isQuotaResource).scalar('disk') / (1 + (name & 1));
     return [
       about('reserve', chosen, `disk:${mb}`, chosen.role),
       about('create-shared', chosen, `v${name} ${mb}`, chosen.role),

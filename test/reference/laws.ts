@@ -9,15 +9,15 @@ import type {
   OfferDecision,
 } from '../../src/offers/allocator/allocator.js';
 import { Resources } from '../../src/offers/resources/resources.js';
-import type { Holding as MasterHolding } from '../golden/allocator/interpreter.js';
-import type { Holding, ReferenceAllocator } from './reference-allocator.js';
+import type { TrackedAllocation as MasterHolding } from '../golden/allocator/interpreter.js';
+import type { ReferenceAllocation, ReferenceAllocator } from './reference-allocator.js';
 import {
   type Amounts,
   can,
   fits,
   isAncestor,
-  isFirm,
   isLargeEnough,
+  isQuotaResource,
   largestParts,
   lineage,
   maySee,
@@ -26,34 +26,34 @@ import {
 } from './rules.js';
 
 /** Descriptions of violated invariants. */
-export type Complaints = readonly string[];
+export type InvariantViolations = readonly string[];
 
 /** Checks the offers of one run, or of one slice of a run, over `agentIds` at `nowMs`. */
-export function judgeOffers(
+export function checkOffers(
   before: ReferenceAllocator,
   offers: readonly OfferDecision[],
   agentIds: ReadonlySet<string> | undefined,
   nowMs: number,
-): Complaints {
-  const each = offers.flatMap((offer) => judgeOffer(before, offer, agentIds, nowMs));
+): InvariantViolations {
+  const each = offers.flatMap((offer) => checkOffer(before, offer, agentIds, nowMs));
   return [
     ...each,
-    ...judgeDoubles(offers),
-    ...judgeFreeness(before, offers),
-    ...judgeLimits(before, offers),
-    ...judgeBound(before, offers),
-    ...judgeParts(before, offers),
+    ...checkDuplicateOffers(offers),
+    ...checkAvailability(before, offers),
+    ...checkQuotaLimits(before, offers),
+    ...checkOfferLimit(before, offers),
+    ...checkOfferFraction(before, offers),
   ];
 }
 
-function judgeOffer(
+function checkOffer(
   before: ReferenceAllocator,
   offer: OfferDecision,
   agentIds: ReadonlySet<string> | undefined,
   nowMs: number,
-): Complaints {
+): InvariantViolations {
   const { frameworkId, agentId, role } = offer;
-  const complaint = (text: string): Complaints => [`${agentId} -> ${frameworkId} (${role}): ${text}`];
+  const complaint = (text: string): InvariantViolations => [`${agentId} -> ${frameworkId} (${role}): ${text}`];
   const agent = before.agents.get(agentId);
   const framework = before.frameworks.get(frameworkId);
   if (agent === undefined || framework === undefined) return complaint('there is no such agent or framework');
@@ -79,13 +79,13 @@ function judgeOffer(
 }
 
 /** Checks that no offer exceeds `--max-offer-fraction`. */
-function judgeParts(before: ReferenceAllocator, offers: readonly OfferDecision[]): Complaints {
+function checkOfferFraction(before: ReferenceAllocator, offers: readonly OfferDecision[]): InvariantViolations {
   return offers.flatMap(({ agentId, frameworkId, role, resources }) => {
     const agent = before.agents.get(agentId);
     const framework = before.frameworks.get(frameworkId);
     if (agent === undefined || framework === undefined) return [];
     const parts = largestParts(agent, framework, role, before.options);
-    const firm = resources.filter(isFirm);
+    const firm = resources.filter(isQuotaResource);
     return [...(parts ?? [])].flatMap(([name, most]) =>
       firm.scalarMilli(name) <= most
         ? []
@@ -94,7 +94,7 @@ function judgeParts(before: ReferenceAllocator, offers: readonly OfferDecision[]
   });
 }
 
-export function judgeDoubles(offers: readonly OfferDecision[]): Complaints {
+export function checkDuplicateOffers(offers: readonly OfferDecision[]): InvariantViolations {
   const seen = new Set<string>();
   return offers.flatMap(({ agentId, frameworkId, role }) => {
     const key = `${agentId} -> ${frameworkId} (${role})`;
@@ -104,7 +104,7 @@ export function judgeDoubles(offers: readonly OfferDecision[]): Complaints {
   });
 }
 
-function judgeFreeness(before: ReferenceAllocator, offers: readonly OfferDecision[]): Complaints {
+function checkAvailability(before: ReferenceAllocator, offers: readonly OfferDecision[]): InvariantViolations {
   return [...before.agents.keys()].flatMap((agentId) => {
     const made = offers.filter((offer) => offer.agentId === agentId).map(({ resources }) => resources.unallocated());
     const free = before.free(agentId);
@@ -118,12 +118,12 @@ function judgeFreeness(before: ReferenceAllocator, offers: readonly OfferDecisio
 }
 
 /** Checks quota limits. A limit below current consumption revokes nothing, but no offer may add to the excess. */
-function judgeLimits(before: ReferenceAllocator, offers: readonly OfferDecision[]): Complaints {
+function checkQuotaLimits(before: ReferenceAllocator, offers: readonly OfferDecision[]): InvariantViolations {
   return [...before.quotas].flatMap(([role, { limits }]) => {
     const given = Resources.sum(
       offers
         .filter((o) => o.role === role || isAncestor(role, o.role))
-        .map(({ resources }) => resources.filter(isFirm)),
+        .map(({ resources }) => resources.filter(isQuotaResource)),
     );
     return [...limits].flatMap(([name, limit]) => {
       const consumed = before.consumed(role, name);
@@ -135,7 +135,7 @@ function judgeLimits(before: ReferenceAllocator, offers: readonly OfferDecision[
   });
 }
 
-function judgeBound(
+function checkOfferLimit(
   { frameworks, offers: outstanding, options }: ReferenceAllocator,
   offers: readonly OfferDecision[],
 ) {
@@ -154,11 +154,11 @@ function judgeBound(
  * With nested guarantees, a run serves the subrole first and may leave its ancestor to the next run, and one offer may
  * count towards several guarantees.
  */
-export function judgeGuarantees(
+export function checkGuarantees(
   before: { readonly required: Amounts; readonly available: Amounts },
   after: ReferenceAllocator,
   run: { readonly agentIds: ReadonlySet<string> | undefined; readonly offers: readonly OfferDecision[] },
-): Complaints {
+): InvariantViolations {
   const open = leftOver(after, run, ({ agent, framework, role, firm }) => {
     const lowest = lineage(role).find((at) => (after.quotas.get(at)?.guarantees.size ?? 0) > 0);
     const missing = lowest === undefined ? undefined : after.missing(lowest);
@@ -188,11 +188,11 @@ export function judgeGuarantees(
  * were also free when the agent was visited, so a framework that is eligible now was eligible then. `required` is the
  * headroom needed before the run; it cannot have grown since.
  */
-export function judgeLeftovers(
+export function checkLeftovers(
   required: Amounts,
   after: ReferenceAllocator,
   run: { readonly agentIds: ReadonlySet<string> | undefined; readonly offers: readonly OfferDecision[] },
-): Complaints {
+): InvariantViolations {
   const headroom = after.availableHeadroom();
   const spare = (name: string): number =>
     required.size === 0 ? Number.MAX_VALUE : (headroom.get(name) ?? 0) - (required.get(name) ?? 0);
@@ -224,7 +224,7 @@ function leftOver(
     offers,
   }: { readonly agentIds: ReadonlySet<string> | undefined; readonly offers: readonly OfferDecision[] },
   complain: (candidate: Candidate) => string | undefined,
-): Complaints {
+): InvariantViolations {
   return [...after.agents.values()].flatMap((agent) => {
     if (!after.isUsable(agent) || agentIds?.has(agent.id) === false) return [];
     const free = after.free(agent.id).nonShared();
@@ -239,10 +239,10 @@ function leftOver(
       const seen = free.filter((entry) => maySee(framework, role, entry));
       const parts = largestParts(agent, framework, role, after.options);
       const firm = shrunk(
-        seen.filter(isFirm),
+        seen.filter(isQuotaResource),
         (name) => parts?.get(name) ?? (parts === undefined ? Number.MAX_VALUE : 0),
       );
-      const others = seen.filter((entry) => !isFirm(entry));
+      const others = seen.filter((entry) => !isQuotaResource(entry));
       return complain({ agent, framework, role, firm, others }) ?? [];
     });
   });
@@ -259,11 +259,11 @@ function shrunk(scalars: Resources, most: (name: string) => number): Resources {
  * Checks after every event that each agent's total equals the master's allocations plus the allocator's free resources.
  * During an unfinished run, the allocator may hold additional offers that it has not reported yet.
  */
-export function judgeBooks(
+export function checkAccounting(
   snapshot: AllocatorSnapshot,
   holdings: readonly Readonly<MasterHolding>[],
   { agents, isRunOpen }: { readonly agents: ReferenceAllocator['agents']; readonly isRunOpen: boolean },
-): Complaints {
+): InvariantViolations {
   const complaints: string[] = [];
   if (snapshot.agents.size !== agents.size)
     complaints.push(`${snapshot.agents.size} agents are known of ${agents.size}`);
@@ -294,7 +294,7 @@ export function judgeBooks(
  * before its last offer. This applies only if every framework is eligible for every resource. `after` is the state
  * including the offers.
  */
-export function judgeFairness(after: ReferenceAllocator, offers: readonly OfferDecision[]): Complaints {
+export function checkFairness(after: ReferenceAllocator, offers: readonly OfferDecision[]): InvariantViolations {
   if (!isPlain(after)) return [];
   const complaints: string[] = [];
   for (const group of siblingGroups(after))
@@ -317,7 +317,7 @@ export function judgeFairness(after: ReferenceAllocator, offers: readonly OfferD
 interface Sibling {
   readonly name: string;
   readonly weight: number;
-  owns(holding: Pick<Holding, 'frameworkId' | 'role'>): boolean;
+  owns(holding: Pick<ReferenceAllocation, 'frameworkId' | 'role'>): boolean;
 }
 
 /** Groups the participating roles and frameworks that compete with each other. */
@@ -366,7 +366,7 @@ function isPlain(reference: ReferenceAllocator): boolean {
   if (options.maxOfferFraction !== undefined) return false;
   const isOrdinary = [...agents.values()].every(
     ({ total, capabilities }) =>
-      capabilities.size > 0 && total.entries.every((entry) => isFirm(entry) && entry.kind.name !== 'gpus'),
+      capabilities.size > 0 && total.entries.every((entry) => isQuotaResource(entry) && entry.kind.name !== 'gpus'),
   );
   const areUndemanding = [...frameworks.values()].every(
     (framework) =>

@@ -10,7 +10,7 @@ import type * as mesos from '../../src/wire/gen/mesos.js';
 /**
  * The inverse offer state of one framework and agent: outstanding (`isOut`), or answered and filtered until `untilMs`.
  */
-interface Word {
+interface InverseOfferState {
   readonly frameworkId: string;
   readonly agentId: string;
   readonly status: wire.InverseOfferStatus | undefined;
@@ -20,7 +20,7 @@ interface Word {
 
 export class ReferenceMaintenance {
   readonly scheduled = new Map<string, mesos.Unavailability>();
-  #words: readonly Word[] = [];
+  #words: readonly InverseOfferState[] = [];
 
   /** Changes an agent's unavailability and discards its earlier inverse offers and responses. */
   update(agentId: string, unavailability: mesos.Unavailability | undefined): void {
@@ -75,12 +75,13 @@ export class ReferenceMaintenance {
     });
   }
 
-  #find(frameworkId: string, agentId: string): Word | undefined {
+  #find(frameworkId: string, agentId: string): InverseOfferState | undefined {
     return this.#words.find((word) => word.frameworkId === frameworkId && word.agentId === agentId);
   }
 
-  #say(word: Word): void {
-    const isOther = (other: Word): boolean => other.frameworkId !== word.frameworkId || other.agentId !== word.agentId;
+  #say(word: InverseOfferState): void {
+    const isOther = (other: InverseOfferState): boolean =>
+      other.frameworkId !== word.frameworkId || other.agentId !== word.agentId;
     this.#words = [...this.#words.filter(isOther), word];
   }
 }

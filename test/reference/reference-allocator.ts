@@ -28,8 +28,8 @@ import {
   type Filter,
   fits,
   isAncestor,
-  isFirm,
   isLargeEnough,
+  isQuotaResource,
   largestParts,
   lineage,
   maySee,
@@ -38,7 +38,7 @@ import {
 } from './rules.js';
 
 /** The resources offered or allocated to a framework for one role on one agent, tagged with that role. */
-export interface Holding {
+export interface ReferenceAllocation {
   readonly frameworkId: string;
   readonly role: string;
   readonly agentId: string;
@@ -50,7 +50,7 @@ export interface Quota {
   readonly limits: ReadonlyMap<string, number>;
 }
 
-type Run = { readonly required: Amounts; readonly available: Amounts; readonly offers: Holding[] };
+type Run = { readonly required: Amounts; readonly available: Amounts; readonly offers: ReferenceAllocation[] };
 
 export class ReferenceAllocator {
   readonly agents = new Map<string, AllocatorAgent>();
@@ -65,7 +65,7 @@ export class ReferenceAllocator {
   readonly maintenance = new ReferenceMaintenance();
   whitelist: ReadonlySet<string> | null = null;
   isPaused = false;
-  holdings: readonly Holding[] = [];
+  holdings: readonly ReferenceAllocation[] = [];
   filters: readonly Filter[] = [];
 
   /**
@@ -339,7 +339,7 @@ export class ReferenceAllocator {
     const isWithin = (other: string): boolean => other === role || isAncestor(role, other);
     let milli = 0;
     for (const holding of this.holdings)
-      if (isWithin(holding.role)) milli += holding.resources.filter(isFirm).scalarMilli(name);
+      if (isWithin(holding.role)) milli += holding.resources.filter(isQuotaResource).scalarMilli(name);
     for (const { total } of this.agents.values())
       milli += total
         .reserved()
@@ -392,16 +392,17 @@ export class ReferenceAllocator {
   ): void {
     const visible = this.#withinFraction(agent, frameworkId, role, run);
     const limits = this.remainingLimits(role);
-    const guaranteed = shrink(visible.filter(isFirm), (name) =>
+    const guaranteed = shrink(visible.filter(isQuotaResource), (name) =>
       Math.min(missing.get(name) ?? 0, limits.get(name) ?? Number.POSITIVE_INFINITY),
     );
     if (guaranteed.isEmpty) return;
-    const rest = visible.filter(isFirm).subtract(guaranteed);
+    const rest = visible.filter(isQuotaResource).subtract(guaranteed);
     const additional = shrink(rest, (name) =>
       Math.min((limits.get(name) ?? Number.POSITIVE_INFINITY) - guaranteed.scalarMilli(name), spare(run, name)),
     );
     const others = visible.filter(
-      (entry) => !isFirm(entry) && (entry.kind.reservations.length === 0 || entry.kind.reservationRole === role),
+      (entry) =>
+        !isQuotaResource(entry) && (entry.kind.reservations.length === 0 || entry.kind.reservationRole === role),
     );
     const offer = guaranteed.add(additional).add(others);
     if (!this.#offer(agent, frameworkId, role, offer, run)) return;
@@ -416,9 +417,9 @@ export class ReferenceAllocator {
         if (this.free(agent.id).isEmpty) return;
         const visible = this.#withinFraction(agent, frameworkId, role, run);
         const limits = this.remainingLimits(role);
-        const firm = visible.filter(isFirm);
+        const firm = visible.filter(isQuotaResource);
         const kept = shrink(firm, (name) => Math.min(limits.get(name) ?? Number.POSITIVE_INFINITY, spare(run, name)));
-        const offer = kept === firm ? visible : visible.filter((entry) => !isFirm(entry)).add(kept);
+        const offer = kept === firm ? visible : visible.filter((entry) => !isQuotaResource(entry)).add(kept);
         this.#offer(agent, frameworkId, role, offer, run);
       }
   }
@@ -440,11 +441,12 @@ export class ReferenceAllocator {
     const framework = this.frameworks.get(frameworkId);
     const parts = framework === undefined ? undefined : largestParts(agent, framework, role, this.options);
     if (parts === undefined) return visible;
-    const isOf = (o: Holding): boolean => o.agentId === agent.id && o.frameworkId === frameworkId && o.role === role;
-    const given = Resources.sum(run.offers.filter(isOf).map(({ resources }) => resources.filter(isFirm)));
-    const firm = visible.filter(isFirm);
+    const isOf = (o: ReferenceAllocation): boolean =>
+      o.agentId === agent.id && o.frameworkId === frameworkId && o.role === role;
+    const given = Resources.sum(run.offers.filter(isOf).map(({ resources }) => resources.filter(isQuotaResource)));
+    const firm = visible.filter(isQuotaResource);
     const kept = shrink(firm, (name) => (parts.get(name) ?? 0) - given.scalarMilli(name));
-    return kept === firm ? visible : visible.filter((entry) => !isFirm(entry)).add(kept);
+    return kept === firm ? visible : visible.filter((entry) => !isQuotaResource(entry)).add(kept);
   }
 
   #offer(agent: AllocatorAgent, frameworkId: string, role: string, offer: Resources, run: Run): boolean {
@@ -491,7 +493,7 @@ export class ReferenceAllocator {
   availableHeadroom(): Amounts {
     const out: Amounts = new Map();
     const count = (resources: Resources, sign: 1 | -1): void => {
-      for (const { kind, milli } of resources.filter(isFirm).entries)
+      for (const { kind, milli } of resources.filter(isQuotaResource).entries)
         out.set(kind.name, (out.get(kind.name) ?? 0) + sign * milli);
     };
     for (const { total } of this.agents.values()) count(total, 1);
@@ -558,7 +560,7 @@ export class ReferenceAllocator {
   }
 
   /** Dominant share; a shared volume counts once for each agent. */
-  share(holdings: readonly Pick<Holding, 'agentId' | 'resources'>[]): number {
+  share(holdings: readonly Pick<ReferenceAllocation, 'agentId' | 'resources'>[]): number {
     const held: Amounts = new Map();
     const volumes = new Set<string>();
     for (const { agentId, resources } of holdings)
@@ -636,7 +638,8 @@ export class ReferenceAllocator {
 
   #hold(frameworkId: string, agentId: string, tagged: Resources): void {
     for (const [role, part] of tagged.byAllocationRole()) {
-      const isIt = (h: Holding): boolean => h.frameworkId === frameworkId && h.agentId === agentId && h.role === role;
+      const isIt = (h: ReferenceAllocation): boolean =>
+        h.frameworkId === frameworkId && h.agentId === agentId && h.role === role;
       const resources = Resources.sum([...this.holdings.filter(isIt).map((held) => held.resources), part]);
       this.holdings = [...this.holdings.filter((held) => !isIt(held)), { frameworkId, agentId, role, resources }];
     }
@@ -704,8 +707,8 @@ function spare({ required, available }: Run, name: string): number {
 }
 
 /** Merges allocations into one offer per agent, framework and role. */
-function mergedByRole(offers: readonly Holding[]): OfferDecision[] {
-  const out = new Map<string, Holding>();
+function mergedByRole(offers: readonly ReferenceAllocation[]): OfferDecision[] {
+  const out = new Map<string, ReferenceAllocation>();
   for (const offer of offers) {
     const key = `${offer.agentId} ${offer.frameworkId} ${offer.role}`;
     const earlier = out.get(key);

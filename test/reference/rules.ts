@@ -43,7 +43,7 @@ export function lineage(role: string): string[] {
 }
 
 /** Returns true for an unreserved, non-revocable scalar, the kind of resource that quota applies to. */
-export function isFirm({ kind }: ResourceEntry): boolean {
+export function isQuotaResource({ kind }: ResourceEntry): boolean {
   return kind.type === 'SCALAR' && kind.reservations.length === 0 && !kind.revocable;
 }
 

@@ -1,11 +1,11 @@
 /** The inputs from which random events are generated. */
-import type { Holding } from '../golden/allocator/interpreter.js';
+import type { TrackedAllocation } from '../golden/allocator/interpreter.js';
 
 /** The cluster state at the time an event is generated. */
 export interface Situation {
   readonly agents: ReadonlySet<string>;
   readonly frameworks: ReadonlyMap<string, readonly string[]>;
-  readonly holdings: readonly Readonly<Holding>[];
+  readonly holdings: readonly Readonly<TrackedAllocation>[];
   /** The ids of agents with scheduled maintenance. */
   readonly underMaintenance: readonly string[];
   /** The ids of all existing volumes, to avoid creating duplicates. */

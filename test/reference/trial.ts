@@ -20,13 +20,13 @@ import { commandsOf, formatScript, type Step } from '../golden/allocator/script-
 import { withoutBudget } from '../harness/random-budget.js';
 import { type Kind, linesOf, type Move } from './events.js';
 import {
-  type Complaints,
-  judgeBooks,
-  judgeDoubles,
-  judgeFairness,
-  judgeGuarantees,
-  judgeLeftovers,
-  judgeOffers,
+  checkAccounting,
+  checkDuplicateOffers,
+  checkFairness,
+  checkGuarantees,
+  checkLeftovers,
+  checkOffers,
+  type InvariantViolations,
 } from './laws.js';
 import { ReferenceAllocator } from './reference-allocator.js';
 import { rolesOf } from './rules.js';
@@ -38,7 +38,7 @@ export interface Played extends Step {
 }
 
 /** Which of the comparisons a trial makes. */
-export interface Terms {
+export interface TrialOptions {
   readonly create?: (options: AllocatorOptions) => Allocator;
   /** The `allocate` budget of the sliced allocator. Undefined if the trial has no sliced allocator. */
   readonly budget?: number | undefined;
@@ -60,7 +60,7 @@ class Violation extends Error {
   override readonly name = 'Violation';
 
   constructor(
-    readonly complaints: Complaints,
+    readonly complaints: InvariantViolations,
     readonly script: string,
   ) {
     super(`${complaints.join('\n')}\n\n${SCRIPT_FOLLOWS}\n\n${script}`);
@@ -68,7 +68,7 @@ class Violation extends Error {
 }
 
 /** Runs `moves` and returns the resulting script steps with their output. Throws a `Violation` if one occurs. */
-export function play(moves: readonly Move[], terms: Terms): readonly Played[] {
+export function play(moves: readonly Move[], terms: TrialOptions): readonly Played[] {
   const trial = new Trial(terms);
   if (terms.options !== undefined) trial.run(`options ${terms.options}`, undefined);
   for (const move of moves) for (const line of linesOf(move, trial.situation)) trial.run(line, move.kind);
@@ -76,7 +76,7 @@ export function play(moves: readonly Move[], terms: Terms): readonly Played[] {
 }
 
 /** Replays a script that a failed trial produced. Throws a `Violation` if the failure still occurs. */
-export function playScript(script: string, terms: Terms): void {
+export function playScript(script: string, terms: TrialOptions): void {
   const trial = new Trial({ ...terms, options: undefined });
   for (const line of commandsOf(script)) trial.run(line, undefined);
 }
@@ -84,7 +84,7 @@ export function playScript(script: string, terms: Terms): void {
 export interface Search {
   readonly sequences: fc.Arbitrary<readonly Move[]>;
   readonly runs: number;
-  readonly terms: (budget: number, seed: number) => Terms;
+  readonly terms: (budget: number, seed: number) => TrialOptions;
   /** The fast-check seed. Undefined uses fast-check's default. */
   readonly seed?: number;
   /** Whether to shrink a failure to a minimal sequence. */
@@ -110,7 +110,7 @@ class Trial {
   readonly #interpreter: Interpreter;
   #side: SideBySide | undefined;
 
-  constructor(private readonly terms: Terms) {
+  constructor(private readonly terms: TrialOptions) {
     this.#interpreter = new Interpreter((options) => {
       this.#side = new SideBySide(options, terms);
       return this.#side.asAllocator();
@@ -150,9 +150,9 @@ class Trial {
     if (isWrong) throw new Violation(complaints, formatScript(complaints.join('\n'), this.steps));
   }
 
-  #judgeBooks(side: SideBySide): Complaints {
+  #judgeBooks(side: SideBySide): InvariantViolations {
     const { agents } = side.reference;
-    return judgeBooks(side.fast.snapshot(), this.#interpreter.holdings, { agents, isRunOpen: side.isRunOpen });
+    return checkAccounting(side.fast.snapshot(), this.#interpreter.holdings, { agents, isRunOpen: side.isRunOpen });
   }
 }
 
@@ -171,7 +171,7 @@ class SideBySide {
 
   constructor(
     options: AllocatorOptions,
-    private readonly terms: Terms,
+    private readonly terms: TrialOptions,
   ) {
     const create = terms.create ?? createAllocator;
     this.fast = create(options);
@@ -189,7 +189,7 @@ class SideBySide {
     return this.#open !== undefined;
   }
 
-  takeComplaints(): Complaints {
+  takeComplaints(): InvariantViolations {
     const taken = this.#complaints;
     this.#complaints = [];
     return taken;
@@ -222,14 +222,14 @@ class SideBySide {
     const { fast, reference, terms } = this;
     const whole = allSlices(fast, agentIds, nowMs, undefined);
     const ofSlices = this.#sliced === undefined ? whole : allSlices(this.#sliced, agentIds, nowMs, terms.budget);
-    if (terms.judges) this.#complaints.push(...judgeOffers(reference, whole.offers, agentIds, nowMs));
+    if (terms.judges) this.#complaints.push(...checkOffers(reference, whole.offers, agentIds, nowMs));
     if (!areSame(whole, ofSlices))
       this.#complaints.push(
-        `in slices of ${terms.budget} the offers are ${tell(ofSlices).join(', ')}; at once ${tell(whole).join(', ')}`,
+        `in slices of ${terms.budget} the offers are ${formatDecisions(ofSlices).join(', ')}; at once ${formatDecisions(whole).join(', ')}`,
       );
     if (terms.compares === 'offers') this.#compare(whole, reference.allocate(agentIds, nowMs));
     else if (!reference.isPaused) this.#adoptRun(whole, agentIds, nowMs);
-    if (terms.judges && this.#complaints.length === 0) this.#complaints.push(...judgeFairness(reference, whole.offers));
+    if (terms.judges && this.#complaints.length === 0) this.#complaints.push(...checkFairness(reference, whole.offers));
     if (terms.compares !== 'nothing' && this.#complaints.length === 0) this.#complaints.push(...this.#compareRoles());
     return { ...whole, more: false };
   }
@@ -242,8 +242,8 @@ class SideBySide {
     reference.adopt(whole.offers);
     if (terms.judges && this.#complaints.length === 0) {
       const run = { agentIds, offers: whole.offers };
-      this.#complaints.push(...judgeGuarantees(before, reference, run));
-      this.#complaints.push(...judgeLeftovers(before.required, reference, run));
+      this.#complaints.push(...checkGuarantees(before, reference, run));
+      this.#complaints.push(...checkLeftovers(before.required, reference, run));
     }
     this.#compareInverse(whole.inverseOffers, reference.decideInverseOffers(agentIds, nowMs));
   }
@@ -263,8 +263,8 @@ class SideBySide {
     if (this.#open === undefined) reference.dropExpiredFilters(nowMs);
     const run = this.#open ?? { agentIds, offers: [] };
     const complaints = [
-      ...judgeOffers(reference, result.offers, run.agentIds, nowMs),
-      ...judgeDoubles([...run.offers, ...result.offers]),
+      ...checkOffers(reference, result.offers, run.agentIds, nowMs),
+      ...checkDuplicateOffers([...run.offers, ...result.offers]),
     ];
     this.#complaints.push(...complaints);
     reference.adopt(result.offers);
@@ -274,10 +274,10 @@ class SideBySide {
   }
 
   #compare(fast: Decisions, right: Decisions): void {
-    this.#rightAnswer = tell(right);
+    this.#rightAnswer = formatDecisions(right);
     if (!areSame(fast, right))
       this.#complaints.push(
-        `the allocator offers ${tell(fast).join(', ')}; the reference offers ${tell(right).join(', ')}`,
+        `the allocator offers ${formatDecisions(fast).join(', ')}; the reference offers ${formatDecisions(right).join(', ')}`,
       );
   }
 
@@ -285,11 +285,11 @@ class SideBySide {
     const [some, others] = [fast, right].map((inverseOffers) => ({ offers: [], inverseOffers }));
     if (some !== undefined && others !== undefined && !areSame(some, others))
       this.#complaints.push(
-        `the inverse offers are ${tell(some).join(', ')}; of the reference ${tell(others).join(', ')}`,
+        `the inverse offers are ${formatDecisions(some).join(', ')}; of the reference ${formatDecisions(others).join(', ')}`,
       );
   }
 
-  #compareRoles(): Complaints {
+  #compareRoles(): InvariantViolations {
     return compareRoles(this.fast.snapshot().roles, this.reference.snapshot().roles);
   }
 }
@@ -302,7 +302,7 @@ interface OpenRun {
 
 type Decisions = Pick<AllocationResult, 'offers' | 'inverseOffers'>;
 
-function compareRoles(fast: AllocatorSnapshot['roles'], reference: AllocatorSnapshot['roles']): Complaints {
+function compareRoles(fast: AllocatorSnapshot['roles'], reference: AllocatorSnapshot['roles']): InvariantViolations {
   const tellRoles = (roles: AllocatorSnapshot['roles']): string =>
     Array.from(
       roles,
@@ -333,7 +333,7 @@ function allSlices(
 }
 
 /** Formats decisions like the output of the interpreter's `allocate`. */
-function tell({ offers, inverseOffers }: Decisions): readonly string[] {
+function formatDecisions({ offers, inverseOffers }: Decisions): readonly string[] {
   const lines = offers.map(
     ({ agentId, frameworkId, role, resources }) => `${agentId} -> ${frameworkId} (${role}): ${resources.unallocated()}`,
   );
@@ -347,7 +347,7 @@ function tell({ offers, inverseOffers }: Decisions): readonly string[] {
 /** Compares decisions, ignoring the order of offers and of the resources within an offer. */
 function areSame(some: Decisions, others: Decisions): boolean {
   const inOrder = (decisions: Decisions): string =>
-    tell(decisions)
+    formatDecisions(decisions)
       .map((line) =>
         line
           .split(/(?<=\):) |; /)

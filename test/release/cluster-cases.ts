@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { copyFileSync } from 'node:fs';
 import { until } from '../harness/process.mjs';
 import { CLOCK, describeTicks } from './clock-task.js';
-import { Machines, PATIENT, scriptOfManual } from './machines.js';
+import { Machines, SLOW_POLL, scriptOfManual } from './machines.js';
 import type { Releases } from './make.js';
 
 const MASTERS = ['m1', 'm2', 'm3'] as const;
@@ -14,10 +14,10 @@ const MASTERS = ['m1', 'm2', 'm3'] as const;
 const AGENTS = ['a1', 'm3'] as const;
 const NODES = ['m1', 'm2', 'm3', 'a1'] as const;
 /** The operator's workstation. */
-const DESK = 'desk';
+const WORKSTATION = 'desk';
 const MASTER_LIST = MASTERS.map((name) => `${name}:5050`).join(',');
 
-type Name = (typeof NODES)[number] | typeof DESK;
+type Name = (typeof NODES)[number] | typeof WORKSTATION;
 
 export function declareClusterTests(scratch: string, releases: Releases): void {
   const machines = new Machines<Name>('cluster', scratch);
@@ -25,7 +25,7 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
   let tasks = '';
 
   const at = (name: Name) => machines.at(name);
-  const ask = (command: string) => at(DESK).run(`mesoctl ${command}`);
+  const ask = (command: string) => at(WORKSTATION).run(`mesoctl ${command}`);
   const listed = (kind: string, columns: string) =>
     ask(`${kind} list --no-header --columns ${columns} | tr -s ' ' | sort`);
   const runningTasks = () => ask('task list -o name --filter state=RUNNING | sort');
@@ -35,10 +35,10 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
   const launch = (agent: Name, rest: string) =>
     ask(`task launch --resources 'cpus:0.1;mem:32;${agent}:1' --timeout 2mins ${rest}`);
 
-  async function letDeskIn(): Promise<void> {
-    await at(DESK).run(`ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519
+  async function authorizeWorkstation(): Promise<void> {
+    await at(WORKSTATION).run(`ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519
       echo StrictHostKeyChecking accept-new >~/.ssh/config`);
-    const key = await at(DESK).run('cat ~/.ssh/id_ed25519.pub');
+    const key = await at(WORKSTATION).run('cat ~/.ssh/id_ed25519.pub');
     for (const name of NODES) await at(name).run(`mkdir -p ~/.ssh; echo '${key}' >~/.ssh/authorized_keys`);
   }
 
@@ -49,34 +49,34 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
   }
 
   /** Asserts that the same tasks are running after `act`, and that the clock task was never restarted. */
-  async function unnoticed(act: () => Promise<void>): Promise<string> {
+  async function assertTasksUndisturbed(act: () => Promise<void>): Promise<string> {
     await at('a1').run(': >/srv/ticks');
     await act();
-    await until('all tasks are known to run', async () => (await runningTasks()) === tasks, PATIENT);
+    await until('all tasks are known to run', async () => (await runningTasks()) === tasks, SLOW_POLL);
     assert.equal(await at('a1').run('cat /srv/starts'), 'started');
     return describeTicks(await at('a1').run('cat /srv/ticks'));
   }
 
   machines.step("the manual's commands bootstrap the cluster", async () => {
     const first = await releases.first();
-    await machines.boot([...NODES, DESK], (name) => (name === DESK ? releases.newest() : first), [
+    await machines.boot([...NODES, WORKSTATION], (name) => (name === WORKSTATION ? releases.newest() : first), [
       'jq',
       'openssh-server',
     ]);
-    await letDeskIn();
+    await authorizeWorkstation();
     // The first released package does not create /etc/mesoctl.
-    for (const name of [...NODES, DESK] as const)
+    for (const name of [...NODES, WORKSTATION] as const)
       await at(name).run('apt-get install -y /srv/mesoctl.deb; mkdir -p /etc/mesoctl');
     const ipOf = (name: Name) => machines.network.ipOf(name);
     const peers = MASTERS.map((name) => `${name}=${ipOf(name)}:5060`).join(',');
     await ask('security init --out /root/cluster.pem');
     for (const name of MASTERS) {
-      await at(DESK).run(`scp /root/cluster.pem ${name}:`);
+      await at(WORKSTATION).run(`scp /root/cluster.pem ${name}:`);
       await at(name).run(`install -o mesoctl -m 600 /root/cluster.pem /etc/mesoctl/cluster.pem
         printf '%s\\n' MESOS_NAME=${name} MESOS_IP=${ipOf(name)} MESOS_PEERS=${peers} MESOS_SECURITY_FILE=/etc/mesoctl/cluster.pem >>/etc/default/mesoctl-master
         systemctl enable --now mesoctl-master`);
     }
-    await at(DESK).run(`scp m1:/var/lib/mesoctl/master/security/ca.pem /root/
+    await at(WORKSTATION).run(`scp m1:/var/lib/mesoctl/master/security/ca.pem /root/
       echo ${await tokenOf('user create ann --level admin')} | mesoctl login ${MASTER_LIST} --ca /root/ca.pem --token-file -`);
     return first.version;
   });
@@ -92,13 +92,13 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
   });
 
   machines.step("the manual's script upgrades the cluster without restarting a task", () =>
-    unnoticed(async () => {
+    assertTasksUndisturbed(async () => {
       const { version } = releases.newest();
       for (const name of NODES)
         copyFileSync(releases.newest().ownDeb, at(name).pathOf(`/tmp/mesoctl_${version}_amd64.deb`));
       assert.doesNotMatch(await listed('master', 'version'), new RegExp(version));
       const script = scriptOfManual('upgrading.md', 'apt-get install');
-      await at(DESK).run(script.replace(/^version=\S+/m, `version=${version}`));
+      await at(WORKSTATION).run(script.replace(/^version=\S+/m, `version=${version}`));
       const versions = `${await listed('master', 'version')}\n${await listed('agent', 'version')}`.split('\n');
       assert.deepEqual(
         versions.map((one) => one.split('+')[0]),
@@ -116,10 +116,10 @@ export function declareClusterTests(scratch: string, releases: Releases): void {
       async () => {
         if (tasks.includes('beside')) await ask('task kill beside --yes');
         tasks = await runningTasks();
-        return unnoticed(async () => {
+        return assertTasksUndisturbed(async () => {
           for (const name of MASTERS) {
             if (!(await leads(name))) await ask(`master transfer ${name}`);
-            await until(`${name} has all tasks`, async () => (await runningTasks()) === tasks, PATIENT);
+            await until(`${name} has all tasks`, async () => (await runningTasks()) === tasks, SLOW_POLL);
             if (how === 'powerOff') machines.network.cut(name, 'both');
             await at(name)[how]();
             if (how === 'shutDown') machines.network.cut(name, 'both');

@@ -13,7 +13,7 @@ import { GUEST_IP, SystemGuest } from './system-guest.js';
 
 const DEADLINE_MS = 30 * 60_000;
 const UNITS = 'mesoctl-master mesoctl-agent';
-const PATIENT = { deadlineMs: 300_000, pollMs: 1000 };
+const SLOW_POLL = { deadlineMs: 300_000, pollMs: 1000 };
 /** The master is insecure so that the host can join as an agent and run commands, which are slow in the guest. */
 const SETTINGS = `MESOS_IP=0.0.0.0\nMESOS_ADVERTISE_IP=${GUEST_IP}\nMESOS_INSECURE=true`;
 
@@ -53,7 +53,7 @@ export function declareDebTests(scratch: string, releases: Releases): void {
       const { tasks } = (await state.json()) as { tasks: { name: string; state: string }[] };
       return tasks.some((task) => task.name === name && task.state === 'TASK_RUNNING');
     };
-    await until(`the master knows that ${name} runs`, () => probe().catch(() => false), PATIENT);
+    await until(`the master knows that ${name} runs`, () => probe().catch(() => false), SLOW_POLL);
   }
 
   const statesOfUnits = (verb: string) => run(`echo $(systemctl ${verb} ${UNITS} || true)`);
@@ -132,7 +132,7 @@ export function declareDebTests(scratch: string, releases: Releases): void {
         await until(
           `${list} list tells ${version}`,
           async () => (await ask(list, 'list', '--json')).includes(version),
-          PATIENT,
+          SLOW_POLL,
         );
       assert.equal((await pidsOfTasks()).split('\n')[0], pids.split('\n')[0]);
       assert.equal(await run('cat /srv/starts'), 'started');
@@ -150,7 +150,7 @@ export function declareDebTests(scratch: string, releases: Releases): void {
     const task = ['--name', 'outside', '--resources', 'cpus:0.1;mem:32;outside:1'];
     await ask('task', 'launch', '-d', ...task, '--', `echo started >>${pidFile}; exec sleep 86400`);
     await guest().reboot();
-    await until('both are active', async () => (await statesOfUnits('is-active')) === 'active active', PATIENT);
+    await until('both are active', async () => (await statesOfUnits('is-active')) === 'active active', SLOW_POLL);
     await untilRunning('outside');
     await untilRunning('sleeper');
     assert.equal(readFileSync(pidFile, 'utf8'), 'started\n');

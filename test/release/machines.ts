@@ -11,7 +11,7 @@ import type { Release } from './make.js';
 import { SystemContainer } from './system-container.js';
 
 /** Most probes start the CLI, so they are polled slowly. */
-export const PATIENT = { deadlineMs: 300_000, pollMs: 1000 };
+export const SLOW_POLL = { deadlineMs: 300_000, pollMs: 1000 };
 const DEADLINE_MS = 15 * 60_000;
 
 /** Returns the only shell code block that contains `words` in a page of docs/. */

@@ -62,13 +62,13 @@ export function declareSingleExecutableTests(scratch: string, release: () => Rel
     }
     const other = mkdtempSync(join(scratch, 'other-'));
     chownSync(other, NOBODY, NOBODY);
-    const mended = await runAs(
+    const withProgramDir = await runAs(
       NOBODY,
       mount,
       [`HOME=${home}`, `MESOCTL_PROGRAM_DIR=${other}`],
       ['dev', '--', 'echo', 'hi'],
     );
-    assert.equal(mended.stdout, 'hi', mended.stderr);
+    assert.equal(withProgramDir.stdout, 'hi', withProgramDir.stderr);
   });
 
   test('reports a missing, unwritable or full home in one line', async () => {

@@ -1,7 +1,7 @@
 /** The systemd units on two machines. The steps follow docs/install.md, with typical mistakes, from one machine to a secured cluster. */
 import assert from 'node:assert/strict';
 import { until } from '../harness/process.mjs';
-import { Machines, PATIENT, scriptOfManual } from './machines.js';
+import { Machines, SLOW_POLL, scriptOfManual } from './machines.js';
 import type { Release } from './make.js';
 
 type Name = 'm1' | 'a1';
@@ -20,7 +20,7 @@ export function declareUnitTests(scratch: string, release: () => Release): void 
       said = await machines.at(name).run(`${script} || true`);
       return said === expected;
     };
-    await until(`"${script}" says "${expected}"`, probe, { ...PATIENT, explain: () => said });
+    await until(`"${script}" says "${expected}"`, probe, { ...SLOW_POLL, explain: () => said });
   }
   const untilLogged = (name: Name, words: string) =>
     untilSaid(name, `journalctl -q -u 'mesoctl-*' | grep -q '${words}' && echo yes`, 'yes');

@@ -3,12 +3,12 @@ import { type Access, type mesos, SchedulerClient, takeScalars } from '../../src
 import { messageAndCause } from '../harness/failure.mjs';
 import { until } from '../harness/process.mjs';
 
-export interface ErrandOptions {
+export interface TaskPerAgentFrameworkOptions {
   readonly masters: string;
   readonly access?: Access | undefined;
 }
 
-export class Errands {
+export class TaskPerAgentFramework {
   readonly client: SchedulerClient;
   /** The latest offer of each agent, by agent id. */
   readonly #offers = new Map<string, mesos.Offer>();
@@ -16,7 +16,7 @@ export class Errands {
   readonly ended: string[] = [];
   #failure: string | undefined;
 
-  constructor({ access, masters }: ErrandOptions) {
+  constructor({ access, masters }: TaskPerAgentFrameworkOptions) {
     const capabilities = [{ type: 'PARTITION_AWARE' as const }];
     const framework = { user: 'root', name: 'errands', failover_timeout: 3_600, capabilities };
     this.client = new SchedulerClient({ masters, framework, access });

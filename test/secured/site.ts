@@ -32,7 +32,7 @@ export function adminSocketOf({ workDir }: Daemon): string {
   return join(workDir, 'security/admin.sock');
 }
 
-export class Site {
+export class NamespacedCluster {
   readonly scratchDir = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
   readonly network: Network;
   readonly masters = new Map<string, Daemon>();

@@ -10,17 +10,17 @@ import type { Network } from '../failover/network.js';
 import type { Daemon } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { Capture } from './capture.js';
-import { Errands } from './scheduler.js';
-import { AGENTS, MASTERS, Site } from './site.js';
+import { TaskPerAgentFramework } from './scheduler.js';
+import { AGENTS, MASTERS, NamespacedCluster } from './site.js';
 
 const TASK = 'errand-of-the-crown';
 const DAY_MS = 86_400_000;
 /** Size of a clock jump. Certificates last a year, so each jump makes them due for renewal and two expire them. */
-const LEAP_MS = 250 * DAY_MS;
-const SLEEPER = 'a5';
-const PATIENCE = { deadlineMs: 90_000, pollMs: 100 } as const;
+const CLOCK_JUMP_MS = 250 * DAY_MS;
+const OFFLINE_AGENT = 'a5';
+const WAIT_OPTIONS = { deadlineMs: 90_000, pollMs: 100 } as const;
 
-interface AgentSeen {
+interface ObservedAgent {
   readonly id: string;
   readonly ip: string;
   readonly isActive: boolean;
@@ -31,7 +31,7 @@ interface AgentSeen {
 export class Suite {
   readonly #network: Network;
   readonly #clockFile: string;
-  readonly #site: Site;
+  readonly #site: NamespacedCluster;
   /** Strings that must not appear in network traffic. */
   readonly #secrets = [TASK];
   #capture: Capture | undefined;
@@ -40,10 +40,10 @@ export class Suite {
   #operatorToken = '';
   #frameworkToken = '';
   #operator: OperatorClient | undefined;
-  #errands: Errands | undefined;
+  #errands: TaskPerAgentFramework | undefined;
   /** Agent ids, by host name. */
   #ids: ReadonlyMap<string, string> = new Map();
-  #sites: Site[] = [];
+  #sites: NamespacedCluster[] = [];
 
   constructor(network: Network, clockFile: string) {
     this.#network = network;
@@ -89,7 +89,7 @@ export class Suite {
     this.#operatorToken = await this.#newToken('--user', 'ops', '--ttl', 'never');
     this.#frameworkToken = await this.#newToken('--user', 'errands', '--ttl', 'never');
     this.#connect();
-    const agents = await until('all agents are there', () => this.#agentsIf(AGENTS.length), this.#patience);
+    const agents = await until('all agents are there', () => this.#agentsIf(AGENTS.length), this.#waitOptions);
     this.#ids = new Map(
       AGENTS.map((name) => [name, agents.find(({ ip }) => ip === this.#network.ipOf(name))?.id ?? '']),
     );
@@ -113,11 +113,11 @@ export class Suite {
 
   /** Triggers two renewals while one agent is stopped, so that its certificate expires, then restarts that agent. */
   async renew(): Promise<void> {
-    const sleeper = this.#agent(SLEEPER);
+    const sleeper = this.#agent(OFFLINE_AGENT);
     await sleeper.stop();
     for (let leap = 0; leap < 2; leap++) await this.#keepingStreams(() => this.#leap());
     const ended = new X509Certificate(readFileSync(join(sleeper.workDir, 'security/node.pem'))).validTo;
-    if (Date.parse(ended) > Date.now()) throw new Error(`the certificate of ${SLEEPER} lasts until ${ended}`);
+    if (Date.parse(ended) > Date.now()) throw new Error(`the certificate of ${OFFLINE_AGENT} lasts until ${ended}`);
     await sleeper.restart();
     await this.#mustBeWhole();
   }
@@ -128,7 +128,7 @@ export class Suite {
     await this.#keepingStreams(async () => {
       await this.#site.command('m1', 'security', 'rotate', '--wait');
       await this.#site.command('m1', 'security', 'rotate', '--finish');
-      await until('all masters show the new authority', () => this.#haveReplaced(old), this.#patience);
+      await until('all masters show the new authority', () => this.#haveReplaced(old), this.#waitOptions);
     });
     // A client that trusts only the old CA keeps working, because the old CA cross-signs the new one.
     const client = new OperatorClient({ masters: this.#site.addresses, access });
@@ -159,14 +159,14 @@ export class Suite {
   }
 
   async revoke(): Promise<string> {
-    const id = this.#ids.get(SLEEPER) ?? '';
+    const id = this.#ids.get(OFFLINE_AGENT) ?? '';
     const atMs = performance.now();
     await this.#client.callExtension({ type: 'REVOKE_NODE', revoke_node: { node: id } });
     const isOut = async () => (await this.#agents()).every((agent) => agent.id !== id || !agent.isActive);
-    await until('the agent is cut off', isOut, { ...this.#patience, pollMs: 5 });
+    await until('the agent is cut off', isOut, { ...this.#waitOptions, pollMs: 5 });
     const cutMs = performance.now() - atMs;
-    const refused = () => /which was revoked/.test(this.#agent(SLEEPER).log());
-    await until('the agent hears why', refused, this.#patience);
+    const refused = () => /which was revoked/.test(this.#agent(OFFLINE_AGENT).log());
+    await until('the agent hears why', refused, this.#waitOptions);
     return `cut off after ${cutMs.toFixed(0)} ms`;
   }
 
@@ -192,7 +192,7 @@ export class Suite {
     await site.startMaster('m1', ['--insecure']);
     const master = `${this.#network.ipOf('m1')}:5050`;
     await site.startAgent('a1', ['--ip', this.#network.ipOf('a1'), '--insecure'], master);
-    const errands = new Errands({ masters: master });
+    const errands = new TaskPerAgentFramework({ masters: master });
     await errands.subscribed();
     await errands.launch(TASK, 1);
     await until('the task runs', async () => (await runningAt(new OperatorClient({ masters: master }))) === 1);
@@ -209,14 +209,14 @@ export class Suite {
 
   /* ---------------------------------------------------------------- what must hold */
 
-  async #mustBeThree(site: Site): Promise<void> {
+  async #mustBeThree(site: NamespacedCluster): Promise<void> {
     let seen: readonly unknown[] = [];
     const areAllVoters = async () => {
       seen = await site.memberRoles('m1').catch((error: unknown) => [error]);
       return seen.length === MASTERS.length && seen.every((role) => role === 'VOTER');
     };
     const explain = () => `last response: ${seen.join(', ')}\n${site.logs()}`;
-    await until('three masters vote', areAllVoters, { ...PATIENCE, pollMs: 250, explain });
+    await until('three masters vote', areAllVoters, { ...WAIT_OPTIONS, pollMs: 250, explain });
   }
 
   /** Waits until every agent is active under its original id and all tasks are running. */
@@ -228,7 +228,7 @@ export class Suite {
       const isKnown = agents?.every(({ id }) => [...this.#ids.values()].includes(id));
       return isKnown === true && (await runningAt(this.#client)) === AGENTS.length;
     };
-    await until('all agents and tasks are there', isWhole, this.#patience);
+    await until('all agents and tasks are there', isWhole, this.#waitOptions);
   }
 
   /** Asserts that neither the framework nor any agent reconnects during `change`. */
@@ -245,10 +245,10 @@ export class Suite {
   async #leap(): Promise<void> {
     const awake = [...this.#site.masters.values(), ...this.#site.agents.values()].filter(({ running }) => running);
     const before = await Promise.all(awake.map(serialOf));
-    this.#aheadMs += LEAP_MS;
+    this.#aheadMs += CLOCK_JUMP_MS;
     this.#site.setClock(this.#aheadMs);
     const isRenewed = async () => (await Promise.all(awake.map(serialOf))).every((serial, at) => serial !== before[at]);
-    await until('all certificates are renewed', isRenewed, this.#patience);
+    await until('all certificates are renewed', isRenewed, this.#waitOptions);
   }
 
   /** Whether each master trusts a single CA that is not in `old`, and presents a certificate issued by it. */
@@ -264,8 +264,8 @@ export class Suite {
 
   /* ---------------------------------------------------------------- who asks */
 
-  #newSite(): Site {
-    const site = new Site(this.#network, this.#clockFile);
+  #newSite(): NamespacedCluster {
+    const site = new NamespacedCluster(this.#network, this.#clockFile);
     this.#sites.push(site);
     return site;
   }
@@ -280,7 +280,7 @@ export class Suite {
     const masters = this.#site.addresses;
     this.#authorities = this.#readAuthorities();
     this.#operator = new OperatorClient({ masters, access: this.#access(this.#operatorToken), timeoutMs: 30_000 });
-    this.#errands = new Errands({ masters, access: this.#access(this.#frameworkToken) });
+    this.#errands = new TaskPerAgentFramework({ masters, access: this.#access(this.#frameworkToken) });
   }
 
   /** Returns client credentials whose trusted CAs follow `#authorities`, so that a rotation needs no reconnect. */
@@ -304,13 +304,13 @@ export class Suite {
     return this.#operator;
   }
 
-  get #framework(): Errands {
+  get #framework(): TaskPerAgentFramework {
     if (this.#errands === undefined) throw new Error('there is no framework');
     return this.#errands;
   }
 
-  get #patience() {
-    return { ...PATIENCE, explain: () => this.#site.logs() };
+  get #waitOptions() {
+    return { ...WAIT_OPTIONS, explain: () => this.#site.logs() };
   }
 
   #agent(name: string): Daemon {
@@ -326,19 +326,19 @@ export class Suite {
         const { members } = await this.#client.members().catch(() => ({ members: undefined }));
         return members?.members?.find(({ leader }) => leader)?.name;
       },
-      this.#patience,
+      this.#waitOptions,
     );
     const leader = this.#site.masters.get(name);
     if (leader === undefined) throw new Error(`there is no ${name}`);
     return leader;
   }
 
-  async #agentsIf(count: number): Promise<readonly AgentSeen[] | undefined> {
+  async #agentsIf(count: number): Promise<readonly ObservedAgent[] | undefined> {
     const agents = await this.#agents().catch(() => []);
     return agents.filter(({ isActive }) => isActive).length === count ? agents : undefined;
   }
 
-  async #agents(): Promise<readonly AgentSeen[]> {
+  async #agents(): Promise<readonly ObservedAgent[]> {
     const agents = await this.#client.getAgents();
     return agents.map(({ active, agent_info, pid = '', registered_time, reregistered_time }) => ({
       id: agent_info.id?.value ?? '',

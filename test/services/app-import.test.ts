@@ -4,7 +4,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CommandHost } from '../e2e/cli-process.js';
-import { ask, running, type ServicesCluster, startServicesCluster, waitForScheduler } from '../e2e/services-fixture.js';
+import {
+  requestApi,
+  running,
+  type ServicesCluster,
+  startServicesCluster,
+  waitForScheduler,
+} from '../e2e/services-fixture.js';
 import { type FakeMarathon, startFakeMarathon } from '../harness/fake-marathon.js';
 import { schemaErrors } from '../harness/schemas.js';
 
@@ -70,7 +76,7 @@ describe('app import', () => {
     ]);
     expect(items.get('app /net/engine')?.notes).toEqual([expect.stringContaining('docker.privileged needs an agent')]);
     expect(idsOf(items, 'new')).toHaveLength(items.size - IMPOSSIBLE.length);
-    const { apps } = (await (await ask(api, '/v2/apps')).json()) as { readonly apps: readonly unknown[] };
+    const { apps } = (await (await requestApi(api, '/v2/apps')).json()) as { readonly apps: readonly unknown[] };
     expect(apps).toEqual([]);
     expect(new Set(marathon.asked.map((request) => request.split(' ')[0]))).toEqual(new Set(['GET']));
   });
@@ -82,13 +88,15 @@ describe('app import', () => {
     expect(stderr).toMatch(/^\d+ definitions taken over, 3 cannot run here\. See: mesoctl app list\./);
     expect(stderr).toContain('Try: mesoctl app set APP --user root');
     await running(api, '/host', 1);
-    expect(await (await ask(api, '/v2/pods')).json()).toMatchObject([{ id: '/pod', containers: [{ name: 'a' }] }]);
-    const shown = (await (await ask(api, '/v2/apps/net/bridge')).json()) as { readonly app: object };
+    expect(await (await requestApi(api, '/v2/pods')).json()).toMatchObject([
+      { id: '/pod', containers: [{ name: 'a' }] },
+    ]);
+    const shown = (await (await requestApi(api, '/v2/apps/net/bridge')).json()) as { readonly app: object };
     expect(shown.app).toMatchObject({
       container: { type: 'DOCKER', portMappings: [{ servicePort: 10_020, name: 'http' }] },
       networks: [{ mode: 'container/bridge' }],
     });
-    const groups = (await (await ask(api, '/v2/groups/team')).json()) as object;
+    const groups = (await (await requestApi(api, '/v2/groups/team')).json()) as object;
     expect(groups).toMatchObject({ enforceRole: true });
     const again = await importAll();
     expect(idsOf(again, 'new')).toEqual([]);

@@ -5,7 +5,13 @@ import { afterEach, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import type { AppReport } from '../../src/services/http/reports.js';
 import { mesoctl } from '../e2e/cli-process.js';
-import { API_POLL, ask, killServices, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
+import {
+  API_POLL,
+  killServices,
+  requestApi,
+  type ServicesCluster,
+  startServicesCluster,
+} from '../e2e/services-fixture.js';
 import type { Daemon } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
@@ -58,12 +64,12 @@ test('a volume is created on a working agent, outlives tasks and the scheduler, 
   } = cluster;
   if (broken === undefined) throw new Error('there is no agent');
   const env = { MESOCTL_MASTER: master.address };
-  const report = async () => (await (await ask(api, '/mesoctl/v1/apps/db')).json()) as AppReport;
+  const report = async () => (await (await requestApi(api, '/mesoctl/v1/apps/db')).json()) as AppReport;
 
   // A file in place of the volume directory makes CREATE fail.
   mkdirSync(dirname(volumesOf(broken)), { recursive: true });
   writeFileSync(volumesOf(broken), '');
-  await ask(api, '/v2/apps', DB);
+  await requestApi(api, '/v2/apps', DB);
   const failed = await until(
     'a CREATE that has failed',
     async () => (await report()).reservations?.find(({ reason }) => reason),
@@ -81,13 +87,13 @@ test('a volume is created on a working agent, outlives tasks and the scheduler, 
   const instance = first.replace(/\._app\.1$/, '');
   expect(volume).toBe(instance.replace('.instance-', '#data#'));
 
-  await ask(api, `/v2/apps/db/tasks/${first}`, undefined, 'DELETE');
+  await requestApi(api, `/v2/apps/db/tasks/${first}`, undefined, 'DELETE');
   await written(2);
 
-  await ask(api, '/v2/apps/db?force=true', { instances: 0 }, 'PUT');
+  await requestApi(api, '/v2/apps/db?force=true', { instances: 0 }, 'PUT');
   await until('its volume is spare', async () => (await report()).instances?.length === 0, API_POLL);
   await killServices(master);
-  await ask(api, '/v2/apps/db?force=true', { instances: 1, env: { VERSION: '2' } }, 'PUT');
+  await requestApi(api, '/v2/apps/db?force=true', { instances: 1, env: { VERSION: '2' } }, 'PUT');
   await written(3);
   expect(dataOn(agent)).toEqual({ [volume]: [1, 2, 3].map((task) => `${instance}._app.${task}`) });
 
@@ -100,7 +106,7 @@ test('a volume is created on a working agent, outlives tasks and the scheduler, 
 
   const unasked = await mesoctl(['app', 'delete', 'db'], env);
   expect([unasked.status, unasked.stderr]).toEqual([2, expect.stringContaining('nothing was done')]);
-  await ask(api, '/v2/apps/db', undefined, 'DELETE');
+  await requestApi(api, '/v2/apps/db', undefined, 'DELETE');
   await until(
     'neither volume nor reservation',
     async () => Object.keys(dataOn(agent)).length === 0 && !(await hasReservations()),

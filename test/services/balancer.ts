@@ -20,7 +20,7 @@ export interface Backend {
 
 const RETRY_MS = 50;
 /** Idle timeout of the event stream. A live server sends keep-alive newlines at least this often. */
-const SILENCE_MS = 15_000;
+const STREAM_IDLE_TIMEOUT_MS = 15_000;
 const READ_DEADLINE_MS = 5_000;
 const READ_INTERVAL_MS = 1_000;
 
@@ -73,7 +73,7 @@ export class Balancer {
   /** Follows the event stream until it closes. Missed events are not replayed, so it first reloads the app. */
   async #hear(url: string): Promise<void> {
     const silent = new AbortController();
-    const timer = setTimeout(() => silent.abort(), SILENCE_MS);
+    const timer = setTimeout(() => silent.abort(), STREAM_IDLE_TIMEOUT_MS);
     try {
       const signal = AbortSignal.any([this.#over.signal, silent.signal]);
       const { body, ok } = await fetch(url, { headers: { Accept: 'text/event-stream' }, signal });

@@ -1,7 +1,7 @@
 /** DNS in a cluster of three masters: each master answers, also while another services process takes over. */
 import { expect, onTestFinished, test } from 'vitest';
 import { portsOf, resolverOf, waitForPorts } from '../e2e/dns-fixture.js';
-import { ask, running, SLEEP, startServicesCluster } from '../e2e/services-fixture.js';
+import { requestApi, running, SLEEP, startServicesCluster } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
 
 const SERVICE = '_http._b-a._tcp.marathon.mesos';
@@ -16,17 +16,22 @@ test('every master resolves instances and job runs, also after the master of the
     return String(tasks.flatMap(({ ports, state }) => (state === 'TASK_RUNNING' ? ports : [])).sort());
   };
   const [api = ''] = apis;
-  await ask(api, '/v2/apps', { ...SLEEP, id: '/a/b', instances: 2, portDefinitions: [{ port: 0, name: 'http' }] });
+  await requestApi(api, '/v2/apps', {
+    ...SLEEP,
+    id: '/a/b',
+    instances: 2,
+    portDefinitions: [{ port: 0, name: 'http' }],
+  });
   const ports = await portsAt(api, 2);
   await waitForPorts(resolvers, SERVICE, ports);
 
-  await ask(api, '/mesoctl/v1/jobs/report', { run: SLEEP }, 'PUT');
-  await ask(api, '/mesoctl/v1/jobs/report/runs', {});
+  await requestApi(api, '/mesoctl/v1/jobs/report', { run: SLEEP }, 'PUT');
+  await requestApi(api, '/mesoctl/v1/jobs/report/runs', {});
   await waitForPorts(resolvers, 'report.marathon.mesos', 'ENODATA');
-  await ask(api, '/v1/jobs/report?stopCurrentJobRuns=true', undefined, 'DELETE');
+  await requestApi(api, '/v1/jobs/report?stopCurrentJobRuns=true', undefined, 'DELETE');
   await waitForPorts(resolvers, 'report.marathon.mesos', 'ENOTFOUND');
 
-  const lost = apis.indexOf((await ask(api, '/v2/apps')).headers.get('x-marathon-leader') ?? '');
+  const lost = apis.indexOf((await requestApi(api, '/v2/apps')).headers.get('x-marathon-leader') ?? '');
   await masters[lost]?.kill();
   const [others, otherApis] = [resolvers.toSpliced(lost, 1), apis.toSpliced(lost, 1)];
   for (const resolver of others)
@@ -37,6 +42,6 @@ test('every master resolves instances and job runs, also after the master of the
     });
 
   const [other = ''] = otherApis;
-  await ask(other, '/v2/apps/a/b?force=true', { instances: 1 }, 'PUT');
+  await requestApi(other, '/v2/apps/a/b?force=true', { instances: 1 }, 'PUT');
   await waitForPorts(others, SERVICE, await portsAt(other, 1));
 });

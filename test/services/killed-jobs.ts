@@ -10,17 +10,17 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '../../src/base/random.js';
 import type { Run } from '../../src/services/jobs/protocol.js';
-import { ask } from '../e2e/services-fixture.js';
+import { requestApi } from '../e2e/services-fixture.js';
 import { type Cluster, cleanEnvironment, freePorts, startCluster } from '../harness/cluster.mjs';
 import { mesoctlPath, StartedProcess, until } from '../harness/process.mjs';
 import { CLOCK_ARGS, CLOCK_VARIABLE } from '../secured/site.js';
 
 const JOBS = ['first', 'second', 'third', 'fourth'] as const;
 const MINUTE_MS = 60_000;
-const ANSWER_MS = 5_000;
+const REQUEST_TIMEOUT_MS = 5_000;
 /** Maximum delay from a due time to the scheduler's kill. It spans storing, placing, starting and finishing a run. */
-const LONGEST_LIFE_MS = 1_500;
-const OVER: ReadonlySet<Run['state']> = new Set<Run['state']>([
+const MAX_KILL_DELAY_MS = 1_500;
+const TERMINAL_RUN_STATES: ReadonlySet<Run['state']> = new Set<Run['state']>([
   'succeeded',
   'failed',
   'timed-out',
@@ -29,7 +29,7 @@ const OVER: ReadonlySet<Run['state']> = new Set<Run['state']>([
   'skipped',
 ]);
 
-interface JobSeen {
+interface ObservedJob {
   readonly nextDueAt?: number;
   readonly runs: readonly Run[];
 }
@@ -62,7 +62,7 @@ export class KilledJobs {
       const cmd = `echo $MESOS_TASK_ID >> ${this.#trace}`;
       const run = { cmd, cpus: 0.01, mem: 32, retries: 0, user: userInfo().username };
       const schedule = { cron: '* * * * *', timezone: 'UTC', overlap: 'allow' };
-      await ask(this.#api, '/v1/jobs', { id, run, schedule });
+      await requestApi(this.#api, '/v1/jobs', { id, run, schedule });
     }
   }
 
@@ -70,7 +70,7 @@ export class KilledJobs {
   async killScheduler(times: number, random: Random): Promise<void> {
     for (let kill = 0; kill < times; kill++) {
       await this.#nextMinute();
-      await sleep(random.next() * LONGEST_LIFE_MS);
+      await sleep(random.next() * MAX_KILL_DELAY_MS);
       await this.#scheduler?.end('SIGKILL');
       await this.#startScheduler();
       await this.#look();
@@ -97,12 +97,12 @@ export class KilledJobs {
     this.#dueTimes.push(next);
     this.#setClock(next - Date.now());
     const isServed = async () => {
-      const signal = AbortSignal.timeout(ANSWER_MS);
+      const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
       await fetch(`${this.#api}/v1/jobs/nobody`, { method: 'DELETE', signal }).catch(() => undefined);
       const { nextDueAt = 0 } = await this.#job(JOBS[0]);
       return nextDueAt > next;
     };
-    await until('the due time is served', isServed, this.#patience);
+    await until('the due time is served', isServed, this.#waitOptions);
   }
 
   /* ---------------------------------------------------------------- what became of them */
@@ -112,9 +112,9 @@ export class KilledJobs {
     const haveEnded = async () => {
       for (const id of JOBS) if (((await this.#job(id)).nextDueAt ?? 0) <= lastDueAt) return false;
       await this.#look();
-      return [...this.#runs.values()].every(({ state }) => OVER.has(state));
+      return [...this.#runs.values()].every(({ state }) => TERMINAL_RUN_STATES.has(state));
     };
-    await until('all runs have ended', haveEnded, this.#patience);
+    await until('all runs have ended', haveEnded, this.#waitOptions);
   }
 
   /** Returns how often each run started its command, by run id. A task of an unknown run is listed by its task id. */
@@ -157,15 +157,17 @@ export class KilledJobs {
     for (const id of JOBS) for (const run of (await this.#job(id)).runs) this.#runs.set(run.id, run);
   }
 
-  async #job(id: string): Promise<JobSeen> {
+  async #job(id: string): Promise<ObservedJob> {
     return until(
       `an answer about ${id}`,
       async () => {
-        const signal = AbortSignal.timeout(ANSWER_MS);
+        const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
         const answer = await fetch(`${this.#api}/mesoctl/v1/jobs/${id}`, { signal }).catch(() => undefined);
-        return answer?.ok === true ? ((await answer.json().catch(() => undefined)) as JobSeen | undefined) : undefined;
+        return answer?.ok === true
+          ? ((await answer.json().catch(() => undefined)) as ObservedJob | undefined)
+          : undefined;
       },
-      this.#patience,
+      this.#waitOptions,
     );
   }
 
@@ -182,10 +184,10 @@ export class KilledJobs {
       args: [...CLOCK_ARGS, mesoctlPath, 'services', 'start', ...where],
       env: cleanEnvironment({ [CLOCK_VARIABLE]: this.#clock }),
     });
-    await ask(this.#api, '/v1/jobs');
+    await requestApi(this.#api, '/v1/jobs');
   }
 
-  get #patience() {
+  get #waitOptions() {
     return { deadlineMs: 90_000, pollMs: 100, explain: () => this.schedulerLog() };
   }
 }

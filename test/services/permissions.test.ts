@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { createConnectionPool, dialHttp } from '../../src/net/dial.js';
 import { CommandHost } from '../e2e/cli-process.js';
-import { API_POLL, apiBeside } from '../e2e/services-fixture.js';
+import { API_POLL, waitForServicesApi } from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
 import { DEFINITIONS, listProbes, type Probe, type ProbeRequest, type Target } from './permission-probes.js';
@@ -131,7 +131,7 @@ beforeAll(async () => {
     connections.set(role, createConnectionPool(4, { authorities: cluster.authorities, role }));
   ports.master = cluster.master.port;
   ports.agent = cluster.daemons.agents[0]?.port ?? 0;
-  ports.services = Number(new URL(await apiBeside(cluster.master)).port);
+  ports.services = Number(new URL(await waitForServicesApi(cluster.master)).port);
   for (const account of [
     ...ACCOUNTS,
     { name: 'other', level: 'ADMIN' } as const,

@@ -4,7 +4,7 @@ import { CliRun } from '../e2e/cli-process.js';
 import {
   API_POLL,
   apiOfCommand,
-  ask,
+  requestApi,
   running,
   SLEEP,
   unlistedRoleError,
@@ -43,7 +43,7 @@ test('a standalone services process outlives its master, and accepts a role that
   const run = new CliRun(['services', 'start', '--master', master.address, '--listen', '127.0.0.1:0']);
   try {
     const api = await apiOfCommand(run);
-    const submit = () => ask(api, '/v2/apps/app', { ...SLEEP, role: 'hr' }, 'PUT');
+    const submit = () => requestApi(api, '/v2/apps/app', { ...SLEEP, role: 'hr' }, 'PUT');
     await expect(submit()).rejects.toThrow(unlistedRoleError('/app'));
     await master.restart(['--roles', 'web,hr']);
     await until('the app is accepted', () => submit().catch(() => undefined), API_POLL);

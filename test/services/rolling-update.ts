@@ -12,9 +12,9 @@ const INSTANCES = 2;
 const DRAIN_SECONDS = 12;
 const REQUESTS_PER_SECOND = 200;
 const SERVER = fileURLToPath(new URL('server.cjs', import.meta.url));
-const PATIENCE_MS = 90_000;
+const WAIT_TIMEOUT_MS = 90_000;
 /** Request timeout. A standby process may spend several seconds looking for the scheduler. */
-const ANSWER_MS = 15_000;
+const REQUEST_TIMEOUT_MS = 15_000;
 
 interface AppJson {
   readonly deployments: readonly unknown[];
@@ -43,7 +43,7 @@ export class RollingUpdate {
     const load = new Load(balancer, REQUESTS_PER_SECOND);
     balancer.start();
     try {
-      await until('the balancer knows all', () => balancer.backends.length === INSTANCES, this.#patience);
+      await until('the balancer knows all', () => balancer.backends.length === INSTANCES, this.#waitOptions);
       load.start();
       const old = new Set((await this.#app()).tasks.map(({ id }) => id));
       await this.#deploy();
@@ -51,7 +51,7 @@ export class RollingUpdate {
         until(
           `${count} new ones serve`,
           () => balancer.backends.filter(({ taskId }) => !old.has(taskId)).length >= count,
-          this.#patience,
+          this.#waitOptions,
         );
       await replaced(1);
       await this.#killScheduler();
@@ -100,7 +100,7 @@ export class RollingUpdate {
         const leader = (await this.#ask('/v2/apps')).headers.get('x-marathon-leader');
         return this.#running.masters[this.#apisNow().indexOf(leader ?? '')];
       },
-      this.#patience,
+      this.#waitOptions,
     );
   }
 
@@ -138,7 +138,7 @@ export class RollingUpdate {
         const { deployments, tasks, tasksHealthy } = await this.#app();
         return deployments.length === 0 && tasks.length === INSTANCES && tasksHealthy === INSTANCES;
       },
-      this.#patience,
+      this.#waitOptions,
     );
   }
 
@@ -157,7 +157,7 @@ export class RollingUpdate {
         if (answer === undefined || answer.ok || answer.status >= 500) return answer?.ok === true ? answer : undefined;
         throw new Error(`${method} ${path}: ${answer.status} ${await answer.text()}`);
       },
-      this.#patience,
+      this.#waitOptions,
     );
   }
 
@@ -166,8 +166,8 @@ export class RollingUpdate {
     return this.#cluster;
   }
 
-  get #patience() {
-    return { deadlineMs: PATIENCE_MS, pollMs: 50, explain: async () => `${await this.#seen()}\n${this.#logs()}` };
+  get #waitOptions() {
+    return { deadlineMs: WAIT_TIMEOUT_MS, pollMs: 50, explain: async () => `${await this.#seen()}\n${this.#logs()}` };
   }
 
   /** Returns each master's current view of the app, for failure messages. */
@@ -183,5 +183,5 @@ export class RollingUpdate {
 
 function send(url: string, method: string, body?: object): Promise<Response> {
   const json = { body: JSON.stringify(body), headers: { 'Content-Type': 'application/json' } };
-  return fetch(url, { method, ...(body === undefined ? {} : json), signal: AbortSignal.timeout(ANSWER_MS) });
+  return fetch(url, { method, ...(body === undefined ? {} : json), signal: AbortSignal.timeout(REQUEST_TIMEOUT_MS) });
 }

@@ -8,11 +8,11 @@ import type { Run } from '../../src/services/jobs/protocol.js';
 import { resolverOf, waitForPorts } from '../e2e/dns-fixture.js';
 import {
   API_POLL,
-  ask,
   idsOf,
   killServices,
+  type ReportedApp,
+  requestApi,
   running,
-  type SeenApp,
   type ServicesCluster,
   SLEEP,
   startServicesCluster,
@@ -36,19 +36,21 @@ beforeAll(async () => {
 afterAll(() => cluster?.stop());
 
 async function deleteApps(...ids: readonly string[]): Promise<void> {
-  for (const id of ids) await ask(api, `/v2/apps${id}?force=true`, undefined, 'DELETE');
+  for (const id of ids) await requestApi(api, `/v2/apps${id}?force=true`, undefined, 'DELETE');
 }
 
 async function startRun(id: string, run: object): Promise<void> {
-  await ask(api, '/v1/jobs', { id, run: { cpus: 0.1, mem: 32, ...run } });
-  await ask(api, `/v1/jobs/${id}/runs`, {});
+  await requestApi(api, '/v1/jobs', { id, run: { cpus: 0.1, mem: 32, ...run } });
+  await requestApi(api, `/v1/jobs/${id}/runs`, {});
 }
 
 function waitForRun(id: string, ...states: readonly Run['state'][]): Promise<Run> {
   return until(
     `${id} is ${states.join(' or ')}`,
     async () => {
-      const { runs } = (await (await ask(api, `/mesoctl/v1/jobs/${id}`)).json()) as { readonly runs: readonly Run[] };
+      const { runs } = (await (await requestApi(api, `/mesoctl/v1/jobs/${id}`)).json()) as {
+        readonly runs: readonly Run[];
+      };
       return runs.find(({ state }) => states.includes(state));
     },
     API_POLL,
@@ -57,7 +59,7 @@ function waitForRun(id: string, ...states: readonly Run['state'][]): Promise<Run
 
 describe('services API without faults', () => {
   test.concurrent('runs an app that requests no resources and has an empty user', async () => {
-    await ask(api, '/v2/apps', { ...SLEEP, id: '/free', cpus: 0, mem: 0, portDefinitions: [], user: '' });
+    await requestApi(api, '/v2/apps', { ...SLEEP, id: '/free', cpus: 0, mem: 0, portDefinitions: [], user: '' });
     await running(api, '/free', 1);
     await deleteApps('/free');
   });
@@ -67,21 +69,21 @@ describe('services API without faults', () => {
       `exec ${process.execPath} -e 'require("http").createServer((q, r) => r.writeHead(${status}).end()).listen(process.env.PORT0)'`;
     const check = { protocol: 'HTTP', gracePeriodSeconds: 0, intervalSeconds: 1, timeoutSeconds: 1 };
     const app = { ...SLEEP, mem: 128 };
-    await ask(api, '/v2/apps', {
+    await requestApi(api, '/v2/apps', {
       ...app,
       id: '/good',
       cmd: serve(200),
       healthChecks: [{ ...check, maxConsecutiveFailures: 0 }],
     });
-    await ask(api, '/v2/apps', {
+    await requestApi(api, '/v2/apps', {
       ...app,
       id: '/bad',
       cmd: serve(503),
       healthChecks: [{ ...check, maxConsecutiveFailures: 2 }],
     });
     const seen = async (id: string) => {
-      const answer = await ask(api, `/v2/apps${id}`);
-      return ((await answer.json()) as { readonly app: SeenApp & { readonly tasksHealthy: number } }).app;
+      const answer = await requestApi(api, `/v2/apps${id}`);
+      return ((await answer.json()) as { readonly app: ReportedApp & { readonly tasksHealthy: number } }).app;
     };
     await until('a healthy task', async () => (await seen('/good')).tasksHealthy === 1, API_POLL);
     const [first] = idsOf(
@@ -121,12 +123,17 @@ describe('services API without faults', () => {
 
   test.concurrent('DNS resolves the instances of an app and the runs of a job', async () => {
     const resolvers = [await resolverOf(master)];
-    await ask(api, '/v2/apps', { ...SLEEP, id: '/a/b', instances: 2, portDefinitions: [{ port: 0, name: 'http' }] });
+    await requestApi(api, '/v2/apps', {
+      ...SLEEP,
+      id: '/a/b',
+      instances: 2,
+      portDefinitions: [{ port: 0, name: 'http' }],
+    });
     const { tasks } = await running(api, '/a/b', 2);
     await waitForPorts(resolvers, '_http._b-a._tcp.marathon.mesos', String(tasks.flatMap(({ ports }) => ports).sort()));
     await startRun('report', SLEEP);
     await waitForPorts(resolvers, 'report.marathon.mesos', 'ENODATA');
-    await ask(api, '/v1/jobs/report?stopCurrentJobRuns=true', undefined, 'DELETE');
+    await requestApi(api, '/v1/jobs/report?stopCurrentJobRuns=true', undefined, 'DELETE');
     await waitForPorts(resolvers, 'report.marathon.mesos', 'ENOTFOUND');
     await deleteApps('/a/b');
   });
@@ -137,7 +144,7 @@ describe('services API under faults', () => {
   let before: readonly string[];
 
   step('an app keeps its tasks and a job runs exactly once when the services process is killed', async () => {
-    await ask(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 3 });
+    await requestApi(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 3 });
     const [trace, gate] = [join(cluster.scratchDir, 'trace'), join(cluster.scratchDir, 'gate')];
     const cmd = `echo begun >> ${trace}; until [ -e ${gate} ]; do sleep 0.1; done; echo over >> ${trace}`;
     await startRun('long', { cmd, user: userInfo().username });
@@ -152,7 +159,7 @@ describe('services API under faults', () => {
 
   step('an app keeps its tasks when the master is killed and restarted with --roles', async () => {
     // A later step needs an app whose role the restarted master does not list.
-    await ask(api, '/v2/apps', { ...SLEEP, id: '/unlisted', role: 'hr', instances: 0 });
+    await requestApi(api, '/v2/apps', { ...SLEEP, id: '/unlisted', role: 'hr', instances: 0 });
     const pid = await waitForServicesPid(master);
     await master.kill();
     await until('the services process exits', () => !isAlive(pid));
@@ -164,28 +171,32 @@ describe('services API under faults', () => {
     await cluster.agents[0]?.kill();
     await cluster.agents[0]?.restart();
     expect(idsOf(await running(api, '/web', 3))).toEqual(before);
-    await ask(api, '/v2/apps/web?force=true', { instances: 1 }, 'PUT');
+    await requestApi(api, '/v2/apps/web?force=true', { instances: 1 }, 'PUT');
     const [left] = idsOf(await running(api, '/web', 1));
     expect(before).toContain(left);
   });
 
   step('an unlisted role is rejected, and an existing app with that role waits without blocking others', async () => {
-    await ask(api, '/v2/apps/unlisted?force=true', { instances: 1 }, 'PUT');
-    await ask(api, '/v2/apps', { ...SLEEP, id: '/listed', role: 'web' });
-    await ask(api, '/v2/apps', { ...SLEEP, id: '/usual' });
+    await requestApi(api, '/v2/apps/unlisted?force=true', { instances: 1 }, 'PUT');
+    await requestApi(api, '/v2/apps', { ...SLEEP, id: '/listed', role: 'web' });
+    await requestApi(api, '/v2/apps', { ...SLEEP, id: '/usual' });
     await running(api, '/listed', 1);
     await running(api, '/usual', 1);
-    expect(await (await ask(api, '/v2/apps/unlisted/tasks')).json()).toEqual({ tasks: [] });
+    expect(await (await requestApi(api, '/v2/apps/unlisted/tasks')).json()).toEqual({ tasks: [] });
     expect(master.log()).toContain('their roles are not among --roles');
 
     const containers = [{ name: 'one', exec: { command: { shell: 'true' } }, resources: { cpus: 0.1, mem: 32 } }];
     const job = { id: 'job', run: { ...SLEEP, disk: 0, role: 'hr' } };
-    await expect(ask(api, '/v2/apps', { ...SLEEP, id: '/app', role: 'hr' })).rejects.toThrow(unlistedRoleError('/app'));
-    await expect(ask(api, '/v2/apps/listed', { role: 'hr' }, 'PUT')).rejects.toThrow(unlistedRoleError('/listed'));
-    await expect(ask(api, '/v2/pods', { id: '/pod', role: 'hr', containers })).rejects.toThrow(
+    await expect(requestApi(api, '/v2/apps', { ...SLEEP, id: '/app', role: 'hr' })).rejects.toThrow(
+      unlistedRoleError('/app'),
+    );
+    await expect(requestApi(api, '/v2/apps/listed', { role: 'hr' }, 'PUT')).rejects.toThrow(
+      unlistedRoleError('/listed'),
+    );
+    await expect(requestApi(api, '/v2/pods', { id: '/pod', role: 'hr', containers })).rejects.toThrow(
       unlistedRoleError('/pod'),
     );
-    await expect(ask(api, '/v1/jobs', job)).rejects.toThrow(unlistedRoleError('job'));
+    await expect(requestApi(api, '/v1/jobs', job)).rejects.toThrow(unlistedRoleError('job'));
   });
 
   step('services register a new framework and restart their apps after a teardown', async () => {

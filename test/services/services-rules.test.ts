@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { API_POLL, apiBeside, SLEEP } from '../e2e/services-fixture.js';
+import { API_POLL, SLEEP, waitForServicesApi } from '../e2e/services-fixture.js';
 import type { Daemon } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
@@ -16,7 +16,7 @@ let services: Daemon;
 beforeAll(async () => {
   const masterArgs = ['--services', '--services-port', '0', '--services-user', 'nobody', '--no-root-submissions'];
   cluster = await SecuredCluster.start({ masterArgs: [...masterArgs, '--acls', EXAMPLE] });
-  services = { ...cluster.master, port: Number(new URL(await apiBeside(cluster.master)).port) };
+  services = { ...cluster.master, port: Number(new URL(await waitForServicesApi(cluster.master)).port) };
 });
 
 afterAll(() => cluster?.stop());

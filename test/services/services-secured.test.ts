@@ -2,7 +2,7 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { CommandHost } from '../e2e/cli-process.js';
-import { API_POLL, apiBeside, killServices, type SeenTask, SLEEP } from '../e2e/services-fixture.js';
+import { API_POLL, killServices, type ReportedTask, SLEEP, waitForServicesApi } from '../e2e/services-fixture.js';
 import type { Daemon } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { SecuredCluster } from '../harness/secured-cluster.js';
@@ -19,7 +19,7 @@ function requestApi(path: string, options: Parameters<SecuredCluster['ask']>[2] 
   return until(
     `a response to ${path}`,
     async () => {
-      const port = Number(new URL(await apiBeside(secured.master)).port);
+      const port = Number(new URL(await waitForServicesApi(secured.master)).port);
       const at = { ip: '127.0.0.1', kind: 'master', port } as Daemon;
       const response = await secured.ask(at, path, options).catch(() => undefined);
       return response !== undefined && response.status < 500 ? response : undefined;
@@ -54,7 +54,7 @@ test('only an authorized client runs an app, and its task survives a kill of the
       'the task runs',
       async () => {
         const { tasks } = JSON.parse((await requestApi('/v2/tasks', asOps)).text) as {
-          readonly tasks: readonly SeenTask[];
+          readonly tasks: readonly ReportedTask[];
         };
         return tasks[0]?.state === 'TASK_RUNNING' && tasks.map(({ id }) => id);
       },

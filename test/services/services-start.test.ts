@@ -2,13 +2,13 @@
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { CliRun, mesoctl } from '../e2e/cli-process.js';
 import {
-  apiBeside,
   apiOfCommand,
-  ask,
   idsOf,
+  requestApi,
   running,
   SLEEP,
   servicesPid,
+  waitForServicesApi,
   waitForServicesPid,
 } from '../e2e/services-fixture.js';
 import { type Cluster, startCluster } from '../harness/cluster.mjs';
@@ -18,7 +18,7 @@ test('a master starts services by default, also after a restart, and they exit w
   const cluster = await startCluster({ agents: 0, master: { env: { MESOS_SERVICES: undefined } } });
   onTestFinished(() => cluster.stop());
   const { master } = cluster;
-  expect(await (await ask(await apiBeside(master), '/ping')).text()).toBe('pong');
+  expect(await (await requestApi(await waitForServicesApi(master), '/ping')).text()).toBe('pong');
   const first = await waitForServicesPid(master);
   await master.stop();
   await until('the services process exits after SIGTERM', () => !isAlive(first));
@@ -64,19 +64,19 @@ describe('with a master that has --no-services', () => {
       return { run, url: await apiOfCommand(run) };
     };
     const first = await start();
-    await ask(first.url, '/v2/apps', { ...SLEEP, id: '/web' });
+    await requestApi(first.url, '/v2/apps', { ...SLEEP, id: '/web' });
     const before = idsOf(await running(first.url, '/web', 1));
     const second = await start();
     const frameworkOf = async (url: string) =>
-      ((await (await ask(url, '/v2/info')).json()) as { readonly frameworkId: string }).frameworkId;
+      ((await (await requestApi(url, '/v2/info')).json()) as { readonly frameworkId: string }).frameworkId;
     const framework = await frameworkOf(second.url);
-    expect((await ask(second.url, '/v2/apps')).headers.get('x-marathon-leader')).toBe(first.url);
+    expect((await requestApi(second.url, '/v2/apps')).headers.get('x-marathon-leader')).toBe(first.url);
     first.run.child.kill('SIGTERM');
     expect((await first.run.done).status).toBe(0);
     expect(idsOf(await running(second.url, '/web', 1))).toEqual(before);
     expect([
       await frameworkOf(second.url),
-      (await ask(second.url, '/v2/apps')).headers.get('x-marathon-leader'),
+      (await requestApi(second.url, '/v2/apps')).headers.get('x-marathon-leader'),
     ]).toEqual([framework, second.url]);
     second.run.child.kill('SIGTERM');
     await second.run.done;

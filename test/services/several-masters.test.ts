@@ -7,11 +7,11 @@ import { OperatorClient } from '../../src/client/operator-client.js';
 import { Store } from '../../src/client/store.js';
 import {
   API_POLL,
-  ask,
   idsOf,
   lastApiOf,
+  type ReportedApp,
+  requestApi,
   running,
-  type SeenApp,
   type ServicesCluster,
   SLEEP,
   startServicesCluster,
@@ -28,10 +28,10 @@ afterEach(async () => {
 test('all masters return the same apps, and tasks survive the loss of the scheduler together with its master', async () => {
   cluster = await startServicesCluster({ masters: 3 });
   const { apis, masters } = cluster;
-  await ask(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 2 });
+  await requestApi(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 2 });
   const before = idsOf(await running(apis[0] ?? '', '/web', 2));
 
-  const answers = await Promise.all(apis.map((api) => ask(api, '/v2/apps')));
+  const answers = await Promise.all(apis.map((api) => requestApi(api, '/v2/apps')));
   const leaders = new Set(answers.map(({ headers }) => headers.get('x-marathon-leader')));
   expect([leaders.size, answers.filter(({ headers }) => headers.has('x-marathon-via')).length]).toEqual([1, 2]);
   expect(new Set(await Promise.all(answers.map((answer) => answer.text()))).size).toBe(1);
@@ -47,7 +47,7 @@ test('replaces the tasks of a machine with the leader and an agent without waiti
   const silence = ['--agent-ping-timeout', '1secs', '--max-agent-ping-timeouts', '5'];
   cluster = await startServicesCluster({ masters: 3, agents: 3, masterArgs: silence });
   const { agents, apis, masters } = cluster;
-  await ask(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 6 });
+  await requestApi(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 6 });
   const before = idsOf(await running(apis[0] ?? '', '/web', 6));
   const client = new OperatorClient({ masters: masters.map(({ address }) => address).join() });
   const { master: leader } = await client.members();
@@ -78,14 +78,14 @@ test('the same scheduler finishes a rolling update across a change of the leadin
   cluster = await startServicesCluster({ masters: 3 });
   const { apis, masters } = cluster;
   const [api = ''] = apis;
-  await ask(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 4 });
+  await requestApi(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 4 });
   const before = idsOf(await running(api, '/web', 4));
-  const leader = (await ask(api, '/v2/apps')).headers.get('x-marathon-leader');
+  const leader = (await requestApi(api, '/v2/apps')).headers.get('x-marathon-leader');
   // Instances are replaced one at a time.
   const upgradeStrategy = { minimumHealthCapacity: 1, maximumOverCapacity: 0.25 };
-  await ask(api, '/v2/apps/web', { cmd: 'sleep 2000', upgradeStrategy }, 'PUT');
+  await requestApi(api, '/v2/apps/web', { cmd: 'sleep 2000', upgradeStrategy }, 'PUT');
   await until('half of the update', async () => {
-    const { app } = (await (await ask(api, '/v2/apps/web')).json()) as { readonly app: SeenApp };
+    const { app } = (await (await requestApi(api, '/v2/apps/web')).json()) as { readonly app: ReportedApp };
     return idsOf(app).some((id) => !before.includes(id));
   });
   const client = new OperatorClient({ masters: masters.map(({ address }) => address).join() });
@@ -101,15 +101,15 @@ test('the same scheduler finishes a rolling update across a change of the leadin
   // Nothing of the new version was started twice.
   const started = [...completed, ...tasks].map(({ task_id: { value } }) => value);
   expect(started.filter((id) => !before.includes(id)).sort()).toEqual(after);
-  expect((await ask(api, '/v2/apps')).headers.get('x-marathon-leader')).toBe(leader);
+  expect((await requestApi(api, '/v2/apps')).headers.get('x-marathon-leader')).toBe(leader);
 });
 
 test('a stopped scheduler is replaced, and only forwards requests after it continues', async () => {
   cluster = await startServicesCluster({ masters: 3 });
   const { apis, masters } = cluster;
-  await ask(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 2 });
+  await requestApi(apis[0] ?? '', '/v2/apps', { ...SLEEP, id: '/web', instances: 2 });
   const before = idsOf(await running(apis[0] ?? '', '/web', 2));
-  const leader = (await ask(apis[0] ?? '', '/v2/apps')).headers.get('x-marathon-leader') ?? '';
+  const leader = (await requestApi(apis[0] ?? '', '/v2/apps')).headers.get('x-marathon-leader') ?? '';
   const master = masters[apis.indexOf(leader)];
   const pid = await waitForServicesPid(master ?? { pid: 0 });
   process.kill(pid, 'SIGSTOP');
@@ -121,7 +121,7 @@ test('a stopped scheduler is replaced, and only forwards requests after it conti
     API_POLL,
   );
   const other = apis.find((api) => api !== leader) ?? '';
-  await ask(other, '/v2/apps/web?force=true', { instances: 3 }, 'PUT');
+  await requestApi(other, '/v2/apps/web?force=true', { instances: 3 }, 'PUT');
   const after = idsOf(await running(other, '/web', 3));
   const newer = (await store.holderOf('scheduler'))?.value;
   if (isAlive(pid)) process.kill(pid, 'SIGCONT');

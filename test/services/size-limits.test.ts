@@ -3,8 +3,8 @@ import { randomBytes } from 'node:crypto';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   API_POLL,
-  ask,
   idsOf,
+  requestApi,
   running,
   type ServicesCluster,
   SLEEP,
@@ -27,7 +27,7 @@ function largeApp(id: string) {
 }
 
 async function appIds(): Promise<readonly string[]> {
-  const { apps } = (await (await ask(api, '/mesoctl/v1/apps')).json()) as {
+  const { apps } = (await (await requestApi(api, '/mesoctl/v1/apps')).json()) as {
     readonly apps: readonly { readonly id: string }[];
   };
   return apps.map(({ id }) => id);
@@ -35,31 +35,33 @@ async function appIds(): Promise<readonly string[]> {
 
 test('launches instances that together exceed the 16 MiB of one ACCEPT', async () => {
   const env = Object.fromEntries(Array.from({ length: 9 }, (_, at) => [`DATA${at}`, 'x'.repeat(100_000)]));
-  await ask(api, '/v2/apps', { ...SLEEP, id: '/wide', instances: 20, env });
+  await requestApi(api, '/v2/apps', { ...SLEEP, id: '/wide', instances: 20, env });
   await running(api, '/wide', 20);
-  await ask(api, '/v2/apps/wide', undefined, 'DELETE');
+  await requestApi(api, '/v2/apps/wide', undefined, 'DELETE');
   await until('the app is gone', async () => (await appIds()).length === 0, API_POLL);
 });
 
 test('a full store refuses new apps, and the scheduler still replaces tasks and deletes apps', async () => {
-  await ask(api, '/v2/apps', { ...SLEEP, id: '/web' });
+  await requestApi(api, '/v2/apps', { ...SLEEP, id: '/web' });
   const [first] = idsOf(await running(api, '/web', 1));
   const group = (count: number) => ({
     id: '/shop',
     apps: Array.from({ length: count }, (_, at) => largeApp(`a${at}`)),
   });
-  await expect(ask(api, '/v2/groups/shop', group(30), 'PUT')).rejects.toThrow('409 {"message":"The store is full');
+  await expect(requestApi(api, '/v2/groups/shop', group(30), 'PUT')).rejects.toThrow(
+    '409 {"message":"The store is full',
+  );
   expect(await appIds()).toEqual(['/web']);
 
   // These need more than one write.
-  await ask(api, '/v2/groups/shop', group(11), 'PUT');
+  await requestApi(api, '/v2/groups/shop', group(11), 'PUT');
   const more = ['/b0', '/b1', '/b2'].map(largeApp);
-  await expect(ask(api, '/v2/apps', more, 'PUT')).rejects.toThrow('The store is full');
-  await ask(api, `/v2/apps/web/tasks/${first}`, undefined, 'DELETE');
+  await expect(requestApi(api, '/v2/apps', more, 'PUT')).rejects.toThrow('The store is full');
+  await requestApi(api, `/v2/apps/web/tasks/${first}`, undefined, 'DELETE');
   await until('another task runs', async () => !idsOf(await running(api, '/web', 1)).includes(first ?? ''), API_POLL);
 
-  await ask(api, '/v2/groups/shop', undefined, 'DELETE');
+  await requestApi(api, '/v2/groups/shop', undefined, 'DELETE');
   await until('the group is gone', async () => (await appIds()).length === 1, API_POLL);
-  await ask(api, '/v2/apps', more, 'PUT');
+  await requestApi(api, '/v2/apps', more, 'PUT');
   expect(cluster.master.log()).not.toContain('this process schedules no services');
 });

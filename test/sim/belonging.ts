@@ -28,7 +28,7 @@ export type Packet = { readonly from: MemberId; readonly to: MemberId; readonly 
   | { readonly kind: 'bootstrap'; readonly introduction: PeerAnnouncement; readonly message: BootstrapMessage }
 );
 
-export interface BelongingHost {
+export interface MembershipHost {
   createBootstrap(options: Omit<BootstrapOptions, 'newClusterId' | 'timing' | 'features'>): Bootstrap;
   /** Returns all running members except `id`. */
   others(id: MemberId): readonly MemberId[];
@@ -49,7 +49,7 @@ export const BOOTSTRAP_TIMING = { retryMs: 200, duplicateMs: 6_000, quietMs: 1_5
 export const REQUEST_MS = 3_000;
 const ADMISSION_TIMING = { electionMaxMs: 1_600, retryMs: 200, duplicateMs: 6_000, requestMs: REQUEST_MS } as const;
 
-export class Belonging {
+export class MembershipDriver {
   readonly #bootstrap: Bootstrap;
   #admission: Admission | undefined;
   #hasFollowers = false;
@@ -60,7 +60,7 @@ export class Belonging {
 
   constructor(
     private readonly member: Member,
-    private readonly host: BelongingHost,
+    private readonly host: MembershipHost,
     private readonly process: number,
     peers: readonly Peer[] | undefined,
   ) {

@@ -13,8 +13,8 @@ import type { MembershipChange, Message, RaftEffect } from '../../src/raft/core/
 import { createRaftCore, type RaftCore } from '../../src/raft/core/raft-core.js';
 import { BOOTSTRAP_TIMING, LINGER_MS, type Packet, REQUEST_MS } from './belonging.js';
 import { Checkers, Violation } from './checkers.js';
-import { Endings } from './endings.js';
-import { Founding } from './founding.js';
+import { FinalPhases } from './endings.js';
+import { BootstrapPhase } from './founding.js';
 import { findViolation } from './linearizability.js';
 import type { Member, MemberHost } from './member.js';
 import { Nemesis } from './nemesis.js';
@@ -109,7 +109,7 @@ export class Cluster implements MemberHost {
   readonly #keepsLearners: boolean;
   readonly #usualDelayMs: number;
   #leaders = new Set<MemberId>();
-  readonly #founding: Founding;
+  readonly #founding: BootstrapPhase;
 
   constructor(options: ClusterOptions) {
     this.#options = options;
@@ -128,7 +128,7 @@ export class Cluster implements MemberHost {
     this.#calmNetwork();
     this.#reads = this.random.next() < 0.5 ? 'quorum' : 'lease';
     this.#configuration = EMPTY_CONFIGURATION;
-    this.#founding = new Founding(this, this.random);
+    this.#founding = new BootstrapPhase(this, this.random);
   }
 
   run(): Report {
@@ -138,7 +138,7 @@ export class Cluster implements MemberHost {
     while (this.#steps < this.#options.steps && this.schedule.run()) {}
     this.nemesis.stop();
     this.workload.stop();
-    const endings = new Endings(this, this.random);
+    const endings = new FinalPhases(this, this.random);
     endings.settle();
     endings.doom();
     const violation = findViolation(this.workload.history);

@@ -12,19 +12,19 @@ import type { Member } from './member.js';
 const SETTLE_MS = 60_000;
 /**
  * After `CALM_MS`, all members have been up for a while, and none may be without a known leader for more than
- * `IGNORANCE_MS`.
+ * `MAX_LEADERLESS_MS`.
  */
 const CALM_MS = 10_000;
-const IGNORANCE_MS = 5_000;
+const MAX_LEADERLESS_MS = 5_000;
 /** How long the simulation continues after the cluster has lost its disks. */
-const DOOM_MS = 15_000;
+const DISK_LOSS_PHASE_MS = 15_000;
 /**
- * Members that keep their disks run for `FAREWELL_MS`, and their links to the others are delayed by up to `LATE_MS`.
+ * Members that keep their disks run for `SURVIVOR_LIFETIME_MS`, and their links to the others are delayed by up to `LATE_MS`.
  */
-const FAREWELL_MS = 7_500;
+const SURVIVOR_LIFETIME_MS = 7_500;
 const LATE_MS = 1_000;
 
-export class Endings {
+export class FinalPhases {
   /** The time since which each member has not known the leader. */
   readonly #ignorantSinceMs = new Map<MemberId, number>();
 
@@ -63,8 +63,8 @@ export class Endings {
       const member = cluster.roster.members.get(id);
       const isIgnorant = member?.isMember === true && (leader === undefined || member.core.status.leader !== leader.id);
       if (!isIgnorant) this.#ignorantSinceMs.delete(id);
-      else if (nowMs - (this.#ignorantSinceMs.get(id) ?? nowMs) > IGNORANCE_MS)
-        throw new Violation(`liveness: ${id} does not know for ${IGNORANCE_MS / 1000} s who leads`);
+      else if (nowMs - (this.#ignorantSinceMs.get(id) ?? nowMs) > MAX_LEADERLESS_MS)
+        throw new Violation(`liveness: ${id} does not know for ${MAX_LEADERLESS_MS / 1000} s who leads`);
       else if (!this.#ignorantSinceMs.has(id)) this.#ignorantSinceMs.set(id, nowMs);
     }
   }
@@ -113,7 +113,7 @@ export class Endings {
         cluster.clogLink(id, survivor, lateMs);
       }
     }
-    cluster.schedule.after(FAREWELL_MS, () => {
+    cluster.schedule.after(SURVIVOR_LIFETIME_MS, () => {
       for (const member of added) member.crash();
     });
     this.#watch();
@@ -136,7 +136,7 @@ export class Endings {
 
   #watch(): void {
     const { schedule } = this.cluster;
-    const untilMs = schedule.nowMs + DOOM_MS;
+    const untilMs = schedule.nowMs + DISK_LOSS_PHASE_MS;
     while (schedule.nowMs < untilMs && schedule.run()) {}
   }
 }

@@ -9,10 +9,10 @@ import { Violation } from './checkers.js';
 import type { Cluster } from './cluster.js';
 import type { Member } from './member.js';
 
-const TROUBLE_MS = 8_000;
-const PATIENCE_MS = 40_000;
+const FAULT_PERIOD_MS = 8_000;
+const BOOTSTRAP_TIMEOUT_MS = 40_000;
 
-export class Founding {
+export class BootstrapPhase {
   #isOver = false;
   /** Scales the probability of a fault at a critical moment. */
   readonly #malice: number;
@@ -38,12 +38,12 @@ export class Founding {
     for (const member of roster.members.values())
       schedule.after(random.next() * spreadMs, () => roster.maybeStart(member));
     if (this.#malice > 0) {
-      if (random.next() < 0.7) cluster.spoilNetwork(TROUBLE_MS);
-      if (random.next() < 0.7) cluster.slowDisk(TROUBLE_MS);
+      if (random.next() < 0.7) cluster.spoilNetwork(FAULT_PERIOD_MS);
+      if (random.next() < 0.7) cluster.slowDisk(FAULT_PERIOD_MS);
       const troubles = random.next() * 10 * this.#malice;
-      for (let i = 0; i < troubles; i++) schedule.after(random.next() * TROUBLE_MS, () => this.#trouble());
+      for (let i = 0; i < troubles; i++) schedule.after(random.next() * FAULT_PERIOD_MS, () => this.#trouble());
     }
-    schedule.after(TROUBLE_MS, () => {
+    schedule.after(FAULT_PERIOD_MS, () => {
       if (this.#isOver) return;
       cluster.calm();
       for (const { name } of roster.peers) {
@@ -51,8 +51,9 @@ export class Founding {
         if (member?.isUp === false) member.start();
       }
     });
-    while (!isFounded() && schedule.nowMs < PATIENCE_MS && schedule.run()) {}
-    if (!isFounded()) throw new Violation(`liveness: nothing is founded ${PATIENCE_MS / 1_000} s after the start`);
+    while (!isFounded() && schedule.nowMs < BOOTSTRAP_TIMEOUT_MS && schedule.run()) {}
+    if (!isFounded())
+      throw new Violation(`liveness: nothing is founded ${BOOTSTRAP_TIMEOUT_MS / 1_000} s after the start`);
     this.#isOver = true;
     cluster.calm();
   }
@@ -75,7 +76,7 @@ export class Founding {
 
   #strike(id: MemberId, probability: number): void {
     const { cluster, random } = this;
-    if (this.#isOver || cluster.schedule.nowMs > TROUBLE_MS || random.next() >= probability * this.#malice) return;
+    if (this.#isOver || cluster.schedule.nowMs > FAULT_PERIOD_MS || random.next() >= probability * this.#malice) return;
     const member = cluster.roster.members.get(id);
     cluster.schedule.after(random.next() ** 3 * 20, () => {
       if (!this.#isOver && member?.isUp === true) this.#hit(member);

@@ -16,12 +16,12 @@ import type {
   RaftEvent,
 } from '../../src/raft/core/protocol.js';
 import type { RaftCore } from '../../src/raft/core/raft-core.js';
-import { Belonging, type BelongingHost } from './belonging.js';
+import { MembershipDriver, type MembershipHost } from './belonging.js';
 import type { Disk, MachineState } from './disk.js';
 import type { Schedule } from './schedule.js';
 
 /** The services and callbacks that the simulation provides to a member. */
-export interface MemberHost extends BelongingHost {
+export interface MemberHost extends MembershipHost {
   readonly schedule: Schedule;
   readonly random: Random;
   createCore(options: Omit<RaftOptions, 'timing' | 'limits' | 'reads' | 'leaseDrift'>): RaftCore;
@@ -51,7 +51,7 @@ const SLOW_READ_MS = 1_500;
 export class Member {
   /** The id of the current or most recent process. */
   process = 0;
-  #belonging: Belonging | undefined;
+  #belonging: MembershipDriver | undefined;
   #configuration: Configuration = EMPTY_CONFIGURATION;
   #configurationIndex = 0;
   /** The request id of the pending membership change from this member's `Admission`. */
@@ -104,7 +104,7 @@ export class Member {
   get configurationIndex(): number {
     return this.#configurationIndex;
   }
-  get belonging(): Belonging {
+  get belonging(): MembershipDriver {
     return present(this.#belonging, 'the member is up');
   }
   get core(): RaftCore {
@@ -121,7 +121,7 @@ export class Member {
     assert(!this.isUp, 'a member runs once');
     this.#incarnation += 1;
     this.process = this.host.nextProcess();
-    this.#belonging = new Belonging(this, this.host, this.process, this.peers);
+    this.#belonging = new MembershipDriver(this, this.host, this.process, this.peers);
     this.#belonging.start();
   }
 

@@ -10,7 +10,7 @@ import type { Member } from './member.js';
 import type { Schedule } from './schedule.js';
 
 const CLIENTS = 4;
-const PATIENCE_MS = 3_000;
+const OPERATION_TIMEOUT_MS = 3_000;
 const OPERATIONS_OF_KEY = 24;
 const KEYS_AT_ONCE = 3;
 
@@ -125,7 +125,7 @@ export class Workload {
     const calledAt = this.schedule.nowMs;
     const call: Call = { client, kind, key, value, calledAt, member, requestId, index: undefined, term: 0 };
     this.#open.set(requestId, call);
-    this.schedule.after(PATIENCE_MS, () => this.#open.get(requestId) === call && this.#end(call, 'unknown'));
+    this.schedule.after(OPERATION_TIMEOUT_MS, () => this.#open.get(requestId) === call && this.#end(call, 'unknown'));
     if (kind === 'read') member.step([{ kind: 'read', requestId }]);
     else member.step([{ kind: 'propose', requestId, data: [Buffer.from(`${key}=${value}`)] }]);
   }

@@ -36,7 +36,7 @@ const HOSTILE = [
 ];
 
 /** A long completion timeout, so that results do not depend on the machine's speed. */
-const PATIENT = { MESOCTL_COMPLETION_TIMEOUT: '20secs' };
+const LONG_TIMEOUT_ENV = { MESOCTL_COMPLETION_TIMEOUT: '20secs' };
 
 let scratch: string;
 let master: FakeMaster;
@@ -88,7 +88,7 @@ async function open(shell: Shell, masters: string): Promise<PtyProgram> {
       // zsh reuses its index of completion functions from this folder.
       ZDOTDIR: scratch,
       MESOCTL_MASTER: masters,
-      ...PATIENT,
+      ...LONG_TIMEOUT_ENV,
       PS1: 'fresh> ',
     },
   });
@@ -227,7 +227,7 @@ describe('completion against a real cluster', () => {
   /** Returns the completion values and descriptions. Each call uses an empty cache, so it queries the master. */
   async function tab(...words: readonly string[]): Promise<readonly (readonly string[])[]> {
     const { stdout, stderr } = await mesoctl(['__complete', 'zsh', ...words], {
-      ...PATIENT,
+      ...LONG_TIMEOUT_ENV,
       MESOCTL_MASTER: cluster.master.address,
       XDG_CACHE_HOME: mkdtempSync(join(scratch, 'cache-')),
     });

@@ -23,7 +23,7 @@ const manifest = JSON.parse(readFileSync(join(projectRoot, 'oclif.manifest.json'
 const commands = Object.values<CommandMetadata>(manifest.commands).filter(({ hidden }) => hidden !== true);
 
 /** Renders a man page as plain text, without bold or underline. */
-function shown(file: string): string {
+function renderPage(file: string): string {
   const { stdout } = spawnSync('mandoc', ['-T', 'ascii', '-O', 'width=100', join(manDir, file)], { encoding: 'utf8' });
   // biome-ignore lint/suspicious/noControlCharactersInRegex: that is how bold and underlined letters are printed
   return stdout.replaceAll(/.\x08/g, '');
@@ -82,7 +82,7 @@ describe('the manual', () => {
   });
 
   it('renders the expected sections, synopses, options and examples', () => {
-    const launch = shown('mesoctl-task-launch.1');
+    const launch = renderPage('mesoctl-task-launch.1');
     const heads = launch.split('\n').filter((line) => /^[A-Z ]+$/.test(line));
     expect(heads).toEqual([
       'NAME',
@@ -96,10 +96,10 @@ describe('the manual', () => {
       'SEE ALSO',
     ]);
     expect(launch).toContain('mesoctl task launch [flags] -- COMMAND [ARG...]');
-    expect(shown('mesoctl-task-logs.1')).toMatch(/mesoctl task logs TASK \[-f \| --follow\] .*\[--stderr\]/);
+    expect(renderPage('mesoctl-task-logs.1')).toMatch(/mesoctl task logs TASK \[-f \| --follow\] .*\[--stderr\]/);
     expect(launch).toMatch(/\n +-e, --env NAME=VALUE\n +\S/);
     expect(launch).toContain("$ mesoctl task launch --cpus 2 --mem 1G --name train -- 'python3 train.py | tee log'");
-    const master = shown('mesoctl-master-start.8').replaceAll(/\s+/g, ' ');
+    const master = renderPage('mesoctl-master-start.8').replaceAll(/\s+/g, ' ');
     expect(master).toContain(
       'Takes a duration from 1secs to 15mins, for example 500ms, 15secs, 10mins. Default: 15secs. Also: --slave-ping-timeout. Environment: MESOS_AGENT_PING_TIMEOUT, MESOS_SLAVE_PING_TIMEOUT.',
     );

@@ -7,9 +7,9 @@ import { ROLE } from './old-framework.js';
 import { SteadyWriter } from './steady-writer.js';
 
 /** Identifies a task's process by pid and start time, which distinguishes it from a later one with the same pid. */
-export type ProcessMark = `${number} since ${string}`;
+export type TaskProcessIdentity = `${number} since ${string}`;
 
-export async function ask(url: string, type: string): Promise<Json> {
+export async function callOperatorApi(url: string, type: string): Promise<Json> {
   const { status, body } = await callMaster(url, { type }, 10_000);
   if (status !== 200) throw new Error(`${type}: ${status} ${JSON.stringify(body)}`);
   return (body as Json)[type.toLowerCase()];
@@ -47,7 +47,7 @@ export async function readTasks(
   client: ClusterClient,
   leader: Endpoint,
   isWanted: (task: Json) => boolean = () => true,
-): Promise<Readonly<Record<string, ProcessMark>>> {
+): Promise<Readonly<Record<string, TaskProcessIdentity>>> {
   const { tasks = [], unreachable_tasks: unreachable = [] } = await client.call(leader, 'GET_TASKS');
   if (unreachable.length > 0) throw new Error(`unreachable: ${unreachable.map(({ name }: Json) => name).join(', ')}`);
   return Object.fromEntries(
@@ -60,7 +60,7 @@ export async function readTasks(
   );
 }
 
-function markOf(pid: number): ProcessMark {
+function markOf(pid: number): TaskProcessIdentity {
   const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
   // Field 22 is the start time. The process name in field 2 may contain spaces.
   return `${pid} since ${stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19]}`;

@@ -9,7 +9,7 @@ import { findLeader } from '../failover/api.js';
 import { type Daemon, startCluster } from '../harness/cluster.mjs';
 import { FakeDriver } from '../harness/fake-driver.js';
 import { mesoctlPath, until } from '../harness/process.mjs';
-import { ask } from './cluster-content.js';
+import { callOperatorApi } from './cluster-content.js';
 import { checkStore } from './store.js';
 
 export async function checkDriver(binPath: string): Promise<void> {
@@ -37,7 +37,7 @@ export async function checkDriver(binPath: string): Promise<void> {
     await until('the refusal is logged', () => first.log().includes('is not stored yet'), { explain });
 
     await lead(last);
-    const { frameworks = [] } = await ask(last.url, 'GET_FRAMEWORKS');
+    const { frameworks = [] } = await callOperatorApi(last.url, 'GET_FRAMEWORKS');
     assert.equal(frameworks[0]?.framework_info.id.value, driver.id.value);
 
     await upgrade(last);

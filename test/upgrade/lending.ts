@@ -8,17 +8,17 @@ import { startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
 const RESOURCES = 'cpus:1;mem:512';
-const LENDING = ['--resource-estimator=fixed', '--oversubscribed-resources=cpus:4;mem:512'];
+const OVERSUBSCRIPTION_FLAGS = ['--resource-estimator=fixed', '--oversubscribed-resources=cpus:4;mem:512'];
 /** A load threshold of zero, which every machine exceeds. */
 const NO_LOAD = ['--qos-controller=load', '--qos-load15-threshold=0'];
 const REVOCABLE = [{ name: 'cpus', type: 'SCALAR', scalar: { value: 3 }, revocable: {} }];
 
 /** `binPath` is the executable of the released version. */
-export async function checkLending(binPath: string): Promise<void> {
+export async function checkOversubscription(binPath: string): Promise<void> {
   const cluster = await startCluster({
     agents: 1,
     master: { binPath },
-    agent: { resources: RESOURCES, args: LENDING },
+    agent: { resources: RESOURCES, args: OVERSUBSCRIPTION_FLAGS },
   });
   const { master } = cluster;
   const [agent] = cluster.agents;
@@ -46,7 +46,7 @@ export async function checkLending(binPath: string): Promise<void> {
     await master.restart();
     await becomes(1, 4, 3);
     await agent?.stop();
-    await cluster.addAgent({ args: [...LENDING, ...NO_LOAD], name: agent?.name, port: agent?.port });
+    await cluster.addAgent({ args: [...OVERSUBSCRIPTION_FLAGS, ...NO_LOAD], name: agent?.name, port: agent?.port });
     await becomes(0, 0, 0);
   } finally {
     await cluster.stop();

@@ -12,11 +12,11 @@ import type { Json } from '../harness/api.mjs';
 import { type Cluster, cleanEnvironment, type Daemon, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 import { ClusterClient } from './cluster-client.js';
-import { ask } from './cluster-content.js';
-import { describeHeard } from './mixed-audit.js';
+import { callOperatorApi } from './cluster-content.js';
+import { describeReceivedUpdates } from './mixed-audit.js';
 import { Evidence } from './mixed-evidence.js';
-import { BusyFramework, wasHeard } from './mixed-framework.js';
-import { AGENTS, type Age, type End, MASTERS, type Step } from './mixed-plan.js';
+import { BusyFramework, hasReceivedState } from './mixed-framework.js';
+import { AGENTS, type Age, MASTERS, type Step, type TerminationSignal } from './mixed-plan.js';
 import type { ReleasedCheckout } from './released.js';
 import { SERVICES_ARGS, ServicesWorkload } from './services-workload.js';
 
@@ -132,7 +132,8 @@ export class MixedCluster {
     clearInterval(this.#sampling);
     for (const id of this.#longPids.keys()) this.evidence.release(id);
     await this.#until('the framework hears the end of every launch', () => {
-      if (open.size > 0) throw new Error([...open].map((one) => `${one.id} ${describeHeard(one)}`).join('\n'));
+      if (open.size > 0)
+        throw new Error([...open].map((one) => `${one.id} ${describeReceivedUpdates(one)}`).join('\n'));
       return true;
     });
   }
@@ -145,7 +146,7 @@ export class MixedCluster {
     await this.#until('nothing is left', async () => {
       const { tasks = [], unreachable_tasks: unreachable = [] } = await this.#askLeader('GET_TASKS');
       const { agents = [] } = await this.#askLeader('GET_AGENTS');
-      const held = await Promise.all(this.#cluster.agents.map(({ url }) => ask(url, 'GET_CONTAINERS')));
+      const held = await Promise.all(this.#cluster.agents.map(({ url }) => callOperatorApi(url, 'GET_CONTAINERS')));
       const left = {
         tasks: [...tasks, ...unreachable].map(({ task_id, state }: Json) => `${task_id.value} ${state}`),
         allocated: agents.flatMap(({ allocated_resources = [] }: Json) => allocated_resources),
@@ -203,14 +204,14 @@ export class MixedCluster {
     let task = launch();
     const [id, pid] = await this.#until(`a long task runs on ${agentId}`, () => {
       if (task === undefined || !framework.open.has(task)) task = launch();
-      if (task === undefined || !wasHeard(task, 'TASK_RUNNING')) return undefined;
+      if (task === undefined || !hasReceivedState(task, 'TASK_RUNNING')) return undefined;
       const [first] = evidence.pidsOf(task.id);
       return first !== undefined && ([task.id, first] as const);
     });
     this.#longPids.set(id, pid);
   }
 
-  async #replace(daemon: Daemon, age: Age, end: End): Promise<void> {
+  async #replace(daemon: Daemon, age: Age, end: TerminationSignal): Promise<void> {
     this.#sample();
     const exit = await (end === 'SIGKILL' ? daemon.kill() : daemon.stop(DEADLINE_MS));
     if (end === 'SIGKILL') this.counts.kills += 1;
@@ -248,7 +249,7 @@ export class MixedCluster {
     const sinceMs = performance.now();
     await this.#until('every agent runs a new task', () => {
       const served = [...this.framework.launches.values()]
-        .filter((launch) => launch.atMs > sinceMs && wasHeard(launch, 'TASK_RUNNING', 'TASK_FINISHED'))
+        .filter((launch) => launch.atMs > sinceMs && hasReceivedState(launch, 'TASK_RUNNING', 'TASK_FINISHED'))
         .map(({ agentId }) => agentId);
       const idle = this.#agentIds.filter((id) => !served.includes(id));
       if (idle.length > 0) throw new Error(`none on ${idle.join(', ')}`);
@@ -279,7 +280,7 @@ export class MixedCluster {
   }
 
   async #askLeader(type: string): Promise<Json> {
-    return (await ask(this.#leaderUrl(), type)) ?? {};
+    return (await callOperatorApi(this.#leaderUrl(), type)) ?? {};
   }
 
   /**

@@ -161,6 +161,6 @@ export class BusyFramework {
   }
 }
 
-export function wasHeard({ heard }: Launch, ...states: readonly mesos.TaskState[]): boolean {
+export function hasReceivedState({ heard }: Launch, ...states: readonly mesos.TaskState[]): boolean {
   return heard.some(({ state }) => states.includes(state));
 }

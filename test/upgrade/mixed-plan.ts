@@ -6,13 +6,19 @@
 import { type Random, shuffle } from '../../src/base/random.js';
 
 export type Age = 'old' | 'new';
-export type End = 'SIGTERM' | 'SIGKILL';
+export type TerminationSignal = 'SIGTERM' | 'SIGKILL';
 
 /** A `master` or `agent` step terminates that daemon and starts version `age`, which may be the same version. */
 export type Step =
   | { readonly kind: 'transfer'; readonly at: number }
-  | { readonly kind: 'master'; readonly at: number; readonly age: Age; readonly end: End; readonly leads: boolean }
-  | { readonly kind: 'agent'; readonly at: number; readonly age: Age; readonly end: End };
+  | {
+      readonly kind: 'master';
+      readonly at: number;
+      readonly age: Age;
+      readonly end: TerminationSignal;
+      readonly leads: boolean;
+    }
+  | { readonly kind: 'agent'; readonly at: number; readonly age: Age; readonly end: TerminationSignal };
 
 export const MASTERS = 3;
 export const AGENTS = 4;
@@ -21,10 +27,10 @@ const STEP_MS = 30_000;
 
 export function planMasters(durationMs: number, random: Random): readonly Step[] {
   const [first = 0, second = 0, third = 0] = shuffle(indices(MASTERS), random);
-  const end = dealer<End>(['SIGTERM', 'SIGKILL'], random);
+  const end = dealer<TerminationSignal>(['SIGTERM', 'SIGKILL'], random);
   const ages = indices(MASTERS).map((): Age => 'old');
   const steps: Step[] = [];
-  const start = (at: number, age: Age, how: End, leads: boolean) => {
+  const start = (at: number, age: Age, how: TerminationSignal, leads: boolean) => {
     ages[at] = age;
     steps.push({ kind: 'master', at, age, end: how, leads });
   };
@@ -49,7 +55,7 @@ export function planMasters(durationMs: number, random: Random): readonly Step[]
 
 export function planAgents(durationMs: number, random: Random): readonly Step[] {
   const order = shuffle(indices(AGENTS), random);
-  const ends = () => dealer<End>(['SIGTERM', 'SIGKILL'], random);
+  const ends = () => dealer<TerminationSignal>(['SIGTERM', 'SIGKILL'], random);
   const [upgradeEnd, agentEnd, masterEnd] = [ends(), ends(), ends()];
   const move = dealer(['old agent', 'new agent', 'master'] as const, random);
   const master = dealer(indices(MASTERS), random);

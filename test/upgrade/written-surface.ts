@@ -80,15 +80,15 @@ function readCommands(root: string): Surface {
       [
         ...command.aliases.map((alias) => `also called ${alias}`),
         ...(command.strict ? [] : ['takes any number of arguments']),
-        ...Object.values(command.args).flatMap(factsOfArgument),
-        ...Object.values(command.flags).flatMap(factsOfFlag),
+        ...Object.values(command.args).flatMap(entriesOfArgument),
+        ...Object.values(command.flags).flatMap(entriesOfFlag),
         ...exitStatusesIn(command.helpExtras?.exits ?? '').map((status) => `exits ${status}`),
       ],
     ]),
   );
 }
 
-function factsOfArgument({ name, options = [], required }: ManifestOption): readonly string[] {
+function entriesOfArgument({ name, options = [], required }: ManifestOption): readonly string[] {
   return [
     `argument ${name}`,
     ...options.map((value) => `argument ${name}: ${value}`),
@@ -96,7 +96,7 @@ function factsOfArgument({ name, options = [], required }: ManifestOption): read
   ];
 }
 
-function factsOfFlag(flag: ManifestOption): readonly string[] {
+function entriesOfFlag(flag: ManifestOption): readonly string[] {
   const name = `--${flag.name}`;
   return [
     flag.type === 'boolean' ? name : `${name} VALUE`,
@@ -134,12 +134,12 @@ function readSchemas(root: string): Surface {
   return Object.fromEntries(
     files.map((file) => [
       `docs/schemas/${file}`,
-      [...new Set(factsOfSchema(readJson(join(directory, file)) as Schema))].sort(),
+      [...new Set(entriesOfSchema(readJson(join(directory, file)) as Schema))].sort(),
     ]),
   );
 }
 
-function factsOfSchema(whole: Schema): readonly string[] {
+function entriesOfSchema(whole: Schema): readonly string[] {
   const resolved = (schema: Schema): Schema =>
     schema.$ref === undefined ? schema : (whole.$defs?.[schema.$ref.slice('#/$defs/'.length)] ?? {});
   const facts = (given: Schema, path: string): readonly string[] => {
@@ -178,7 +178,7 @@ function readMessages(root: string): Surface {
       const name = one.fullName.slice(1);
       if (one instanceof protobuf.Enum)
         surface[name] = Object.entries(one.values).map(([value, number]) => `${value} = ${number}`);
-      if (one instanceof protobuf.Type) surface[name] = one.fieldsArray.flatMap(factsOfField);
+      if (one instanceof protobuf.Type) surface[name] = one.fieldsArray.flatMap(entriesOfField);
       if (one instanceof protobuf.Namespace) add(one);
     }
   };
@@ -187,7 +187,7 @@ function readMessages(root: string): Surface {
   return surface;
 }
 
-function factsOfField(field: protobuf.Field): readonly string[] {
+function entriesOfField(field: protobuf.Field): readonly string[] {
   const rule = field.repeated ? 'repeated' : field.required ? 'required' : 'optional';
   const plain = field.resolvedType?.fullName.slice(1) ?? field.type;
   const type = field instanceof protobuf.MapField ? `map<${field.keyType}, ${plain}>` : plain;

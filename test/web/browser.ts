@@ -23,7 +23,7 @@ const FLAGS = [
 ];
 
 /** Timeout of one wait. It is generous, because results must not depend on the machine's load. */
-const PATIENCE_MS = 110_000;
+const WAIT_TIMEOUT_MS = 110_000;
 /** Timeout of a whole test, including all its waits. */
 export const CASE_MS = 280_000;
 
@@ -45,7 +45,7 @@ export type Browser = Pick<Chromium, 'newContext'>;
  * Passes the browser to a test, and closes the test's contexts when it finishes or times out. Closing them makes a
  * hanging call fail with its location; `evaluate` and keyboard calls have no timeout of their own.
  */
-export async function lendBrowser(browser: Browser, use: (lent: Browser) => Promise<void>): Promise<void> {
+export async function withScopedBrowser(browser: Browser, use: (lent: Browser) => Promise<void>): Promise<void> {
   const contexts: BrowserContext[] = [];
   const close = (reason: string) => Promise.allSettled(contexts.map((context) => context.close({ reason })));
   const timer = setTimeout(() => void close(`still waiting ${CASE_MS} ms after the case began`), CASE_MS);
@@ -53,7 +53,7 @@ export async function lendBrowser(browser: Browser, use: (lent: Browser) => Prom
     await use({
       async newContext(options) {
         const context = await browser.newContext(options);
-        context.setDefaultTimeout(PATIENCE_MS);
+        context.setDefaultTimeout(WAIT_TIMEOUT_MS);
         contexts.push(context);
         return context;
       },
@@ -105,7 +105,7 @@ export async function visit(browser: Browser, url: string, options: BrowserConte
 const SMALL_TARGET = 'class="square"';
 
 /** Returns the accessibility violations that axe finds with `rules`, or with all rules if it is undefined. */
-export async function judge(page: Page, rules: readonly string[] | undefined): Promise<readonly string[]> {
+export async function findAxeViolations(page: Page, rules: readonly string[] | undefined): Promise<readonly string[]> {
   if ((await page.evaluate('typeof axe')) === 'undefined') await page.evaluate(axe.source);
   const chosen: RunOptions =
     rules === undefined ? { rules: { 'target-size': { enabled: true } } } : { runOnly: [...rules] };
@@ -122,7 +122,7 @@ export async function judge(page: Page, rules: readonly string[] | undefined): P
 }
 
 /** Returns a message if the page overflows horizontally, and an empty list otherwise. */
-export async function measure(page: Page): Promise<readonly string[]> {
+export async function findHorizontalOverflow(page: Page): Promise<readonly string[]> {
   const excess = await page.evaluate('document.documentElement.scrollWidth - innerWidth');
   return Number(excess) > 0 ? [`${excess} px wider than the screen`] : [];
 }
@@ -134,5 +134,5 @@ export function until<T>(
   what: string,
   probe: () => T | undefined | false | Promise<T | undefined | false>,
 ): Promise<T> {
-  return poll(what, probe, { deadlineMs: PATIENCE_MS, pollMs: 50 });
+  return poll(what, probe, { deadlineMs: WAIT_TIMEOUT_MS, pollMs: 50 });
 }

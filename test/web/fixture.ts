@@ -5,7 +5,7 @@ import type { Browser as Chromium, Page } from 'playwright-core';
 import { afterAll, beforeAll, test, vi } from 'vitest';
 import type { StreamMasterOptions } from '../harness/stream-master.js';
 import { startWebCluster, type WebCluster } from '../harness/web-cluster.js';
-import { type Browser, CASE_MS, lendBrowser, startBrowser } from './browser.js';
+import { type Browser, CASE_MS, startBrowser, withScopedBrowser } from './browser.js';
 
 export interface WebFixture {
   readonly browser: Browser;
@@ -41,7 +41,7 @@ export function createWebTest() {
         clusters.push(cluster);
         return cluster;
       };
-      await lendBrowser(chromium, (browser) =>
+      await withScopedBrowser(chromium, (browser) =>
         use({
           browser,
           startLive: () => start({ startUnixMs: Date.now() - HISTORY_MS }),

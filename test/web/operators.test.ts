@@ -8,7 +8,7 @@ import type { Page } from 'playwright-core';
 import { parseSize } from '../../src/base/text/size.js';
 import { mesoctl } from '../e2e/cli-process.js';
 import type { WebCluster } from '../harness/web-cluster.js';
-import { judge, measure, visit } from './browser.js';
+import { findAxeViolations, findHorizontalOverflow, visit } from './browser.js';
 import { createWebTest, PHONE, saveScreenshot, urlOf } from './fixture.js';
 import { checkSignIn } from './sign-in.js';
 
@@ -18,7 +18,7 @@ const test = createWebTest();
 const TROUBLED = { agents: 12, tasks: 80, eventsPerSecond: 50, stillAfterMs: 60_000, clusterName: 'dev' };
 
 async function inspect(page: Page): Promise<readonly string[]> {
-  return [...(await judge(page, undefined)), ...(await measure(page))];
+  return [...(await findAxeViolations(page, undefined)), ...(await findHorizontalOverflow(page))];
 }
 
 /** Parses a displayed amount, such as `1,204`, `0.5`, `18.1 T` or `512 M`. */

@@ -10,7 +10,7 @@ import { ROUTES } from '../../src/views/web/routes.js';
 import { FakeServices, fillServices } from '../harness/fake-services.js';
 import { isLong } from '../harness/long.js';
 import type { WebCluster } from '../harness/web-cluster.js';
-import { type Browser, judge, measure, until, type Visit, visit } from './browser.js';
+import { type Browser, findAxeViolations, findHorizontalOverflow, until, type Visit, visit } from './browser.js';
 import { createWebTest, HISTORY_MS, saveScreenshot, urlOf } from './fixture.js';
 
 const test = createWebTest();
@@ -78,7 +78,7 @@ for (const { path } of ROUTES)
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize(size);
       await waitUntilRendered(page);
-      const problems = [...(await judge(page, rules)), ...(await measure(page))];
+      const problems = [...(await findAxeViolations(page, rules)), ...(await findHorizontalOverflow(page))];
       complaints.push(...problems.map((problem) => `${mode}: ${problem}`));
       await saveScreenshot(page, `${name}-${mode}`);
     }

@@ -36,15 +36,15 @@ export async function checkSecuredPages(browser: Browser): Promise<void> {
     assert.equal(await add.isDisabled(), true);
     assert.equal(await add.getAttribute('title'), 'vic may only look: this takes level admin');
     await saveScreenshot(page, 'only-looks');
-    assert.equal(await askAs(page, 'mesoctl', { type: 'WHOAMI' }), 'vic');
+    assert.equal(await callAsPageUser(page, 'mesoctl', { type: 'WHOAMI' }), 'vic');
     const weights = { type: 'UPDATE_WEIGHTS', update_weights: { weight_infos: [{ role: 'web', weight: 2 }] } };
-    assert.equal(await askAs(page, 'mesos', weights), 'NOT_ALLOWED');
+    assert.equal(await callAsPageUser(page, 'mesos', weights), 'NOT_ALLOWED');
 
     await page.getByRole('button', { name: 'Sign out vic' }).first().click();
     await signIn(page, 'ann');
     await page.getByText('m1').first().waitFor();
-    assert.equal(await askAs(page, 'mesoctl', { type: 'WHOAMI' }), 'ann');
-    assert.equal(await askAs(page, 'mesos', weights), 'done');
+    assert.equal(await callAsPageUser(page, 'mesoctl', { type: 'WHOAMI' }), 'ann');
+    assert.equal(await callAsPageUser(page, 'mesos', weights), 'done');
 
     // A user who is bound to a role sees that role on the page, and cannot change other roles.
     const bound = {
@@ -59,7 +59,7 @@ export async function checkSecuredPages(browser: Browser): Promise<void> {
     await signIn(page, 'eve');
     await page.getByText('role web', { exact: true }).first().waitFor();
     assert.equal(
-      await askAs(page, 'mesos', {
+      await callAsPageUser(page, 'mesos', {
         type: 'UPDATE_WEIGHTS',
         update_weights: { weight_infos: [{ role: 'db', weight: 2 }] },
       }),
@@ -99,7 +99,7 @@ async function signIn(page: Page, user: string): Promise<void> {
 }
 
 /** Sends a call over a WebSocket with the page's session. Returns the principal, `done`, or the error code. */
-function askAs(page: Page, ask: string, call: object): Promise<unknown> {
+function callAsPageUser(page: Page, ask: string, call: object): Promise<unknown> {
   // The script is a string, because the compiler would inject helper names that do not exist in the page.
   return page.evaluate(`(async () => {
     const headers = { 'Mesoctl-Key': JSON.parse(localStorage.getItem('mesoctl-session')).key };

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from 'playwright-core';
 import { startWebCluster } from '../harness/web-cluster.js';
-import { type Browser, judge, measure, until, visit } from './browser.js';
+import { type Browser, findAxeViolations, findHorizontalOverflow, until, visit } from './browser.js';
 import { saveScreenshot } from './fixture.js';
 
 /** Expected console errors. Browsers log every rejected request. */
@@ -21,7 +21,7 @@ export async function checkSignIn(browser: Browser): Promise<void> {
   try {
     const { page, complaints, close } = await visit(browser, `${origin}/ui/agents?filter=state%3Dactive`);
     await headingIs(page, `Sign in to 127.0.0.1:${cluster.port}`);
-    await judgeLooks(page);
+    await checkDisplayModes(page);
 
     // The form focuses this field after its first paint, and would take the focus away from the password field.
     await page.locator('input[name=name]:focus').fill('ann');
@@ -31,12 +31,12 @@ export async function checkSignIn(browser: Browser): Promise<void> {
     await saveScreenshot(page, 'sign-in-wrong');
     await page.getByLabel('Password').fill('correct-horse');
     await page.keyboard.press('Enter');
-    await isThere(page);
+    await waitForRows(page);
     assert.match(page.url(), /\/ui\/agents\?filter=state%3Dactive$/);
     await saveScreenshot(page, 'signed-in');
 
     await page.reload();
-    await isThere(page);
+    await waitForRows(page);
     await page.getByRole('button', { name: 'Sign out ann' }).first().click();
     await headingIs(page, 'Sign in to');
     assert.deepEqual(await page.evaluate('localStorage.length'), 0);
@@ -68,11 +68,11 @@ async function headingIs(page: Page, text: string): Promise<void> {
 }
 
 /** Waits for table rows, which appear only once the requested page is connected. */
-async function isThere(page: Page): Promise<void> {
+async function waitForRows(page: Page): Promise<void> {
   await page.locator('main tbody tr').first().waitFor();
 }
 
-async function judgeLooks(page: Page): Promise<void> {
+async function checkDisplayModes(page: Page): Promise<void> {
   const found: string[] = [];
   const size = page.viewportSize() ?? PHONE;
   for (const [look, colorScheme, viewport] of [
@@ -82,7 +82,7 @@ async function judgeLooks(page: Page): Promise<void> {
   ] as const) {
     await page.emulateMedia({ colorScheme });
     await page.setViewportSize(viewport);
-    for (const complaint of [...(await judge(page, undefined)), ...(await measure(page))])
+    for (const complaint of [...(await findAxeViolations(page, undefined)), ...(await findHorizontalOverflow(page))])
       found.push(`${look}: ${complaint}`);
     await saveScreenshot(page, `sign-in-${look}`);
   }

@@ -53,7 +53,7 @@ import { Container } from './container.js';
 import { type HostRuntime, openHostRuntime } from './host-runtime.js';
 import { LaunchPreparation } from './launch-preparation.js';
 import type { LinuxContainerizerOptions } from './linux-containerizer-options.js';
-import { type OuterContainer, OuterContainers } from './outer-containers.js';
+import { type OuterContainer, TaskGroupContainers } from './outer-containers.js';
 import { destroyOrphans, killInit, recoverTermination } from './recovery.js';
 import { resizeContainers } from './resize.js';
 import { killedTermination, terminationOf } from './termination.js';
@@ -106,7 +106,7 @@ class RunningContainerizer implements LinuxContainerizer {
   readonly #records: RecordStore;
   readonly #preparation: LaunchPreparation;
   readonly #limitContext: LimitContext;
-  readonly #outers: OuterContainers;
+  readonly #outers: TaskGroupContainers;
 
   constructor(
     private readonly options: LinuxContainerizerOptions,
@@ -116,7 +116,7 @@ class RunningContainerizer implements LinuxContainerizer {
     this.#launcher = machine.launcher;
     this.#records = machine.records;
     this.#preparation = new LaunchPreparation(options, machine, this.#running);
-    this.#outers = new OuterContainers(machine.isolators, machine.cgroupRoot);
+    this.#outers = new TaskGroupContainers(machine.isolators, machine.cgroupRoot);
     this.#limitContext = {
       isCpuRequestHard: options.enableCfs && machine.isolation.includes('cgroups/cpu'),
       machine: { cpus: cpus().length, memBytes: totalmem() },

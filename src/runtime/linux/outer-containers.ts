@@ -91,7 +91,7 @@ function isSmaller(one: ContainerResources['requests'], other: ContainerResource
   return Math.min(...differences) < 0 && Math.max(...differences) <= 0;
 }
 
-export class OuterContainers {
+export class TaskGroupContainers {
   readonly #known = new Map<string, OuterContainer>();
 
   constructor(

@@ -28,7 +28,7 @@ export function keyOfOriginals(deploymentId: string, page: number): string {
   return `original/${idIn(deploymentId)}/${page}`;
 }
 
-export function keyOfPart(number: number, at: number): string {
+export function valueChunkKey(number: number, at: number): string {
   return `part/${number}/${at}`;
 }
 

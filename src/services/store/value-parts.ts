@@ -8,7 +8,7 @@
  */
 import { present } from '../../base/assert.js';
 import { decodeParts, encodeParts, MAX_VALUE_BYTES, type ValuePartsRef } from './codec.js';
-import { keyOfPart, numberOfPart } from './record-keys.js';
+import { numberOfPart, valueChunkKey } from './record-keys.js';
 
 /** New values by store key; undefined deletes the key. */
 export type KeyChanges = ReadonlyMap<string, Uint8Array | undefined>;
@@ -68,5 +68,5 @@ export class ValueParts {
 }
 
 function keysOf({ count, number }: ValuePartsRef): readonly string[] {
-  return Array.from({ length: count }, (_, at) => keyOfPart(number, at));
+  return Array.from({ length: count }, (_, at) => valueChunkKey(number, at));
 }

@@ -31,7 +31,7 @@ export interface LeaseKey {
 }
 
 /** Parses `NAMESPACE/NAME/TOKEN` from the `Mesoctl-Lease` header. Returns undefined if it is malformed. */
-export function parseLease(text: string): LeaseKey | undefined {
+export function parseLeaseHeader(text: string): LeaseKey | undefined {
   const [, namespace = '', name = '', token] = LEASE_ID.exec(text) ?? [];
   return NAME.test(namespace) && NAME.test(name) ? { namespace, name, token: Number(token) } : undefined;
 }
@@ -66,7 +66,7 @@ function validateRead({ after, keys = [], limit, namespace, prefix }: store.Read
 function validateWrite({ changes = [], lease, namespace }: store.Write): Rejection | undefined {
   if (changes.length === 0 || changes.length > MAX_WRITE_CHANGES)
     return reject('invalid', `Expecting 'store_write.changes' to be 1 to ${MAX_WRITE_CHANGES}`);
-  if (lease !== undefined && parseLease(lease) === undefined)
+  if (lease !== undefined && parseLeaseHeader(lease) === undefined)
     return reject('invalid', "Expecting 'store_write.lease' to be NAMESPACE/NAME/TOKEN");
   if (new Set(changes.map(({ key }) => key)).size < changes.length)
     return reject('invalid', "Expecting 'store_write.changes' to be of different keys");

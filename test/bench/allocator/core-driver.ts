@@ -24,7 +24,7 @@ export interface Listener {
 }
 
 /** Agent ping timeout, long enough that no ping timer fires during a benchmark. */
-const PATIENCE_MS = 3_600_000;
+const AGENT_PING_TIMEOUT_MS = 3_600_000;
 export const ALLOCATION_INTERVAL_MS = DEFAULT_CONFIG.allocationIntervalMs;
 
 export class CoreDriver {
@@ -37,7 +37,7 @@ export class CoreDriver {
   constructor(listener: Listener) {
     this.#listener = listener;
     this.core = createMasterCore({
-      config: { ...DEFAULT_CONFIG, agentPingTimeoutMs: PATIENCE_MS },
+      config: { ...DEFAULT_CONFIG, agentPingTimeoutMs: AGENT_PING_TIMEOUT_MS },
       masterInfo: { id: 'bench', ip: 1, port: 5050 },
       allocator: newAllocator(),
       approver: ALLOWS_EVERYTHING,

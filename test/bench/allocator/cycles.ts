@@ -6,7 +6,7 @@
 import type { Allocator, OfferDecision } from '../../../src/offers/allocator/allocator.js';
 import { Resources } from '../../../src/offers/resources/resources.js';
 import { type Sample, type Table, timed } from './samples.js';
-import { AGENT_TOTAL, addAgents, addFrameworks, giveBack, NEVER_MS, newAllocator } from './shapes.js';
+import { AGENT_TOTAL, addAgents, addFrameworks, NEVER_MS, newAllocator, recoverOffers } from './shapes.js';
 
 export interface Cell {
   readonly agents: number;
@@ -31,7 +31,7 @@ function declineOffers(table: Table, cell: Cell): void {
   let offered = 0;
   const samples = inRounds(cell, allocator, (offers) => {
     offered += offers.length;
-    giveBack(allocator, offers, NEVER_MS);
+    recoverOffers(allocator, offers, NEVER_MS);
   });
   const isNamed = cell.agents === 10_000 && cell.frameworks === 1_000;
   add(table, isNamed ? 'A1' : 'A2', 'DeclineOffers', { cell, samples, note: `${offered} offers` });
@@ -44,7 +44,7 @@ function suppressOffers(table: Table, cell: Cell): void {
   addAgents(allocator, cell.agents, { usedBy: (i) => `framework-${i % cell.frameworks}` });
   let suppressed = 0;
   const samples = inRounds(cell, allocator, (offers, round) => {
-    giveBack(allocator, offers);
+    recoverOffers(allocator, offers);
     const until = Math.floor((cell.frameworks * (round + 1)) / cell.rounds);
     for (; suppressed < until; suppressed++) allocator.suppressRoles(`framework-${suppressed}`, []);
   });
@@ -56,7 +56,7 @@ function persistentVolumes(table: Table, cell: Cell, volumes: number): void {
   const allocator = newAllocator();
   addFrameworks(allocator, cell.frameworks, () => 'role');
   addAgents(allocator, cell.agents, { total: AGENT_TOTAL.add(volumesOf('role', volumes)) });
-  const samples = inRounds(cell, allocator, (offers) => giveBack(allocator, offers, NEVER_MS));
+  const samples = inRounds(cell, allocator, (offers) => recoverOffers(allocator, offers, NEVER_MS));
   add(table, 'A2', `PersistentVolumes/${volumes}`, { cell, samples, note: `${volumes} volumes an agent` });
 }
 

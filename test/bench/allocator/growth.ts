@@ -7,7 +7,16 @@
 import { present } from '../../../src/base/assert.js';
 import type { Allocator, OfferDecision } from '../../../src/offers/allocator/allocator.js';
 import { quantile } from '../report.js';
-import { AGENT_TOTAL, addAgent, addAgents, addFrameworks, giveBack, NEVER_MS, newAllocator, parsed } from './shapes.js';
+import {
+  AGENT_TOTAL,
+  addAgent,
+  addAgents,
+  addFrameworks,
+  NEVER_MS,
+  newAllocator,
+  parsed,
+  recoverOffers,
+} from './shapes.js';
 
 interface Size {
   readonly agents: number;
@@ -40,7 +49,7 @@ interface Sweep {
 /** Agents per allocation run when 10,000 agents reregister in one second. A master's runs are at least 2 ms apart. */
 const AGENTS_PER_RUN = 20;
 /** Number of frameworks with a task on each reregistering agent. */
-const HOLDERS = 8;
+const FRAMEWORKS_PER_AGENT = 8;
 const TASK = parsed('cpus:1;mem:128');
 
 const SWEEPS: readonly Sweep[] = [
@@ -100,11 +109,11 @@ class BusyCluster {
     const allocate = (agentId: string) => this.#note(allocator.allocate(new Set([agentId]), 0).offers);
     return {
       'resources come back': timesUs(events, (i) => {
-        giveBack(allocator, [this.#takeOffer(agentOf(i))]);
+        recoverOffers(allocator, [this.#takeOffer(agentOf(i))]);
         allocate(agentOf(i));
       }),
       'a framework declines': timesUs(events, (i) => {
-        giveBack(allocator, [this.#takeOffer(agentOf(i))], NEVER_MS);
+        recoverOffers(allocator, [this.#takeOffer(agentOf(i))], NEVER_MS);
         allocate(agentOf(i));
       }),
       "a role's quota changes": timesUs(Math.ceil(events / 4), (i) => {
@@ -126,7 +135,10 @@ class BusyCluster {
     const { frameworks, roles } = this.size;
     const ids = new Set<string>();
     for (let i = batch * AGENTS_PER_RUN; ids.size < AGENTS_PER_RUN; i++) {
-      const holders = Array.from({ length: HOLDERS }, (_, k) => (i * HOLDERS + k) % frameworks);
+      const holders = Array.from(
+        { length: FRAMEWORKS_PER_AGENT },
+        (_, k) => (i * FRAMEWORKS_PER_AGENT + k) % frameworks,
+      );
       const used = holders.map((f) => [`framework-${f}`, TASK.allocatedTo(`role-${f % roles}`)] as const);
       addAgent(this.#allocator, `returned-${i}`, AGENT_TOTAL, new Map(used));
       ids.add(`returned-${i}`);

@@ -148,7 +148,7 @@ class Challenge {
 
   #answer(job: Job, offer: mesos.Offer): MasterEvent {
     const framework_id = { value: job.frameworkId };
-    const count = Math.min(TASKS_PER_ACCEPT, this.shape.tasksPerJob - job.placed, roomIn(offer));
+    const count = Math.min(TASKS_PER_ACCEPT, this.shape.tasksPerJob - job.placed, countFittingTasks(offer));
     if (count === 0)
       return schedulerCall(this.#driver, job.connectionId, {
         type: 'DECLINE',
@@ -220,7 +220,7 @@ class Challenge {
 }
 
 /** Returns the number of tasks that fit into the offer. */
-function roomIn({ resources }: mesos.Offer): number {
+function countFittingTasks({ resources }: mesos.Offer): number {
   const room = TASK.map(([name, amount]) => {
     const value = resources?.find((one) => one.name === name)?.scalar?.value ?? 0;
     return Math.floor((value * 1_000) / (amount * 1_000));

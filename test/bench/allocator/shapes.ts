@@ -86,7 +86,7 @@ export function addAgents(allocator: Allocator, count: number, { total, usedBy }
 }
 
 /** Returns the offered resources to the allocator. If `untilMs` is set, each offer installs a filter until then. */
-export function giveBack(allocator: Allocator, offers: readonly OfferDecision[], untilMs?: number): void {
+export function recoverOffers(allocator: Allocator, offers: readonly OfferDecision[], untilMs?: number): void {
   for (const { frameworkId, agentId, resources } of offers)
     allocator.recoverResources({
       frameworkId,

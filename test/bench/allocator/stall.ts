@@ -110,17 +110,17 @@ class DecliningCluster {
   async runAllocation(steps: Sample[]): Promise<void> {
     let pending: readonly MasterEvent[] | undefined = [];
     while (pending !== undefined) {
-      await turnOfTheLoop();
+      await nextLoopTick();
       const given: readonly MasterEvent[] = pending;
       const step = timed(() => this.#driver.step(given));
       steps.push({ ms: step.ms, cpuMs: step.cpuMs });
       pending = step.result;
     }
     // Let the monitor take one more sample after the last step.
-    await turnOfTheLoop();
+    await nextLoopTick();
   }
 }
 
-function turnOfTheLoop(): Promise<void> {
+function nextLoopTick(): Promise<void> {
   return new Promise((resolve) => setImmediate(resolve));
 }

@@ -14,7 +14,7 @@ import { printSamples, quantile } from '../report.js';
 import { driverScheduler, type Listener, type Scheduler, v1Scheduler } from './schedulers.js';
 
 /** Scheduler factories, keyed by the role for which part of the agent is reserved. */
-const WAYS = { v1: v1Scheduler, driver: driverScheduler };
+const SCHEDULER_FACTORIES = { v1: v1Scheduler, driver: driverScheduler };
 /** Launches per scheduler that are discarded as JIT warm-up. */
 const WARM_UP = 300;
 const TASK_MS = 3;
@@ -28,7 +28,7 @@ const FIGURES = {
 type Sample = Readonly<Record<keyof typeof FIGURES, number>>;
 
 /** Times the launches of one scheduler. Emits `offer` and each task state as an event with the arrival time. */
-class Way extends EventEmitter implements Listener {
+class LaunchTimer extends EventEmitter implements Listener {
   readonly samples: Sample[] = [];
   scheduler: Scheduler | undefined;
   offer: mesos.Offer | undefined;
@@ -69,8 +69,8 @@ class Way extends EventEmitter implements Listener {
 
 export async function compareLaunches(count: number): Promise<void> {
   const master = await startMaster();
-  const ways = { v1: new Way(), driver: new Way() };
-  const roles = Object.keys(WAYS) as (keyof typeof WAYS)[];
+  const ways = { v1: new LaunchTimer(), driver: new LaunchTimer() };
+  const roles = Object.keys(SCHEDULER_FACTORIES) as (keyof typeof SCHEDULER_FACTORIES)[];
   const emulator = new Emulator({
     master: master.address,
     agents: 1,
@@ -88,7 +88,7 @@ export async function compareLaunches(count: number): Promise<void> {
   try {
     emulator.start();
     await until('the agent is admitted', () => emulator.registered === 1);
-    for (const role of roles) ways[role].scheduler = await WAYS[role](master, role, ways[role]);
+    for (const role of roles) ways[role].scheduler = await SCHEDULER_FACTORIES[role](master, role, ways[role]);
     await until('both have an offer', () => roles.every((role) => ways[role].offer !== undefined));
     for (let at = 0; at < WARM_UP + count; at++)
       for (const role of roles) await ways[role].measure(master, `${role}-${at}`);

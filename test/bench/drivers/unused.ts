@@ -8,7 +8,7 @@ import { mainThreadMs, usageOf } from '../process-usage.js';
 import { printRuns } from '../report.js';
 
 const AT_ONCE = 16;
-const CALLS_ON_KEPT = 100;
+const CALLS_PER_KEEP_ALIVE_CONNECTION = 100;
 const CONNECTIONS_EACH = 15;
 const WARM_TURNS = 10;
 const TURNS = 25;
@@ -56,7 +56,7 @@ async function measure(kinds: readonly DaemonOptions[]): Promise<Figures[]> {
     }
     for (let turn = -WARM_TURNS; turn < TURNS; turn++)
       for (const { master, figures } of started) {
-        const ofTurn = await takeTurn(master);
+        const ofTurn = await measureBurst(master);
         if (turn >= 0)
           for (const [name, value] of Object.entries(ofTurn)) figures[name] = (figures[name] ?? 0) + value / TURNS;
       }
@@ -69,8 +69,10 @@ async function measure(kinds: readonly DaemonOptions[]): Promise<Figures[]> {
   }
 }
 
-async function takeTurn(master: Daemon): Promise<Figures> {
-  const kept = await timed(master, CALLS_ON_KEPT, () => call(master, CALLS_ON_KEPT));
+async function measureBurst(master: Daemon): Promise<Figures> {
+  const kept = await timed(master, CALLS_PER_KEEP_ALIVE_CONNECTION, () =>
+    call(master, CALLS_PER_KEEP_ALIVE_CONNECTION),
+  );
   const fresh = await timed(master, CONNECTIONS_EACH, async () => {
     for (let at = 0; at < CONNECTIONS_EACH; at++) await call(master, 1);
   });

@@ -20,7 +20,7 @@ export type Command =
 
 const settings = JSON.parse(process.argv[2] ?? '{}');
 const logger = createLogger({ name: 'agent', level: 'error' });
-const say = (event: object): void => void process.stdout.write(`${JSON.stringify(event)}\n`);
+const emitEvent = (event: object): void => void process.stdout.write(`${JSON.stringify(event)}\n`);
 
 const containerizer = await createLinuxContainerizer({
   runtimeDir: `${settings.dir}/runtime`,
@@ -33,12 +33,12 @@ const containerizer = await createLinuxContainerizer({
   switchUser: true,
   maxLogSizeBytes: 1 << 20,
   maxLogFiles: 2,
-  events: { onTerminated: (termination) => say({ event: 'terminated', termination }) },
+  events: { onTerminated: (termination) => emitEvent({ event: 'terminated', termination }) },
   networks: networksOf(settings),
   clock: systemClock,
   logger,
 });
-say({ event: 'ready', launcherPid: containerizer.launcherPid });
+emitEvent({ event: 'ready', launcherPid: containerizer.launcherPid });
 
 function networksOf({ dir, hasBridge, hasNetworks, hasPlugins }: typeof settings): Networks | undefined {
   if (hasPlugins === true) return cniNetworks({ pluginDirs: ['/usr/lib/cni'], configDir: `${dir}/cni` });
@@ -51,21 +51,21 @@ function networksOf({ dir, hasBridge, hasNetworks, hasPlugins }: typeof settings
 
 async function handle(command: Command): Promise<void> {
   if (command.do === 'recover') {
-    say({ event: 'recovered', recovered: await containerizer.recover(command.checkpoints) });
+    emitEvent({ event: 'recovered', recovered: await containerizer.recover(command.checkpoints) });
     return;
   }
   if (command.do === 'destroy') return containerizer.destroy(command.containerId);
   if (command.do === 'status') {
-    say({ event: 'status', status: await containerizer.status(command.containerId) });
+    emitEvent({ event: 'status', status: await containerizer.status(command.containerId) });
     return;
   }
   const launched = await containerizer.launch(command.spec, async (checkpoint) => {
-    say({ event: 'starting', checkpoint });
+    emitEvent({ event: 'starting', checkpoint });
     if (command.hang === true) await new Promise(() => undefined);
   });
-  say({ event: 'launched', containerId: launched.containerId });
+  emitEvent({ event: 'launched', containerId: launched.containerId });
 }
 
 for await (const line of createInterface({ input: process.stdin }))
-  handle(JSON.parse(line)).catch((error: Error) => say({ event: 'failed', message: error.message }));
+  handle(JSON.parse(line)).catch((error: Error) => emitEvent({ event: 'failed', message: error.message }));
 await containerizer.close();

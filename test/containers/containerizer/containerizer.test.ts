@@ -28,13 +28,13 @@ const VARIANTS = [
 ];
 
 /** Process states of a stopped task: stopped, zombie, or waiting in vfork for a stopped child. */
-const HELD = 'TZD';
+const STOPPED_STATES = 'TZD';
 const WAIT_FOR_GO = 'while [ ! -e go ]; do sleep 0.01; done';
 /**
  * Safety prefix for fork bombs: exits unless the process limit is in effect. dash lacks this option and would continue
  * without a limit.
  */
-const BOUNDED = 'ulimit -u 60 && [ "$(ulimit -u)" = 60 ] && [ "$(id -u)" != 0 ] || exit 99';
+const REQUIRE_PROCESS_LIMIT = 'ulimit -u 60 && [ "$(ulimit -u)" = 60 ] && [ "$(id -u)" != 0 ] || exit 99';
 
 function findChild(pid: number): number | undefined {
   return Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ')[0]) || undefined;
@@ -289,10 +289,10 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
     await agent.printed(launched, 'ready');
     const stopped = async () =>
       (await agent.containerizer.signal(launched.containerId, 19)) ??
-      findStates(launched.pid).every((state) => HELD.includes(state));
+      findStates(launched.pid).every((state) => STOPPED_STATES.includes(state));
     expect(await until('all stopped', stopped)).toBe(true);
     await agent.containerizer.signal(launched.containerId, 18);
-    await until('running again', () => findStates(launched.pid).some((state) => !HELD.includes(state)));
+    await until('running again', () => findStates(launched.pid).some((state) => !STOPPED_STATES.includes(state)));
     await agent.containerizer.destroy(launched.containerId);
     expect((await agent.ended(launched.containerId)).waitStatus).toBe(9);
   });
@@ -321,7 +321,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
 
   it('keeps the exit status through a fork bomb', async () => {
     const launched = await agent.launch(
-      ['bash', '-c', `${BOUNDED}; b() { b | b & b; }; b & while [ $SECONDS -lt 1 ]; do :; done; exit 6`],
+      ['bash', '-c', `${REQUIRE_PROCESS_LIMIT}; b() { b | b & b; }; b & while [ $SECONDS -lt 1 ]; do :; done; exit 6`],
       {
         user: '64123',
       },
@@ -331,7 +331,7 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
   });
 
   it('destroys a fork bomb', async () => {
-    const launched = await agent.launch(['bash', '-c', `${BOUNDED}; b() { b | b & b; }; b`], {
+    const launched = await agent.launch(['bash', '-c', `${REQUIRE_PROCESS_LIMIT}; b() { b | b & b; }; b`], {
       user: '64124',
     });
     await until('the bomb is lit', () => findUserProcesses(64124).length > 20);

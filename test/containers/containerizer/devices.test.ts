@@ -12,12 +12,12 @@ import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
 const findings = evaluateIsolators(await probeIsolationSupport());
-const lack = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;
+const missingFeature = findings.find(({ isolator }) => isolator === 'cgroups/devices')?.missing;
 // The prerequisites of the tier cannot express that the kernel must support device filters for cgroups.
-const canRun = lack === undefined;
+const canRun = missingFeature === undefined;
 
 /** The FUSE device. If access is allowed, opening it fails at worst with a missing-driver error. */
-const NUMBERS = ['c', '10', '229'];
+const FUSE_DEVICE = ['c', '10', '229'];
 const REFUSED = 'Operation not permitted';
 
 describe.skipIf(!canRun)('GPUs of containers (needs cgroup device filters)', () => {
@@ -120,7 +120,7 @@ describe.skipIf(!canRun)('devices of containers (needs cgroup device filters)', 
   beforeEach(() => {
     dir = mkdtempSync('/var/tmp/mesoctl-devices-');
     fuse = join(dir, 'fuse');
-    execFileSync('mknod', [fuse, ...NUMBERS]);
+    execFileSync('mknod', [fuse, ...FUSE_DEVICE]);
   });
   afterEach(async () => {
     await agent.dispose();
@@ -134,7 +134,7 @@ describe.skipIf(!canRun)('devices of containers (needs cgroup device filters)', 
     expect((await agent.run(open(fuse))).stdout).not.toContain(REFUSED);
     await agent.dispose();
     agent = await Agent.open({ isolation: [...ACCOUNTING, ...NAMESPACES, 'cgroups/devices'] });
-    const { process, stdout } = await agent.run(`mknod own ${NUMBERS.join(' ')}; ${open('own')}; ${open(fuse)}`);
+    const { process, stdout } = await agent.run(`mknod own ${FUSE_DEVICE.join(' ')}; ${open('own')}; ${open(fuse)}`);
     expect(stdout.match(new RegExp(REFUSED, 'g'))).toHaveLength(2);
     // The same filter applies to an exec process.
     const host = await agent.shell('sleep 1000');

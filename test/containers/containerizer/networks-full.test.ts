@@ -20,7 +20,7 @@ const VARIANTS = [
   },
   { name: 'bridge', kind: 'without plugins', settings: { hasBridge: true }, count: isLong ? 40 : 20 },
 ];
-const AT_ONCE = 20;
+const BATCH_SIZE = 20;
 const ENDED = 5;
 const FIRST_PORT = 31_000;
 
@@ -47,7 +47,7 @@ describe.each(VARIANTS)('many tasks on a network $kind', ({ count, name, setting
     const next = (number: number) => `task-${(number + 1) % count}`;
     const script = (number: number) => `
       while :; do hostname -I | busybox nc -l -p 80; done &
-      until ${ask(next(number), 80)}; do sleep 0.2; done
+      until ${readPortCommand(next(number), 80)}; do sleep 0.2; done
       wait`;
     const launch = (number: number) => {
       const mapping = { host_port: FIRST_PORT + number, container_port: 80, protocol: 'tcp' };
@@ -57,13 +57,15 @@ describe.each(VARIANTS)('many tasks on a network $kind', ({ count, name, setting
     const tasks: ContainerSpec[] = [];
     // Launch in batches. If all started together, each would wait too long for the plugin runs of the others.
     while (tasks.length < count)
-      tasks.push(...(await Promise.all(Array.from({ length: AT_ONCE }, (_, index) => launch(tasks.length + index)))));
+      tasks.push(
+        ...(await Promise.all(Array.from({ length: BATCH_SIZE }, (_, index) => launch(tasks.length + index)))),
+      );
     const addresses: string[] = [];
     for (const task of tasks) addresses.push(await agent.addressOf(task));
     expect(new Set(addresses).size).toBe(count);
     for (const [number, task] of tasks.entries())
       await until(`the answer to task-${number}`, () => agent.output(task) === `${addresses[(number + 1) % count]} \n`);
-    const published = agent.host.shell(`until ${ask('127.0.0.1', FIRST_PORT + 7)}; do sleep 0.1; done`);
+    const published = agent.host.shell(`until ${readPortCommand('127.0.0.1', FIRST_PORT + 7)}; do sleep 0.1; done`);
     expect(published).toBe(`${addresses[7]} \n`);
     await agent.process.kill();
     // Some containers exit while the agent is down. The next agent has checkpoints for only half of all containers.
@@ -78,7 +80,7 @@ describe.each(VARIANTS)('many tasks on a network $kind', ({ count, name, setting
  * Returns a command that reads from the port and fails on an empty response, because BusyBox may hang up before it
  * responds.
  */
-function ask(host: string, port: number): string {
+function readPortCommand(host: string, port: number): string {
   return `busybox nc ${host} ${port} </dev/null | grep .`;
 }
 

@@ -9,14 +9,16 @@ import { getSupervisorPath } from '../../../src/runtime/supervisor-path.js';
 const dir = mkdtempSync(join(tmpdir(), 'mesoctl-nodes-'));
 afterAll(() => rmSync(dir, { recursive: true, force: true }));
 
-function ask(...fields: readonly string[]): { readonly answers: string; readonly status: number | null } {
+function sendRequests(...fields: readonly string[]): { readonly answers: string; readonly status: number | null } {
   const input = fields.map((field) => `${field}\0`).join('');
   const { status, stdout } = spawnSync(getSupervisorPath(), ['--nodes'], { input, encoding: 'utf8' });
   return { answers: stdout, status };
 }
 
 it('--nodes creates device nodes with the exact mode', () => {
-  expect(ask('mknod', `${dir}/whiteout`, '20000', '0', '0', 'mknod', `${dir}/null`, '20666', '1', '3')).toEqual({
+  expect(
+    sendRequests('mknod', `${dir}/whiteout`, '20000', '0', '0', 'mknod', `${dir}/null`, '20666', '1', '3'),
+  ).toEqual({
     answers: '0\n0\n',
     status: 0,
   });
@@ -28,7 +30,7 @@ it('--nodes creates device nodes with the exact mode', () => {
 it('--nodes sets extended attributes, and returns an errno for each request', () => {
   mkdirSync(`${dir}/a`);
   symlinkSync('a', `${dir}/link`);
-  const { answers, status } = ask(
+  const { answers, status } = sendRequests(
     ...['xattr', `${dir}/a`, 'user.a', '00ff'],
     ...['xattr', `${dir}/missing`, 'user.a', ''],
     ...['xattr', `${dir}/link`, 'user.a', '00'],
@@ -42,6 +44,6 @@ it('--nodes sets extended attributes, and returns an errno for each request', ()
 
 it('--nodes exits with 2 on an unknown or incomplete request', () => {
   writeFileSync(`${dir}/file`, '');
-  expect(ask('remove', `${dir}/file`)).toEqual({ answers: '', status: 2 });
-  expect(ask('xattr', `${dir}/file`)).toEqual({ answers: '', status: 2 });
+  expect(sendRequests('remove', `${dir}/file`)).toEqual({ answers: '', status: 2 });
+  expect(sendRequests('xattr', `${dir}/file`)).toEqual({ answers: '', status: 2 });
 });

@@ -11,7 +11,7 @@ const ALL = [...ACCOUNTING, ...NAMESPACES, 'namespaces/cgroup'];
 const SIZE = { rows: 31, columns: 97 };
 
 /** A program with attached streams, and the output that was read from it. */
-class Used {
+class AttachedProcess {
   stdout = '';
   stderr = '';
   readonly over: Promise<void>;
@@ -43,7 +43,7 @@ describe.each([
   afterEach(() => agent.dispose());
 
   /** Runs a script as an exec process of the task and attaches to it. `more` overrides the container spec. */
-  async function use(script: string, spec: Partial<StreamsSpec> = {}, more: object = {}): Promise<Used> {
+  async function use(script: string, spec: Partial<StreamsSpec> = {}, more: object = {}): Promise<AttachedProcess> {
     let streams: ContainerStreams | undefined;
     const place = { joins: task.containerId, sandboxDir: task.checkpoint.sandboxDir, ...more };
     const launched = await agent.launch(
@@ -53,9 +53,9 @@ describe.each([
         streams = await agent.containerizer.attach(containerId);
       },
     );
-    return new Used(launched, streams as ContainerStreams);
+    return new AttachedProcess(launched, streams as ContainerStreams);
   }
-  const statusOf = async ({ process }: Used) => (await agent.ended(process.containerId)).waitStatus;
+  const statusOf = async ({ process }: AttachedProcess) => (await agent.ended(process.containerId)).waitStatus;
 
   it('stdin is forwarded up to EOF, and stdout and stderr stay separate', async () => {
     const used = await use('cat; echo err >&2; exit 5');
@@ -127,7 +127,7 @@ describe.each([
     );
     await new Promise((resolve) => setTimeout(resolve, 300));
     expect(agent.ends.has(launched.containerId)).toBe(false);
-    const used = new Used(launched, streams as ContainerStreams);
+    const used = new AttachedProcess(launched, streams as ContainerStreams);
     await used.over;
     expect([used.stdout.length, await statusOf(used)]).toEqual([3_000_000, 3 << 8]);
   });
@@ -148,7 +148,7 @@ describe.each([
     });
     await agent.printed(lasting, 'begin');
     for (const word of ['one', 'two']) {
-      const used = new Used(lasting, await agent.containerizer.attach(lasting.containerId));
+      const used = new AttachedProcess(lasting, await agent.containerizer.attach(lasting.containerId));
       await used.streams.write(Buffer.from(`${word}\n`));
       await until('the answer', () => used.stdout.includes(`<${word}>`));
       used.streams.close();
@@ -158,7 +158,7 @@ describe.each([
     await agent.containerizer.close();
     await agent.reopen({ isolation });
     await agent.containerizer.recover([task.checkpoint, lasting.checkpoint]);
-    const used = new Used(lasting, await agent.containerizer.attach(lasting.containerId));
+    const used = new AttachedProcess(lasting, await agent.containerizer.attach(lasting.containerId));
     await used.streams.write(Buffer.from('\u0004'));
     await used.over;
     expect((await agent.ended(lasting.containerId)).waitStatus).toBe(0);
@@ -168,7 +168,7 @@ describe.each([
     const lasting = await agent.launch(['sh', '-c', 'until test -e go; do sleep 0.01; done; wc -c'], {
       streams: { lasting: true },
     });
-    const used = new Used(lasting, await agent.containerizer.attach(lasting.containerId));
+    const used = new AttachedProcess(lasting, await agent.containerizer.attach(lasting.containerId));
     for (let i = 0; i < 80; i++) await used.streams.write(Buffer.alloc(1000));
     await used.streams.endInput();
     used.streams.leave();

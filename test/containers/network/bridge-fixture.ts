@@ -10,10 +10,10 @@ import { compileProgram } from '../../harness/compiled.js';
 import { FakeHost } from '../../harness/fake-host.js';
 
 const PROGRAM = await compileProgram(import.meta.url, 'bridge-process');
-const PATIENCE_SECONDS = 50;
-const SILENCE_SECONDS = 2;
+const RESPONSE_TIMEOUT_SECONDS = 50;
+const CLOSED_PORT_TIMEOUT_SECONDS = 2;
 
-interface Answer {
+interface BridgeResponse {
   readonly id: number;
   readonly value?: unknown;
   readonly message?: string;
@@ -23,7 +23,7 @@ interface Answer {
 /** An agent process that forwards each request to its bridge `Network`. */
 export class BridgeAgent {
   readonly #process: ChildProcess;
-  readonly #waiting = new Map<number, (answer: Answer) => void>();
+  readonly #waiting = new Map<number, (answer: BridgeResponse) => void>();
   #lastId = 0;
   /** The duration of the most recent request. */
   tookMs = 0;
@@ -33,7 +33,7 @@ export class BridgeAgent {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     createInterface({ input: this.#process.stdout as NodeJS.ReadableStream }).on('line', (line) => {
-      const answer = JSON.parse(line) as Answer;
+      const answer = JSON.parse(line) as BridgeResponse;
       this.#waiting.get(answer.id)?.(answer);
       this.#waiting.delete(answer.id);
     });
@@ -45,7 +45,7 @@ export class BridgeAgent {
   ): Promise<unknown> {
     this.#lastId += 1;
     const id = this.#lastId;
-    const answer = await new Promise<Answer>((resolve) => {
+    const answer = await new Promise<BridgeResponse>((resolve) => {
       this.#waiting.set(id, resolve);
       this.#process.stdin?.write(`${JSON.stringify({ id, verb, args })}\n`);
     });
@@ -134,7 +134,7 @@ export async function serve(host: FakeHost, port: number, servers: ChildProcess[
 
 /** Connects to a `serve` server and returns the source address that it saw. Throws if no server responds. */
 export function call(from: FakeHost, address: string, port: number, protocol = 'tcp'): string {
-  return from.run('timeout', [`${PATIENCE_SECONDS}`, 'bash', ...dialling(address, port, protocol)]).trim();
+  return from.run('timeout', [`${RESPONSE_TIMEOUT_SECONDS}`, 'bash', ...dialArgs(address, port, protocol)]).trim();
 }
 
 /**
@@ -142,14 +142,16 @@ export function call(from: FakeHost, address: string, port: number, protocol = '
  * Dropped packets show only as silence, so a slow machine can produce a false negative.
  */
 export function isAnswered(from: FakeHost, address: string, port: number, protocol = 'tcp'): boolean {
-  return from.try('timeout', [`${SILENCE_SECONDS}`, 'bash', ...dialling(address, port, protocol)]).status === 0;
+  return (
+    from.try('timeout', [`${CLOSED_PORT_TIMEOUT_SECONDS}`, 'bash', ...dialArgs(address, port, protocol)]).status === 0
+  );
 }
 
 /**
  * Returns bash arguments that send a line and print the response. Without `--norc`, bash would mistake Node's stdin
  * socket for a remote login and read ~/.bashrc, which can be slow.
  */
-function dialling(address: string, port: number, protocol: string): readonly string[] {
+function dialArgs(address: string, port: number, protocol: string): readonly string[] {
   const script = `exec 3<>"/dev/$1/$2/$3" && echo >&3 && head -n 1 <&3`;
   return ['--norc', '-c', script, 'bash', protocol, address, `${port}`];
 }

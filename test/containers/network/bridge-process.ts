@@ -17,7 +17,7 @@ const verbs = { diagnose: diagnoseBridge, diagnoseDns: diagnoseBridgeDns };
 
 type Verb = (...args: readonly unknown[]) => Promise<unknown>;
 
-async function answer(line: string): Promise<void> {
+async function handleRequest(line: string): Promise<void> {
   const { id, verb, args } = JSON.parse(line);
   const started = performance.now();
   try {
@@ -29,4 +29,4 @@ async function answer(line: string): Promise<void> {
   }
 }
 
-for await (const line of createInterface({ input: process.stdin })) void answer(line);
+for await (const line of createInterface({ input: process.stdin })) void handleRequest(line);

@@ -4,7 +4,7 @@ import { expect } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../src/wire/codec.js';
 import { decodeJson, encodeJson } from '../../../src/wire/json.js';
-import { type AnyMessage, schemaFaults } from './schema-faults.js';
+import { type AnyMessage, schemaViolations } from './schema-faults.js';
 
 const JSON_TYPE = 'application/json';
 const PROTOBUF_TYPE = 'application/x-protobuf';
@@ -13,7 +13,7 @@ const PROTOBUF_TYPE = 'application/x-protobuf';
 export type Json = any;
 
 /** A valid call: its payload, if any, and the expected status. The default is 200 with a response message. */
-export interface GoodCall {
+export interface ValidCall {
   readonly payload?: Json;
   /** Expected status. `empty` is 200 without a body; 501 means that the daemon does not implement the call. */
   readonly answer?: 'empty' | number;
@@ -21,7 +21,7 @@ export interface GoodCall {
   readonly changes?: boolean;
 }
 
-export class CallsOf {
+export class OperatorCallChecker {
   constructor(
     readonly url: () => string,
     readonly call: AnyMessage,
@@ -43,7 +43,7 @@ export class CallsOf {
   }
 
   /** Asserts that the JSON response matches the schema field by field and equals the protobuf response. */
-  async isGood(type: string, { payload, answer, changes }: GoodCall): Promise<void> {
+  async isGood(type: string, { payload, answer, changes }: ValidCall): Promise<void> {
     const call = { type, ...(payload === undefined ? {} : { [type.toLowerCase()]: payload }) };
     const reply = await this.ask(call);
     const text = await reply.text();
@@ -54,7 +54,7 @@ export class CallsOf {
     ]);
     if (answer !== undefined) return;
     expect(reply.headers.get('content-type')).toBe(JSON_TYPE);
-    expect(schemaFaults(this.response, JSON.parse(text))).toEqual([]);
+    expect(schemaViolations(this.response, JSON.parse(text))).toEqual([]);
     const bytes = encodeProtobuf(this.call, must(decodeJson(this.call, JSON.stringify(call))));
     const same = await this.send(bytes, { 'content-type': PROTOBUF_TYPE, accept: PROTOBUF_TYPE });
     expect([same.status, same.headers.get('content-type')]).toEqual([200, PROTOBUF_TYPE]);
@@ -63,7 +63,7 @@ export class CallsOf {
   }
 
   /** Asserts that the call is rejected if its payload is missing, has the wrong type or lacks a required field. */
-  async isRefusedWhenBad(type: string, { payload }: GoodCall): Promise<void> {
+  async isRefusedWhenBad(type: string, { payload }: ValidCall): Promise<void> {
     const name = type.toLowerCase();
     const field = this.call.byName.get(name);
     if (payload === undefined || field?.kind !== 'message') return;

@@ -3,7 +3,7 @@ import { z } from 'zod';
 import * as maintenance from '../../../src/wire/gen/maintenance.js';
 import * as mesos from '../../../src/wire/gen/mesos.js';
 import * as quota from '../../../src/wire/gen/quota.js';
-import { type AnyMessage, schemaFaults } from './schema-faults.js';
+import { type AnyMessage, schemaViolations } from './schema-faults.js';
 
 const text = z.string();
 const number = z.number();
@@ -15,7 +15,7 @@ const labels = z.array(z.strictObject({ key: text, value: text.optional() }));
 /** Returns a schema for a value that is a v1 API message. */
 export const message = (type: AnyMessage) =>
   z.unknown().superRefine((value, context) => {
-    for (const fault of schemaFaults(type, value)) context.addIssue(fault);
+    for (const fault of schemaViolations(type, value)) context.addIssue(fault);
   });
 
 export const version = z.strictObject({

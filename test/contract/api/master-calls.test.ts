@@ -6,18 +6,18 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import * as master from '../../../src/wire/gen/master.js';
 import { Subscriber } from '../../e2e/bad-input-fixture.js';
-import { CallsOf, type GoodCall, typesOf } from './calls.js';
+import { OperatorCallChecker, typesOf, type ValidCall } from './calls.js';
 import { ContractMaster, reserved, scalar, volume } from './contract-master.js';
-import { schemaFaults } from './schema-faults.js';
+import { schemaViolations } from './schema-faults.js';
 
 const running = new ContractMaster();
-const calls = new CallsOf(() => `http://127.0.0.1:${running.port}/api/v1`, master.Call, master.Response);
+const calls = new OperatorCallChecker(() => `http://127.0.0.1:${running.port}/api/v1`, master.Call, master.Response);
 const { agentId, frameworkId, leavingId } = running;
 const machines = [{ hostname: 'other.example' }];
 const windows = [{ machine_ids: machines, unavailability: { start: { nanoseconds: 4e18 } } }];
 
 /** The order matters: some calls depend on earlier ones. */
-const GOOD: Readonly<Record<Exclude<master.Call_Type, 'UNKNOWN' | 'SUBSCRIBE'>, GoodCall>> = {
+const GOOD: Readonly<Record<Exclude<master.Call_Type, 'UNKNOWN' | 'SUBSCRIBE'>, ValidCall>> = {
   GET_HEALTH: {},
   GET_FLAGS: {},
   GET_VERSION: {},
@@ -70,7 +70,7 @@ test('the table covers every call type of the schema', () => {
 
 test('the schema check reports invalid, missing and unknown fields', () => {
   const answer = { type: 'GET_NOTHING', get_health: {}, get_version: { version_info: { version: 1 } }, more: true };
-  expect(schemaFaults(master.Response, answer, 'it')).toEqual([
+  expect(schemaViolations(master.Response, answer, 'it')).toEqual([
     'it.type: GET_NOTHING is no mesos.v1.master.Response.Type',
     'it.get_health.healthy: missing',
     'it.get_version.version_info.version: 1 is no string',
@@ -81,7 +81,7 @@ test('the schema check reports invalid, missing and unknown fields', () => {
 test('SUBSCRIBE streams events that match the schema', async () => {
   const subscriber = new Subscriber(running.port, '/api/v1', { type: 'SUBSCRIBE' });
   await subscriber.waitFor('HEARTBEAT');
-  expect(subscriber.events.flatMap((event) => schemaFaults(master.Event, event))).toEqual([]);
+  expect(subscriber.events.flatMap((event) => schemaViolations(master.Event, event))).toEqual([]);
   expect(subscriber.find('SUBSCRIBED').subscribed.get_state.get_tasks.tasks).toHaveLength(2);
   subscriber.disconnect();
 });
@@ -104,7 +104,7 @@ test('the subscriber received every event type, and all events match the schema'
   await calls.ask({ type: 'UPDATE_MAINTENANCE_SCHEDULE', update_maintenance_schedule: { schedule } });
   await calls.ask({ type: 'START_MAINTENANCE', start_maintenance: { machines: [machine] } });
   await running.subscriber?.waitFor('AGENT_REMOVED');
-  expect(events.flatMap((event) => schemaFaults(master.Event, event))).toEqual([]);
+  expect(events.flatMap((event) => schemaViolations(master.Event, event))).toEqual([]);
   const types = new Set(events.map(({ type }) => type));
   expect([...types].sort()).toEqual(typesOf(master.Event).toSorted());
 });

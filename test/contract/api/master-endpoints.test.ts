@@ -3,7 +3,7 @@
  * JSONP, and the responses to invalid input. See docs/protocol.md#older-endpoints.
  */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { ask, post } from '../../e2e/bad-input-fixture.js';
+import { post, sendHttpRequest } from '../../e2e/bad-input-fixture.js';
 import { ContractMaster, reserved, scalar, volume } from './contract-master.js';
 import { MASTER_DOCUMENTS } from './documents.js';
 
@@ -11,7 +11,7 @@ const running = new ContractMaster();
 beforeAll(() => running.start());
 afterAll(() => running.stop());
 
-const get = (path: string) => ask(running.port, { method: 'GET', path });
+const get = (path: string) => sendHttpRequest(running.port, { method: 'GET', path });
 
 describe('JSON response schemas', () => {
   test.each(Object.entries(MASTER_DOCUMENTS))('%s', async (path, document) => {
@@ -27,7 +27,7 @@ describe('JSON response schemas', () => {
     expect((await get(`${path}${path.includes('?') ? '&' : '?'}jsonp=alert(1)`)).status).toBe(400);
     // Mesos checks the method only on these.
     const checksMethod = /^\/(?:quota|weights|maintenance)/.test(path);
-    expect((await ask(running.port, { method: 'PATCH', path })).status).toBe(checksMethod ? 405 : 200);
+    expect((await sendHttpRequest(running.port, { method: 'PATCH', path })).status).toBe(checksMethod ? 405 : 200);
   });
 });
 
@@ -142,7 +142,7 @@ describe('mutating endpoints', () => {
     ['POST /teardown', () => `frameworkId=${running.frameworkId.value}`, 200],
   ])('%s rejects invalid bodies and accepts a valid request', async (request, body, status) => {
     const [method = '', path = ''] = request.split(' ');
-    const send = (text: string) => ask(running.port, { method, path: `/master${path}`, body: text });
+    const send = (text: string) => sendHttpRequest(running.port, { method, path: `/master${path}`, body: text });
     const bad = method === 'DELETE' ? [] : ['', 'nonsense', '{"', '[{}]', 'slaveId=&resources=[]'];
     for (const text of bad) expect([text, (await send(text)).status]).toEqual([text, 400]);
     const reply = await send(body());

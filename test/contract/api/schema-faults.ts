@@ -6,7 +6,7 @@ import type { Field, MessageType } from '../../../src/wire/schema.js';
 export type AnyMessage = MessageType<any>;
 
 /** Returns the schema violations, each formatted as `path: problem`. */
-export function schemaFaults(type: AnyMessage, value: unknown, at = type.fullName): readonly string[] {
+export function schemaViolations(type: AnyMessage, value: unknown, at = type.fullName): readonly string[] {
   if (typeof value !== 'object' || value === null || Array.isArray(value)) return [`${at}: no object`];
   const missing = type.fields
     .filter(({ label, name }) => label === 'required' && !(name in value))
@@ -16,25 +16,25 @@ export function schemaFaults(type: AnyMessage, value: unknown, at = type.fullNam
     if (isWrittenWhenEmpty(type, name) && Array.isArray(member) && member.length === 0) return [];
     return field === undefined
       ? [`${at}.${name}: not in the schema`]
-      : fieldFaults(jsonFieldOf(type, field), member, `${at}.${name}`);
+      : fieldViolations(jsonFieldOf(type, field), member, `${at}.${name}`);
   });
   return [...missing, ...wrong];
 }
 
-function fieldFaults(field: Field, value: unknown, at: string): readonly string[] {
+function fieldViolations(field: Field, value: unknown, at: string): readonly string[] {
   if (field.label === 'map') {
     if (typeof value !== 'object' || value === null) return [`${at}: no map`];
-    return Object.entries(value).flatMap(([key, each]) => oneFaults(field, each, `${at}[${key}]`));
+    return Object.entries(value).flatMap(([key, each]) => valueViolations(field, each, `${at}[${key}]`));
   }
-  if (field.label !== 'repeated') return oneFaults(field, value, at);
+  if (field.label !== 'repeated') return valueViolations(field, value, at);
   if (!Array.isArray(value) || value.length === 0) return [`${at}: no list, or an empty one`];
-  return value.flatMap((each, i) => oneFaults(field, each, `${at}[${i}]`));
+  return value.flatMap((each, i) => valueViolations(field, each, `${at}[${i}]`));
 }
 
-function oneFaults(field: Field, value: unknown, at: string): readonly string[] {
+function valueViolations(field: Field, value: unknown, at: string): readonly string[] {
   switch (field.kind) {
     case 'message':
-      return schemaFaults(field.message, value, at);
+      return schemaViolations(field.message, value, at);
     case 'enum':
       return field.enum.numberOf.has(String(value)) ? [] : [`${at}: ${value} is no ${field.enum.fullName}`];
     case 'scalar':

@@ -1,6 +1,6 @@
 // Unusual and invalid requests, with the status and the start of the error text that Mesos responds with.
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ask, Framework, JSON_TYPE, post, type Reply, Subscriber } from '../../e2e/bad-input-fixture.js';
+import { Framework, JSON_TYPE, post, type Reply, Subscriber, sendHttpRequest } from '../../e2e/bad-input-fixture.js';
 import type { Json } from './calls.js';
 import { ContractMaster, scalar } from './contract-master.js';
 
@@ -26,7 +26,7 @@ function expectResponse({ status, body }: Reply, expectedStatus: number, start: 
 
 test.each(['PUT', 'DELETE', 'OPTIONS', 'PATCH'])('serves the read-only endpoints for %s', async (method) => {
   for (const path of ['/state', '/health', '/flags', '/slaves', '/metrics/snapshot', '/version', '/logging/toggle'])
-    expect((await ask(master.port, { method, path })).status, path).toBe(200);
+    expect((await sendHttpRequest(master.port, { method, path })).status, path).toBe(200);
 });
 
 test.each([
@@ -52,7 +52,7 @@ test.each([
   ['POST /machine/up []', 400, 'List of machines is empty'],
 ])('responds to %s with %i', async (line, status, start) => {
   const [method = '', path = '', body = ''] = line.split(' ');
-  expectResponse(await ask(master.port, { method, path, body }), status, start);
+  expectResponse(await sendHttpRequest(master.port, { method, path, body }), status, start);
 });
 
 test.each([
@@ -144,7 +144,7 @@ test.each([
 ])('refuses a scheduler call with the headers %j', async (headers, start) => {
   const body = JSON.stringify({ type: 'REVIVE', framework_id: framework.id });
   expectResponse(
-    await ask(master.port, { path: '/api/v1/scheduler', headers: { ...JSON_TYPE, ...headers }, body }),
+    await sendHttpRequest(master.port, { path: '/api/v1/scheduler', headers: { ...JSON_TYPE, ...headers }, body }),
     400,
     start,
   );

@@ -25,7 +25,7 @@ afterEach(async () => {
   rmSync(directory, { recursive: true });
 });
 
-function impatient(): DockerEngineClient {
+function clientWithShortTimeouts(): DockerEngineClient {
   return new DockerEngineClient({ socket: engine.socketPath }, { answerMs: 100, pullMs: 100 });
 }
 
@@ -42,7 +42,7 @@ describe('an unavailable Docker daemon', () => {
 
   test('causes a timeout if it hangs', async () => {
     engine.misbehave = ({ path }) => (path === '/info' ? 'hang' : undefined);
-    await expect(impatient().info()).rejects.toMatchObject({
+    await expect(clientWithShortTimeouts().info()).rejects.toMatchObject({
       code: 'ENGINE_AWAY',
       message: `no Docker engine answers at ${engine.socketPath}: it says nothing for 0.1s`,
     });
@@ -144,7 +144,7 @@ describe('an image pull', () => {
     ['cut', 'ENGINE_AWAY', /the connection was cut$/],
   ] as const)('reports a failure in mid-transfer: %o', async (trouble, code, message) => {
     engine.registry.set('a/b:latest', { trouble });
-    if (trouble === 'hang') client = impatient();
+    if (trouble === 'hang') client = clientWithShortTimeouts();
     await expect(pull()).rejects.toMatchObject({ code, message: expect.stringMatching(message) });
   });
 

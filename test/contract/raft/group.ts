@@ -11,10 +11,10 @@ import { compileProgram } from '../../harness/compiled.js';
 import { until } from '../../harness/process.mjs';
 import type { FromMember, ToMember } from './member-messages.js';
 
-const ANSWER_DEADLINE_MS = 60_000;
+const RESPONSE_DEADLINE_MS = 60_000;
 const PROGRAM = await compileProgram(import.meta.url, 'member-process', 'kv-log-worker');
 
-type Question = ToMember extends infer Message ? (Message extends ToMember ? Omit<Message, 'id'> : never) : never;
+type MemberRequest = ToMember extends infer Message ? (Message extends ToMember ? Omit<Message, 'id'> : never) : never;
 
 export class MemberProcess {
   readonly #child: ChildProcess;
@@ -63,7 +63,7 @@ export class MemberProcess {
     if (this.isRunning) this.#child.kill(signal);
   }
 
-  async ask(question: Question, deadlineMs = ANSWER_DEADLINE_MS): Promise<FromMember> {
+  async ask(question: MemberRequest, deadlineMs = RESPONSE_DEADLINE_MS): Promise<FromMember> {
     this.#lastId += 1;
     const id = this.#lastId;
     let timer: NodeJS.Timeout | undefined;
@@ -87,7 +87,7 @@ export class MemberProcess {
   }
 
   /** Sends a request and returns the response. Throws if the request failed. */
-  async must(question: Question): Promise<FromMember> {
+  async must(question: MemberRequest): Promise<FromMember> {
     const answer = await this.ask(question);
     if (answer.kind === 'failed') throw new Error(`${this.name}: ${question.kind}: ${answer.code}: ${answer.message}`);
     return answer;

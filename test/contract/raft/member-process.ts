@@ -10,23 +10,29 @@ import type { FromMember, ToMember } from './member-messages.js';
 
 const [settings = '{}', file = ''] = process.argv.slice(2);
 
-function tell(message: FromMember): void {
+function sendToParent(message: FromMember): void {
   process.send?.(message);
 }
 
-let picture: LeadershipView | undefined;
+let leadershipView: LeadershipView | undefined;
 const member = new RaftMember({
   settings: JSON.parse(settings) as RaftSettings,
   openLogWorker: (port) =>
     openWorker(import.meta.url, 'kv-log-worker', { name: 'log', workerData: { port, file }, transferList: [port] }),
   observer: {
     onLeadership: (news) => {
-      picture = news;
-      tell({ kind: 'leadership', term: news.term, role: news.role, isReady: news.isReady, clusterId: news.clusterId });
+      leadershipView = news;
+      sendToParent({
+        kind: 'leadership',
+        term: news.term,
+        role: news.role,
+        isReady: news.isReady,
+        clusterId: news.clusterId,
+      });
     },
-    onLog: ({ level, message, fields }) => tell({ kind: 'log', level, message, fields }),
+    onLog: ({ level, message, fields }) => sendToParent({ kind: 'log', level, message, fields }),
     onEnded: (error) => {
-      tell({ kind: 'ended', code: error?.code, message: error?.message });
+      sendToParent({ kind: 'ended', code: error?.code, message: error?.message });
       setImmediate(() => process.exit(0));
     },
   },
@@ -37,52 +43,52 @@ function block(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
 }
 
-async function answer(message: ToMember): Promise<void> {
+async function handleRequest(message: ToMember): Promise<void> {
   switch (message.kind) {
     case 'propose': {
       const { index } = await member.propose(Buffer.from(message.text), 1);
-      tell({ kind: 'done', id: message.id, index });
+      sendToParent({ kind: 'done', id: message.id, index });
       return;
     }
     case 'read': {
       await member.readBarrier();
       const { state } = await member.readState();
-      tell({ kind: 'state', id: message.id, state: Buffer.from(state).toString() });
+      sendToParent({ kind: 'state', id: message.id, state: Buffer.from(state).toString() });
       return;
     }
     case 'members':
-      tell({ kind: 'members', id: message.id, members: await member.members() });
+      sendToParent({ kind: 'members', id: message.id, members: await member.members() });
       return;
     case 'add':
       await member.addMember(message.name, message.address);
-      tell({ kind: 'done', id: message.id, index: 0 });
+      sendToParent({ kind: 'done', id: message.id, index: 0 });
       return;
     case 'remove':
       await member.removeMember(message.name);
-      tell({ kind: 'done', id: message.id, index: 0 });
+      sendToParent({ kind: 'done', id: message.id, index: 0 });
       return;
     case 'transfer':
       await member.transfer(message.name);
-      tell({ kind: 'done', id: message.id, index: 0 });
+      sendToParent({ kind: 'done', id: message.id, index: 0 });
       return;
     case 'block':
       block(message.ms);
-      tell({ kind: 'done', id: message.id, index: picture?.term ?? 0 });
+      sendToParent({ kind: 'done', id: message.id, index: leadershipView?.term ?? 0 });
       return;
     case 'close':
       await member.close();
-      tell({ kind: 'done', id: message.id, index: 0 });
+      sendToParent({ kind: 'done', id: message.id, index: 0 });
       process.disconnect();
   }
 }
 
 process.on('message', (message: ToMember) => {
-  answer(message).catch((error: unknown) => {
+  handleRequest(message).catch((error: unknown) => {
     const { code = 'INTERNAL', message: text } = error as { readonly code?: string; readonly message: string };
-    tell({ kind: 'failed', id: message.id, code, message: text });
+    sendToParent({ kind: 'failed', id: message.id, code, message: text });
   });
 });
 process.on('disconnect', () => process.exit(0));
 
 const opened = await member.opened().catch(() => undefined);
-if (opened !== undefined) tell({ kind: 'opened', memberId: opened.memberId, address: opened.raftAddress });
+if (opened !== undefined) sendToParent({ kind: 'opened', memberId: opened.memberId, address: opened.raftAddress });

@@ -7,12 +7,12 @@ import { type Random, shuffle } from '../../../src/base/random.js';
 import { servicesPid } from '../../e2e/services-fixture.js';
 import { findLeader } from '../../failover/api.js';
 import type { Daemon } from '../../harness/cluster.mjs';
-import type { Site } from './site.js';
+import type { SoakCluster } from './site.js';
 
 /** Window within which a round's kills occur, and the maximum downtime of each victim. */
 const SPREAD_MS = 2_000;
 
-interface Strike {
+interface PlannedKill {
   readonly victim: string;
   /** Resolves when the victim has been started again. */
   kill(awayMs: number): Promise<void>;
@@ -21,10 +21,10 @@ interface Strike {
 export class Killer {
   /** The victims of each round. */
   readonly rounds: (readonly string[])[] = [];
-  readonly #site: Site;
+  readonly #site: SoakCluster;
   readonly #random: Random;
 
-  constructor(site: Site, random: Random) {
+  constructor(site: SoakCluster, random: Random) {
     this.#site = site;
     this.#random = random;
   }
@@ -49,7 +49,7 @@ export class Killer {
     await Promise.all(done);
   }
 
-  #master(victim: 'leader' | 'follower'): Strike {
+  #master(victim: 'leader' | 'follower'): PlannedKill {
     const { masters } = this.#site.cluster;
     const side = this.#oneOf([0, 1]);
     const kill = async (awayMs: number) => {
@@ -60,12 +60,12 @@ export class Killer {
     return { victim, kill };
   }
 
-  #agent(): Strike {
+  #agent(): PlannedKill {
     const agent = this.#oneOf(this.#site.cluster.agents);
     return { victim: 'agent', kill: (awayMs) => killDaemon(agent, awayMs) };
   }
 
-  #scheduler(): Strike {
+  #scheduler(): PlannedKill {
     const framework = this.#oneOf([...this.#site.frameworks, 'services' as const]);
     if (framework === 'services') return { victim: framework, kill: () => this.#killServices() };
     const kill = async (awayMs: number) => {

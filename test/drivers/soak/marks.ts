@@ -1,7 +1,7 @@
 /** Pure functions that derive which tasks actually ran from the markers that task.sh writes. */
 
 /** One execution of a task. */
-export interface Life {
+export interface TaskExecution {
   readonly id: string;
   readonly role: string;
   /** Start time in Unix ms. */
@@ -10,9 +10,9 @@ export interface Life {
   end?: { readonly at: number; readonly status: number };
 }
 
-export function readMarks(text: string): readonly Life[] {
-  const lives: Life[] = [];
-  const last = new Map<string, Life>();
+export function readMarks(text: string): readonly TaskExecution[] {
+  const lives: TaskExecution[] = [];
+  const last = new Map<string, TaskExecution>();
   for (const line of text.split('\n').slice(0, -1)) {
     const [id = '', role = '', what, at, status] = line.split(' ');
     const known = last.get(id);
@@ -27,7 +27,7 @@ export function readMarks(text: string): readonly Life[] {
 }
 
 /** Returns the average number of running tasks per role between `from` and `to`. */
-export function meanTasks(lives: readonly Life[], from: number, to: number): ReadonlyMap<string, number> {
+export function meanTasks(lives: readonly TaskExecution[], from: number, to: number): ReadonlyMap<string, number> {
   const means = new Map<string, number>();
   for (const { beganAt, end, role } of lives) {
     const ms = Math.max(0, Math.min(to, end?.at ?? to) - Math.max(from, beganAt));

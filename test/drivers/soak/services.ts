@@ -9,17 +9,17 @@ import { ServicesClient } from '../../../src/services/client/services-client.js'
 import type { Run } from '../../../src/services/jobs/protocol.js';
 import type { Daemon } from '../../harness/cluster.mjs';
 import { until } from '../../harness/process.mjs';
-import type { Heard } from './verdict.js';
+import type { ReportedTaskResult } from './verdict.js';
 
 const JOB = 'short';
 const APP = '/long';
 /** Number of runs to keep queued. It exceeds the role's fair share. */
 const WAITING = 12;
 /** Poll interval. It must be short, because a job's history retains only the last 50 runs. */
-const LOOK_EVERY_MS = 500;
-const ANSWER_MS = 10_000;
+const POLL_INTERVAL_MS = 500;
+const REQUEST_TIMEOUT_MS = 10_000;
 
-const ENDS: Readonly<Record<Run['state'], Heard['end']>> = {
+const ENDS: Readonly<Record<Run['state'], ReportedTaskResult['end']>> = {
   waiting: undefined,
   starting: undefined,
   running: undefined,
@@ -73,7 +73,7 @@ export class Services {
   }
 
   /** Returns the reported result of each job run, by task id. */
-  heard(): ReadonlyMap<string, Heard> {
+  heard(): ReadonlyMap<string, ReportedTaskResult> {
     const heardOf = ({ message = '', state }: Run) => ({ end: ENDS[state], words: `${state} ${message}`.trim() });
     return new Map([...this.#runs.values()].map((run) => [run.taskId, heardOf(run)]));
   }
@@ -103,7 +103,7 @@ export class Services {
   }
 
   async #follow(): Promise<void> {
-    for (; this.#state !== 'closed'; await pause(LOOK_EVERY_MS))
+    for (; this.#state !== 'closed'; await pause(POLL_INTERVAL_MS))
       await this.#ask(async (client, signal) => {
         const { runs = [] } = (await client.job(JOB, signal)) ?? {};
         for (const run of runs) this.#runs.set(run.id, run);
@@ -121,7 +121,7 @@ export class Services {
 
   /** Sends one request. Returns undefined if it fails, for example while a process is down. */
   async #ask<T>(request: Request<T>): Promise<T | undefined> {
-    const signal = AbortSignal.timeout(ANSWER_MS);
+    const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
     try {
       return await request(new ServicesClient({ address: await findServices(this.#masters, signal) }), signal);
     } catch (error) {

@@ -8,28 +8,28 @@ import { TERMINAL_STATES } from '../../harness/api.mjs';
 import { type Cluster, startCluster } from '../../harness/cluster.mjs';
 import { findProcesses, until } from '../../harness/process.mjs';
 import { childrenOf, nameOf } from '../../kills/containers.js';
-import { Framework, type FrameworkOptions, goScheduler, PATIENT_AGENT } from '../framework.js';
-import { type Life, readMarks } from './marks.js';
+import { Framework, type FrameworkOptions, goScheduler, LONG_REREGISTRATION_FLAGS } from '../framework.js';
+import { readMarks, type TaskExecution } from './marks.js';
 import { Services } from './services.js';
-import { type Heard, PLACES, type Role, WEIGHTS } from './verdict.js';
+import { type ReportedTaskResult, type Role, TASK_SLOTS, WEIGHTS } from './verdict.js';
 
 const AGENTS = 3;
 /** Memory per task in MB; each also has one CPU. It is large so that executor memory barely affects shares. */
 const MEM = 4096;
 const EXECUTOR_MEM = 64;
-const PATIENCE_MS = 120_000;
+const WAIT_TIMEOUT_MS = 120_000;
 const TASK = fileURLToPath(new URL('task.sh', import.meta.url));
 const V1_SCHEDULER = fileURLToPath(new URL('v1-scheduler.mjs', import.meta.url));
 
-const ENDS: Readonly<Record<string, Heard['end']>> = { TASK_FINISHED: 'finished', TASK_FAILED: 'failed' };
+const ENDS: Readonly<Record<string, ReportedTaskResult['end']>> = { TASK_FINISHED: 'finished', TASK_FAILED: 'failed' };
 
-export class Site {
+export class SoakCluster {
   readonly cluster: Cluster;
   readonly frameworks: readonly Framework[];
   readonly services: Services;
 
   /** `url` is the zk:// URL at which the masters announce their leader. */
-  static async start(url: string): Promise<Site> {
+  static async start(url: string): Promise<SoakCluster> {
     const weights = Object.entries(WEIGHTS).map((pair) => pair.join('='));
     const args = [
       ...['--zk', url, '--services', '--services-port', '0', '--weights', weights.join(',')],
@@ -37,11 +37,14 @@ export class Site {
       ...['--min-allocatable-resources', `cpus:1;mem:${MEM}`, '--allocation-interval', '100ms'],
     ];
     // Offered resources are part of a role's share, so agents have only the resources that tasks use.
-    const places = PLACES / AGENTS;
-    const agent = { resources: `cpus:${places};mem:${places * MEM + EXECUTOR_MEM};disk:0`, args: PATIENT_AGENT };
+    const places = TASK_SLOTS / AGENTS;
+    const agent = {
+      resources: `cpus:${places};mem:${places * MEM + EXECUTOR_MEM};disk:0`,
+      args: LONG_REREGISTRATION_FLAGS,
+    };
     const cluster = await startCluster({ masters: 3, master: { args }, agents: AGENTS, agent });
     try {
-      return new Site(cluster, url);
+      return new SoakCluster(cluster, url);
     } catch (error) {
       await cluster.stop();
       throw error;
@@ -90,12 +93,12 @@ export class Site {
     writeFileSync(join(this.cluster.scratchDir, 'over'), '');
   }
 
-  lives(): readonly Life[] {
+  lives(): readonly TaskExecution[] {
     return readMarks(readFileSync(join(this.cluster.scratchDir, 'marks'), 'utf8'));
   }
 
   /** Returns the result that each framework received, by task id. The app's task is not included. */
-  heard(): Map<string, Heard> {
+  heard(): Map<string, ReportedTaskResult> {
     const heard = new Map(this.services.heard());
     for (const { id = '', kind, reason, state = '', text } of this.frameworks.flatMap((one) => one.entries())) {
       if (kind === 'launch') heard.set(id, { end: undefined, words: 'nothing' });
@@ -116,13 +119,13 @@ export class Site {
   }
 
   until<T>(what: string, probe: () => T | undefined | false | Promise<T | undefined | false>): Promise<T> {
-    return until(what, probe, { deadlineMs: PATIENCE_MS, pollMs: 250, explain: () => this.describe() });
+    return until(what, probe, { deadlineMs: WAIT_TIMEOUT_MS, pollMs: 250, explain: () => this.describe() });
   }
 
   /** Waits until `find` returns no violations. A timeout reports the remaining ones. */
   async untilFaultless(what: string, find: () => readonly string[]): Promise<void> {
     const explain = () => `${find().join('\n')}\n${this.describe()}`;
-    await until(what, () => find().length === 0, { deadlineMs: PATIENCE_MS, pollMs: 250, explain });
+    await until(what, () => find().length === 0, { deadlineMs: WAIT_TIMEOUT_MS, pollMs: 250, explain });
   }
 
   describe(): string {

@@ -14,25 +14,25 @@ import { goScheduler } from '../framework.js';
 import { shareZooKeeper } from '../shared-zookeeper.js';
 import { Killer } from './killer.js';
 import { meanTasks } from './marks.js';
-import { Site } from './site.js';
-import { findSafetyViolations, judgeShares, judgeTasks, PLACES, sharesOf, sum } from './verdict.js';
+import { SoakCluster } from './site.js';
+import { findSafetyViolations, findShareViolations, findTaskViolations, sharesOf, sum, TASK_SLOTS } from './verdict.js';
 
 /** Shares have recovered once they hold for this long, which is about one task's lifetime. */
 const HELD_MS = 4_000;
 /** Minimum duration for checking the shares of the whole run. In a shorter run, one outage skews them too much. */
-const WHOLE_JUDGED_FROM_MS = 5 * 60_000;
+const MIN_OVERALL_SHARE_CHECK_MS = 5 * 60_000;
 const MARGIN_MS = 10 * 60_000;
 
 /** New rounds of kills start for this long. */
 const DURATION_MS = isLong ? soakDurationMs('10m') : 15_000;
 
 const zooKeeper = shareZooKeeper();
-let site: Site;
+let site: SoakCluster;
 
 beforeAll(async () => {
   // The build blocks the event loop and can take long, so it comes before the cluster starts.
   goScheduler();
-  site = await Site.start(zooKeeper().url('/soak'));
+  site = await SoakCluster.start(zooKeeper().url('/soak'));
 }, MARGIN_MS);
 
 afterAll(() => site?.stop());
@@ -54,7 +54,7 @@ test('no task of the soak runs twice or is reported with the wrong result', { ta
   expect(findSafetyViolations(site.lives(), heard)).toEqual([]);
 });
 
-async function runSoak(site: Site, lengthMs: number, seed: number): Promise<string> {
+async function runSoak(site: SoakCluster, lengthMs: number, seed: number): Promise<string> {
   await site.beginWork();
   await sharesHold(site, 'before any kill');
   const killer = new Killer(site, seededRandom(seed));
@@ -67,25 +67,25 @@ async function runSoak(site: Site, lengthMs: number, seed: number): Promise<stri
   const tasks = await allTasksEnd(site);
   await nothingIsLeft(site);
   const figures = [
-    tellKills(killer),
+    formatKills(killer),
     tasks,
-    tellShares(whole),
+    formatShares(whole),
     `load ${loadavg()[lengthMs < 60_000 ? 0 : 1]?.toFixed(1)}`,
   ];
-  const unfair = lengthMs < WHOLE_JUDGED_FROM_MS ? [] : judgeShares(whole);
+  const unfair = lengthMs < MIN_OVERALL_SHARE_CHECK_MS ? [] : findShareViolations(whole);
   if (unfair.length > 0) throw new Error([...unfair, ...figures].join('\n'));
   return figures.join('; ');
 }
 
-function sharesHold(site: Site, when: string): Promise<void> {
+function sharesHold(site: SoakCluster, when: string): Promise<void> {
   const since = Date.now();
   return site.untilFaultless(`shares follow the weights ${when}`, () => {
     const now = Date.now();
-    return now - since < HELD_MS ? ['too early'] : judgeShares(meanTasks(site.lives(), now - HELD_MS, now));
+    return now - since < HELD_MS ? ['too early'] : findShareViolations(meanTasks(site.lives(), now - HELD_MS, now));
   });
 }
 
-async function allTasksEnd(site: Site): Promise<string> {
+async function allTasksEnd(site: SoakCluster): Promise<string> {
   site.endWork();
   const ofApp = await site.services.runningTasks();
   const heard = () => {
@@ -95,18 +95,18 @@ async function allTasksEnd(site: Site): Promise<string> {
     return all;
   };
   await site.untilFaultless('each task has ended, and its framework knows how', () =>
-    judgeTasks(site.lives(), heard()),
+    findTaskViolations(site.lives(), heard()),
   );
   await Promise.all(site.frameworks.map((framework) => framework.stop()));
   await site.services.deleteApp();
   // Check again, now that no framework can launch tasks.
-  await site.untilFaultless('no task began late', () => judgeTasks(site.lives(), heard()));
+  await site.untilFaultless('no task began late', () => findTaskViolations(site.lives(), heard()));
   const ran = new Set(site.lives().map(({ id }) => id));
   const lost = [...heard()].filter(([id]) => !ran.has(id)).map(([, { words }]) => words.split(' ', 2).join(' '));
   return `${ran.size} tasks ran; ${lost.length} never did, as their frameworks heard (${tally(lost)})`;
 }
 
-async function nothingIsLeft(site: Site): Promise<void> {
+async function nothingIsLeft(site: SoakCluster): Promise<void> {
   const errors = site.frameworks.flatMap((one) =>
     one.entries({ kind: 'error' }).map(({ text }) => `${one.name}: ${text}`),
   );
@@ -116,7 +116,7 @@ async function nothingIsLeft(site: Site): Promise<void> {
   await site.untilFaultless('no process is left', () => site.otherProcesses());
 }
 
-function tellKills({ rounds }: Killer): string {
+function formatKills({ rounds }: Killer): string {
   const victims = rounds.flat();
   return `${victims.length} kills in ${rounds.length} rounds (${tally(victims)})`;
 }
@@ -126,7 +126,7 @@ function tally(words: readonly string[]): string {
   return counts.join(', ');
 }
 
-function tellShares(means: ReadonlyMap<string, number>): string {
+function formatShares(means: ReadonlyMap<string, number>): string {
   const shares = sharesOf(means).map(({ due, had, role }) => `${role} ${had.toFixed(2)} of ${due}`);
-  return `${sum(means.values()).toFixed(1)} of ${PLACES} places in use: ${shares.join(', ')}`;
+  return `${sum(means.values()).toFixed(1)} of ${TASK_SLOTS} places in use: ${shares.join(', ')}`;
 }

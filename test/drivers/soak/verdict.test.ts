@@ -1,17 +1,23 @@
 import { describe, expect, it } from 'vitest';
 import { meanTasks, readMarks } from './marks.js';
-import { findSafetyViolations, type Heard, judgeShares, judgeTasks, WEIGHTS } from './verdict.js';
+import {
+  findSafetyViolations,
+  findShareViolations,
+  findTaskViolations,
+  type ReportedTaskResult,
+  WEIGHTS,
+} from './verdict.js';
 
 const BEGAN = 't role began 1000\n';
 const FINISHED = `${BEGAN}t role ended 3000 0\n`;
 const FAILED = `${BEGAN}t role ended 3000 3\n`;
 
-function judge(marks: string, end: Heard['end']): readonly string[] {
-  return judgeTasks(readMarks(marks), new Map([['t', { end, words: end ?? 'nothing' }]]));
+function judge(marks: string, end: ReportedTaskResult['end']): readonly string[] {
+  return findTaskViolations(readMarks(marks), new Map([['t', { end, words: end ?? 'nothing' }]]));
 }
 
 function shares(...tasks: number[]): readonly string[] {
-  return judgeShares(new Map(Object.keys(WEIGHTS).map((role, at) => [role, tasks[at] ?? 0])));
+  return findShareViolations(new Map(Object.keys(WEIGHTS).map((role, at) => [role, tasks[at] ?? 0])));
 }
 
 describe('driver soak test invariants', () => {
@@ -19,7 +25,7 @@ describe('driver soak test invariants', () => {
     expect([judge(FINISHED, 'finished'), judge(FAILED, 'failed'), judge('', 'other')].flat()).toEqual([]);
   });
 
-  it.each<[string, Heard['end'], string]>([
+  it.each<[string, ReportedTaskResult['end'], string]>([
     [FINISHED + FINISHED, 'finished', 't ran twice'],
     [BEGAN, 'failed', 't never came to its end; its framework heard failed'],
     [FINISHED, 'other', 't ended with status 0; its framework heard other'],
@@ -31,7 +37,7 @@ describe('driver soak test invariants', () => {
     expect(judge(marks, end)).toEqual([fault]);
   });
 
-  it.each<[string, string, Heard['end'], readonly string[]]>([
+  it.each<[string, string, ReportedTaskResult['end'], readonly string[]]>([
     ['a task that is still running', BEGAN, undefined, []],
     ['a result that is still on its way', FINISHED, undefined, []],
     ['a correct failure', FAILED, 'failed', []],
@@ -44,7 +50,7 @@ describe('driver soak test invariants', () => {
   });
 
   it('reports a task that no framework launched', () => {
-    expect(judgeTasks(readMarks(FINISHED), new Map())).toEqual(['t ran, and no framework knows of it']);
+    expect(findTaskViolations(readMarks(FINISHED), new Map())).toEqual(['t ran, and no framework knows of it']);
   });
 
   it('averages only the run time inside the window, and treats unfinished tasks as running', () => {

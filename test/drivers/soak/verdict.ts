@@ -1,11 +1,11 @@
 /** Invariants of the soak test, as pure functions. Each check returns a list of violation messages. */
-import type { Life } from './marks.js';
+import type { TaskExecution } from './marks.js';
 
 /** Role weights. Each role has one framework. */
 export const WEIGHTS = { 'v1-light': 1, 'go-commands': 2, services: 3, 'v1-heavy': 4, 'go-executor': 5 } as const;
 export type Role = keyof typeof WEIGHTS;
 /** Cluster capacity in equally sized tasks. The fair shares are 2, 4, 6, 8 and 10. */
-export const PLACES = 30;
+export const TASK_SLOTS = 30;
 /**
  * Allowed deviation from the fair share, in tasks. Shares change by whole tasks, so it cannot be smaller. Fair shares
  * are two apart, so no role can overtake another within it. It also covers the kills: a scheduler that is down a tenth
@@ -13,10 +13,10 @@ export const PLACES = 30;
  */
 const TOLERANCE = 1;
 /** Minimum average number of running tasks. The shares of an idle cluster are meaningless. */
-const LEAST_IN_USE = PLACES / 2;
+const MIN_SLOTS_IN_USE = TASK_SLOTS / 2;
 
 /** The result that a framework received for a task. Only the first terminal status is used. */
-export interface Heard {
+export interface ReportedTaskResult {
   /** Undefined if no terminal status has arrived. `other` means lost, dropped or killed. */
   readonly end: 'finished' | 'failed' | 'other' | undefined;
   /** The received status as text, for failure messages. */
@@ -34,14 +34,15 @@ export function sharesOf(meanTasks: ReadonlyMap<string, number>): readonly Share
   const [inUse, allWeights] = [sum(meanTasks.values()), sum(Object.values(WEIGHTS))];
   return Object.entries(WEIGHTS).map(([role, weight]) => ({
     role,
-    due: (PLACES * weight) / allWeights,
-    had: (PLACES * (meanTasks.get(role) ?? 0)) / inUse,
+    due: (TASK_SLOTS * weight) / allWeights,
+    had: (TASK_SLOTS * (meanTasks.get(role) ?? 0)) / inUse,
   }));
 }
 
-export function judgeShares(meanTasks: ReadonlyMap<string, number>): readonly string[] {
+export function findShareViolations(meanTasks: ReadonlyMap<string, number>): readonly string[] {
   const inUse = sum(meanTasks.values());
-  if (inUse < LEAST_IN_USE || inUse > PLACES + 1e-6) return [`${inUse.toFixed(1)} tasks ran in ${PLACES} places`];
+  if (inUse < MIN_SLOTS_IN_USE || inUse > TASK_SLOTS + 1e-6)
+    return [`${inUse.toFixed(1)} tasks ran in ${TASK_SLOTS} places`];
   return sharesOf(meanTasks)
     .filter(({ due, had }) => Math.abs(had - due) > TOLERANCE)
     .map(({ due, had, role }) => `${role} had ${had.toFixed(1)} places of ${due}`);
@@ -51,7 +52,10 @@ export function judgeShares(meanTasks: ReadonlyMap<string, number>): readonly st
  * Compares executions with reported results after the run. A launch may be lost with a master or an agent, provided
  * that the task never ran and its framework was notified.
  */
-export function judgeTasks(lives: readonly Life[], heard: ReadonlyMap<string, Heard>): readonly string[] {
+export function findTaskViolations(
+  lives: readonly TaskExecution[],
+  heard: ReadonlyMap<string, ReportedTaskResult>,
+): readonly string[] {
   const faults: string[] = [];
   const ran = new Set<string>();
   for (const { end, id } of lives) {
@@ -73,9 +77,12 @@ export function judgeTasks(lives: readonly Life[], heard: ReadonlyMap<string, He
  * Returns the errors that no amount of waiting can resolve, so it may be called at any time: a task ran twice, or its
  * framework was sent the wrong result. `heard` must have been read before `lives`.
  */
-export function findSafetyViolations(lives: readonly Life[], heard: ReadonlyMap<string, Heard>): readonly string[] {
+export function findSafetyViolations(
+  lives: readonly TaskExecution[],
+  heard: ReadonlyMap<string, ReportedTaskResult>,
+): readonly string[] {
   const violations: string[] = [];
-  const byId = new Map<string, Life>();
+  const byId = new Map<string, TaskExecution>();
   for (const life of lives) {
     if (byId.has(life.id)) violations.push(`${life.id} ran twice`);
     byId.set(life.id, life);

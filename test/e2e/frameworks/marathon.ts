@@ -32,7 +32,7 @@ export const INFO: mesos.FrameworkInfo = {
 };
 
 /** Returns true if Marathon supports this Mesos version. Marathon exits on any other. */
-export function takesVersion(version = ''): boolean {
+export function supportsVersion(version = ''): boolean {
   const [, major = 0, minor = 0] = (/^(\d+)\.(\d+)\.\d+/.exec(version) ?? []).map(Number);
   return major > 1 || (major === 1 && minor >= 5);
 }
@@ -47,13 +47,13 @@ export function wantOffers(id: mesos.FrameworkID, isWanted: boolean): scheduler.
  * The fake task that Marathon reconciles after 15 s of silence. After five missed responses, it considers the master
  * lost.
  */
-export const PULSE = {
+export const HEARTBEAT_TASK = {
   task_id: { value: `fake-marathon-pacemaker-task-${UUID}` },
   agent_id: { value: `fake-marathon-pacemaker-agent-${UUID}` },
 };
 
 /** The fields by which Marathon distinguishes the heartbeat response from a task's status update. */
-export const PULSE_ANSWER = { ...PULSE, source: 'SOURCE_MASTER', reason: 'REASON_RECONCILIATION' };
+export const HEARTBEAT_RESPONSE = { ...HEARTBEAT_TASK, source: 'SOURCE_MASTER', reason: 'REASON_RECONCILIATION' };
 
 const instanceOf = (name: string) => `${name}.instance-${UUID}`;
 

@@ -34,7 +34,7 @@ import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { amountsOf, constraintsOf, isNamed, listOf, resourcesOf, splitLine, splitNamed } from '../resource-words.js';
 
 /** The master's record of a framework's allocation for one role on one agent. */
-export interface Holding {
+export interface TrackedAllocation {
   readonly frameworkId: string;
   readonly agentId: string;
   readonly role: string;
@@ -52,7 +52,7 @@ interface Arguments {
 export class Interpreter {
   #options: AllocatorOptions = defaultOptions();
   #allocator: Allocator | undefined;
-  #holdings: Holding[] = [];
+  #holdings: TrackedAllocation[] = [];
   #nowMs = 0;
   /** The latest named arguments of each agent, by agent id. */
   readonly #agentWords = new Map<string, ReadonlyMap<string, string>>();
@@ -60,7 +60,7 @@ export class Interpreter {
   /** `create` constructs the allocator under test. */
   constructor(private readonly create: (options: AllocatorOptions) => Allocator = createAllocator) {}
 
-  get holdings(): readonly Readonly<Holding>[] {
+  get holdings(): readonly Readonly<TrackedAllocation>[] {
     return this.#holdings;
   }
 
@@ -258,7 +258,7 @@ export class Interpreter {
     });
   }
 
-  #decline(holding: Holding, refuse: string | undefined): readonly string[] {
+  #decline(holding: TrackedAllocation, refuse: string | undefined): readonly string[] {
     const { frameworkId, agentId, offered } = holding;
     if (offered.isEmpty) return ['nothing is offered'];
     this.#endOffers(holding);
@@ -274,7 +274,7 @@ export class Interpreter {
     return [];
   }
 
-  #launch(holding: Holding, text: string): readonly string[] {
+  #launch(holding: TrackedAllocation, text: string): readonly string[] {
     const part = text === 'all' ? holding.offered : resourcesOf(text).allocatedTo(holding.role);
     if (!holding.offered.contains(part)) return [`offered is only ${holding.offered}`];
     this.#core.transitionOfferedToAllocated(holding.agentId, part);
@@ -284,7 +284,7 @@ export class Interpreter {
     return [];
   }
 
-  #finish(holding: Holding, text: string): readonly string[] {
+  #finish(holding: TrackedAllocation, text: string): readonly string[] {
     const part = text === 'all' ? holding.launched : resourcesOf(text).allocatedTo(holding.role);
     const { frameworkId, agentId } = holding;
     this.#core.recoverResources({ frameworkId, agentId, resources: part, allocated: true });
@@ -292,11 +292,11 @@ export class Interpreter {
     return [];
   }
 
-  #reserve(holding: Holding, resources: Resources): readonly string[] {
+  #reserve(holding: TrackedAllocation, resources: Resources): readonly string[] {
     return this.#convert(holding, resources, reservedTo(holding.role, resources));
   }
 
-  #createShared(holding: Holding, id: string, mb: number): readonly string[] {
+  #createShared(holding: TrackedAllocation, id: string, mb: number): readonly string[] {
     const plain: mesos.Resource = {
       name: 'disk',
       type: 'SCALAR',
@@ -307,7 +307,7 @@ export class Interpreter {
     return this.#convert(holding, Resources.of([plain]), Resources.of([{ ...plain, disk, shared: {} }]));
   }
 
-  #convert(holding: Holding, plainFrom: Resources, plainTo: Resources): readonly string[] {
+  #convert(holding: TrackedAllocation, plainFrom: Resources, plainTo: Resources): readonly string[] {
     const from = plainFrom.allocatedTo(holding.role);
     const to = plainTo.allocatedTo(holding.role);
     if (!holding.offered.contains(from)) return [`offered is only ${holding.offered}`];
@@ -321,7 +321,7 @@ export class Interpreter {
     return refused === undefined ? [] : [`${refused.code}: ${refused.message}`];
   }
 
-  #holding({ words, named }: Arguments): Holding {
+  #holding({ words, named }: Arguments): TrackedAllocation {
     const [frameworkId = '', agentId = ''] = words;
     const role = named.get('role');
     const found = this.#holdings.find(
@@ -333,7 +333,7 @@ export class Interpreter {
     return found ?? this.#getHolding(frameworkId, agentId, role ?? '*');
   }
 
-  #getHolding(frameworkId: string, agentId: string, role: string): Holding {
+  #getHolding(frameworkId: string, agentId: string, role: string): TrackedAllocation {
     const found = this.#holdings.find(
       (holding) => holding.frameworkId === frameworkId && holding.agentId === agentId && holding.role === role,
     );
@@ -343,11 +343,11 @@ export class Interpreter {
     return made;
   }
 
-  #endOffers(holding: Holding): void {
+  #endOffers(holding: TrackedAllocation): void {
     for (; holding.offers > 0; holding.offers--) this.#core.offerEnded(holding.frameworkId);
   }
 
-  #giveAllBack(holding: Holding): void {
+  #giveAllBack(holding: TrackedAllocation): void {
     const { frameworkId, agentId, offered, launched } = holding;
     this.#endOffers(holding);
     this.#core.recoverResources({ frameworkId, agentId, resources: offered, allocated: false });

@@ -16,18 +16,18 @@ import { matchInSlices } from '../../../src/services/placement/match-offers.js';
 import { assignServicePorts } from '../../../src/services/placement/service-ports.js';
 import { RequestDispatcher } from '../../../src/services/shell/request-dispatcher.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
-import { World } from '../../sim/services/world.js';
+import { ServicesSimulation } from '../../sim/services/world.js';
 import { startPort, type TestPort } from '../../unit/services/http/fixture.js';
 import type { GoldenScript } from '../replay.js';
 
 const UUID = '00000000-0000-1000-8000-';
-const OF_EVERY_ANSWER: Readonly<Record<string, string>> = {
+const COMMON_HEADERS: Readonly<Record<string, string>> = {
   'x-frame-options': 'DENY',
   'cache-control': 'no-cache, no-store, must-revalidate',
   pragma: 'no-cache',
   expires: '0',
 };
-const OF_THE_TRANSPORT = [
+const TRANSPORT_HEADERS = [
   'connection',
   'content-encoding',
   'content-length',
@@ -41,7 +41,7 @@ const DRAIN_MS = 5_000;
 
 export class MarathonScript implements GoldenScript {
   #uuids = 0;
-  readonly #world: World = new World({
+  readonly #world: ServicesSimulation = new ServicesSimulation({
     core: {
       match: matchInSlices,
       giveServicePorts: assignServicePorts,
@@ -89,9 +89,9 @@ export class MarathonScript implements GoldenScript {
       : port.ask(method, path, body));
     // An unknown route is rejected before the leader lookup, so its response has no leader header.
     const isRoute = !/^\/(config|logging)/.test(path);
-    const common = { ...OF_EVERY_ANSWER, ...(isRoute ? { 'x-marathon-leader': port.url } : {}) };
+    const common = { ...COMMON_HEADERS, ...(isRoute ? { 'x-marathon-leader': port.url } : {}) };
     expect(Object.fromEntries(headers), `${method} ${path}`).toMatchObject(common);
-    const own = [...headers].filter(([name]) => !(name in common) && !OF_THE_TRANSPORT.includes(name));
+    const own = [...headers].filter(([name]) => !(name in common) && !TRANSPORT_HEADERS.includes(name));
     const head = [status, ...own.map(([name, value]) => `${name}: ${value}`)].join(' | ');
     const isJson = headers.get('content-type') === 'application/json';
     const lines = [head, ...(text === '' ? [] : [isJson ? text : JSON.stringify(text)])];

@@ -45,7 +45,7 @@ import type {
 } from '../../../src/services/core/protocol.js';
 import type { AppSpec, Constraint, RolloutSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec, httpCheck, podKeys } from '../../sim/services/specs.js';
-import { World } from '../../sim/services/world.js';
+import { ServicesSimulation } from '../../sim/services/world.js';
 import type { GoldenScript } from '../replay.js';
 
 const NO_ROLLOUT: RolloutSpec = {
@@ -67,13 +67,13 @@ const PROBES = {
 const COMMAND_CHECK = httpCheck({ protocol: 'COMMAND', path: undefined, command: { value: 'cat ok' } });
 
 /** The virtual time that each line takes. It is long enough for a follow-up request to the master. */
-const A_MOMENT_MS = 10;
+const LINE_DURATION_MS = 10;
 
 /** Rollout states that every change passes through. The trace omits them. */
 const ROUTINE: ReadonlySet<string> = new Set(['blocked', 'rolling', 'done']);
 
 export class ServicesScript implements GoldenScript {
-  readonly #world = new World({ onEffect: (effect) => this.#see(effect) });
+  readonly #world = new ServicesSimulation({ onEffect: (effect) => this.#see(effect) });
   readonly #instances: string[] = [];
   readonly #versions = new Map<string, string[]>();
   #trace: string[] = [];
@@ -81,7 +81,7 @@ export class ServicesScript implements GoldenScript {
   run(line: string): readonly string[] {
     this.#trace = [];
     const asked = line.split(';').flatMap((command) => this.#do(command.trim()) ?? []);
-    this.#world.advance(A_MOMENT_MS);
+    this.#world.advance(LINE_DURATION_MS);
     const answers = asked.flatMap((id) => this.#wordOf(this.#world.answers.get(id)) ?? []);
     return [...answers, ...joined(this.#trace)];
   }

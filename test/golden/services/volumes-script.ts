@@ -30,14 +30,17 @@ import { buildReserveOperations } from '../../../src/services/placement/reserved
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ROLE, resourcesOf } from '../../sim/services/reserving-cluster.js';
-import { ResidentWorld, residentSpec } from '../../sim/services/resident-world.js';
+import { ResidentSimulation, residentSpec } from '../../sim/services/resident-world.js';
 import type { GoldenScript } from '../replay.js';
 
-const A_MOMENT_MS = 10;
+const LINE_DURATION_MS = 10;
 const FOREIGN = 'foreign.instance-0';
 
 export class VolumesScript implements GoldenScript {
-  readonly #world = new ResidentWorld({ onEffect: (effect) => this.#see(effect), fateOfAccept: () => this.#fate() });
+  readonly #world = new ResidentSimulation({
+    onEffect: (effect) => this.#see(effect),
+    fateOfAccept: () => this.#fate(),
+  });
   readonly #instances: string[] = [];
   #trace: string[] = [];
   #loses = false;
@@ -50,7 +53,7 @@ export class VolumesScript implements GoldenScript {
       if (change === undefined) this.#happen(verb, words);
       return change === undefined ? [] : [this.#world.ask(change)];
     });
-    this.#world.advance(A_MOMENT_MS);
+    this.#world.advance(LINE_DURATION_MS);
     const answers = asked.map((id) => this.#world.answers.get(id));
     return [...answers.flatMap((it) => (it?.type === 'refused' ? `refused: ${it.message}` : [])), ...this.#trace];
   }

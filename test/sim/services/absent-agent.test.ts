@@ -10,13 +10,13 @@ import { dnsChangeOfInstance } from '../../../src/services/dns/dns-task.js';
 import { appReportOf, instanceReportsOf } from '../../../src/services/http/extension-apps.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec, httpCheck } from './specs.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 const AGENTS = ['a1', 'a2', 'a3'];
 
 /** Runs /web with one instance on each agent, and /db with three on a2. */
 function startWorld(healthChecks: AppSpec['healthChecks']) {
-  const world = new World();
+  const world = new ServicesSimulation();
   const specs: AppSpec[] = [
     { ...appSpec('/db'), instances: 3, healthChecks },
     { ...appSpec('/web'), instances: 3, healthChecks },

@@ -14,23 +14,23 @@ import { isTerminal } from '../../../src/wire/task-state.js';
 import type { FakeTask } from './cluster.js';
 import { simpleMatch } from './simple-match.js';
 import { appSpec, httpCheck, podKeys } from './specs.js';
-import { World, type WorldOptions } from './world.js';
+import { ServicesSimulation, type ServicesSimulationOptions } from './world.js';
 
 const AGENTS = 4;
 const APPS = ['/a', '/b', '/shop/c'];
 const ROUNDS = 60;
-const PEACE_ROUNDS = 40;
+const RECOVERY_ROUNDS = 40;
 
 export interface ChaosOptions {
   readonly seed: number;
   /** If true, the apps are pods with three containers. */
   readonly hasPods?: boolean | undefined;
-  readonly world?: Partial<WorldOptions> | undefined;
+  readonly world?: Partial<ServicesSimulationOptions> | undefined;
 }
 
 export class Chaos {
   readonly #random: Random;
-  readonly #world: World;
+  readonly #world: ServicesSimulation;
   readonly #hasPods: boolean;
   #hasFaults = true;
   /** True if a user has just requested a kill, which may take an app below its minimum capacity. */
@@ -39,7 +39,7 @@ export class Chaos {
   constructor({ hasPods = false, seed, world }: ChaosOptions) {
     this.#hasPods = hasPods;
     this.#random = seededRandom(seed);
-    this.#world = new World({
+    this.#world = new ServicesSimulation({
       seed,
       crashes: () => this.#hasFaults && this.#random.next() < 0.004,
       fateOfAccept: () => this.#fate(),
@@ -61,7 +61,7 @@ export class Chaos {
     this.#hasFaults = false;
     for (const id of this.#world.cluster.agents.keys()) this.#world.cluster.returnAgent(id);
     this.#world.cluster.dying = undefined;
-    for (let round = 0; round < PEACE_ROUNDS; round++) {
+    for (let round = 0; round < RECOVERY_ROUNDS; round++) {
       for (const task of this.#tasks()) this.#prosper(task);
       this.#world.advance(60_000);
     }

@@ -1,9 +1,9 @@
 /** The wall clock is adjusted while services run. Timers must keep working, and nothing may start twice. */
 import { describe, expect, it } from 'vitest';
 import { taskIdOf } from '../../../src/services/core/model.js';
-import { JobWorld, jobSpec, schedule } from './job-world.js';
+import { JobSimulation, jobSpec, schedule } from './job-world.js';
 import { appSpec, httpCheck } from './specs.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
@@ -11,7 +11,7 @@ const YEAR = 365 * 24 * HOUR;
 
 describe('setting the wall clock back', () => {
   it('does not lengthen the back-off of an app', () => {
-    const world = new World();
+    const world = new ServicesSimulation();
     world.cluster.addAgent('a1', 10);
     world.ask({ type: 'apps', apps: [{ id: '/w', spec: appSpec('/w'), basedOn: null }], force: false });
     world.settle();
@@ -27,7 +27,7 @@ describe('setting the wall clock back', () => {
   });
 
   it('does not lengthen the delay before a run is retried', () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     world.answerTo({ type: 'put-job', spec: jobSpec([], { retries: 1 }) });
     world.answerTo({ type: 'run-job', jobId: 'report' });
     world.begin();
@@ -39,7 +39,7 @@ describe('setting the wall clock back', () => {
   });
 
   it.each([false, true])('by years does not delay a scheduled job (with restart: %s)', (isRestarted) => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     world.aheadMs = 4 * YEAR;
     world.answerTo({ type: 'put-job', spec: jobSpec([schedule('0 * * * *')]) });
     world.advance(HOUR);
@@ -52,7 +52,7 @@ describe('setting the wall clock back', () => {
   });
 
   it('by an hour does not start a scheduled run twice', () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     world.answerTo({ type: 'put-job', spec: jobSpec([schedule('*/10 * * * *')]) });
     world.advance(2 * HOUR);
     world.begin();
@@ -64,7 +64,7 @@ describe('setting the wall clock back', () => {
   });
 
   it("does not extend a run's timeout by the size of the adjustment", () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     world.answerTo({ type: 'put-job', spec: jobSpec([], { timeoutSeconds: 60 }) });
     world.answerTo({ type: 'run-job', jobId: 'report' });
     world.begin();
@@ -76,7 +76,7 @@ describe('setting the wall clock back', () => {
   });
 
   it('does not prevent killing a task that never became healthy', () => {
-    const world = new World();
+    const world = new ServicesSimulation();
     world.cluster.addAgent('a1', 10);
     const spec = { ...appSpec('/w'), healthChecks: [httpCheck({ gracePeriodSeconds: 10 })] };
     world.ask({ type: 'apps', apps: [{ id: '/w', spec, basedOn: null }], force: false });
@@ -96,7 +96,7 @@ describe('setting the wall clock back', () => {
   });
 
   it('does not lengthen the wait for an unreachable agent', () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     world.answerTo({ type: 'put-job', spec: jobSpec([]) });
     world.answerTo({ type: 'run-job', jobId: 'report' });
     world.begin();

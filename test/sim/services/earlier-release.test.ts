@@ -4,11 +4,11 @@ import { present } from '../../../src/base/assert.js';
 import { previousReleaseOf } from '../../../src/services/core/apps/releases.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import { appSpec } from './specs.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 /** An app whose release 1 is healthy. */
 function start() {
-  const world = new World();
+  const world = new ServicesSimulation();
   world.cluster.addAgent('a1', 100);
   const app = () => present(world.core.view.apps.get('/w'), 'the app exists');
   const running = () => [...world.core.view.instancesOf('/w').values()].filter(({ phase }) => phase === 'running');

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec } from './specs.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 const CANARY: AppSpec['rollout'] = {
   canary: 1,
@@ -14,7 +14,7 @@ const CANARY: AppSpec['rollout'] = {
 
 describe('an app that is scaled repeatedly while its canary awaits promotion', () => {
   it('keeps the configuration that most of its tasks have', () => {
-    const world = new World();
+    const world = new ServicesSimulation();
     world.cluster.addAgent('a1', 100);
     const instances = () => [...world.core.view.instancesOf('/w').values()];
     const change = (spec: Partial<AppSpec>) => {

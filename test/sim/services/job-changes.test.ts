@@ -1,12 +1,12 @@
 /** Manual actions on a job and its runs: suspend, resume and retry. */
 import { expect, it } from 'vitest';
-import { JobWorld, jobSpec, schedule } from './job-world.js';
+import { JobSimulation, jobSpec, schedule } from './job-world.js';
 
 const HOUR = 3_600_000;
 const jobId = 'report';
 
 it('a suspended job does not run, even after a takeover, and does not catch up when resumed', () => {
-  const world = new JobWorld();
+  const world = new JobSimulation();
   const schedules = [schedule('0 * * * *', { startingDeadlineSeconds: 86_400 }), schedule('0 2 * * *', { id: 'b' })];
   world.answerTo({ type: 'put-job', spec: jobSpec(schedules) });
   world.advance(HOUR);
@@ -26,13 +26,13 @@ it('a suspended job does not run, even after a takeover, and does not catch up w
 });
 
 it('a job without a schedule cannot be suspended', () => {
-  const world = new JobWorld();
+  const world = new JobSimulation();
   world.answerTo({ type: 'put-job', spec: jobSpec([]) });
   expect(world.answerTo({ type: 'switch-job', jobId, isEnabled: false })).toMatchObject({ status: 409 });
 });
 
 it("a retry uses the current job definition with the original run's overrides", () => {
-  const world = new JobWorld();
+  const world = new JobSimulation();
   const retryLast = () => world.answerTo({ type: 'retry-run', jobId, runId: world.runs[0]?.id ?? '' });
   world.answerTo({ type: 'put-job', spec: jobSpec([], { env: { DAY: 'today', DB: 'old' } }) });
   world.answerTo({ type: 'run-job', jobId, args: ['./again'], env: { DAY: 'monday' } });
@@ -53,7 +53,7 @@ it("a retry uses the current job definition with the original run's overrides", 
 });
 
 it("a retry of a run without overrides uses the job's current command", () => {
-  const world = new JobWorld();
+  const world = new JobSimulation();
   world.answerTo({ type: 'put-job', spec: jobSpec([], { cmd: undefined, args: ['./old'] }) });
   world.answerTo({ type: 'run-job', jobId, env: {} });
   world.begin();

@@ -7,7 +7,7 @@ import { runIdOf } from '../../../src/services/jobs/run.js';
 import { nextDue } from '../../../src/services/jobs/schedule/next-due.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type { FakeTask } from './cluster.js';
-import { World, type WorldOptions } from './world.js';
+import { ServicesSimulation, type ServicesSimulationOptions } from './world.js';
 
 export function runSpec(given: Partial<RunSpec> = {}): RunSpec {
   return {
@@ -44,12 +44,12 @@ export function jobSpec(schedules: readonly Schedule[], run: Partial<RunSpec> = 
   return { id: 'report', labels: {}, run: runSpec(run), schedules };
 }
 
-export class JobWorld extends World {
+export class JobSimulation extends ServicesSimulation {
   /** The number of times that each run's command started, by run id. */
   readonly begun = new Map<string, number>();
   readonly #begunTasks = new WeakSet<FakeTask>();
 
-  constructor(options: Omit<WorldOptions, 'jobs'> = {}) {
+  constructor(options: Omit<ServicesSimulationOptions, 'jobs'> = {}) {
     super({ ...options, jobs: () => new JobScheduler({ random: seededRandom(options.seed ?? 1), nextDue }) });
     this.cluster.addAgent('a1', 100);
   }

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import type { Run } from '../../../src/services/jobs/protocol.js';
-import { JobWorld, jobSpec, type runSpec, schedule } from './job-world.js';
+import { JobSimulation, jobSpec, type runSpec, schedule } from './job-world.js';
 
 const MINUTE = 60_000;
 const HOUR = 60 * MINUTE;
 
-function withJob(spec: Parameters<typeof jobSpec>[1] = {}, more: Parameters<typeof schedule>[1] = {}): JobWorld {
-  const world = new JobWorld();
+function withJob(spec: Parameters<typeof jobSpec>[1] = {}, more: Parameters<typeof schedule>[1] = {}): JobSimulation {
+  const world = new JobSimulation();
   world.askJobs({ type: 'put-job', spec: jobSpec([schedule('0 * * * *', more)], spec) });
   world.settle();
   return world;
@@ -27,7 +27,7 @@ describe('a job', () => {
   });
 
   it('is rejected if its schedule never fires or its time zone is invalid', () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     const never = jobSpec([schedule('0 0 31 2 *')]);
     const nowhere = jobSpec([schedule('0 0 * * *', { timezone: 'Mars/X' })]);
     for (const spec of [never, nowhere])
@@ -106,7 +106,7 @@ describe('a job', () => {
 
   it('subscribes the framework to its role until it is deleted', () => {
     const told: string[][] = [];
-    const world = new JobWorld({
+    const world = new JobSimulation({
       onEffect: (effect) => {
         if (effect.type === 'now' && effect.kind === 'roles') told.push([...effect.roles]);
       },
@@ -119,7 +119,7 @@ describe('a job', () => {
 
 describe('a run', () => {
   const byHand = (run: Partial<ReturnType<typeof runSpec>> = {}) => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     world.answerTo({ type: 'put-job', spec: jobSpec([], run) });
     world.answerTo({ type: 'run-job', jobId: 'report' });
     world.begin();
@@ -184,7 +184,7 @@ describe('a run', () => {
   });
 
   it('is launched again without using an attempt if its launch was dropped', () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     world.answerTo({ type: 'put-job', spec: jobSpec([]) });
     const accept = world.cluster.accept.bind(world.cluster);
     world.cluster.accept = (_, operations) => accept(['void'], operations);
@@ -198,7 +198,7 @@ describe('a run', () => {
   });
 
   it('that is started manually accepts environment and argument overrides, and can be stopped', () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     world.answerTo({ type: 'put-job', spec: jobSpec([], { env: { A: '1' } }) });
     const answer = world.answerTo({ type: 'run-job', jobId: 'report', env: { B: '2' }, args: ['ls'] });
     const { run } = answer as { readonly run: Run };
@@ -222,7 +222,7 @@ describe('a job without retries', () => {
       const random = seededRandom(seed);
       let left = 300;
       let isCalm = false;
-      const world = new JobWorld({
+      const world = new JobSimulation({
         seed,
         splitsWrites,
         crashes: () => !isCalm && left > 0 && random.next() < 0.15 && left-- > 0,

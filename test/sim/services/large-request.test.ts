@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { appSpec } from './specs.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 describe('a scheduler crash between two writes of one request', () => {
   it('does not prevent a stored app from starting', () => {
     let isDoomed = true;
-    const world = new World({
+    const world = new ServicesSimulation({
       splitsWrites: true,
       crashes: (effect) => {
         const isDeployment = effect.type === 'persist' && effect.kind === 'put' && effect.record.kind === 'deployment';

@@ -6,15 +6,15 @@ import { type Instance, taskIdOf } from '../../../src/services/core/model.js';
 import type { ServicesEvent } from '../../../src/services/core/protocol.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec } from './specs.js';
-import { World, type WorldOptions } from './world.js';
+import { ServicesSimulation, type ServicesSimulationOptions } from './world.js';
 
 const ROUNDS = 12;
 const APP = '/w';
 
 /** Runs the seed's scenario with these options, and returns the state of every instance after each round. */
-function play(seed: number, options: WorldOptions): readonly string[] {
+function play(seed: number, options: ServicesSimulationOptions): readonly string[] {
   const random = seededRandom(seed);
-  const world = new World(options);
+  const world = new ServicesSimulation(options);
   for (const agent of ['a1', 'a2', 'a3']) world.cluster.addAgent(agent, 100);
   const story: string[] = [];
   for (let round = 0; round < ROUNDS; round++) {
@@ -42,11 +42,11 @@ function nextSpec(random: Random, before: AppSpec | undefined): AppSpec {
   });
 }
 
-function instancesOf({ core }: World): readonly Instance[] {
+function instancesOf({ core }: ServicesSimulation): readonly Instance[] {
   return [...core.view.instancesOf(APP).values()].sort((a, b) => (a.id < b.id ? -1 : 1));
 }
 
-function happen({ cluster }: World, instance: Instance, dice: number): void {
+function happen({ cluster }: ServicesSimulation, instance: Instance, dice: number): void {
   const taskId = taskIdOf(instance);
   if (dice < 0.6) cluster.update(taskId, 'TASK_RUNNING');
   else if (dice < 0.7) cluster.update(taskId, 'TASK_KILLED');

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
 import { appSpec } from './specs.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 it('pausing an update that raises the instance count keeps the current count', () => {
-  const world = new World();
+  const world = new ServicesSimulation();
   world.cluster.addAgent('a1', 100);
   const deploy = (instances: number) => {
     const spec = appSpec('/w', { instances, env: { VERSION: String(instances) } });

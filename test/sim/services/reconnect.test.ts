@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import { appSpec } from './specs.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 describe('a reconnection when a reconciliation retry is due', () => {
   it('triggers explicit and then implicit reconciliation', () => {
     const asked: string[] = [];
-    const world = new World({
+    const world = new ServicesSimulation({
       onEffect: (effect) => {
         if (effect.type === 'now' && effect.kind === 'reconcile') asked.push(String(effect.tasks.length));
       },

@@ -10,7 +10,7 @@ import { readPod } from '../../../src/services/spec/read-pod.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import { ReservingCluster, ROLE } from './reserving-cluster.js';
 import { appSpec } from './specs.js';
-import { World, type WorldOptions } from './world.js';
+import { ServicesSimulation, type ServicesSimulationOptions } from './world.js';
 
 /** Returns an app with a 100 MB persistent volume at "data" and one port. */
 export function residentSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {
@@ -41,11 +41,11 @@ export function residentPodSpec(id: string, given: Partial<AppSpec> = {}): AppSp
   return { ...spec, ...given };
 }
 
-export class ResidentWorld extends World {
+export class ResidentSimulation extends ServicesSimulation {
   declare readonly cluster: ReservingCluster;
   readonly #facts = new Map<string, SchedulerAgent>();
 
-  constructor(options: WorldOptions = {}) {
+  constructor(options: ServicesSimulationOptions = {}) {
     super({ ...options, cluster: new ReservingCluster(), core: { match: matchInSlices } });
   }
 

@@ -4,7 +4,7 @@
  */
 import { expect, it } from 'vitest';
 import { appSpec } from './specs.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 const AGENTS = 1_000;
 const INSTANCES = 60;
@@ -12,7 +12,7 @@ const INSTANCES = 60;
 it('a one-at-a-time rolling update does not wait for a REVIVE for each instance', () => {
   const counts = { revive: 0, accept: 0 };
   const held = new Set<string>();
-  const world = new World({
+  const world = new ServicesSimulation({
     arrange: (events) => {
       for (const event of events) if (event.kind === 'offers') for (const { id } of event.offers) held.add(id.value);
       return [events];

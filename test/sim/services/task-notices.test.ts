@@ -11,14 +11,16 @@ import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { noticeLabels, type TaskNotices } from '../../../src/wire/task-notices.js';
 import { specOf, VERSION } from '../../unit/apps/fixtures.js';
 import { jobSpec } from './job-world.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 const APP = { container: { type: 'DOCKER', docker: { image: 'db' } }, portDefinitions: [] };
 const noticed = (notices: Partial<TaskNotices>) => ({ labels: { labels: noticeLabels(notices) } });
 
 function start() {
   const graces: (number | undefined)[] = [];
-  const world = new World({ onEffect: (effect) => 'graceSeconds' in effect && graces.push(effect.graceSeconds) });
+  const world = new ServicesSimulation({
+    onEffect: (effect) => 'graceSeconds' in effect && graces.push(effect.graceSeconds),
+  });
   world.cluster.addAgent('a1', 100);
   const deploy = (json: object) => {
     const basedOn = world.core.view.apps.get('/web')?.version ?? null;

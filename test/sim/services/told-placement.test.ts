@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import type { PlacementInput } from '../../../src/services/placement/placement.js';
 import { simpleMatch } from './simple-match.js';
 import { appSpec } from './specs.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 it("placement receives whether an app's top-level group enforces its role", () => {
   const enforcing = new Map<string, boolean | undefined>();
@@ -10,7 +10,7 @@ it("placement receives whether an app's top-level group enforces its role", () =
     for (const { enforcesRole, id } of input.demands) enforcing.set(id, enforcesRole);
     return simpleMatch(input);
   };
-  const world = new World({ core: { match } });
+  const world = new ServicesSimulation({ core: { match } });
   world.cluster.addAgent('a1', 4);
   const apps = ['/shop/web', '/w'].map((id) => ({ id, spec: appSpec(id), basedOn: null }));
   const groups = [{ id: '/shop', dependencies: [], enforceRole: true }];
@@ -28,7 +28,7 @@ it('placement receives the region of the leading master', () => {
     regions.push(input.region);
     return simpleMatch(input);
   };
-  const world = new World({ core: { match } });
+  const world = new ServicesSimulation({ core: { match } });
   world.cluster.addAgent('a1', 4);
   world.post({ kind: 'connected', frameworkId: 'services', region: 'eu' });
   const apps = [{ id: '/w', spec: appSpec('/w'), basedOn: null }];

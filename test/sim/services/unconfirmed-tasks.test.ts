@@ -6,11 +6,11 @@ import { appStatusOf } from '../../../src/services/core/problems.js';
 import { dnsChangeOfInstance } from '../../../src/services/dns/dns-task.js';
 import { TaskIndex } from '../../../src/services/dns/task-index.js';
 import { appSpec, httpCheck } from './specs.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 it('probes an unconfirmed task, and neither counts nor publishes it while its check fails', () => {
   const probed = new Set<string>();
-  const world = new World({
+  const world = new ServicesSimulation({
     onEffect: (effect) => {
       if (effect.kind === 'probe' && effect.target.checks.length > 0) probed.add(effect.target.instanceId);
     },

@@ -3,10 +3,10 @@ import { present } from '../../../src/base/assert.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { readApp } from '../../../src/services/spec/read-app.js';
-import { World } from './world.js';
+import { ServicesSimulation } from './world.js';
 
 it("a task killed for failing its health check is recorded as the app's last failure", () => {
-  const world = new World();
+  const world = new ServicesSimulation();
   world.cluster.addAgent('a1', 100);
   const healthChecks = [{ protocol: 'TCP', portIndex: 0, gracePeriodSeconds: 0, maxConsecutiveFailures: 1 }];
   const spec = readApp({ id: '/w', cmd: 'true', healthChecks }, { isPartial: false }) as AppSpec;

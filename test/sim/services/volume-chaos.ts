@@ -9,13 +9,13 @@ import type { ServicesChange, ServicesEffect } from '../../../src/services/core/
 import { isTerminal } from '../../../src/wire/task-state.js';
 import { Violation } from './chaos.js';
 import { volumeIdsIn } from './reserving-cluster.js';
-import { ResidentWorld, residentPodSpec, residentSpec } from './resident-world.js';
-import type { WorldOptions } from './world.js';
+import { ResidentSimulation, residentPodSpec, residentSpec } from './resident-world.js';
+import type { ServicesSimulationOptions } from './world.js';
 
 const AGENTS = ['a0', 'a1', 'a2', 'a3'];
 const APPS = ['/db', '/shop/unique', '/pod'];
 const ROUNDS = 50;
-const PEACE_ROUNDS = 25;
+const RECOVERY_ROUNDS = 25;
 
 /** Returns the id of the instance that a volume was created for. */
 function instanceOf(volumeId: string): string {
@@ -25,14 +25,14 @@ function instanceOf(volumeId: string): string {
 
 /** Checks the volume invariants at each effect and in the steady state. */
 export class VolumeRules {
-  readonly world: ResidentWorld;
+  readonly world: ResidentSimulation;
   /** Instances whose data a user has asked to delete. */
   readonly #doomed = new Set<string>();
   /** The highest instance count that each app has requested. */
   readonly #most = new Map<string, number>();
 
-  constructor(options: WorldOptions) {
-    this.world = new ResidentWorld({ ...options, onEffect: (effect) => this.#check(effect) });
+  constructor(options: ServicesSimulationOptions) {
+    this.world = new ResidentSimulation({ ...options, onEffect: (effect) => this.#check(effect) });
   }
 
   ask(change: ServicesChange): void {
@@ -146,10 +146,10 @@ function expectSame(what: string, found: readonly string[], wanted: readonly str
 export class VolumeChaos {
   readonly #random: Random;
   readonly #rules: VolumeRules;
-  readonly #world: ResidentWorld;
+  readonly #world: ResidentSimulation;
   #hasFaults = true;
 
-  constructor(seed: number, world?: Partial<WorldOptions>) {
+  constructor(seed: number, world?: Partial<ServicesSimulationOptions>) {
     this.#random = seededRandom(seed);
     this.#rules = new VolumeRules({
       seed,
@@ -177,7 +177,7 @@ export class VolumeChaos {
     for (const id of AGENTS) world.cluster.returnAgent(id);
     world.cluster.broken.clear();
     world.cluster.dying = undefined;
-    for (let round = 0; round < PEACE_ROUNDS; round++) {
+    for (let round = 0; round < RECOVERY_ROUNDS; round++) {
       this.#rules.prosper();
       world.advance(60_000);
     }

@@ -22,7 +22,7 @@ const START_UNIX_MS = Date.UTC(2026, 0, 1);
 /** The maximum number of steps without time advancing. A core that needs more is in a livelock. */
 const MAX_STEPS = 10_000;
 
-export interface WorldOptions {
+export interface ServicesSimulationOptions {
   readonly seed?: number;
   readonly cluster?: FakeCluster;
   /** Creates the job scheduler of each process. Undefined disables jobs. */
@@ -49,7 +49,7 @@ export interface WorldOptions {
 
 class Crash extends Error {}
 
-export class World {
+export class ServicesSimulation {
   readonly cluster: FakeCluster;
   readonly stored = new Map<string, StoredRecord>();
   readonly answers = new Map<number, AppChangeResult>();
@@ -62,9 +62,9 @@ export class World {
   #events: ServicesEvent[] = [];
   #requests = 0;
   #uuids = 0;
-  readonly #options: WorldOptions;
+  readonly #options: ServicesSimulationOptions;
 
-  constructor(options: WorldOptions = {}) {
+  constructor(options: ServicesSimulationOptions = {}) {
     this.#options = options;
     this.cluster = options.cluster ?? new FakeCluster();
     this.core = this.#begin();

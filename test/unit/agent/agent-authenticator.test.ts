@@ -21,15 +21,15 @@ const CLAIMS = { frameworkId: 'f', executorId: 'e', containerId: 'c' };
 const ANN: AuthenticationOutcome = { proof: 'ticket', principal: 'ann' };
 const UNKNOWN = new AuthenticationFailure(reject('unauthenticated', '401 Unauthorized.'), {});
 
-interface Asked {
+interface RequestOptions {
   readonly realm?: AuthenticatedRealm;
   readonly encrypted?: boolean;
   readonly authorization?: string;
 }
 
 /** Authenticates one request. `shown` is the outcome of checking its Authorization header. */
-function ask(
-  { authorization, encrypted = false, realm = 'executor' }: Asked,
+function authenticateRequest(
+  { authorization, encrypted = false, realm = 'executor' }: RequestOptions,
   more: Partial<AgentAuthenticatorOptions> = {},
   shown: AuthenticationOutcome = UNKNOWN,
 ) {
@@ -55,36 +55,39 @@ const nobody = { callers: { accept: () => undefined, find: async () => undefined
 describe('a plaintext connection to a secured agent', () => {
   it('authenticates as the executor of its source container, in the executor and readwrite realms only', async () => {
     for (const realm of ['executor', 'readwrite'] as const)
-      expect(await ask({ realm })).toEqual({ proof: 'executor', claims: CLAIMS });
-    expect(await ask({ realm: 'readonly' })).toMatchObject(HTTPS);
-    expect(await ask({ realm: 'extension' })).toMatchObject(HTTPS);
+      expect(await authenticateRequest({ realm })).toEqual({ proof: 'executor', claims: CLAIMS });
+    expect(await authenticateRequest({ realm: 'readonly' })).toMatchObject(HTTPS);
+    expect(await authenticateRequest({ realm: 'extension' })).toMatchObject(HTTPS);
   });
 
   it('is rejected from outside a container, even with valid user credentials', async () => {
-    expect(await ask({}, nobody)).toMatchObject(HTTPS);
-    expect(await ask({ authorization: 'Basic x' }, nobody, ANN)).toMatchObject(HTTPS);
-    expect(await ask({ authorization: 'Bearer x' }, nobody)).toBe(UNKNOWN);
+    expect(await authenticateRequest({}, nobody)).toMatchObject(HTTPS);
+    expect(await authenticateRequest({ authorization: 'Basic x' }, nobody, ANN)).toMatchObject(HTTPS);
+    expect(await authenticateRequest({ authorization: 'Bearer x' }, nobody)).toBe(UNKNOWN);
   });
 
   it('is authenticated by its token alone if no container is found or tokens are required', async () => {
     const byToken: AuthenticationOutcome = { proof: 'executor', claims: CLAIMS };
-    expect(await ask({ authorization: 'Bearer x' }, nobody, byToken)).toBe(byToken);
-    expect(await ask({}, { demandsTokens: true })).toBe(UNKNOWN);
-    expect(await ask({ authorization: 'Bearer x' }, { demandsTokens: true }, byToken)).toBe(byToken);
+    expect(await authenticateRequest({ authorization: 'Bearer x' }, nobody, byToken)).toBe(byToken);
+    expect(await authenticateRequest({}, { demandsTokens: true })).toBe(UNKNOWN);
+    expect(await authenticateRequest({ authorization: 'Bearer x' }, { demandsTokens: true }, byToken)).toBe(byToken);
   });
 
   it('is authenticated by its container if the token is empty', async () => {
-    expect(await ask({ authorization: 'Bearer ' })).toEqual({ proof: 'executor', claims: CLAIMS });
+    expect(await authenticateRequest({ authorization: 'Bearer ' })).toEqual({ proof: 'executor', claims: CLAIMS });
   });
 
   it('is authenticated by its container if the agent requires TLS but no credentials', async () => {
     const anybody: AuthenticationOutcome = { proof: 'none' };
-    expect(await ask({ authorization: 'Bearer x' }, {}, anybody)).toEqual({ proof: 'executor', claims: CLAIMS });
-    expect(await ask({ authorization: 'Bearer x' }, nobody, anybody)).toMatchObject(HTTPS);
+    expect(await authenticateRequest({ authorization: 'Bearer x' }, {}, anybody)).toEqual({
+      proof: 'executor',
+      claims: CLAIMS,
+    });
+    expect(await authenticateRequest({ authorization: 'Bearer x' }, nobody, anybody)).toMatchObject(HTTPS);
   });
 
   it('is rejected as unavailable while the agent recovers', async () => {
-    expect(await ask({}, { hasRecovered: () => false })).toMatchObject(
+    expect(await authenticateRequest({}, { hasRecovered: () => false })).toMatchObject(
       refused('unavailable', 'Agent has not finished recovery'),
     );
   });
@@ -95,21 +98,24 @@ describe('a plain connection to an agent with --ssl-support-downgrade', () => {
 
   it('identifies an executor without a token by its container, as without the flag', async () => {
     for (const realm of ['executor', 'readwrite'] as const)
-      expect(await ask({ realm }, downgrade)).toEqual({ proof: 'executor', claims: CLAIMS });
-    expect(await ask({ authorization: 'Basic x' }, downgrade, ANN)).toEqual({ proof: 'executor', claims: CLAIMS });
-    expect(await ask({}, { ...downgrade, hasRecovered: () => false })).toMatchObject({
+      expect(await authenticateRequest({ realm }, downgrade)).toEqual({ proof: 'executor', claims: CLAIMS });
+    expect(await authenticateRequest({ authorization: 'Basic x' }, downgrade, ANN)).toEqual({
+      proof: 'executor',
+      claims: CLAIMS,
+    });
+    expect(await authenticateRequest({}, { ...downgrade, hasRecovered: () => false })).toMatchObject({
       rejection: { code: 'unavailable' },
     });
   });
 
   it('accepts the credentials of other clients, and is 401 without any', async () => {
-    expect(await ask({ realm: 'readwrite', authorization: 'Basic x' }, downgrade, ANN)).toBe(ANN);
-    expect(await ask({}, { ...downgrade, ...nobody })).toBe(UNKNOWN);
-    expect(await ask({ realm: 'readonly' }, downgrade)).toBe(UNKNOWN);
+    expect(await authenticateRequest({ realm: 'readwrite', authorization: 'Basic x' }, downgrade, ANN)).toBe(ANN);
+    expect(await authenticateRequest({}, { ...downgrade, ...nobody })).toBe(UNKNOWN);
+    expect(await authenticateRequest({ realm: 'readonly' }, downgrade)).toBe(UNKNOWN);
   });
 
   it('needs a token with --authenticate-http-executors', async () => {
-    expect(await ask({}, { ...downgrade, demandsTokens: true })).toBe(UNKNOWN);
+    expect(await authenticateRequest({}, { ...downgrade, demandsTokens: true })).toBe(UNKNOWN);
   });
 });
 
@@ -132,7 +138,7 @@ it('an executor is limited to its own containers where operators must authentica
 });
 
 it('only presented credentials authenticate a request over TLS or in an unsecured cluster', async () => {
-  expect(await ask({ encrypted: true }, {}, ANN)).toBe(ANN);
-  expect(await ask({ encrypted: true })).toBe(UNKNOWN);
-  expect(await ask({}, { plain: undefined }, ANN)).toBe(ANN);
+  expect(await authenticateRequest({ encrypted: true }, {}, ANN)).toBe(ANN);
+  expect(await authenticateRequest({ encrypted: true })).toBe(UNKNOWN);
+  expect(await authenticateRequest({}, { plain: undefined }, ANN)).toBe(ANN);
 });

@@ -70,7 +70,7 @@ type Resize = Extract<AgentEffect, { readonly kind: 'resize-task' }>;
 /** The point in a step at which the agent crashes. */
 export type CrashPoint = 'before-commit' | 'after-commit';
 
-export class AgentWorld {
+export class AgentSimulation {
   readonly containers = new Map<string, SimulatedContainer>();
   readonly tasks = new Map<string, MasterTask>();
   /** Number of times that each task's command was started. */

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { test } from 'vitest';
-import { AgentWorld } from './agent-world.js';
+import { AgentSimulation } from './agent-world.js';
 
 const TASKS = ['t0', 't1', 't2', 't3'];
 const WAIT_STATUSES = [0, 256, 9, 15];
@@ -44,7 +44,7 @@ const FIRST = { pick: 0, twice: false, ms: 0 } as const;
 
 type Action = typeof action extends fc.Arbitrary<infer T> ? T : never;
 
-function perform(world: AgentWorld, one: Action): void {
+function perform(world: AgentSimulation, one: Action): void {
   const { ms, pick, twice, what } = one;
   const task = TASKS[pick % TASKS.length] ?? 't0';
   const containers = [...world.containers.values()];
@@ -80,7 +80,7 @@ function perform(world: AgentWorld, one: Action): void {
 }
 
 /** Interrupts a resize with a crash or disconnection. Random actions alone rarely reach this state. */
-function loseResize(world: AgentWorld, task: string, { ms, twice }: Action): void {
+function loseResize(world: AgentSimulation, task: string, { ms, twice }: Action): void {
   world.resize(task, ms === 50 ? 1 : 3);
   if (ms === 0) world.crashInNextStep(twice ? 'after-commit' : 'before-commit');
   world.run(0);
@@ -101,7 +101,7 @@ function loseResize(world: AgentWorld, task: string, { ms, twice }: Action): voi
 test('an agent loses no update, reruns no task and leaks no container when it crashes at any point', () => {
   fc.assert(
     fc.property(fc.array(action, { minLength: 5, maxLength: 80 }), (actions) => {
-      const world = new AgentWorld();
+      const world = new AgentSimulation();
       world.connect();
       world.run(0);
       world.run(0);

@@ -13,7 +13,7 @@ const exited = (exitCode: number): TaskCheckResult => ({ kind: 'exited', exitCod
 const FAILED: TaskCheckResult = { kind: 'failed', message: 'Command timed out after 20secs' };
 const UNAVAILABLE: TaskCheckResult = { kind: 'unavailable', message: 'no' };
 
-class Life {
+class CheckedTaskFixture {
   agent = new CoreHarness();
   readonly #asked = new Set<string>();
   readonly containerId: string;
@@ -47,7 +47,7 @@ class Life {
 
 describe('a check', () => {
   test('sends an update only when its result changes', () => {
-    const task = new Life({ check: COMMAND });
+    const task = new CheckedTaskFixture({ check: COMMAND });
     const told = [exited(1), exited(1), exited(0), exited(0), FAILED, FAILED, exited(0)].map((finding) =>
       task.find(finding, 'check').map(({ check_status }) => check_status?.command),
     );
@@ -55,14 +55,14 @@ describe('a check', () => {
   });
 
   test('sends no update if it fails before its first result, or cannot be run', () => {
-    const task = new Life({ check: COMMAND });
+    const task = new CheckedTaskFixture({ check: COMMAND });
     expect([FAILED, FAILED, UNAVAILABLE].flatMap((finding) => task.find(finding, 'check'))).toEqual([]);
     task.find(exited(0), 'check');
     expect(task.find(UNAVAILABLE, 'check')).toEqual([]);
   });
 
   test('repeats the last task status with the check result and a new UUID', () => {
-    const task = new Life({ check: { type: 'HTTP', http: { port: 80 }, delay_seconds: 0 } });
+    const task = new CheckedTaskFixture({ check: { type: 'HTTP', http: { port: 80 }, delay_seconds: 0 } });
     const [update] = task.find(answered(404), 'check');
     const running = task.started.at(-1);
     expect(update).toMatchObject({
@@ -77,7 +77,7 @@ describe('a check', () => {
   });
 
   test('has an empty check_status in each update that changes the task state', () => {
-    const task = new Life({ check: { type: 'TCP', tcp: { port: 80 }, delay_seconds: 0 } });
+    const task = new CheckedTaskFixture({ check: { type: 'TCP', tcp: { port: 80 }, delay_seconds: 0 } });
     expect(task.find({ kind: 'connected', succeeded: false }, 'check')[0]?.check_status?.tcp).toEqual({
       succeeded: false,
     });
@@ -89,7 +89,7 @@ describe('a check', () => {
   });
 
   test('never kills the task, regardless of its result', () => {
-    const task = new Life({ check: COMMAND });
+    const task = new CheckedTaskFixture({ check: COMMAND });
     for (let i = 0; i < 20; i++) task.find(i % 2 === 0 ? exited(1) : FAILED, 'check');
     expect(task.agent.take('terminate-container')).toEqual([]);
   });
@@ -99,14 +99,14 @@ describe('a health check', () => {
   const healthOf = (statuses: readonly mesos.TaskStatus[]) => statuses.map(({ healthy }) => healthy);
 
   test('reports the first success, every failure, and the first success after a failure', () => {
-    const task = new Life({ health_check: { ...EAGER, consecutive_failures: 3 } });
+    const task = new CheckedTaskFixture({ health_check: { ...EAGER, consecutive_failures: 3 } });
     expect(healthOf(task.started)).toEqual([undefined, undefined]);
     const told = [200, 399, 400, 503, 200, 204, 199].map((status) => healthOf(task.find(answered(status))));
     expect(told).toEqual([[true], [], [false], [false], [true], [], [false]]);
   });
 
   test('includes the cause in the message of a failure, and clears it on success', () => {
-    const task = new Life({ health_check: EAGER });
+    const task = new CheckedTaskFixture({ health_check: EAGER });
     const [failure] = task.find(answered(503));
     expect(failure).toMatchObject({
       state: 'TASK_RUNNING',
@@ -117,7 +117,7 @@ describe('a health check', () => {
   });
 
   test('kills the task gracefully after consecutive failures and marks TASK_KILLED unhealthy', () => {
-    const task = new Life({ health_check: EAGER, kill_policy: { grace_period: { nanoseconds: 7e9 } } });
+    const task = new CheckedTaskFixture({ health_check: EAGER, kill_policy: { grace_period: { nanoseconds: 7e9 } } });
     expect([503, 503].flatMap((status) => statesOf(task.find(answered(status))))).toHaveLength(2);
     expect(task.agent.take('terminate-container')).toEqual([]);
     const end = task.find(FAILED);
@@ -133,30 +133,32 @@ describe('a health check', () => {
   });
 
   test.each([0, 1])('kills at the first failure if consecutive_failures is %s', (consecutive_failures) => {
-    const task = new Life({ health_check: { ...EAGER, consecutive_failures } });
+    const task = new CheckedTaskFixture({ health_check: { ...EAGER, consecutive_failures } });
     task.find(answered(500));
     expect(task.agent.take('terminate-container')).toHaveLength(1);
   });
 
   test('ignores failures in the grace period until the first success', () => {
     const health_check = { ...EAGER, grace_period_seconds: 25, consecutive_failures: 1 };
-    const slow = new Life({ health_check });
+    const slow = new CheckedTaskFixture({ health_check });
     expect([503, 503, 503].flatMap((status) => slow.find(answered(status)))).toEqual([]);
     expect(healthOf(slow.find(answered(503)))[0]).toBe(false);
-    const quick = new Life({ health_check });
+    const quick = new CheckedTaskFixture({ health_check });
     quick.find(answered(200));
     expect(healthOf(quick.find(answered(503)))[0]).toBe(false);
   });
 
   test.each([-3_600_000, 3_600_000])('keeps its grace period when the wall clock jumps by %i ms', (changeMs) => {
-    const task = new Life({ health_check: { ...EAGER, grace_period_seconds: 25, consecutive_failures: 1 } });
+    const task = new CheckedTaskFixture({
+      health_check: { ...EAGER, grace_period_seconds: 25, consecutive_failures: 1 },
+    });
     task.agent.unixMs += changeMs;
     expect([503, 503, 503].flatMap((status) => task.find(answered(status)))).toEqual([]);
     expect(healthOf(task.find(answered(503)))[0]).toBe(false);
   });
 
   test('leaves the failure count unchanged when it cannot be run', () => {
-    const task = new Life({ health_check: { ...EAGER, consecutive_failures: 2 } });
+    const task = new CheckedTaskFixture({ health_check: { ...EAGER, consecutive_failures: 2 } });
     task.find(answered(500));
     expect([UNAVAILABLE, UNAVAILABLE].flatMap((finding) => task.find(finding))).toEqual([]);
     task.find(answered(500));
@@ -164,7 +166,7 @@ describe('a health check', () => {
   });
 
   test('preserves the check status in its updates, and vice versa', () => {
-    const task = new Life({ check: COMMAND, health_check: EAGER });
+    const task = new CheckedTaskFixture({ check: COMMAND, health_check: EAGER });
     task.find(exited(4), 'check');
     expect(task.find(answered(200))[0]).toMatchObject({ healthy: true, check_status: { command: { exit_code: 4 } } });
     expect(task.find(exited(5), 'check')[0]).toMatchObject({ healthy: true });
@@ -173,7 +175,7 @@ describe('a health check', () => {
 
 describe('check scheduling', () => {
   test('waits for the delay, then for the interval after each completed run', () => {
-    const task = new Life({ health_check: HTTP });
+    const task = new CheckedTaskFixture({ health_check: HTTP });
     task.agent.advance(14_999);
     expect(task.isAsked()).toBe(false);
     task.agent.advance(1);
@@ -188,7 +190,7 @@ describe('check scheduling', () => {
   });
 
   test('applies a minimum interval and a maximum timeout when both are 0', () => {
-    const task = new Life({ health_check: { ...EAGER, interval_seconds: 0, timeout_seconds: 0 } });
+    const task = new CheckedTaskFixture({ health_check: { ...EAGER, interval_seconds: 0, timeout_seconds: 0 } });
     task.agent.advance(0);
     expect(task.agent.take('check')).toMatchObject([{ check: { timeoutMs: 3_600_000 } }]);
     task.answer(answered(200));
@@ -197,7 +199,7 @@ describe('check scheduling', () => {
   });
 
   test('stops when the task is being killed or has terminated', () => {
-    const task = new Life({ health_check: { ...EAGER, consecutive_failures: 1 } });
+    const task = new CheckedTaskFixture({ health_check: { ...EAGER, consecutive_failures: 1 } });
     task.agent.advance(0);
     expect(task.isAsked()).toBe(true);
     task.agent.kill('t1', 600_000);
@@ -212,13 +214,13 @@ describe('check scheduling', () => {
 });
 
 describe('after a restart of the agent', () => {
-  const restart = (task: Life) => {
+  const restart = (task: CheckedTaskFixture) => {
     task.agent = task.agent.restart({ fates: new Map([[task.containerId, { state: 'running', pid: 100 }]]) });
     task.agent.drain();
   };
 
   test('checks resume with their failure count and without the initial delay', () => {
-    const task = new Life({ health_check: { ...EAGER, delay_seconds: 12, grace_period_seconds: 5 } });
+    const task = new CheckedTaskFixture({ health_check: { ...EAGER, delay_seconds: 12, grace_period_seconds: 5 } });
     task.find(answered(500));
     task.find(answered(500));
     restart(task);
@@ -232,7 +234,7 @@ describe('after a restart of the agent', () => {
   });
 
   test('unchanged check results are not reported again', () => {
-    const task = new Life({ check: COMMAND, health_check: EAGER });
+    const task = new CheckedTaskFixture({ check: COMMAND, health_check: EAGER });
     task.find(exited(1), 'check');
     task.find(answered(200));
     restart(task);
@@ -241,7 +243,7 @@ describe('after a restart of the agent', () => {
 });
 
 test('check updates are capped at 100 while unacknowledged, and resume with the latest result', () => {
-  const task = new Life({ check: COMMAND });
+  const task = new CheckedTaskFixture({ check: COMMAND });
   for (let i = 0; i < 250; i++) {
     task.agent.advance(10_000);
     task.answer(exited(i), 'check');

@@ -34,12 +34,12 @@ function update(agent: CoreHarness, state: mesos.TaskState, number: number): exe
   };
 }
 
-const toldIn = (effects: readonly AgentEffect[]) =>
+const driverEventsIn = (effects: readonly AgentEffect[]) =>
   effects.flatMap((effect) => (effect.kind === 'tell-driver' ? [`${effect.type} ${effect.letter.event.type}`] : []));
 
 it("a driver's address is checkpointed before SUBSCRIBED, and a restarted agent reconnects to it", () => {
   const { registration, restart } = launched();
-  expect(toldIn(registration)).toEqual(['afterPersist SUBSCRIBED', 'afterPersist LAUNCH']);
+  expect(driverEventsIn(registration)).toEqual(['afterPersist SUBSCRIBED', 'afterPersist LAUNCH']);
   expect(changesOf(registration)).toContainEqual({
     kind: 'put-executor',
     executor: expect.objectContaining({ driver: { pid: from.pid, encrypted: true } }),
@@ -54,13 +54,13 @@ it('RECONNECT after a lost driver connection waits for pending checkpoint writes
   agent.take('tell-driver');
   agent.post({ kind: 'driver-lost', containerId: agent.lastLaunch() });
   agent.advance(250);
-  expect(toldIn(agent.effects)).toEqual(['afterPersist RECONNECT']);
+  expect(driverEventsIn(agent.effects)).toEqual(['afterPersist RECONNECT']);
 });
 
 it('row 51: an update is acknowledged only after it is synced to disk', () => {
   const { agent } = launched();
   const effects = call(agent, { type: 'UPDATE', update: update(agent, 'TASK_RUNNING', 1) });
-  expect(toldIn(effects)).toEqual(['afterPersist ACKNOWLEDGED']);
+  expect(driverEventsIn(effects)).toEqual(['afterPersist ACKNOWLEDGED']);
   expect(effects).toContainEqual(
     expect.objectContaining({ change: expect.objectContaining({ kind: 'put-update' }), durability: 'machine' }),
   );
@@ -79,11 +79,11 @@ it('row 54: replayed updates are not forwarded again, even beyond the retained U
   const unacknowledged_updates = [update(next, 'TASK_FINISHED', 255), ...made];
   const effects = call(next, { type: 'SUBSCRIBE', subscribe: { unacknowledged_updates } }, true);
   expect(statesOf(next.drain())).toEqual(['TASK_FINISHED']);
-  expect(toldIn(effects).filter((told) => told.endsWith('ACKNOWLEDGED'))).toHaveLength(201);
+  expect(driverEventsIn(effects).filter((told) => told.endsWith('ACKNOWLEDGED'))).toHaveLength(201);
 });
 
 /** A v0 driver that replays all of its updates after each agent restart. */
-class Hoarder {
+class ReplayingDriver {
   agent: CoreHarness;
   readonly #containerId: string;
   readonly #made: executor.Call_Update[] = [];
@@ -136,7 +136,7 @@ const CLOCKS: Record<string, (unixMs: number) => number> = {
 
 describe.each(Object.entries(CLOCKS))('a driver whose clock %s', (_name, clock) => {
   it('loses no update that it created while the agent was down', () => {
-    const driver = new Hoarder(clock);
+    const driver = new ReplayingDriver(clock);
     driver.say('TASK_STARTING');
     driver.make('TASK_RUNNING');
     driver.make('TASK_FINISHED');
@@ -144,7 +144,7 @@ describe.each(Object.entries(CLOCKS))('a driver whose clock %s', (_name, clock) 
   });
 
   it('does not terminate a task by replaying the terminal update of an earlier task with the same ID', () => {
-    const driver = new Hoarder(clock);
+    const driver = new ReplayingDriver(clock);
     driver.say('TASK_RUNNING');
     driver.say('TASK_FAILED');
     expect(driver.restart()).toEqual([]);
@@ -157,7 +157,7 @@ describe.each(Object.entries(CLOCKS))('a driver whose clock %s', (_name, clock) 
 });
 
 it("no state change is lost when the driver's clock is set back", () => {
-  const driver = new Hoarder((ms) => ms / 1000);
+  const driver = new ReplayingDriver((ms) => ms / 1000);
   driver.say('TASK_STARTING');
   driver.clock = (ms) => ms / 1000 - 3600;
   driver.make('TASK_RUNNING');
@@ -167,7 +167,7 @@ it("no state change is lost when the driver's clock is set back", () => {
 });
 
 it('a replayed terminal update for a reused task ID is ignored even if its UUID and ID were evicted', () => {
-  const driver = new Hoarder((ms) => ms);
+  const driver = new ReplayingDriver((ms) => ms);
   for (let i = 0; i < MAX_DRIVER_TASK_IDS; i++) driver.make('TASK_FINISHED', `other-${i}`);
   driver.agent.advance(1);
   driver.say('TASK_FAILED');

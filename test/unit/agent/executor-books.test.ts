@@ -36,7 +36,7 @@ function subscribe(agent: CoreHarness, id: number): void {
   agent.post({ kind: 'executor-call', id, call });
 }
 
-function toldTasks(agent: CoreHarness): readonly (string | undefined)[] {
+function deliveredTaskIds(agent: CoreHarness): readonly (string | undefined)[] {
   return agent
     .take('tell-executor')
     .flatMap(({ event: { launch, launch_group } }) => [launch?.task, ...(launch_group?.task_group.tasks ?? [])])
@@ -71,7 +71,7 @@ test('an executor that is relaunched after an agent restart receives later tasks
   subscribe(agent, 1);
   agent.frame(order(['t2']));
   agent.post({ kind: 'container-resized', containerId: again, failure: undefined });
-  expect(toldTasks(agent)).toEqual(['t1', 't2']);
+  expect(deliveredTaskIds(agent)).toEqual(['t1', 't2']);
 });
 
 test('a new group that reuses the first task ID of a killed group is launched independently', () => {
@@ -83,7 +83,7 @@ test('a new group that reuses the first task ID of a killed group is launched in
   agent.frame(order(['a', 'c']));
   for (let i = 0; i < 3; i++)
     agent.post({ kind: 'container-resized', containerId: agent.lastLaunch(), failure: undefined });
-  expect(toldTasks(agent)).toEqual(['t1', 'a', 'c']);
+  expect(deliveredTaskIds(agent)).toEqual(['t1', 'a', 'c']);
 });
 
 test('a whole group is dropped if the resources of one task are missing after a restart', () => {

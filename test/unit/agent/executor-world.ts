@@ -26,9 +26,9 @@ const framework_id = { value: FRAMEWORK_ID };
 /** The default executor, which runs task groups and has no process of its own. */
 export const BUILT_IN = 'built-in';
 
-/** Executors with a v0 driver. `HOARDER` also replays acknowledged updates. */
+/** Executors with a v0 driver. `REPLAYING_DRIVER` also replays acknowledged updates. */
 export const DRIVER = 'driver';
-export const HOARDER = 'hoarder';
+export const REPLAYING_DRIVER = 'hoarder';
 
 /** Additional state of an executor with a v0 driver. */
 interface Driver {
@@ -57,7 +57,7 @@ interface Program {
   readonly updates: Map<string, executor.Call_Update>;
 }
 
-export class ExecutorWorld {
+export class ExecutorSimulation {
   #agent = new CoreHarness();
   #isLinked = true;
   #ids = 0;
@@ -132,7 +132,7 @@ export class ExecutorWorld {
   /** Breaks an executor's connection. With a v0 driver, the agent only notices on the next call of this method. */
   hangUp(pick: number): void {
     const [, program] = this.#pick(pick);
-    if (program?.driver?.isDeaf === true) this.#mend(program, program.driver);
+    if (program?.driver?.isDeaf === true) this.#reportDisconnect(program, program.driver);
     else if (program?.driver?.hasRegistered === true) program.driver.isDeaf = true;
     if (program?.stream === undefined) return;
     const id = program.stream;
@@ -188,7 +188,7 @@ export class ExecutorWorld {
       program.stream = undefined;
       if (program.driver !== undefined) program.driver.isDeaf = false;
       program.driver?.returns.splice(0);
-      const fate = pick === 15 ? undefined : fateOf(id, program, pick < 8 ? 0 : pick + fates.size);
+      const fate = pick === 15 ? undefined : recoveredStateOf(id, program, pick < 8 ? 0 : pick + fates.size);
       if (fate !== undefined) fates.set(id, fate);
       if (program.state === 'held') this.#programs.delete(id);
       else if (fate?.state !== 'running') program.state = 'over';
@@ -201,7 +201,8 @@ export class ExecutorWorld {
   /** Restores all driver connections, then asserts that no driver missed a launch, kill or acknowledgement. */
   checkDrivers(): void {
     const programs = [...this.#programs.values()];
-    for (const program of programs) if (program.driver?.isDeaf === true) this.#mend(program, program.driver);
+    for (const program of programs)
+      if (program.driver?.isDeaf === true) this.#reportDisconnect(program, program.driver);
     for (let round = 0; round < 20; round++) {
       for (const program of programs) while (program.driver?.returns.length) this.#return(program, program.driver);
       this.wait(250);
@@ -272,7 +273,7 @@ export class ExecutorWorld {
   /**
    * Reports the broken connection to the agent. Delivers reregistrations first, so that none spans two disconnections.
    */
-  #mend(program: Program, driver: Driver): void {
+  #reportDisconnect(program: Program, driver: Driver): void {
     while (driver.returns.length > 0) this.#return(program, driver);
     driver.isDeaf = false;
     this.#post({ kind: 'driver-lost', containerId: driver.containerId });
@@ -363,7 +364,7 @@ export class ExecutorWorld {
         const executorId = executor?.executor_id.value ?? within?.executorId ?? '';
         const taskId = within === undefined ? undefined : task.task_id.value;
         const memory = { tasks: new Map(), live: new Set<string>(), updates: new Map() };
-        const driver = executorId === DRIVER || executorId === HOARDER ? createDriver(containerId) : undefined;
+        const driver = executorId === DRIVER || executorId === REPLAYING_DRIVER ? createDriver(containerId) : undefined;
         this.#programs.set(containerId, { executorId, taskId, state: 'held', stream: undefined, driver, ...memory });
         break;
       }
@@ -395,12 +396,12 @@ export class ExecutorWorld {
         break;
       case 'tell-executor':
         for (const program of this.#programs.values())
-          if (program.stream === effect.stream) hear(program, effect.event);
+          if (program.stream === effect.stream) receiveEvent(program, effect.event);
         break;
       case 'tell-driver': {
         const program = this.#programs.get(effect.letter.to.pid);
         if (program?.state === 'running' && program.driver?.isDeaf === false)
-          hearAsDriver(program, program.driver, effect.letter.event);
+          receiveDriverEvent(program, program.driver, effect.letter.event);
         break;
       }
       case 'dismiss-driver':
@@ -440,10 +441,10 @@ function createDriver(containerId: string): Driver {
   return { containerId, hasRegistered: false, isDeaf: false, ...memory };
 }
 
-function hearAsDriver(program: Program, driver: Driver, event: OutgoingDriverEvent['event']): void {
+function receiveDriverEvent(program: Program, driver: Driver, event: OutgoingDriverEvent['event']): void {
   if (event.type === 'REREGISTERED') return;
   if (event.type === 'RECONNECT') {
-    const updates = program.executorId === HOARDER ? driver.made.toReversed() : [...program.updates.values()];
+    const updates = program.executorId === REPLAYING_DRIVER ? driver.made.toReversed() : [...program.updates.values()];
     driver.returns.push({ unacknowledged_tasks: [...program.tasks.values()], unacknowledged_updates: updates });
     return;
   }
@@ -453,10 +454,10 @@ function hearAsDriver(program: Program, driver: Driver, event: OutgoingDriverEve
     expect(driver.launched).not.toContain(event.launch.task.task_id.value);
     driver.launched.add(event.launch.task.task_id.value);
   }
-  hear(program, event);
+  receiveEvent(program, event);
 }
 
-function hear(program: Program, { acknowledged, launch, launch_group, type }: executor.Event): void {
+function receiveEvent(program: Program, { acknowledged, launch, launch_group, type }: executor.Event): void {
   for (const task of launch_group?.task_group.tasks ?? (launch === undefined ? [] : [launch.task])) {
     program.tasks.set(task.task_id.value, task);
     program.live.add(task.task_id.value);
@@ -468,7 +469,7 @@ function hear(program: Program, { acknowledged, launch, launch_group, type }: ex
 }
 
 /** Returns a container's state at recovery, or undefined if it left no trace. */
-function fateOf(containerId: string, { state }: Program, pick: number): RecoveredContainerState | undefined {
+function recoveredStateOf(containerId: string, { state }: Program, pick: number): RecoveredContainerState | undefined {
   const ended = (termination: {
     readonly waitStatus?: number;
     readonly finishedAtMs?: number;

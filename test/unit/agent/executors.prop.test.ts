@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { test } from 'vitest';
-import { BUILT_IN, DRIVER, ExecutorWorld, HOARDER } from './executor-world.js';
+import { BUILT_IN, DRIVER, ExecutorSimulation, REPLAYING_DRIVER } from './executor-world.js';
 
 const EXECUTORS = ['e', BUILT_IN, 'f', DRIVER];
 /** Actions that are possible even after the framework was removed. */
@@ -17,7 +17,7 @@ const actions = fc.array(actionOf([...OF_FRAMEWORK, ...ALWAYS]), { minLength: 5,
 const numRuns = 300;
 
 function perform(
-  world: ExecutorWorld,
+  world: ExecutorSimulation,
   { ms, pick, what }: ReturnType<typeof actionOf> extends fc.Arbitrary<infer T> ? T : never,
   executors = EXECUTORS,
 ): void {
@@ -40,7 +40,7 @@ function perform(
 test('every task terminates once and every executor exit reaches the master', () => {
   fc.assert(
     fc.property(actions, (all) => {
-      const world = new ExecutorWorld();
+      const world = new ExecutorSimulation();
       for (const one of all) perform(world, one);
       world.settle();
       world.checkAtRest();
@@ -52,7 +52,7 @@ test('every task terminates once and every executor exit reaches the master', ()
 test('a removed framework leaves no state behind under any sequence of events', () => {
   fc.assert(
     fc.property(actions, fc.array(actionOf(ALWAYS), { maxLength: 20 }), (before, after) => {
-      const world = new ExecutorWorld();
+      const world = new ExecutorSimulation();
       for (const one of before) perform(world, one);
       world.removeFramework();
       for (const one of after) perform(world, one);
@@ -72,8 +72,8 @@ test('rows 52 to 54: no message to or from a v0 driver is lost or duplicated acr
   const gentle = action.map((one) => ({ ...one, pick: one.pick % 8, ms: Math.min(one.ms, 800) }));
   fc.assert(
     fc.property(fc.array(gentle, { minLength: 30, maxLength: 100 }), (all) => {
-      const world = new ExecutorWorld();
-      for (const one of all) perform(world, one, [DRIVER, HOARDER]);
+      const world = new ExecutorSimulation();
+      for (const one of all) perform(world, one, [DRIVER, REPLAYING_DRIVER]);
       world.checkDrivers();
       world.settle();
       world.checkAtRest();

@@ -5,7 +5,7 @@ import { CoreHarness, FRAMEWORK_ID, frameworkInfo, runTasks, taskInfo } from './
 
 const FULL = 'the disk of /w is full';
 
-function rooms(agent: CoreHarness): (string | undefined)[] {
+function fullReports(agent: CoreHarness): (string | undefined)[] {
   return agent.sent.flatMap(({ update_agent }) => (update_agent === undefined ? [] : [update_agent.full]));
 }
 
@@ -14,7 +14,7 @@ describe('an agent on a full machine', () => {
     const agent = new CoreHarness();
     agent.sent = [];
     for (const full of [FULL, FULL, undefined, undefined]) agent.post({ kind: 'machine-full', full });
-    expect(rooms(agent)).toEqual([FULL, undefined]);
+    expect(fullReports(agent)).toEqual([FULL, undefined]);
     expect(agent.sent[0]?.update_agent?.total_resources).toMatchObject([{ name: 'cpus', scalar: { value: 8 } }]);
   });
 
@@ -24,7 +24,7 @@ describe('an agent on a full machine', () => {
     expect(agent.sent).toEqual([]);
     agent.join();
     expect(agent.sent.find(({ register }) => register !== undefined)?.register?.full).toBe(FULL);
-    expect(rooms(agent)).toEqual([FULL]);
+    expect(fullReports(agent)).toEqual([FULL]);
     agent.join(2);
     expect(agent.sent.find(({ reregister }) => reregister !== undefined)?.reregister?.full).toBe(FULL);
   });

@@ -28,7 +28,7 @@ const scalar = (name: string, value: number, more = {}) => ({
 });
 
 /** A simulated host with 8 cpus and 8000 MB whose usage the test sets. Each sample advances the clock by one second. */
-class Paper {
+class SimulatedHost {
   readonly agent = new CoreHarness({ resources: [scalar('cpus', 8), scalar('mem', 8000)] });
   readonly #containers = new Map<number, { cpus: number; waited: number; memMb: number; read: ContainerReading }>();
   #pid = 0;
@@ -89,11 +89,13 @@ async function times<T>(count: number, look: () => Promise<T>): Promise<T | unde
 
 describe('the resource estimator', () => {
   test('"fixed" offers the configured resources', async () => {
-    expect((await fixedEstimator('cpus:4;mem:512')(new Paper().view)).toString()).toBe('cpus{REV}:4; mem{REV}:512');
+    expect((await fixedEstimator('cpus:4;mem:512')(new SimulatedHost().view)).toString()).toBe(
+      'cpus{REV}:4; mem{REV}:512',
+    );
   });
 
   test('"pressure" offers what was idle throughout the window, minus 10% of capacity', async () => {
-    const paper = new Paper();
+    const paper = new SimulatedHost();
     paper.run('t1', [6, 6000], { cpus: 1, memMb: 1000 });
     paper.freeMemMb = 7000;
     const look = pressureEstimator(paper, undefined);
@@ -108,7 +110,7 @@ describe('the resource estimator', () => {
   });
 
   test('"pressure" ignores the usage of revocable tasks', async () => {
-    const paper = new Paper();
+    const paper = new SimulatedHost();
     paper.run('t1', [6, 6000], { cpus: 1 });
     paper.run('t2', [4, 1000], { cpus: 4, memMb: 1000, lent: true });
     paper.freeMemMb = 6000;
@@ -119,7 +121,7 @@ describe('the resource estimator', () => {
   });
 
   test('"pressure" offers nothing for a full window after memory pressure', async () => {
-    const paper = new Paper();
+    const paper = new SimulatedHost();
     paper.run('t1', [6, 6000]);
     const look = pressureEstimator(paper, undefined);
     expect((await times(IDLE_WINDOW_SAMPLES + 1, () => look(paper.view)))?.isEmpty).toBe(false);
@@ -136,7 +138,7 @@ describe('the QoS controller', () => {
     correction?.givers.map(({ executorId }) => executorId);
 
   test('"load" preempts all revocable tasks above its threshold', async () => {
-    const paper = new Paper();
+    const paper = new SimulatedHost();
     const look = loadController(paper, { load15Min: 4 });
     Object.assign(paper, { load: 9 });
     paper.run('t1', [1, 100]);
@@ -151,7 +153,7 @@ describe('the QoS controller', () => {
   });
 
   test('"pressure" preempts the revocable task that uses the most memory before memory runs out', async () => {
-    const paper = new Paper();
+    const paper = new SimulatedHost();
     paper.run('t1', [1, 7000], { memMb: 6000 });
     paper.run('t2', [1, 500], { memMb: 400, lent: true });
     paper.run('t3', [1, 900], { memMb: 900, lent: true });
@@ -169,7 +171,7 @@ describe('the QoS controller', () => {
   });
 
   test('"pressure" preempts when a regular task is starved of CPU for several samples', async () => {
-    const paper = new Paper();
+    const paper = new SimulatedHost();
     paper.run('t1', [4, 100], { cpus: 2, waited: 0.6 });
     paper.run('t2', [4, 100], { cpus: 6, lent: true });
     const look = pressureController(paper);
@@ -184,7 +186,7 @@ describe('the QoS controller', () => {
     ['does not wait', { cpus: 2, waited: 0 }, { cpus: 6 }],
     ['would gain nothing', { cpus: 2, waited: 0.9 }, { cpus: 0.01 }],
   ])('"pressure" does not preempt if the regular task %s', async (_, firm, lent) => {
-    const paper = new Paper();
+    const paper = new SimulatedHost();
     paper.otherCpus = 8;
     paper.run('t1', [4, 100], firm);
     paper.run('t2', [4, 100], { ...lent, lent: true });
@@ -198,7 +200,7 @@ describe('the estimator and controller together', () => {
 
   test('offer no revocable resources for a full window after a preemption', async () => {
     vi.useFakeTimers();
-    const paper = new Paper();
+    const paper = new SimulatedHost();
     paper.run('t1', [1, 100], { lent: true });
     const events: AgentEvent[] = [];
     const both = new Oversubscription({

@@ -8,18 +8,21 @@ import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { AGENT_ID, CoreHarness, containerCheckpoint, frameworkInfo, runTasks, taskInfo } from './core-harness.js';
 import { FakeContainerizer } from './fake-containerizer.js';
 
-const ASKED: mesos.NetworkInfo = { name: 'web', port_mappings: [{ host_port: 31000, container_port: 80 }] };
-const GIVEN: mesos.NetworkInfo = { ...ASKED, ip_addresses: [{ protocol: 'IPv4', ip_address: '10.9.0.2' }] };
-const OF_AGENT: mesos.NetworkInfo = { ip_addresses: [{ protocol: 'IPv4', ip_address: '10.0.0.7' }] };
-const CONTAINER: mesos.ContainerInfo = { type: 'MESOS', network_infos: [ASKED] };
+const REQUESTED_NETWORK: mesos.NetworkInfo = { name: 'web', port_mappings: [{ host_port: 31000, container_port: 80 }] };
+const ASSIGNED_NETWORK: mesos.NetworkInfo = {
+  ...REQUESTED_NETWORK,
+  ip_addresses: [{ protocol: 'IPv4', ip_address: '10.9.0.2' }],
+};
+const AGENT_NETWORK: mesos.NetworkInfo = { ip_addresses: [{ protocol: 'IPv4', ip_address: '10.0.0.7' }] };
+const CONTAINER: mesos.ContainerInfo = { type: 'MESOS', network_infos: [REQUESTED_NETWORK] };
 
-/** Creates a containerizer that reports the network `GIVEN` for every container. */
+/** Creates a containerizer that reports the network `ASSIGNED_NETWORK` for every container. */
 function networked(): FakeContainerizer {
   const containerizer = new FakeContainerizer();
   containerizer.status = async (containerId) => ({
     container_id: { value: containerId },
     executor_pid: 1,
-    network_infos: [GIVEN],
+    network_infos: [ASSIGNED_NETWORK],
   });
   return containerizer;
 }
@@ -33,13 +36,17 @@ describe('a task with a network of its own', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1')]));
     const containerId = agent.lastLaunch();
-    agent.post({ kind: 'container-starting', checkpoint: containerCheckpoint(containerId), networks: [GIVEN] });
+    agent.post({
+      kind: 'container-starting',
+      checkpoint: containerCheckpoint(containerId),
+      networks: [ASSIGNED_NETWORK],
+    });
     agent.post({ kind: 'container-launched', containerId, pid: 5 });
     agent.terminate(containerId, { waitStatus: 0 });
     const [starting, running, finished] = agent.drain();
-    expect(networksOf(starting)).toEqual([GIVEN]);
-    expect(networksOf(running)).toEqual([GIVEN]);
-    expect(networksOf(finished)).toEqual([GIVEN]);
+    expect(networksOf(starting)).toEqual([ASSIGNED_NETWORK]);
+    expect(networksOf(running)).toEqual([ASSIGNED_NETWORK]);
+    expect(networksOf(finished)).toEqual([ASSIGNED_NETWORK]);
   });
 
   test("in a Docker container has the agent's address in TASK_STARTING, and then its own", () => {
@@ -52,12 +59,12 @@ describe('a task with a network of its own', () => {
       kind: 'container-launched',
       containerId,
       pid: 5,
-      networks: [GIVEN],
+      networks: [ASSIGNED_NETWORK],
       description: Buffer.from('[{}]'),
     });
     const [starting, running] = agent.drain();
-    expect(networksOf(starting)).toEqual([OF_AGENT]);
-    expect(networksOf(running)).toEqual([GIVEN]);
+    expect(networksOf(starting)).toEqual([AGENT_NETWORK]);
+    expect(networksOf(running)).toEqual([ASSIGNED_NETWORK]);
     expect(String(running?.data)).toBe('[{}]');
   });
 
@@ -65,7 +72,7 @@ describe('a task with a network of its own', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1', { container: { type: 'DOCKER', docker: { image: 'x', network: 'NONE' } } })]));
     agent.post({ kind: 'container-launched', containerId: agent.lastLaunch(), pid: 5, networks: [] });
-    expect(agent.drain().map(networksOf)).toEqual([[OF_AGENT], [OF_AGENT]]);
+    expect(agent.drain().map(networksOf)).toEqual([[AGENT_NETWORK], [AGENT_NETWORK]]);
   });
 
   test('repeats TASK_STARTING with its address after a slow download', () => {
@@ -74,26 +81,31 @@ describe('a task with a network of its own', () => {
     const containerId = agent.lastLaunch();
     agent.advance(5_000);
     agent.post({ kind: 'download-progress', containerId, message: 'Downloading' });
-    agent.post({ kind: 'container-launched', containerId, pid: 5, networks: [GIVEN] });
+    agent.post({ kind: 'container-launched', containerId, pid: 5, networks: [ASSIGNED_NETWORK] });
     expect(agent.drain().map((status) => [status.state, networksOf(status)])).toEqual([
       ['TASK_STARTING', [{ name: 'web' }]],
-      ['TASK_STARTING', [GIVEN]],
-      ['TASK_RUNNING', [GIVEN]],
+      ['TASK_STARTING', [ASSIGNED_NETWORK]],
+      ['TASK_RUNNING', [ASSIGNED_NETWORK]],
     ]);
   });
 
   test('keeps its address after an agent restart', () => {
     const before = new CoreHarness();
     const containerId = before.start('t1');
-    const fates = new Map([[containerId, { state: 'running', pid: 5, networks: [GIVEN] } as const]]);
+    const fates = new Map([[containerId, { state: 'running', pid: 5, networks: [ASSIGNED_NETWORK] } as const]]);
     const agent = new CoreHarness({ store: before.store, fates });
     agent.terminate(containerId, { waitStatus: 0 });
-    expect(networksOf(agent.drain().at(-1))).toEqual([GIVEN]);
+    expect(networksOf(agent.drain().at(-1))).toEqual([ASSIGNED_NETWORK]);
   });
 
   test.each([
-    ['its own', {}, { container: CONTAINER }, [GIVEN]],
-    ['that of its group', { within: { executorId: 'e', containerId: 'o', networks: [ASKED] } }, {}, [GIVEN]],
+    ['its own', {}, { container: CONTAINER }, [ASSIGNED_NETWORK]],
+    [
+      'that of its group',
+      { within: { executorId: 'e', containerId: 'o', networks: [REQUESTED_NETWORK] } },
+      {},
+      [ASSIGNED_NETWORK],
+    ],
     ['none', {}, {}, undefined],
   ])(
     'gets its addresses from the containerizer before it starts, with network: %s',
@@ -165,9 +177,9 @@ describe('a task with a network of its own', () => {
     );
     const found = [...fates].map(([id, fate]) => [id, fate.state === 'running' && fate.networks]);
     expect(found).toEqual([
-      ['own', [GIVEN]],
+      ['own', [ASSIGNED_NETWORK]],
       ['host', undefined],
-      ['member', [GIVEN]],
+      ['member', [ASSIGNED_NETWORK]],
     ]);
   });
 });
@@ -179,7 +191,7 @@ describe('a launch with networks', () => {
     const agent = new CoreHarness();
     agent.frame(runTasks([taskInfo('t1', { container: CONTAINER, resources: [ports] })]));
     agent.post({ kind: 'container-launch-failed', containerId: agent.lastLaunch(), message: 'no address' });
-    expect(agent.drain().map(networksOf)).toEqual([[ASKED]]);
+    expect(agent.drain().map(networksOf)).toEqual([[REQUESTED_NETWORK]]);
   });
 
   test("is rejected if a mapped host port is not among the task's resources", () => {
@@ -195,10 +207,15 @@ describe('a launch with networks', () => {
     const executor: mesos.ExecutorInfo = { executor_id: { value: 'e' }, type: 'DEFAULT', container: CONTAINER };
     const order = { executor, launch_executor: true, group: true };
     agent.frame(runTasks([taskInfo('a'), taskInfo('b', { resources: [ports] })], order));
-    expect(agent.launches.map(({ within }) => within?.networks)).toEqual([[ASKED], [ASKED]]);
+    expect(agent.launches.map(({ within }) => within?.networks)).toEqual([[REQUESTED_NETWORK], [REQUESTED_NETWORK]]);
     for (const { containerId } of agent.launches)
-      agent.post({ kind: 'container-launched', containerId, pid: 5, networks: [GIVEN] });
-    expect(agent.drain().map(networksOf)).toEqual([[GIVEN], [GIVEN], [GIVEN], [GIVEN]]);
+      agent.post({ kind: 'container-launched', containerId, pid: 5, networks: [ASSIGNED_NETWORK] });
+    expect(agent.drain().map(networksOf)).toEqual([
+      [ASSIGNED_NETWORK],
+      [ASSIGNED_NETWORK],
+      [ASSIGNED_NETWORK],
+      [ASSIGNED_NETWORK],
+    ]);
     agent.frame(runTasks([taskInfo('c')], { ...order, launch_executor: false }));
     expect(agent.launches).toHaveLength(3);
   });

@@ -9,7 +9,7 @@ import { readPod } from '../../../src/services/spec/read-pod.js';
 const sample = (name: string): string => readFileSync(new URL(`../../fixtures/apps/${name}`, import.meta.url), 'utf8');
 
 /** Returns the validation errors for `text`, one per line of the error message. */
-function faults(text: string): string[] {
+function validationErrors(text: string): string[] {
   try {
     readDefinitions(text, 'web.yaml');
   } catch (error) {
@@ -110,10 +110,10 @@ describe('app and job definition files', () => {
   });
 
   test('report an unknown key with its position and the closest known key', () => {
-    expect(faults('id: web\ncmd: x\nmemory: 64\n')).toEqual([
+    expect(validationErrors('id: web\ncmd: x\nmemory: 64\n')).toEqual([
       'web.yaml line 3, column 1: there is no "memory" here. Did you mean "mem"?',
     ]);
-    expect(faults('id: web\ncmd: x\nhealth: {http: /, intervall: 3}')).toEqual([
+    expect(validationErrors('id: web\ncmd: x\nhealth: {http: /, intervall: 3}')).toEqual([
       'web.yaml line 3, column 19: there is no "intervall" here. Did you mean "interval"?',
     ]);
   });
@@ -138,7 +138,7 @@ describe('app and job definition files', () => {
     ['hello', /line 1, column 1: here belongs an app/],
     ['a: *b', /line 1/],
   ])('report the position of the error in %j', (text, words) => {
-    expect(faults(text)).toEqual([expect.stringMatching(words)]);
+    expect(validationErrors(text)).toEqual([expect.stringMatching(words)]);
   });
 
   test('expand the short forms of a pod, which inherits the dependencies of its group', () => {
@@ -165,7 +165,7 @@ describe('app and job definition files', () => {
   });
 
   test('report all validation errors at once', () => {
-    expect(faults('- {id: a, cmd: x, cpu: 1}\n- {id: b, cmd: x, mem: -1}\n')).toHaveLength(2);
+    expect(validationErrors('- {id: a, cmd: x, cpu: 1}\n- {id: b, cmd: x, mem: -1}\n')).toHaveLength(2);
   });
 });
 
@@ -191,11 +191,13 @@ describe('large files and aliases', () => {
     ['nested merges', `x-0: &a0 {}\n${lines(30, (at) => `x-${at + 1}: &a${at + 1} {<<: [*a${at}, *a${at}]}`)}`],
     ['one long text', `x-0: &a ${'x'.repeat(100_000)}\nargs:\n${lines(2_000, () => '  - *a')}`],
   ])('refuses an expansion bomb of %s', (_, text) => {
-    expect(faults(text)).toEqual([expect.stringContaining('web.yaml: its aliases expand to too much data')]);
+    expect(validationErrors(text)).toEqual([expect.stringContaining('web.yaml: its aliases expand to too much data')]);
   });
 
   test('still refuses a key that is written twice', () => {
-    expect(faults('id: a\nenv: {A: x, A: y}')).toEqual(['web.yaml line 2, column 13: Map keys must be unique']);
+    expect(validationErrors('id: a\nenv: {A: x, A: y}')).toEqual([
+      'web.yaml line 2, column 13: Map keys must be unique',
+    ]);
   });
 });
 
@@ -206,5 +208,5 @@ test.each([
   ['apiVersion: apps/v1\nkind: Deployment', 'this is a Kubernetes manifest'],
   ['{"name": "tidy", "command": "true", "schedule": "R/2027-01-01T03:00:00Z/P1D"}', 'this is a Chronos job'],
 ])('the error for %j names the missing key or the format', (text, message) => {
-  expect(faults(text)).toEqual([expect.stringContaining(message)]);
+  expect(validationErrors(text)).toEqual([expect.stringContaining(message)]);
 });

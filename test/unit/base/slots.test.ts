@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Semaphore } from '../../../src/base/system/semaphore.js';
 
-const aWhile = () => new Promise((resolve) => setImmediate(resolve));
+const nextTick = () => new Promise((resolve) => setImmediate(resolve));
 
 test('Semaphore limits concurrency and grants permits in FIFO order', async () => {
   const slots = new Semaphore(2);
@@ -12,12 +12,12 @@ test('Semaphore limits concurrency and grants permits in FIFO order', async () =
       begun.push(i);
       leaves.push(leave);
     });
-  await aWhile();
+  await nextTick();
   expect(begun).toEqual([0, 1]);
   // Releasing is idempotent.
   leaves[1]?.();
   leaves[1]?.();
-  await aWhile();
+  await nextTick();
   expect(begun).toEqual([0, 1, 2]);
 });
 

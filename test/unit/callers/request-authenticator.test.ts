@@ -19,7 +19,7 @@ const CREDENTIALS = new Credentials([
   { principal: 'twice', secret: 'last' },
 ]);
 
-class Door {
+class TestAuthenticator {
   unixMs = 1_000_000;
   readonly #options: Partial<RequestAuthenticatorOptions>;
   readonly #authenticator: RequestAuthenticator;
@@ -80,11 +80,11 @@ describe('Basic authentication with --credentials', () => {
     ['another scheme', { authorization: 'Digest x' }, CHALLENGE],
     ['a longer header than is looked at', basic(`old:pw${'x'.repeat(8000)}`), CHALLENGE],
   ])('checks the secret: %s', async (_what, headers, expected) => {
-    expect(await new Door().ask(headers)).toBe(expected);
+    expect(await new TestAuthenticator().ask(headers)).toBe(expected);
   });
 
   test('rate-limits a name and address after ten failures in a minute', async () => {
-    const door = new Door();
+    const door = new TestAuthenticator();
     for (let i = 0; i < 10; i++) expect(await door.ask(basic(`old:${i}`))).toBe(CHALLENGE);
     const wait = 'too-many: Retry-After 60';
     expect(await door.ask(basic('old:11'))).toBe(wait);
@@ -98,12 +98,12 @@ describe('Basic authentication with --credentials', () => {
   });
 
   test('does not rate-limit a correct secret', async () => {
-    const door = new Door();
+    const door = new TestAuthenticator();
     for (let i = 0; i < 50; i++) expect(await door.ask(basic('old:pw'))).toBe('old');
   });
 
   test('rate-limits unknown names too', async () => {
-    const door = new Door();
+    const door = new TestAuthenticator();
     for (let i = 0; i < 10; i++) await door.ask(basic(`ghost:${i}`));
     expect(await door.ask(basic('ghost:x'))).toBe('too-many: Retry-After 60');
   });
@@ -121,25 +121,25 @@ describe('token authentication', () => {
     ['a wrong one', { authorization: 'Bearer mct_x' }, `${CHALLENGE}, ${wrong}`],
     ['one of no known kind', { authorization: 'Bearer x' }, CHALLENGE],
   ])('checks the token: %s', async (_what, headers, expected) => {
-    expect(await new Door().ask(headers)).toBe(expected);
+    expect(await new TestAuthenticator().ask(headers)).toBe(expected);
   });
 
   test('sends a Bearer challenge to browser scripts, to avoid the login dialog', async () => {
     const bearer = 'unauthenticated: Bearer realm="mesos-master-readwrite"';
-    expect(await new Door().ask({ 'sec-fetch-mode': 'cors' }, { realm: 'readwrite' })).toBe(bearer);
-    expect(await new Door().ask({ 'sec-fetch-mode': 'same-origin' }, { realm: 'extension' })).toBe(bearer);
+    expect(await new TestAuthenticator().ask({ 'sec-fetch-mode': 'cors' }, { realm: 'readwrite' })).toBe(bearer);
+    expect(await new TestAuthenticator().ask({ 'sec-fetch-mode': 'same-origin' }, { realm: 'extension' })).toBe(bearer);
   });
 });
 
 test('the agents realm accepts --credentials but rejects account tokens', async () => {
-  const door = new Door();
+  const door = new TestAuthenticator();
   expect(await door.ask({ authorization: 'Bearer mct_ann' }, { realm: 'agents' })).toContain('unauthenticated');
   expect(await door.ask(basic('old:pw'), { realm: 'agents' })).toBe('old');
 });
 
 test('mode "ignored" skips credentials, and mode "counted" treats wrong ones as anonymous', async () => {
-  const ignoring = new Door({ modeOf: () => 'ignored' });
-  const counting = new Door({ modeOf: () => 'counted' });
+  const ignoring = new TestAuthenticator({ modeOf: () => 'ignored' });
+  const counting = new TestAuthenticator({ modeOf: () => 'counted' });
   for (const headers of [{}, basic('old:no'), basic('old:pw'), basic(':')])
     expect(await ignoring.ask(headers)).toBe('nobody, by none');
   expect(await counting.ask(basic('old:no'))).toBe('nobody, by none');

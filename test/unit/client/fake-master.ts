@@ -7,20 +7,20 @@ import * as scheduler from '../../../src/wire/gen/scheduler.js';
 import { encodeJson } from '../../../src/wire/json.js';
 import { encodeRecord } from '../../../src/wire/recordio.js';
 
-export interface Seen {
+export interface RecordedRequest {
   readonly call: Record<string, unknown>;
   readonly headers: IncomingMessage['headers'];
   readonly path: string;
 }
 
-export type Handler = (seen: Seen, response: ServerResponse) => void | Promise<void>;
+export type Handler = (seen: RecordedRequest, response: ServerResponse) => void | Promise<void>;
 
 /**
  * Records every request. Accepts JSON, and protobuf for the scheduler and extension APIs. `close` destroys all
  * connections.
  */
 export class FakeMaster {
-  readonly seen: Seen[] = [];
+  readonly seen: RecordedRequest[] = [];
   readonly sockets = new Set<Socket>();
   readonly #server = createServer((request, response) => void this.#onRequest(request, response));
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { type AgentChange, type ChangeAgentOptions, changeAgent } from '../../../src/cli/agent/change-agent.js';
 import { schemaErrors } from '../../harness/schemas.js';
-import { agentOf, FakeCluster, type FakeThings, frameworkOf, PREFIX, taskOf } from './support/fake-cluster.js';
+import { agentOf, FakeCluster, type FakeClusterState, frameworkOf, PREFIX, taskOf } from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';
 
 const ID = `${PREFIX}-S1`;
@@ -18,7 +18,7 @@ const OPTIONS: ChangeAgentOptions = {
 };
 const DRAIN: AgentChange = { kind: 'drain', maxGraceMs: undefined, markGone: false };
 
-function setUp(options: FakeConsoleOptions = {}, tasks = 3, things: FakeThings = {}) {
+function setUp(options: FakeConsoleOptions = {}, tasks = 3, things: FakeClusterState = {}) {
   const usage = { agent_id: { value: ID }, tasks };
   const cluster = new FakeCluster({ agents: [agentOf(1, { usage }), agentOf(2)], ...things });
   const console = new FakeConsole(options);

@@ -11,7 +11,7 @@ const server = createServer();
 afterEach(() => new Promise((resolve) => server.close(resolve)));
 
 /** Starts a fake agent that answers every call with `status` and `text`. */
-async function agentThatSays(status: number, text: string): Promise<api.Agent> {
+async function startFakeAgent(status: number, text: string): Promise<api.Agent> {
   server.removeAllListeners('request').on('request', (request, response) => {
     request.resume().on('end', () => response.writeHead(status, { 'content-type': 'text/plain' }).end(text));
   });
@@ -52,7 +52,7 @@ it.each([
   // The response of release 650408f.
   [406, "Expecting 'Accept' to allow application/json or application/x-protobuf"],
 ])('task exec reports that the agent needs an upgrade when it responds with %i', async (status, text) => {
-  const agent = await agentThatSays(status, text);
+  const agent = await startFakeAgent(status, text);
   await expect(exec(agent)).rejects.toMatchObject({
     code: 'REFUSED',
     message: expect.stringMatching(/node-1 .*upgraded/),
@@ -60,7 +60,7 @@ it.each([
 });
 
 it("task exec reports the agent's reason for a rejection", async () => {
-  const agent = await agentThatSays(400, 'there is no user ann');
+  const agent = await startFakeAgent(400, 'there is no user ann');
   await expect(exec(agent)).rejects.toMatchObject({
     code: 'LAUNCH_FAILED',
     message: 'node-1 cannot run that in web.1: there is no user ann',

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { findTask, type TaskSource } from '../../../src/cli/task/find-task.js';
-import { JobWorld, jobSpec } from '../../sim/services/job-world.js';
+import { JobSimulation, jobSpec } from '../../sim/services/job-world.js';
 
 test("finds the task of a finished run in the scheduler's history after the master has evicted it", async () => {
-  const world = new JobWorld();
+  const world = new JobSimulation();
   world.answerTo({ type: 'put-job', spec: jobSpec([]) });
   world.answerTo({ type: 'run-job', jobId: 'report' });
   world.advance(2_000);

@@ -14,13 +14,21 @@ import type { TaskRow } from '../../../src/views/fields/rows.js';
 import { createClusterModel } from '../../../src/views/model/cluster-model.js';
 import { displayWidth } from '../../../src/views/text/width.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
-import { agentOf, FakeCluster, type FakeThings, frameworkOf, INFO, PREFIX, taskOf } from './support/fake-cluster.js';
+import {
+  agentOf,
+  FakeCluster,
+  type FakeClusterState,
+  frameworkOf,
+  INFO,
+  PREFIX,
+  taskOf,
+} from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';
 
 const FLAGS = { json: false, 'no-header': false };
 const NOW_MS = 1_100_000;
 
-const THINGS: FakeThings = {
+const CLUSTER_STATE: FakeClusterState = {
   agents: [agentOf(1), agentOf(2)],
   frameworks: [frameworkOf(1, { name: 'shop' })],
   tasks: [
@@ -30,7 +38,7 @@ const THINGS: FakeThings = {
   ],
 };
 
-async function list(flags: object, console: FakeConsoleOptions = {}, things = THINGS) {
+async function list(flags: object, console: FakeConsoleOptions = {}, things = CLUSTER_STATE) {
   const out = new FakeConsole(console);
   const session = { client: new FakeCluster(things), console: out, timeoutMs: 5000, nowMs: () => NOW_MS };
   await printList(TASKS, listOptionsOf({ ...FLAGS, ...flags }, 'tasks'), session);

@@ -4,7 +4,7 @@ import { printEvents } from '../../../src/cli/events/print-events.js';
 import { FakeCluster, taskOf } from './support/fake-cluster.js';
 import { FakeConsole, type FakeConsoleOptions } from './support/fake-console.js';
 
-async function talkOf(options: FakeConsoleOptions): Promise<string> {
+async function stderrOfEvents(options: FakeConsoleOptions): Promise<string> {
   const client = new FakeCluster();
   const console = new FakeConsole(options);
   client.tell({ type: 'TASKS_UPDATED', tasks_updated: [taskOf('web.1', { state: 'TASK_FAILED' })] });
@@ -16,8 +16,8 @@ async function talkOf(options: FakeConsoleOptions): Promise<string> {
 
 describe('events', () => {
   it('prints that it is listening only on a terminal', async () => {
-    expect(await talkOf({ canAsk: true })).toBe('mesoctl: listening for events; Ctrl-C ends it\n');
-    expect(await talkOf({ isLively: true })).toBe('mesoctl: listening for events; Ctrl-C ends it\n');
-    expect(await talkOf({})).toBe('');
+    expect(await stderrOfEvents({ canAsk: true })).toBe('mesoctl: listening for events; Ctrl-C ends it\n');
+    expect(await stderrOfEvents({ isLively: true })).toBe('mesoctl: listening for events; Ctrl-C ends it\n');
+    expect(await stderrOfEvents({})).toBe('');
   });
 });

@@ -28,19 +28,19 @@ const window = (hours: number, ...machine_ids: mesos.MachineID[]): maintenance.W
     duration: { nanoseconds: 7200 * SECOND },
   },
 });
-const asked = (status: 'ACCEPT' | 'DECLINE'): allocator.InverseOfferStatus => ({
+const inverseOfferStatus = (status: 'ACCEPT' | 'DECLINE'): allocator.InverseOfferStatus => ({
   status,
   framework_id: { value: `${PREFIX}-0001` },
   timestamp: { nanoseconds: BigInt(NOW - 180_000) * 1_000_000n },
 });
 
-interface World extends FakeConsoleOptions {
+interface SetupOptions extends FakeConsoleOptions {
   readonly windows?: readonly maintenance.Window[];
   readonly down?: readonly mesos.MachineID[];
   readonly statuses?: readonly allocator.InverseOfferStatus[];
 }
 
-function setUp({ windows = [], down = [], statuses = [], ...options }: World = {}) {
+function setUp({ windows = [], down = [], statuses = [], ...options }: SetupOptions = {}) {
   const agents = [M1, M2, M3].map((machine, i) =>
     agentOf(i + 1, { ...machine, usage: { agent_id: { value: `${PREFIX}-S${i + 1}` }, tasks: i } }),
   );
@@ -90,7 +90,7 @@ const SCHEDULE = { kind: 'schedule', startMs: NOW + 3_600_000, durationMs: 7_200
 describe('maintenance show', () => {
   it('lists windows by start time, with machines, agents and framework responses', async () => {
     const windows = [window(20, M3), window(-1, M1, M2)];
-    const { console, session } = setUp({ windows, down: [M2], statuses: [asked('DECLINE')] });
+    const { console, session } = setUp({ windows, down: [M2], statuses: [inverseOfferStatus('DECLINE')] });
     await printMaintenance('table', session);
     const lines = console.stdout.split('\n');
     expect(lines[0]).toMatch(/^From 2026-11-28 .* \(began 1h ago\) for 2h$/);
@@ -103,7 +103,7 @@ describe('maintenance show', () => {
   });
 
   it('prints JSON that matches the schema, and reports an empty schedule', async () => {
-    const some = setUp({ windows: [window(1, M1)], statuses: [asked('ACCEPT')] });
+    const some = setUp({ windows: [window(1, M1)], statuses: [inverseOfferStatus('ACCEPT')] });
     await printMaintenance('json', some.session);
     const record = JSON.parse(some.console.stdout);
     expect(schemaErrors('maintenance-show', record)).toEqual([]);
@@ -215,7 +215,7 @@ describe('maintenance start and stop', () => {
     expect(console.stderr).toContain('start it there: mesoctl agent join');
   });
 
-  it.each<['start' | 'stop' | 'clear', World, string]>([
+  it.each<['start' | 'stop' | 'clear', SetupOptions, string]>([
     ['start', {}, 'mesoctl maintenance schedule node-1 --start now'],
     ['start', { windows: [window(1, M1)], down: [M1] }, 'mesoctl maintenance stop node-1'],
     ['stop', {}, 'mesoctl agent list'],

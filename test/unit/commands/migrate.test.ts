@@ -53,14 +53,14 @@ function save(old: OldCluster, { withFlags = true } = {}): string {
   return path;
 }
 
-interface Answer {
+interface CheckOutput {
   readonly status: number;
   readonly text: string;
   // biome-ignore lint/suspicious/noExplicitAny: the schema is held against it
   readonly json: any;
 }
 
-async function check(place: string): Promise<Answer> {
+async function check(place: string): Promise<CheckOutput> {
   const run = async (json: boolean) => {
     const console = new FakeConsole();
     const status = await runMigrateCheck(place, { json, timeout: '1mins' }, console);

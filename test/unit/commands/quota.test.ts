@@ -22,12 +22,12 @@ const config = (role: string, guarantees: Amounts, limits: Amounts = {}): quota.
 });
 const SET: SetQuotaOptions = { role: 'eng', guarantees: {}, limits: {}, force: false, dryRun: false, json: false };
 
-interface World extends FakeConsoleOptions {
+interface SetupOptions extends FakeConsoleOptions {
   readonly configs?: readonly quota.QuotaConfig[];
   readonly roles?: readonly api.Role[];
 }
 
-function setUp({ configs = [], roles = [], ...options }: World = {}) {
+function setUp({ configs = [], roles = [], ...options }: SetupOptions = {}) {
   const cluster = new FakeCluster({ roles });
   cluster.answers = { GET_QUOTA: { type: 'GET_QUOTA', get_quota: { status: { configs: [...configs] } } } };
   const console = new FakeConsole(options);

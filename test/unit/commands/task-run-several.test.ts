@@ -11,7 +11,7 @@ import { TaskRun, type TaskRunOptions, type TaskRunResult } from '../../../src/c
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../../src/wire/gen/scheduler.js';
 import type { FakeMaster } from '../client/fake-master.js';
-import { scripted } from './support/scripted-master.js';
+import { startScriptedMaster } from './support/scripted-master.js';
 
 function instances(count: number, input: Partial<TaskRequestInput> = {}): Launch {
   const given = { words: ['web'], cpus: '0.5', mem: '32', env: [], role: '*', ...input };
@@ -56,7 +56,7 @@ const kindsOf = (results: readonly TaskRunResult[]) => results.map(({ kind }) =>
 describe('several tasks', () => {
   it('queue behind each other beyond the fit timeout when only some fit at once', async () => {
     const launched: (readonly string[])[] = [];
-    const { master, offer } = await scripted((call, send) => {
+    const { master, offer } = await startScriptedMaster((call, send) => {
       const ids = tasksOf(call);
       if (call.type !== 'ACCEPT') return;
       launched.push(ids);
@@ -77,7 +77,7 @@ describe('several tasks', () => {
   });
 
   it('keep running with --detach even if one of them was never placed', async () => {
-    const { master } = await scripted((call, send) => {
+    const { master } = await startScriptedMaster((call, send) => {
       if (call.type === 'ACCEPT') for (const id of tasksOf(call)) send(update(id, 'TASK_RUNNING'));
     });
     const results = await runOn(master, { launch: instances(3), detach: true, fitTimeoutMs: 300 }).run;
@@ -89,7 +89,7 @@ describe('several tasks', () => {
   it('are killed on Ctrl-C, and pending ones are never launched', async () => {
     const interrupt = new AbortController();
     const killed: string[] = [];
-    const { master } = await scripted((call, send) => {
+    const { master } = await startScriptedMaster((call, send) => {
       const ids = tasksOf(call);
       for (const id of ids) send(update(id, call.type === 'KILL' ? 'TASK_KILLED' : 'TASK_RUNNING'));
       if (call.type === 'KILL') killed.push(...ids);
@@ -106,7 +106,7 @@ describe('several tasks', () => {
       - {name: a, task_id: {value: a}, command: {value: x}}
       - {name: b, task_id: {value: b}, command: {value: x}}`;
     const launched: (readonly string[])[] = [];
-    const { master } = await scripted((call, send) => {
+    const { master } = await startScriptedMaster((call, send) => {
       const ids = tasksOf(call);
       if (call.type !== 'ACCEPT') return;
       launched.push(ids);

@@ -6,7 +6,7 @@ import { TaskRun, type TaskRunOptions } from '../../../src/cli/launch/task-run.j
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type * as scheduler from '../../../src/wire/gen/scheduler.js';
 import type { FakeMaster } from '../client/fake-master.js';
-import { scripted } from './support/scripted-master.js';
+import { startScriptedMaster } from './support/scripted-master.js';
 
 const SLEEP = parseTaskRequest(
   { words: ['sleep', '1'], cpus: '0.1', mem: '32', disk: '0', env: [], role: '*' },
@@ -50,7 +50,7 @@ describe('TaskRun', () => {
   async function lostAndFound(onReconcile: (times: number, tell: (more: Partial<mesos.TaskStatus>) => void) => void) {
     let taskId: mesos.TaskID = { value: '' };
     let times = 0;
-    const { master, cut } = await scripted((call, send) => {
+    const { master, cut } = await startScriptedMaster((call, send) => {
       const tell = (more: Partial<mesos.TaskStatus>) => {
         const status: mesos.TaskStatus = { task_id: taskId, agent_id: { value: 'S' }, state: 'TASK_FAILED', ...more };
         send({ type: 'UPDATE', update: { status } });
@@ -96,7 +96,7 @@ describe('TaskRun', () => {
 
   it('reports an unreachable master once, however often it retries', async () => {
     const leave = new AbortController();
-    const { master } = await scripted((call, send) => {
+    const { master } = await startScriptedMaster((call, send) => {
       const task = launchedTask(call);
       if (task === undefined) return;
       const status = { task_id: task.task_id, agent_id: { value: 'S' }, uuid: UUID };
@@ -117,7 +117,7 @@ describe('TaskRun', () => {
 
   it('relaunches a dropped task with a new id and fails after five attempts', async () => {
     const ids = new Set<string>();
-    const { master } = await scripted((call, send) => {
+    const { master } = await startScriptedMaster((call, send) => {
       const task = launchedTask(call);
       if (task === undefined) return;
       ids.add(task.task_id.value);
@@ -133,7 +133,7 @@ describe('TaskRun', () => {
   });
 
   it('does not relaunch a task that the agent dropped because its setup failed', async () => {
-    const { master } = await scripted((call, send) => {
+    const { master } = await startScriptedMaster((call, send) => {
       const task = launchedTask(call);
       if (task === undefined) return;
       const status = { task_id: task.task_id, state: 'TASK_DROPPED', reason: 'REASON_EXECUTOR_TERMINATED' } as const;
@@ -144,7 +144,7 @@ describe('TaskRun', () => {
   });
 
   it('sends no call if it is interrupted before it starts', async () => {
-    const { master } = await scripted(() => undefined);
+    const { master } = await startScriptedMaster(() => undefined);
     const abort = new AbortController();
     abort.abort({ signal: 2 });
     expect(await runOn(master, { interrupt: abort.signal }).run).toEqual({ kind: 'left', place: undefined });
@@ -153,7 +153,7 @@ describe('TaskRun', () => {
 
   it('does not relaunch a dropped task after an interrupt', async () => {
     const abort = new AbortController();
-    const { master } = await scripted((call, send) => {
+    const { master } = await startScriptedMaster((call, send) => {
       const task = launchedTask(call);
       if (task === undefined) return;
       abort.abort({ signal: 2 });
@@ -168,7 +168,7 @@ describe('TaskRun', () => {
   });
 
   it('fails with NO_FIT and the requested resources when no offer fits in time', async () => {
-    const { master } = await scripted(() => undefined);
+    const { master } = await startScriptedMaster(() => undefined);
     const request = parseTaskRequest(
       { words: ['big'], cpus: '64', mem: '32', disk: '0', env: [], role: '*' },
       { userName: 'me', env: {} },
@@ -183,7 +183,7 @@ describe('TaskRun', () => {
   });
 
   it('does not tear down the framework when it detaches', async () => {
-    const { master } = await scripted((call, send) => {
+    const { master } = await startScriptedMaster((call, send) => {
       const task = launchedTask(call);
       if (task === undefined) return;
       const status: mesos.TaskStatus = {

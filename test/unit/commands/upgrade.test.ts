@@ -19,7 +19,7 @@ const RAISED = { format: 4, contents: ['ACCOUNTS', 'STORE'] } as const;
 const GONE = { connected: false, silent_seconds: undefined };
 
 type Master = string | Partial<api.Response_Member>;
-interface More extends Partial<Omit<ClusterReleases, 'masters'>> {
+interface ClusterOverrides extends Partial<Omit<ClusterReleases, 'masters'>> {
   readonly awaited?: number;
   readonly unreachable?: number;
 }
@@ -29,7 +29,11 @@ function group(version: string | undefined, connected: number, disconnected = 0)
 }
 
 /** The first master leads. */
-function cluster(masters: readonly Master[], groups: readonly AgentGroup[] = [], more: More = {}): ClusterReleases {
+function cluster(
+  masters: readonly Master[],
+  groups: readonly AgentGroup[] = [],
+  more: ClusterOverrides = {},
+): ClusterReleases {
   const members = masters.map((facts, i) =>
     memberOf(`m${i + 1}`, {
       leader: i === 0,

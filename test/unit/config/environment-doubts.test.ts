@@ -2,8 +2,9 @@
 import { expect, test } from 'vitest';
 import { loadAgentConfig, loadMasterConfig } from '../../../src/daemon/config/load-config.js';
 
-const ofMaster = (env: Record<string, string>) => loadMasterConfig({ flags: {}, env }).warnings;
-const ofAgent = (env: Record<string, string>) => loadAgentConfig({ flags: { master: '127.0.0.1:5050' }, env }).warnings;
+const masterWarnings = (env: Record<string, string>) => loadMasterConfig({ flags: {}, env }).warnings;
+const agentWarnings = (env: Record<string, string>) =>
+  loadAgentConfig({ flags: { master: '127.0.0.1:5050' }, env }).warnings;
 
 test.each([
   ['MESOS_PROT', 'MESOS_PORT'],
@@ -11,7 +12,7 @@ test.each([
   ['MESOS_hostname', 'MESOS_HOSTNAME'],
   ['mesos_ip', 'MESOS_IP'],
 ])('warns about %s and suggests %s', (typed, meant) => {
-  for (const warningsOf of [ofMaster, ofAgent])
+  for (const warningsOf of [masterWarnings, agentWarnings])
     expect(warningsOf({ [typed]: '1' })).toEqual([`${typed} does nothing: is ${meant} meant?`]);
 });
 
@@ -20,17 +21,17 @@ test('does not report variables of the other daemon, of tasks or of Mesos as mis
   const near = ['HOME', 'HOST', 'IP6', 'CREDENTIAL', 'AUTHENTICATEE'];
   const env = Object.fromEntries([...names, ...near].map((name) => [`MESOS_${name}`, '1']));
   const ignored = (...names: string[]) => names.map((name) => expect.stringContaining(`MESOS_${name} has no effect`));
-  expect(ofMaster({ ...env, MESOS_MASTER: 'm1', MESOS_RESOURCES: 'cpus:1', MESOS_PROT: '' })).toEqual(
+  expect(masterWarnings({ ...env, MESOS_MASTER: 'm1', MESOS_RESOURCES: 'cpus:1', MESOS_PROT: '' })).toEqual(
     ignored('LOG_DIR'),
   );
-  expect(ofAgent({ ...env, MESOS_PEERS: 'm1=m1:5060', MESOS_ROLES: 'a' })).toEqual(
+  expect(agentWarnings({ ...env, MESOS_PEERS: 'm1=m1:5060', MESOS_ROLES: 'a' })).toEqual(
     ignored('LOG_DIR', 'AUTHENTICATEE', 'CREDENTIAL', 'IP6'),
   );
 });
 
 test('warns that a trailing comment becomes part of a path', () => {
-  expect(ofMaster({ MESOS_AUDIT_LOG: '/var/log/audit.log # who did what' })).toEqual([
+  expect(masterWarnings({ MESOS_AUDIT_LOG: '/var/log/audit.log # who did what' })).toEqual([
     expect.stringMatching(/^MESOS_AUDIT_LOG is .*a comment needs a line of its own$/),
   ]);
-  expect(ofMaster({ MESOS_AUDIT_LOG: '/var/log/#1/audit.log' })).toEqual([]);
+  expect(masterWarnings({ MESOS_AUDIT_LOG: '/var/log/#1/audit.log' })).toEqual([]);
 });

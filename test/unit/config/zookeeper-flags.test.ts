@@ -9,7 +9,7 @@ import { parseAddresses } from '../../../src/net/address.js';
 const configOf = (zk: string | undefined, env = {}) => loadMasterConfig({ flags: { zk }, env }).config;
 
 /** Returns all user-visible text of the error that this `--zk` value causes. */
-function refusalOf(zk: string): string {
+function errorTextOf(zk: string): string {
   try {
     configOf(zk);
   } catch (error) {
@@ -48,7 +48,7 @@ it('--zk is read from the environment and from a file', () => {
     flags: { zk: `file://${file}` },
   });
   writeFileSync(file, 'zk://ann:hunter2@zk1:2181');
-  expect(refusalOf(`file://${file}`)).not.toContain('hunter2');
+  expect(errorTextOf(`file://${file}`)).not.toContain('hunter2');
 });
 
 it.each([
@@ -65,9 +65,9 @@ it.each([
   ['zk://ann:hunter2@zk1/a\tb', 'a character that ZooKeeper refuses'],
   ['zk://ann:hunter2\uFFFD@zk1/mesos', 'not UTF-8'],
 ])('rejects --zk %j without revealing the password', (zk, why) => {
-  expect(refusalOf(zk)).toMatch(/^BAD_INPUT --zk is /);
-  expect(refusalOf(zk)).toContain(why);
-  expect(refusalOf(zk)).not.toContain('hunter2');
+  expect(errorTextOf(zk)).toMatch(/^BAD_INPUT --zk is /);
+  expect(errorTextOf(zk)).toContain(why);
+  expect(errorTextOf(zk)).not.toContain('hunter2');
 });
 
 it('rejects a ZooKeeper URL as a master address without revealing the password', () => {

@@ -3,12 +3,12 @@ import { Config } from '@oclif/core';
 import { expect, it } from 'vitest';
 import { projectRoot } from '../../harness/process.mjs';
 
-const ONLY_LOOK = [
+const READ_ONLY_COMMANDS = [
   /^(agent|app|framework|image|job|maintenance|master|offer|quota|role|security|store|task|token|user):(list|show|watch|logs|files|get)$/,
   /^(app:history|events|top|ui|why|simulate|master:snapshot:save|upgrade:check|whoami)$/,
 ];
 /** Commands that act on the local machine instead of the selected cluster. */
-const OF_THIS_MACHINE =
+const LOCAL_COMMANDS =
   /^(agent:join|master:start|master:snapshot:restore|completion|dev|doctor|emulate|help|login|logout|proxy|security:(init|export)|context:\w+|migrate:\w+)$/;
 
 it('exactly the commands that modify the cluster declare `changes`', async () => {
@@ -17,7 +17,7 @@ it('exactly the commands that modify the cluster declare `changes`', async () =>
   for (const command of commands) {
     const { flags, id } = command;
     const { changes } = command as { readonly changes?: true | string };
-    const isHarmless = OF_THIS_MACHINE.test(id) || ONLY_LOOK.some((pattern) => pattern.test(id));
+    const isHarmless = LOCAL_COMMANDS.test(id) || READ_ONLY_COMMANDS.some((pattern) => pattern.test(id));
     expect({ id, changes: changes !== undefined }).toEqual({ id, changes: !isHarmless });
     if (changes === undefined) continue;
     const flag = changes === true ? 'context' : changes.slice('unless --'.length);

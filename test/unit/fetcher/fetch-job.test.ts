@@ -9,7 +9,7 @@ import { runFetchJob } from '../../../src/runtime/fetcher/fetch-job.js';
 import type { FetchJob } from '../../../src/runtime/fetcher/messages.js';
 import { SandboxTree } from '../../../src/runtime/fetcher/sandbox-tree.js';
 
-const SURROUNDINGS = {
+const JOB_CALLBACKS = {
   onProgress: () => undefined,
   mayCache: () => Promise.resolve(false),
   onCached: () => undefined,
@@ -48,7 +48,7 @@ test.each([
   const mayCache = vi.fn(() => Promise.resolve(true));
   await runFetchJob(
     { items: [item], sandboxDir, user: undefined, stallTimeoutMs: 10_000 },
-    { ...SURROUNDINGS, mayCache },
+    { ...JOB_CALLBACKS, mayCache },
   );
   expect(readFileSync(join(sandboxDir, 'got'), 'utf8')).toBe('file');
   expect(mayCache).not.toHaveBeenCalled();
@@ -71,16 +71,16 @@ test('retries a fetch once after ENOSPC if disk space was freed', async () => {
     isCached: false,
   } as const;
   const job = { items: [item], sandboxDir, user: undefined, stallTimeoutMs: 10_000 };
-  await expect(runFetchJob(job, SURROUNDINGS)).rejects.toThrow('the disk is full');
+  await expect(runFetchJob(job, JOB_CALLBACKS)).rejects.toThrow('the disk is full');
   expect(write).toHaveBeenCalledTimes(1);
   const makeRoom = vi.fn(() => Promise.resolve(true));
-  await expect(runFetchJob(job, { ...SURROUNDINGS, makeRoom })).rejects.toThrow('the disk is full');
+  await expect(runFetchJob(job, { ...JOB_CALLBACKS, makeRoom })).rejects.toThrow('the disk is full');
   expect([makeRoom.mock.calls.length, write.mock.calls.length]).toEqual([1, 3]);
   makeRoom.mockImplementation(() => {
     write.mockRestore();
     return Promise.resolve(true);
   });
-  await runFetchJob(job, { ...SURROUNDINGS, makeRoom });
+  await runFetchJob(job, { ...JOB_CALLBACKS, makeRoom });
   expect(readFileSync(join(sandboxDir, 'got'), 'utf8')).toBe('file');
 });
 
@@ -94,7 +94,7 @@ async function fetchLocal(
   const item = { uri, source: { kind: 'file', path: uri }, path: 'got', treatment: 'keep', isCached: false } as const;
   await runFetchJob(
     { items: [{ ...item, ...overrides }], sandboxDir, user: undefined, stallTimeoutMs: 10_000 },
-    { ...SURROUNDINGS, mayCache: () => Promise.resolve(true), onCached },
+    { ...JOB_CALLBACKS, mayCache: () => Promise.resolve(true), onCached },
   );
   return sandboxDir;
 }

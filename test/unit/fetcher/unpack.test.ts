@@ -287,7 +287,7 @@ test('a randomly corrupted archive neither hangs nor changes files outside the s
 const HUGE = Buffer.from('800000000000ffffffffffff', 'hex');
 const NEGATIVE = Buffer.from('ffffffffffffffffffffff00', 'hex');
 
-const WRONG: readonly (readonly [what: string, archive: () => Buffer, message: RegExp])[] = [
+const INVALID_ARCHIVES: readonly (readonly [what: string, archive: () => Buffer, message: RegExp])[] = [
   ['a parent path', () => tar([{ path: '../outside/kept', data: 'x' }]), /leads out of the sandbox/],
   ['a parent path in the middle', () => tar([{ path: 'a/../../outside/kept', data: 'x' }]), /leads out/],
   [
@@ -374,11 +374,14 @@ const WRONG: readonly (readonly [what: string, archive: () => Buffer, message: R
 ];
 
 describe('an archive with', () => {
-  test.each(WRONG)('%s is refused and changes nothing outside of the sandbox', async (_what, archive, message) => {
-    await expect(unpack(archive())).rejects.toThrow(message);
-    expect(readdirSync(scratch).sort()).toEqual(['outside', 'sandbox']);
-    expect(readdirSync(outside)).toEqual(['kept']);
-    expect(readFileSync(join(outside, 'kept'), 'utf8')).toBe('as it was');
-    expect(statSync(join(outside, 'kept')).nlink).toBe(1);
-  });
+  test.each(INVALID_ARCHIVES)(
+    '%s is refused and changes nothing outside of the sandbox',
+    async (_what, archive, message) => {
+      await expect(unpack(archive())).rejects.toThrow(message);
+      expect(readdirSync(scratch).sort()).toEqual(['outside', 'sandbox']);
+      expect(readdirSync(outside)).toEqual(['kept']);
+      expect(readFileSync(join(outside, 'kept'), 'utf8')).toBe('as it was');
+      expect(statSync(join(outside, 'kept')).nlink).toBe(1);
+    },
+  );
 });

@@ -25,7 +25,7 @@ addMasterRoutes(master, site as MasterHandlerContext);
 const agent = new Router([AGENT_PROCESS_NAME]);
 addAgentRoutes(agent, site as AgentHandlerContext);
 
-const ROUTES_OF_BOTH = {
+const COMMON_ROUTES = {
   '/api/mesoctl/v1': 'extension: by call',
   '/api/v1': 'readwrite: by call',
   '/files/debug': 'readonly: get_endpoints /files/debug',
@@ -42,7 +42,7 @@ const ROUTES_OF_BOTH = {
 
 test('every master route has the expected realm and permission', () => {
   expect(listed(master)).toEqual({
-    ...ROUTES_OF_BOTH,
+    ...COMMON_ROUTES,
     '/api/mesoctl/v1/ca': 'open',
     '/api/mesoctl/v1/join': 'open',
     '/api/mesoctl/v1/renew': 'open',
@@ -78,7 +78,7 @@ test('every master route has the expected realm and permission', () => {
 
 test('every agent route has the expected realm and permission', () => {
   expect(listed(agent)).toEqual({
-    ...ROUTES_OF_BOTH,
+    ...COMMON_ROUTES,
     '/api/v1/executor': 'executor: by call',
     '/api/v1/resource_provider': 'resource-provider: nothing',
     '/containerizer/debug': 'readonly: get_endpoints /containerizer/debug',
@@ -195,12 +195,12 @@ function listed(router: Router): Readonly<Record<string, string>> {
   return Object.fromEntries(
     router.paths().map((path) => {
       const { realm, need } = (router.find(path) as { readonly route: { readonly access: RouteAccess } }).route.access;
-      return [path, realm === 'open' ? realm : `${realm}: ${describeNeed(need)}`];
+      return [path, realm === 'open' ? realm : `${realm}: ${describePermission(need)}`];
     }),
   );
 }
 
-function describeNeed(need: RequiredPermission): string {
+function describePermission(need: RequiredPermission): string {
   if (typeof need === 'string') return need.replace('-', ' ');
   if (need.at === 'object') return `by object ${need.actions.join(' ')}`;
   return 'allOf' in need ? `all of ${need.allOf.join(' ')}` : [need.action, need.path].filter(Boolean).join(' ');

@@ -91,26 +91,26 @@ describe('a browser that sends no Sec-Fetch-Site header, as over plain HTTP', ()
 /**
  * Returns a handler context that throws on any property access. Route setup may read `parts`, but not their properties.
  */
-function unreachableSite<T extends object>(parts: readonly (keyof T)[] = []): T {
+function throwingContext<T extends object>(parts: readonly (keyof T)[] = []): T {
   return new Proxy({} as T, {
     get(_site, name) {
-      if (parts.some((part) => part === name)) return unreachableSite();
+      if (parts.some((part) => part === name)) return throwingContext();
       throw new Error('a handler was reached');
     },
   });
 }
 
 const masterRouter = new Router(['master']);
-addMasterRoutes(masterRouter, unreachableSite<MasterHandlerContext>(['files', 'verbosity']));
+addMasterRoutes(masterRouter, throwingContext<MasterHandlerContext>(['files', 'verbosity']));
 const agentRouter = new Router([AGENT_PROCESS_NAME]);
-addAgentRoutes(agentRouter, unreachableSite<AgentHandlerContext>(['files', 'verbosity']));
+addAgentRoutes(agentRouter, throwingContext<AgentHandlerContext>(['files', 'verbosity']));
 
 /** Paths on which GET is read-only. A new path must be listed here or set `getActs` on its route. */
-const DOCUMENTS_OF_BOTH = [
+const COMMON_READ_ONLY_PATHS = [
   ...['/files/browse', '/files/debug', '/files/download', '/files/read'],
   ...['/flags', '/health', '/help', '/metrics', '/metrics/snapshot', '/state', '/system/stats.json', '/version'],
 ];
-const DOCUMENTS_OF_MASTER = [
+const MASTER_READ_ONLY_PATHS = [
   ...[
     '/api/mesoctl/v1/ca',
     '/allocator/offer_constraints_debug',
@@ -122,11 +122,11 @@ const DOCUMENTS_OF_MASTER = [
   ],
   ...['/quota', '/redirect', '/registrar(1)/registry', '/roles', '/slaves', '/state-summary', '/tasks', '/weights'],
 ];
-const DOCUMENTS_OF_AGENT = ['/containerizer/debug', '/containers', '/fetches', '/monitor/statistics'];
+const AGENT_READ_ONLY_PATHS = ['/containerizer/debug', '/containers', '/fetches', '/monitor/statistics'];
 
 describe.each([
-  ['master', masterRouter, [...DOCUMENTS_OF_BOTH, ...DOCUMENTS_OF_MASTER]],
-  ['agent', agentRouter, [...DOCUMENTS_OF_BOTH, ...DOCUMENTS_OF_AGENT]],
+  ['master', masterRouter, [...COMMON_READ_ONLY_PATHS, ...MASTER_READ_ONLY_PATHS]],
+  ['agent', agentRouter, [...COMMON_READ_ONLY_PATHS, ...AGENT_READ_ONLY_PATHS]],
 ])('every route of the %s', (_daemon, router, documents) => {
   const upgraded: string[] = [];
   const upgrade: UpgradeHandler = ({ url }) => {

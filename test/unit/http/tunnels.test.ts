@@ -22,9 +22,9 @@ import { TUNNEL_PROTOCOL } from '../../../src/wire/tunnel-protocol.js';
 import { newAuthority, ringOf } from '../../harness/identities.js';
 
 const logger = createLogger({ level: 'silent' });
-const endings: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 afterEach(async () => {
-  for (const end of endings.splice(0)) await end();
+  for (const end of cleanups.splice(0)) await end();
 });
 
 async function startSecured() {
@@ -65,7 +65,7 @@ async function startSecured() {
   );
   upgrades.set(TUNNEL_PROTOCOL, tunnels);
   const { port } = await server.listen({ ip: '127.0.0.1', port: 0 });
-  endings.push(() => server.close(0));
+  cleanups.push(() => server.close(0));
   const access = { authorities: [authority.certificate], authorization: () => bearer('mct_a.1') };
   const client = { master: { host: '127.0.0.1', port }, getInfo: () => Promise.resolve({} as never) };
   const proxy = await openProxyPort(
@@ -74,7 +74,7 @@ async function startSecured() {
     new AbortController().signal,
     () => undefined,
   );
-  endings.push(() => proxy.close());
+  cleanups.push(() => proxy.close());
   return {
     port,
     proxy: proxy.bound.port,
@@ -87,9 +87,9 @@ async function startSecured() {
 }
 
 /** Returns a function that requests /whoami over a single keep-alive connection. */
-function asker(port: number) {
+function createWhoamiClient(port: number) {
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-  endings.push(() => agent.destroy());
+  cleanups.push(() => agent.destroy());
   return (headers: Readonly<Record<string, string>> = {}) =>
     new Promise<string>((resolve, reject) => {
       get({ host: '127.0.0.1', port, path: '/whoami', agent, headers }, (response) => {
@@ -104,8 +104,8 @@ function asker(port: number) {
 
 it("a plain client acts as the proxy's principal until the token is revoked", async () => {
   const { port, proxy, valid } = await startSecured();
-  expect(await asker(port)()).toBe('400 This port speaks HTTPS');
-  const ask = asker(proxy);
+  expect(await createWhoamiClient(port)()).toBe('400 This port speaks HTTPS');
+  const ask = createWhoamiClient(proxy);
   expect(await ask()).toBe('200 fw');
   // Clients that were given no secret send an empty pair.
   expect(await ask({ Authorization: 'Basic Og==' })).toBe('200 fw');
@@ -115,7 +115,7 @@ it("a plain client acts as the proxy's principal until the token is revoked", as
 
 it('tunnels close when the master steps down, and the proxy then returns 503', async () => {
   const { proxy, stepDown } = await startSecured();
-  const ask = asker(proxy);
+  const ask = createWhoamiClient(proxy);
   expect(await ask()).toBe('200 fw');
   stepDown();
   const again = await ask().catch(() => ask());
@@ -124,7 +124,7 @@ it('tunnels close when the master steps down, and the proxy then returns 503', a
 
 it('the admin socket has mode 0600 and issues admin tickets for its own cluster', async () => {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-admin-'));
-  endings.push(() => rmSync(directory, { recursive: true, force: true }));
+  cleanups.push(() => rmSync(directory, { recursive: true, force: true }));
   const authority = newAuthority();
   // The path exceeds the length limit of a Unix socket address.
   const path = join(directory, 'x'.repeat(120), 'admin.sock');
@@ -154,6 +154,6 @@ it('the admin socket has mode 0600 and issues admin tickets for its own cluster'
   expect((await resolveClusterAccess({ context: 'lab' }, env)).access?.refresh).toBeDefined();
   await close();
   await expect(resolveClusterAccess({}, env)).rejects.toMatchObject({ code: 'NO_MASTER' });
-  endings.push(await open());
+  cleanups.push(await open());
   expect((await resolveClusterAccess({}, env)).access).toBeDefined();
 });

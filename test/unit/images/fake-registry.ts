@@ -10,7 +10,7 @@ import {
   type RegistryImageOptions,
 } from '../../../src/runtime/provision/registry/open-registry-image.js';
 
-export type Answer = (request: IncomingMessage, response: ServerResponse) => void;
+export type RegistryHandler = (request: IncomingMessage, response: ServerResponse) => void;
 
 export interface TlsFiles {
   readonly key: Buffer;
@@ -28,7 +28,7 @@ export const OCI = 'application/vnd.oci.image';
 export class FakeRegistry {
   readonly #server: Server;
   #name = '';
-  readonly #answers = new Map<string, Answer>();
+  readonly #answers = new Map<string, RegistryHandler>();
   /** Received requests in order, as `METHOD path authorization`. */
   readonly asked: string[] = [];
   /** Runs before every handler. Returns true if it has responded itself. */
@@ -69,7 +69,7 @@ export class FakeRegistry {
     this.#server.close();
   }
 
-  answer(path: string, answer: Answer): void {
+  answer(path: string, answer: RegistryHandler): void {
     this.#answers.set(path, answer);
   }
 

@@ -9,7 +9,7 @@ import { findCredentials } from '../../../src/runtime/provision/registry/docker-
 import { digestOf, OCI } from './fake-registry.js';
 
 /** Returns the result of `read`, or undefined if it throws `ImageFailure`. */
-function tried<T>(read: () => T): T | undefined {
+function tryParse<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {
@@ -24,10 +24,10 @@ const index = { schemaVersion: 2, manifests: [{ ...blob, platform: { os: 'linux'
 const config = { os: 'linux', rootfs: { diff_ids: [blob.digest, blob.digest] } };
 
 /** Generates copies of `value` with one part replaced by arbitrary JSON. */
-function spoilt(value: unknown): fc.Arbitrary<unknown> {
+function mutated(value: unknown): fc.Arbitrary<unknown> {
   if (typeof value !== 'object' || value === null) return fc.oneof(fc.constant(value), fc.jsonValue());
   const places = Object.entries(value).map(([key, part]) =>
-    spoilt(part).map((other) => (Array.isArray(value) ? value.with(Number(key), other) : { ...value, [key]: other })),
+    mutated(part).map((other) => (Array.isArray(value) ? value.with(Number(key), other) : { ...value, [key]: other })),
   );
   return fc.oneof(fc.jsonValue(), ...places.map((arbitrary) => ({ arbitrary, weight: 3 })));
 }
@@ -36,10 +36,10 @@ const bytesOf = (value: unknown) => Buffer.from(JSON.stringify(value));
 
 test('mutated manifests and configurations are rejected or yield valid digests', () => {
   fc.assert(
-    fc.property(fc.oneof(spoilt(manifest), spoilt(index)), spoilt(config), (written, configured) => {
-      const found = tried(() => readManifest(bytesOf(written)));
-      if (found?.kind === 'index') tried(() => choosePlatform(found));
-      const layers = found?.kind === 'manifest' ? tried(() => layersOf(found, bytesOf(configured))) : undefined;
+    fc.property(fc.oneof(mutated(manifest), mutated(index)), mutated(config), (written, configured) => {
+      const found = tryParse(() => readManifest(bytesOf(written)));
+      if (found?.kind === 'index') tryParse(() => choosePlatform(found));
+      const layers = found?.kind === 'manifest' ? tryParse(() => layersOf(found, bytesOf(configured))) : undefined;
       for (const { diffId, digest } of layers ?? [])
         expect([diffId, digest].join()).toMatch(/^(,?sha256:[0-9a-f]{64}){2}$/);
     }),
@@ -55,7 +55,7 @@ test('image references round-trip through their canonical name', () => {
         fc.array(piece).map((pieces) => pieces.join('')),
       ),
       (name) => {
-        const reference = tried(() => parseImageReference(name));
+        const reference = tryParse(() => parseImageReference(name));
         if (reference === undefined) return;
         const { tag, ...others } = reference;
         const again = parseImageReference(canonicalName(reference));
@@ -70,8 +70,8 @@ test('arbitrary challenges and Docker configurations cause no unexpected errors'
   fc.assert(
     fc.property(fc.string(), fc.jsonValue(), (header, value) => {
       parseChallenges(header);
-      tried(() => findCredentials([header], { name: 'registry.lan', repository: 'web' }));
-      tried(() =>
+      tryParse(() => findCredentials([header], { name: 'registry.lan', repository: 'web' }));
+      tryParse(() =>
         findCredentials([JSON.stringify({ auths: value, credHelpers: value })], {
           name: 'registry.lan',
           repository: 'web',

@@ -1,7 +1,7 @@
 /** Layer downloads with dropped connections and misbehaving servers. */
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { ImageSource, LayerDescriptor } from '../../../src/runtime/provision/image-source.js';
-import { type Answer, collect, FakeRegistry } from './fake-registry.js';
+import { collect, FakeRegistry, type RegistryHandler } from './fake-registry.js';
 
 const { signal } = new AbortController();
 const DATA = Buffer.from(Array.from({ length: 3000 }, (_, i) => i % 251));
@@ -17,7 +17,7 @@ beforeEach(async () => {
 afterEach(() => registry.close());
 
 /** Publishes a layer whose requests are handled by `answers` in order. The last handler repeats. */
-async function layerThat(answers: readonly Answer[], options = {}): Promise<void> {
+async function layerThat(answers: readonly RegistryHandler[], options = {}): Promise<void> {
   const image = registry.putImage('web', 'latest', ['x']);
   const blob = registry.putBlob('web', DATA);
   const { layers, ...others } = image.manifest;
@@ -39,16 +39,16 @@ const startOf = (range = '') => Number(/^bytes=(\d+)-$/.exec(range)?.[1] ?? 0);
 
 /** Returns a handler that sends at most `count` bytes and then drops the connection. */
 const part =
-  (count: number): Answer =>
+  (count: number): RegistryHandler =>
   ({ headers }, response) => {
     const from = startOf(headers.range);
     const content = `bytes ${from}-${DATA.length - 1}/${DATA.length}`;
     response.writeHead(from === 0 ? 200 : 206, { 'content-length': DATA.length - from, 'content-range': content });
     response.write(DATA.subarray(from, from + count), () => setTimeout(() => response.destroy(), 20));
   };
-const whole: Answer = (_request, response) => response.end(DATA);
+const whole: RegistryHandler = (_request, response) => response.end(DATA);
 const refuse =
-  (status: number): Answer =>
+  (status: number): RegistryHandler =>
   (_request, response) =>
     response.writeHead(status).end();
 
@@ -73,7 +73,7 @@ describe('a layer download', () => {
   });
 
   test('retries if the server sends the wrong range', async () => {
-    const wrong: Answer = (_request, response) =>
+    const wrong: RegistryHandler = (_request, response) =>
       response.writeHead(206, { 'content-range': 'bytes 1005-2999/3000' }).end(DATA.subarray(1005));
     await layerThat([part(1000), wrong, part(3000)]);
     expect(await fetchLayer()).toEqual(DATA);

@@ -3,7 +3,7 @@ import { text } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { rankPlatform } from '../../../src/runtime/provision/platform.js';
-import { type Answer, collect, descriptorOf, type FakeImage, FakeRegistry } from './fake-registry.js';
+import { collect, descriptorOf, type FakeImage, FakeRegistry, type RegistryHandler } from './fake-registry.js';
 
 const { signal } = new AbortController();
 const MANIFEST = '/v2/web/manifests/1';
@@ -23,16 +23,16 @@ afterEach(() => {
 });
 
 /** Adds a handler in front of the earlier ones. A request is passed on if the handler returns undefined. */
-function intercept(server: FakeRegistry, handle: (...args: Parameters<Answer>) => unknown): void {
+function intercept(server: FakeRegistry, handle: (...args: Parameters<RegistryHandler>) => unknown): void {
   const next = server.guard;
   server.guard = (request, response) => handle(request, response) !== undefined || next(request, response);
 }
 
-function failOnce(server: FakeRegistry, handle: (...args: Parameters<Answer>) => unknown): void {
+function failOnce(server: FakeRegistry, handle: (...args: Parameters<RegistryHandler>) => unknown): void {
   intercept(server, (request, response) => (server.asked.length === 1 ? handle(request, response) : undefined));
 }
 
-function onPath(server: FakeRegistry, prefix: string, handle: (...args: Parameters<Answer>) => unknown): void {
+function onPath(server: FakeRegistry, prefix: string, handle: (...args: Parameters<RegistryHandler>) => unknown): void {
   intercept(server, (request, response) => (request.url?.startsWith(prefix) ? handle(request, response) : undefined));
 }
 

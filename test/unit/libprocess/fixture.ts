@@ -9,13 +9,17 @@ import type { HttpLimits } from '../../../src/http/http-limits.js';
 import { LibprocessPeer, type PeerOptions } from '../../harness/libprocess-peer.js';
 import { silentLogger, startServer, type TestRoute } from '../http/fixture.js';
 
-export interface OfficeOptions {
+export interface TransportFixtureOptions {
   readonly limits?: Partial<LibprocessLimits>;
   readonly httpLimits?: Partial<HttpLimits>;
   readonly takesAnyAddress?: boolean;
 }
 
-export async function startOffice({ limits = {}, httpLimits = {}, takesAnyAddress = false }: OfficeOptions = {}) {
+export async function startTransport({
+  limits = {},
+  httpLimits = {},
+  takesAnyAddress = false,
+}: TransportFixtureOptions = {}) {
   const told: string[] = [];
   const tell = (fields: object, message: string) => void told.push(`${message} ${JSON.stringify(fields)}`);
   const logger = { ...silentLogger, warn: tell, error: tell };

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { LibprocessTransport } from '../../../src/daemon/libprocess/transport.js';
 import { until } from '../http/fixture.js';
-import { startOffice, startPeer, startPort } from './fixture.js';
+import { startPeer, startPort, startTransport } from './fixture.js';
 
 const NAME = 'mesos.internal.ResourceOffersMessage';
 const FROM = 'master@127.0.0.1:5';
@@ -26,7 +26,7 @@ function linkTo(office: LibprocessTransport, to: string) {
 
 describe('a libprocess link', () => {
   it('writes the request format of libmesos 0.22', async () => {
-    const { office } = await startOffice();
+    const { office } = await startTransport();
     let text = '';
     const to = await startPort((socket) =>
       socket.on('data', (bytes) => {
@@ -43,7 +43,7 @@ describe('a libprocess link', () => {
   });
 
   it('row 13: does not wait for responses, and flushes its queue on close', async () => {
-    const { office } = await startOffice();
+    const { office } = await startTransport();
     const peer = await startPeer({ answers: false });
     const { link, heard } = linkTo(office, peer.pid);
     for (let i = 0; i < 10; i++) link.send(NAME, Uint8Array.of(i));
@@ -54,7 +54,7 @@ describe('a libprocess link', () => {
   });
 
   it('row 24: reconnects when the connection closes, and reports a gap', async () => {
-    const { office } = await startOffice();
+    const { office } = await startTransport();
     const peer = await startPeer();
     const { link, heard } = linkTo(office, peer.pid);
     link.send(NAME, Uint8Array.of(1));
@@ -67,7 +67,7 @@ describe('a libprocess link', () => {
   });
 
   it('row 23: reports an exit when the connection is refused', async () => {
-    const { office } = await startOffice();
+    const { office } = await startTransport();
     const peer = await startPeer();
     const { heard, exit } = linkTo(office, peer.pid);
     await until('the connection', () => heard.length === 1 && peer.connections === 1);
@@ -77,7 +77,7 @@ describe('a libprocess link', () => {
   });
 
   it('reports an exit when a different process owns the port', async () => {
-    const { office } = await startOffice();
+    const { office } = await startTransport();
     const peer = await startPeer({ id: 'scheduler-new' });
     const { link, exit } = linkTo(office, peer.pid.replace('new', 'old'));
     link.send(NAME, Uint8Array.of(1));
@@ -85,7 +85,7 @@ describe('a libprocess link', () => {
   });
 
   it('reports an exit when the peer closes every connection immediately', async () => {
-    const { office } = await startOffice({ limits: { shortestLifeMs: 600_000 } });
+    const { office } = await startTransport({ limits: { shortestLifeMs: 600_000 } });
     let connections = 0;
     const to = await startPort((socket) => {
       connections += 1;
@@ -98,14 +98,14 @@ describe('a libprocess link', () => {
     [{ maxQueuedBytes: 1 << 20 }, 'exited: it reads too slowly'],
     [{ stallMs: 50 }, 'exited: it reads nothing'],
   ])('reports an exit when the peer does not read: %j', async (limits, why) => {
-    const { office } = await startOffice({ limits });
+    const { office } = await startTransport({ limits });
     const { link, exit } = linkTo(office, await startPort((socket) => socket.pause()));
     for (let i = 0; i < 48; i++) link.send(NAME, Buffer.alloc(1 << 20));
     expect(await exit()).toBe(why);
   });
 
   it('row 11: stays open while idle', async () => {
-    const { office } = await startOffice({ limits: { stallMs: 20 } });
+    const { office } = await startTransport({ limits: { stallMs: 20 } });
     const peer = await startPeer();
     const { link, heard } = linkTo(office, peer.pid);
     await until('the connection', () => heard.length === 1);
@@ -116,7 +116,7 @@ describe('a libprocess link', () => {
   });
 
   it('calls onDrained when a large queue has been written', async () => {
-    const { office } = await startOffice();
+    const { office } = await startTransport();
     const { link, heard } = linkTo(office, await startPort((socket) => socket.resume()));
     link.send(NAME, Buffer.alloc(1 << 20));
     expect(link.queuedBytes).toBeGreaterThan(1 << 20);
@@ -125,7 +125,7 @@ describe('a libprocess link', () => {
   });
 
   it.each([{ maxLinks: 1 }, { maxLinksToHost: 1 }])('fails asynchronously beyond the limit %j', async (limits) => {
-    const { office } = await startOffice({ limits });
+    const { office } = await startTransport({ limits });
     const peer = await startPeer();
     const first = linkTo(office, peer.pid);
     const { heard, exit } = linkTo(office, peer.pid);

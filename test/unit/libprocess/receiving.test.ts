@@ -5,7 +5,7 @@ import { describe, expect, it } from 'vitest';
 import { validateClaimedUpid } from '../../../src/daemon/libprocess/senders.js';
 import { requestBytes, type SenderForm } from '../../harness/libprocess-peer.js';
 import { rawClient, until } from '../http/fixture.js';
-import { startOffice, startPeer } from './fixture.js';
+import { startPeer, startTransport } from './fixture.js';
 
 const NAME = 'mesos.internal.KillTaskMessage';
 const FROM = 'scheduler(1)@127.0.0.1:7';
@@ -21,7 +21,7 @@ describe('incoming libprocess messages', () => {
     ['3', 'mesos-go', [202, 202]],
     ['3', 'pesos', [202, 202]],
   ])('row %s: are accepted in the format of %s on one connection', async (_row, form, answers) => {
-    const { office, port, got } = await startOffice();
+    const { office, port, got } = await startTransport();
     office.open('slave(1)', (one) => got.push(one));
     const peer = await startPeer({ form });
     peer.sendBody(`slave(1)@127.0.0.1:${port}`, NAME, Buffer.from('one'));
@@ -34,7 +34,7 @@ describe('incoming libprocess messages', () => {
   });
 
   it('rows 4 and 5: keep their order when pipelined or sent byte by byte', async () => {
-    const { port, got } = await startOffice();
+    const { port, got } = await startTransport();
     const { socket } = rawClient(port, '');
     await once(socket.setNoDelay(true), 'connect');
     for (const byte of message('a')) {
@@ -47,7 +47,7 @@ describe('incoming libprocess messages', () => {
   });
 
   it('rows 6, 7, 8 and 14: are not delivered if rejected, and the connection stays open', async () => {
-    const { port, got, told } = await startOffice();
+    const { port, got, told } = await startTransport();
     const client = rawClient(
       port,
       [
@@ -68,7 +68,7 @@ describe('incoming libprocess messages', () => {
 
   it('row 11: exempt their connection from the HTTP idle timeout', async () => {
     const httpLimits = { keepAliveTimeoutMs: 50, connectionCheckIntervalMs: 20 };
-    const { port, got } = await startOffice({ httpLimits, limits: { stallMs: 50 } });
+    const { port, got } = await startTransport({ httpLimits, limits: { stallMs: 50 } });
     const driver = rawClient(port, message('before'));
     await until('the first', () => got.length === 1);
     await rawClient(port, 'GET /hello HTTP/1.1\r\nHost: localhost\r\n\r\n').ended;
@@ -77,7 +77,7 @@ describe('incoming libprocess messages', () => {
   });
 
   it('row 12: are all delivered even if the sender reads no responses', async () => {
-    const { port, got } = await startOffice();
+    const { port, got } = await startTransport();
     const socket = connect(port, '127.0.0.1')
       .pause()
       .on('error', () => undefined);
@@ -90,13 +90,13 @@ describe('incoming libprocess messages', () => {
   });
 
   it('are delivered if the sender closes right after sending', async () => {
-    const { port, got } = await startOffice();
+    const { port, got } = await startTransport();
     rawClient(port, '').socket.end(message('last'));
     await until('it', () => got.length === 1);
   });
 
   it('are still delivered after a receiver has thrown', async () => {
-    const { office, port, got, told } = await startOffice();
+    const { office, port, got, told } = await startTransport();
     office.open('broken', () => {
       throw new Error('a fault of ours');
     });
@@ -110,7 +110,7 @@ describe('incoming libprocess messages', () => {
     ['too slow', { messageTimeoutMs: 20 }, message('xyz').slice(0, -3), 408],
     ['too much at once', { maxBytesInFlight: 9000 }, message('x'.repeat(20_000)).slice(0, -3), 503],
   ])('close their connection if they are %s', async (_what, limits, text, status) => {
-    const { port, got } = await startOffice({ limits });
+    const { port, got } = await startTransport({ limits });
     const client = rawClient(port, text);
     await client.ended;
     expect([statuses(client.text()), got]).toEqual([[status], []]);
@@ -119,7 +119,7 @@ describe('incoming libprocess messages', () => {
 
 describe('ordinary HTTP connections on the libprocess port', () => {
   it('reach the HTTP server intact even if the request line is fragmented', async () => {
-    const { port } = await startOffice();
+    const { port } = await startTransport();
     const client = rawClient(port, 'PO');
     await once(client.socket.setNoDelay(true), 'connect');
     client.socket.write('ST /hel');
@@ -130,14 +130,14 @@ describe('ordinary HTTP connections on the libprocess port', () => {
   });
 
   it.each(['', 'POST /mas'])('get 408 if they stall after %j', async (text) => {
-    const { port } = await startOffice({ httpLimits: { headersTimeoutMs: 30 } });
+    const { port } = await startTransport({ httpLimits: { headersTimeoutMs: 30 } });
     const client = rawClient(port, text);
     await client.ended;
     expect(statuses(client.text())).toEqual([408]);
   });
 
   it.each(['', 'POST /mas'])('are cleaned up when they close after %j', async (text) => {
-    const { port, server } = await startOffice({ httpLimits: { headersTimeoutMs: 600_000 } });
+    const { port, server } = await startTransport({ httpLimits: { headersTimeoutMs: 600_000 } });
     const client = rawClient(port, text);
     await until('the connection', () => server.connectionCount === 1);
     client.socket.end();

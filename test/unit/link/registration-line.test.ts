@@ -10,7 +10,7 @@ import {
   RegistrationQueue,
 } from '../../../src/daemon/link/registration-queue.js';
 
-class Line {
+class QueueFixture {
   isBusy = false;
   readonly line = new RegistrationQueue(() => this.isBusy);
   readonly admitted: number[] = [];
@@ -35,20 +35,20 @@ class Line {
 }
 
 test('admits one batch of registrations immediately and one per tick, in order', async () => {
-  const many = new Line(2 * BATCH_LIMIT.count + 1);
+  const many = new QueueFixture(2 * BATCH_LIMIT.count + 1);
   expect(await many.counts()).toEqual([BATCH_LIMIT.count, 2 * BATCH_LIMIT.count, 2 * BATCH_LIMIT.count + 1]);
   expect(many.admitted).toEqual([...many.admitted.keys()]);
 });
 
 test('admits fewer large registrations per batch, but at least one', async () => {
-  expect(await new Line(5, BATCH_LIMIT.bytes / 2).counts()).toEqual([2, 4, 5]);
-  expect(await new Line(3, BATCH_LIMIT.bytes * 10).counts()).toEqual([1, 2, 3]);
+  expect(await new QueueFixture(5, BATCH_LIMIT.bytes / 2).counts()).toEqual([2, 4, 5]);
+  expect(await new QueueFixture(3, BATCH_LIMIT.bytes * 10).counts()).toEqual([1, 2, 3]);
 });
 
 test('a busy master admits registrations at a lower rate', async () => {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
   onTestFinished(() => void vi.useRealTimers());
-  const busy = new Line(4, BATCH_LIMIT.bytes);
+  const busy = new QueueFixture(4, BATCH_LIMIT.bytes);
   busy.isBusy = true;
   for (let turn = 0; turn < 5; turn++) await nextTurn();
   expect(busy.admitted).toEqual([0]);
@@ -68,7 +68,7 @@ test.each([
     clock.mockRestore();
     vi.useRealTimers();
   });
-  const busy = new Line(10, BATCH_LIMIT.bytes);
+  const busy = new QueueFixture(10, BATCH_LIMIT.bytes);
   busy.isBusy = true;
   await nextTurn();
   clock.mockReturnValue(intervals * BUSY_INTERVAL_MS);
@@ -80,11 +80,11 @@ test.each([
 });
 
 test('admits the oldest registrations immediately when the queue exceeds its byte limit', async () => {
-  expect(await new Line(6, MAX_WAITING_BYTES / 2).counts()).toEqual([4, 5, 6]);
+  expect(await new QueueFixture(6, MAX_WAITING_BYTES / 2).counts()).toEqual([4, 5, 6]);
 });
 
 test('limits the number of queued registrations regardless of their size', () => {
-  const tiny = new Line(MAX_WAITING_COUNT + 2 * BATCH_LIMIT.count, 1);
+  const tiny = new QueueFixture(MAX_WAITING_COUNT + 2 * BATCH_LIMIT.count, 1);
   onTestFinished(() => {
     for (let connectionId = 0; tiny.line.length > 0; connectionId++) tiny.line.drop(connectionId);
   });
@@ -92,7 +92,7 @@ test('limits the number of queued registrations regardless of their size', () =>
 });
 
 test('drops the queued registrations of a closed connection or channel', async () => {
-  const some = new Line(22, BATCH_LIMIT.bytes);
+  const some = new QueueFixture(22, BATCH_LIMIT.bytes);
   some.line.drop(0);
   some.line.drop(1);
   some.line.drop(2, 20);

@@ -24,7 +24,7 @@ import { silentLogger } from '../http/fixture.js';
 export const TIMES = { graceMs: 60_000, sweepMs: 5, longestBeatMs: 100_000 };
 export const PING_TIMEOUT_MS = 600_000;
 
-export class HandClock implements Clock {
+export class ManualClock implements Clock {
   readonly #start = systemClock.now();
   #passedMs = 0;
   #movedMs = 0;
@@ -48,11 +48,11 @@ export class HandClock implements Clock {
 
 const ends: (() => unknown)[] = [];
 
-export function atEnd(end: () => unknown): void {
+export function addCleanup(end: () => unknown): void {
   ends.push(end);
 }
 
-export async function endAll(): Promise<void> {
+export async function runCleanups(): Promise<void> {
   for (const end of ends.splice(0).reverse()) await end();
 }
 
@@ -68,7 +68,7 @@ export interface FakeMasterOptions {
 const NO_LEADER: LinkLeadership = { leading: false, message: 'No master leads yet' };
 
 export class FakeMaster {
-  readonly clock = new HandClock();
+  readonly clock = new ManualClock();
   readonly frames: Parameters<LinkAcceptorObserver['onFrame']>[0][] = [];
   readonly closed: number[] = [];
   readonly logs: string[] = [];
@@ -121,7 +121,7 @@ export class FakeMaster {
   static async start(options: FakeMasterOptions = {}): Promise<FakeMaster> {
     const master = new FakeMaster(options);
     ({ port: master.port } = await master.#server.listen({ ip: '127.0.0.1', port: 0 }));
-    atEnd(() => master.stop());
+    addCleanup(() => master.stop());
     return master;
   }
 
@@ -226,7 +226,7 @@ export class FakeAgent {
       ...options,
     });
     this.client.start();
-    atEnd(() => this.client.close());
+    addCleanup(() => this.client.close());
   }
 
   get last(): string | undefined {

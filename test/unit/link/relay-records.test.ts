@@ -8,9 +8,9 @@ import { encodeProtobuf } from '../../../src/wire/codec.js';
 import { LinkRecord, TrunkRecord } from '../../../src/wire/gen/mesoctl-link.js';
 import { encodeRecord } from '../../../src/wire/recordio.js';
 import { until } from '../http/fixture.js';
-import { atEnd, endAll, FakeMaster } from './relay-fixture.js';
+import { addCleanup, FakeMaster, runCleanups } from './relay-fixture.js';
 
-afterEach(endAll);
+afterEach(runCleanups);
 
 const ofLink = (record: LinkRecord) => encodeProtobuf(LinkRecord, record);
 const ofTrunk = (record: TrunkRecord) => encodeProtobuf(TrunkRecord, record);
@@ -25,7 +25,7 @@ async function say(master: FakeMaster, headers: Record<string, string>, payloads
       outcome.kind === 'connected' ? resolve(outcome.socket) : reject(new Error(JSON.stringify(outcome))),
     ),
   );
-  atEnd(() => socket.destroy());
+  addCleanup(() => socket.destroy());
   socket.on('error', () => undefined).resume();
   socket.write(Buffer.concat(payloads.map(encodeRecord)));
   return socket;

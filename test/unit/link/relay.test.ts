@@ -16,16 +16,16 @@ import { encodeRecord } from '../../../src/wire/recordio.js';
 import { identityOf, newAuthority, ringOf } from '../../harness/identities.js';
 import { until } from '../http/fixture.js';
 import {
-  atEnd,
-  endAll,
+  addCleanup,
   FakeAgent,
   FakeMaster,
   type FakeMasterOptions,
   PING_TIMEOUT_MS,
+  runCleanups,
   TIMES,
 } from './relay-fixture.js';
 
-afterEach(endAll);
+afterEach(runCleanups);
 
 /** Starts three masters. The first leads in term 1. */
 async function startThree(options: (at: number) => FakeMasterOptions = () => ({})) {
@@ -259,7 +259,7 @@ describe('failover of relayed agents', () => {
       );
     });
     await once(hanging.listen(0, '127.0.0.1'), 'listening');
-    atEnd(() => [hanging.close(), ...sockets.map((socket) => socket.destroy())]);
+    addCleanup(() => [hanging.close(), ...sockets.map((socket) => socket.destroy())]);
     const agent = new FakeAgent([{ address: `127.0.0.1:${(hanging.address() as { port: number }).port}` }, c]);
     await until('it has moved', () => agent.events.length === 3);
     expect(agent.events).toEqual(['up 1 carried', 'lost idle', 'up 1 carried']);
@@ -459,7 +459,7 @@ describe('without a relay', () => {
       const hello = { min_version: 1, max_version: 1, watch };
       outcome.socket.write(encodeRecord(encodeProtobuf(link.LinkRecord, { hello })));
       await once(outcome.socket, 'data');
-      atEnd(() => outcome.socket.destroy());
+      addCleanup(() => outcome.socket.destroy());
       return outcome.socket.resume();
     };
     await socketOf(true);

@@ -12,17 +12,17 @@ import { dialLink } from '../../../src/daemon/link/link-dial.js';
 import { RejectedAgentLog } from '../../../src/daemon/link/refused-agents.js';
 import { silentLogger, startServer, until } from '../http/fixture.js';
 
-interface Word {
+interface LogEntry {
   readonly fields: object;
   readonly message: string;
 }
 
-function listener(): { readonly words: Word[]; readonly logger: Logger } {
-  const words: Word[] = [];
+function listener(): { readonly words: LogEntry[]; readonly logger: Logger } {
+  const words: LogEntry[] = [];
   return { words, logger: { ...silentLogger, warn: (fields, message) => words.push({ fields, message }) } };
 }
 
-class HandClock implements Clock {
+class ManualClock implements Clock {
   ms = 5;
   now() {
     return { monotonicMs: this.ms, unixMs: this.ms };
@@ -65,7 +65,7 @@ test('a 403 from the master is reported with a hint about --allowed-hosts', asyn
 });
 
 test('connection failures are logged once a minute, and immediately again after a success', () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const { words, logger } = listener();
   const attempts = new FailedAttempts(clock, logger);
   const fail = () => {
@@ -83,7 +83,7 @@ test('connection failures are logged once a minute, and immediately again after 
 
 test('connection failures are logged only after every master was tried', () => {
   const { words, logger } = listener();
-  const attempts = new FailedAttempts(new HandClock(), logger);
+  const attempts = new FailedAttempts(new ManualClock(), logger);
   for (const [master, why] of [
     ['m2', 'nobody'],
     ['m3', 'nobody'],
@@ -97,7 +97,7 @@ test('connection failures are logged only after every master was tried', () => {
 });
 
 test('a master logs join attempts from another cluster once a minute', () => {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const { words, logger } = listener();
   const refused = new RejectedAgentLog(clock, logger);
   for (clock.ms = 0; clock.ms < 120_000; clock.ms += 1_000) {

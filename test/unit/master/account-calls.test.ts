@@ -22,7 +22,7 @@ import { parseAcls } from '../../../src/security/rules/acls.js';
 import { MAX_TICKET_BYTES, verifyTicket } from '../../../src/security/tickets/tickets.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { validateExtensionCall } from '../../../src/wire/validation/extension-call.js';
-import { MemoryRecordBook } from '../../harness/memory-record-book.js';
+import { MemoryRecordStore } from '../../harness/memory-record-book.js';
 
 const NOW = Date.UTC(2027, 2, 1);
 const clock = { now: () => ({ unixMs: NOW, monotonicMs: NOW }) };
@@ -32,12 +32,12 @@ const ann: Caller = { proof: 'token', principal: 'ann', level: 'operate' };
 const vic: Caller = { proof: 'token', principal: 'vic', level: 'view' };
 const old: Caller = { proof: 'credentials', principal: 'old' };
 
-let records: MemoryRecordBook;
+let records: MemoryRecordStore;
 let desk: AccountServices;
 let site: MasterHandlerContext;
 
 beforeEach(async () => {
-  records = new MemoryRecordBook();
+  records = new MemoryRecordStore();
   const accounts = new MasterAccounts({ records, clock, pin: () => pinOf(authority.certificate) });
   const { key, publicKey } = createKey();
   const node = { role: 'master', id: '5f0c1c9a-9a5e-4d5e-8f43-0a1b2c3d4e5f' } as const;

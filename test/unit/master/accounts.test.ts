@@ -8,7 +8,7 @@ import { deleteOutdatedTokens, startTokenCleanup } from '../../../src/daemon/mas
 import type { NodeRole } from '../../../src/security/identity.js';
 import { type CramResponse, createChallenge, parseCramResponse } from '../../../src/security/tokens/cram-md5.js';
 import type { CreatedToken, CreateToken, SetUser } from '../../../src/wire/gen/mesoctl-security.js';
-import { MemoryRecordBook } from '../../harness/memory-record-book.js';
+import { MemoryRecordStore } from '../../harness/memory-record-book.js';
 import { until } from '../../harness/process.mjs';
 import { silentLogger } from '../http/fixture.js';
 
@@ -18,12 +18,12 @@ const PIN = 'p'.repeat(43);
 const START = Date.UTC(2027, 2, 1);
 
 let nowMs: number;
-let records: MemoryRecordBook;
+let records: MemoryRecordStore;
 let accounts: MasterAccounts;
 
 beforeEach(() => {
   nowMs = START;
-  records = new MemoryRecordBook();
+  records = new MemoryRecordStore();
   const clock = { now: () => ({ unixMs: nowMs, monotonicMs: nowMs }) };
   accounts = new MasterAccounts({ records, clock, pin: () => PIN });
 });

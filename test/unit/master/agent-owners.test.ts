@@ -34,7 +34,7 @@ it("rejects another node that claims a disconnected agent's address", () => {
 });
 
 /** Creates a record store that applies changes only while `isOpen.value` is true. */
-function bookOf(shelf: RecordCache, isOpen = { value: true }): RecordStore {
+function recordStoreOf(shelf: RecordCache, isOpen = { value: true }): RecordStore {
   return {
     get: (kind, id) => shelf.get(kind, id),
     all: (kind) => shelf.all(kind),
@@ -50,7 +50,7 @@ function bookOf(shelf: RecordCache, isOpen = { value: true }): RecordStore {
 it("keeps an agent's first owner in memory until it can be persisted", async () => {
   const shelf = new RecordCache();
   const isOpen = { value: false };
-  const owners = new AgentOwners(bookOf(shelf, isOpen), silentLogger);
+  const owners = new AgentOwners(recordStoreOf(shelf, isOpen), silentLogger);
   owners.claim('S0', A);
   owners.claim('S0', B);
   expect(owners.ownerOf('S0')).toBe(A);
@@ -59,7 +59,7 @@ it("keeps an agent's first owner in memory until it can be persisted", async () 
   isOpen.value = true;
   owners.claim('S0', B);
   await new Promise(setImmediate);
-  expect(new AgentOwners(bookOf(shelf), silentLogger).ownerOf('S0')).toBe(A);
+  expect(new AgentOwners(recordStoreOf(shelf), silentLogger).ownerOf('S0')).toBe(A);
   await owners.keepOnly((id) => id !== 'S0');
   expect(owners.ownerOf('S0')).toBeUndefined();
 });

@@ -25,7 +25,7 @@ const COUNTERS = new JsonEntrySerializer((counter: Counter) => {
   return [{ count: integer(counter.count) }];
 });
 
-function bookOf(size: number): PagedMap<Counter> {
+function countersOf(size: number): PagedMap<Counter> {
   const book = new PagedMap<Counter>();
   for (let i = 0; i < size; i++) book.set(String(i), new Counter());
   return book;
@@ -36,16 +36,16 @@ const listOf = (book: PagedMap<Counter>) => (draft: ResponseBuilder) =>
 const countsIn = (parts: readonly BodyPart[]): number[] =>
   JSON.parse(joinParts(parts).toString()).counters.map(({ count }: Counter) => count);
 
-let desk = new ResponseCache();
+let responseCache = new ResponseCache();
 afterEach(() => {
-  desk.close();
-  desk = new ResponseCache();
+  responseCache.close();
+  responseCache = new ResponseCache();
   written.length = 0;
 });
 
 describe('a large response', () => {
   it('is a consistent snapshot even if the state changes during rendering', async () => {
-    const book = bookOf(200_000);
+    const book = countersOf(200_000);
     let turns = 0;
     const write = (draft: ResponseBuilder) => {
       turns++;
@@ -53,40 +53,43 @@ describe('a large response', () => {
       book.get('199999')?.add();
       return listOf(book)(draft);
     };
-    const counts = countsIn(await desk.ask('list', write));
+    const counts = countsIn(await responseCache.ask('list', write));
     expect(turns).toBeGreaterThan(1);
     expect(counts).toHaveLength(200_000);
     expect([counts[0], counts.at(-1)]).toEqual([turns, turns]);
   });
 
   it('is not affected by later changes', async () => {
-    const book = bookOf(500);
-    const pieces = await desk.ask('list', listOf(book));
+    const book = countersOf(500);
+    const pieces = await responseCache.ask('list', listOf(book));
     for (const counter of book.values()) counter.add();
-    const later = await desk.ask('list', listOf(book));
+    const later = await responseCache.ask('list', listOf(book));
     expect(new Set(countsIn(pieces))).toEqual(new Set([0]));
     expect(new Set(countsIn(later))).toEqual(new Set([1]));
   });
 
   it('is shared by concurrent requests, and only changed entries are serialized again', async () => {
-    const book = bookOf(500);
-    const [one, other] = await Promise.all([desk.ask('list', listOf(book)), desk.ask('list', listOf(book))]);
+    const book = countersOf(500);
+    const [one, other] = await Promise.all([
+      responseCache.ask('list', listOf(book)),
+      responseCache.ask('list', listOf(book)),
+    ]);
     expect(one).toBe(other);
     expect(written).toHaveLength(500);
     book.get('7')?.add();
     book.delete('8');
     book.set('new', new Counter());
     written.length = 0;
-    expect(countsIn(await desk.ask('list', listOf(book)))).toHaveLength(500);
+    expect(countsIn(await responseCache.ask('list', listOf(book)))).toHaveLength(500);
     expect(written).toEqual([book.get('7'), book.get('new')]);
   });
 
   it('is a valid list when its first entries produce no output', async () => {
-    const book = bookOf(3);
+    const book = countersOf(3);
     book.get('2')?.add();
     const form = new JsonEntrySerializer(({ count }: Counter) => (count === 0 ? [] : [{ count: integer(count) }]));
     const list = (draft: ResponseBuilder) => draft.fill(jsonTemplateOf({ counters: new JsonPages(book.pages, form) }));
-    const parts = await desk.ask('list', list);
+    const parts = await responseCache.ask('list', list);
     expect(joinParts(parts).toString()).toBe('{"counters":[{"count":1}]}');
     expect(byteLengthOfParts(parts)).toBe('{"counters":[{"count":1}]}'.length);
   });
@@ -95,8 +98,8 @@ describe('a large response', () => {
     const fail = () => {
       throw new Error('no');
     };
-    await expect(desk.ask('list', fail)).rejects.toThrow('no');
-    expect(countsIn(await desk.ask('list', listOf(bookOf(1))))).toEqual([0]);
+    await expect(responseCache.ask('list', fail)).rejects.toThrow('no');
+    expect(countsIn(await responseCache.ask('list', listOf(countersOf(1))))).toEqual([0]);
   });
 });
 
@@ -118,40 +121,40 @@ describe('an incrementally computed response', () => {
   const textOf = async (asked: Promise<readonly BodyPart[]>) => joinParts(await asked).toString();
 
   it('reflects the state at its first yield', async () => {
-    const book = bookOf(2_000);
+    const book = countersOf(2_000);
     for (const counter of book.values()) counter.add();
     const goOn = () => {
       for (const counter of book.values()) counter.add();
       book.delete(String(book.size - 1));
     };
-    expect(await textOf(desk.ask('sum', sumOf(book, goOn)))).toBe('{"sum":2000}');
-    expect(await textOf(desk.ask('sum', sumOf(book)))).not.toBe('{"sum":2000}');
+    expect(await textOf(responseCache.ask('sum', sumOf(book, goOn)))).toBe('{"sum":2000}');
+    expect(await textOf(responseCache.ask('sum', sumOf(book)))).not.toBe('{"sum":2000}');
   });
 
   it('is never older than its request: requests during a render share the next render', async () => {
-    const book = bookOf(2_000);
+    const book = countersOf(2_000);
     const later: Promise<string>[] = [];
     let pauses = 0;
     const ask = () => {
       pauses++;
       if (later.length === 3) return;
       book.get('0')?.add();
-      later.push(textOf(desk.ask('sum', write)));
+      later.push(textOf(responseCache.ask('sum', write)));
     };
     const write = sumOf(book, ask);
-    expect(await textOf(desk.ask('sum', write))).toBe('{"sum":0}');
+    expect(await textOf(responseCache.ask('sum', write))).toBe('{"sum":0}');
     expect(await Promise.all(later)).toEqual(['{"sum":3}', '{"sum":3}', '{"sum":3}']);
     // There were two renders, each yielding once per page.
     expect(pauses).toBe(2 * [...book.pages].length);
   });
 
   it('that fails midway rejects its request without affecting the next', async () => {
-    const book = bookOf(10);
+    const book = countersOf(10);
     const fail = () => {
       throw new Error('no');
     };
-    await expect(desk.ask('sum', sumOf(book, fail))).rejects.toThrow('no');
-    expect(await textOf(desk.ask('sum', sumOf(book)))).toBe('{"sum":0}');
+    await expect(responseCache.ask('sum', sumOf(book, fail))).rejects.toThrow('no');
+    expect(await textOf(responseCache.ask('sum', sumOf(book)))).toBe('{"sum":0}');
   });
 });
 
@@ -164,7 +167,7 @@ describe('the chunk cache', () => {
 
   it('evicts the least recently used chunks to stay within its size limit', () => {
     const store = new ChunkCache({ keepMs: 60_000, maxBytes: 10_000 });
-    const book = bookOf(500);
+    const book = countersOf(500);
     fill(store, book);
     expect(store.bytes).toBe('{"count":0},'.length * 500);
     const others = new JsonEntrySerializer((counter: Counter) => [{ other: integer(counter.count) }]);
@@ -181,7 +184,7 @@ describe('the chunk cache', () => {
 
   it('expires unused chunks', async () => {
     const store = new ChunkCache({ keepMs: 20, maxBytes: 1e9 });
-    fill(store, bookOf(500));
+    fill(store, countersOf(500));
     await expect.poll(() => store.bytes).toBe(0);
     store.close();
   });

@@ -29,7 +29,7 @@ import { writeNow } from './support/read-documents.js';
 import { describeSummary, describeTasks } from './support/whole-documents.js';
 import { describeRoles, getOperations, getRoles } from './support/whole-roles.js';
 import { getState } from './support/whole-state.js';
-import { MOVE_KINDS, type Move, World } from './support/world.js';
+import { ClusterSimulation, MOVE_KINDS, type Move } from './support/world.js';
 
 const moves = fc.array(fc.record<Move>({ kind: fc.constantFrom(...MOVE_KINDS), who: fc.nat(5), what: fc.nat(59) }), {
   minLength: 10,
@@ -74,7 +74,7 @@ function checkAnswers(view: MasterView, format: MessageFormat, draft: ResponseBu
 }
 
 /** Checks the incrementally computed responses, with one query of each kind per call. */
-function checkWorkedOut(view: MasterView, store: ChunkCache, time: number): void {
+function checkComputedResponses(view: MasterView, store: ChunkCache, time: number): void {
   const same = (write: RenderFunction, whole: unknown) =>
     expectSame(writeNow(write, store).toString(), stringifyLegacy(whole));
   same((draft) => writeSummary(siteOf(view), draft), describeSummary(siteOf(view)));
@@ -141,7 +141,7 @@ describe('responses assembled from cached chunks', () => {
       fc.assert(
         fc.property(moves, (played) => {
           const store = new ChunkCache();
-          const world = new World({ allocator: 'hierarchical', stepBudget: 2000 });
+          const world = new ClusterSimulation({ allocator: 'hierarchical', stepBudget: 2000 });
           const view = see(world.harness.core.view);
           for (const [time, move] of played.entries()) {
             world.play(move);
@@ -149,7 +149,7 @@ describe('responses assembled from cached chunks', () => {
             const draft = new ResponseBuilder(store, new TimeSlice(Number.POSITIVE_INFINITY));
             expectSame(joinParts(draft.fill(jsonTemplateOf(state))).toString(), stringifyLegacy(state));
             for (const format of ['json', 'protobuf'] as const) checkAnswers(view, format, draft);
-            checkWorkedOut(view, store, time);
+            checkComputedResponses(view, store, time);
           }
           store.close();
         }),
@@ -162,7 +162,7 @@ describe('responses assembled from cached chunks', () => {
   it('are unfiltered for a caller that is authorized for every object', () => {
     fc.assert(
       fc.property(moves, (played) => {
-        const world = new World({ allocator: 'hierarchical', stepBudget: 2000 });
+        const world = new ClusterSimulation({ allocator: 'hierarchical', stepBudget: 2000 });
         const { view } = world.harness.core;
         const seen = seenBy(WHOLLY, view);
         for (const move of played) world.play(move);

@@ -8,9 +8,10 @@ import { type FakeScheduler, taskInfo } from './support/fake-scheduler.js';
 import { cpusMem, Harness } from './support/harness.js';
 import { offeredPair, PARTITION_AWARE, type Pair, runningPair } from './support/scenarios.js';
 
-const told = ({ harness, scheduler }: Pick<Pair, 'harness' | 'scheduler'>): Response_FrameworkCalls =>
+const callHistoryOf = ({ harness, scheduler }: Pick<Pair, 'harness' | 'scheduler'>): Response_FrameworkCalls =>
   present(describeCalls(harness.core.view, scheduler.id), 'the framework is known');
-const calls = (pair: Pick<Pair, 'harness' | 'scheduler'>): readonly Response_SchedulerCall[] => told(pair).calls ?? [];
+const calls = (pair: Pick<Pair, 'harness' | 'scheduler'>): readonly Response_SchedulerCall[] =>
+  callHistoryOf(pair).calls ?? [];
 const newest = (pair: Pair): Response_SchedulerCall => present(calls(pair).at(-1), 'there was a call');
 const lastError = (scheduler: FakeScheduler): string | undefined => scheduler.lastUpdate.message;
 
@@ -166,7 +167,7 @@ describe('the call history of a framework', () => {
       ['x', 2],
       ['y', 1],
     ]);
-    expect(told(pair).total).toBe(1004);
+    expect(callHistoryOf(pair).total).toBe(1004);
   });
 
   it('keeps 100 successful and 100 unsuccessful calls in chronological order', () => {
@@ -187,7 +188,7 @@ describe('the call history of a framework', () => {
     pair.scheduler.call({ type: 'DECLINE', decline: { offer_ids } });
     pair.scheduler.call({ type: 'SUPPRESS', suppress: { roles: [long, `x${long}`] } });
     expect(calls(pair).at(-2)).toMatchObject({ refused_total: 1000, named: [{ total: 1000 }] });
-    const text = JSON.stringify(told(pair));
+    const text = JSON.stringify(callHistoryOf(pair));
     expect(text.length).toBeLessThan(10_000);
     expect(text).not.toMatch(/\\ud[89a-f]/);
   });
@@ -204,12 +205,12 @@ describe('the call history of a framework', () => {
 
   it('is empty after a failover and sets has_earlier', () => {
     const before = offeredPair();
-    expect(told(before).has_earlier).toBe(false);
+    expect(callHistoryOf(before).has_earlier).toBe(false);
     const harness = new Harness({ store: before.harness.store });
     const scheduler = harness.scheduler(before.scheduler.info);
-    expect(told({ harness, scheduler })).toMatchObject({ has_earlier: true, total: 0, calls: [] });
+    expect(callHistoryOf({ harness, scheduler })).toMatchObject({ has_earlier: true, total: 0, calls: [] });
     scheduler.subscribe();
-    expect(told({ harness, scheduler })).toMatchObject({ has_earlier: true, total: 1 });
+    expect(callHistoryOf({ harness, scheduler })).toMatchObject({ has_earlier: true, total: 1 });
     expect(describeCalls(harness.core.view, 'nobody')).toBeUndefined();
   });
 });

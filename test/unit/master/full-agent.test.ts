@@ -12,7 +12,7 @@ const viewOf = ({ harness, agent }: Pair) => {
   if (view === undefined) throw new Error('the agent is gone');
   return view;
 };
-const tell = (pair: Pair, full?: string) =>
+const reportFull = (pair: Pair, full?: string) =>
   pair.agent.frame({
     update_agent: { total_resources: viewOf(pair).total.toWire(), ...(full === undefined ? {} : { full }) },
   });
@@ -20,7 +20,7 @@ const tell = (pair: Pair, full?: string) =>
 describe('a full agent', () => {
   it('has its offers rescinded, is not offered, and keeps its tasks', () => {
     const pair = runningPair(['t']);
-    tell(pair, FULL);
+    reportFull(pair, FULL);
     expect(viewOf(pair).offers.size).toBe(0);
     expect([...viewOf(pair).tasks]).toHaveLength(1);
     pair.harness.advance(10_000);
@@ -31,10 +31,10 @@ describe('a full agent', () => {
 
   it('is offered again once it is no longer full', () => {
     const pair = offeredPair({}, { allocator: realAllocator() });
-    tell(pair, FULL);
+    reportFull(pair, FULL);
     expect(pair.scheduler.types()).toContain('RESCIND');
     const offersBefore = pair.scheduler.types().filter((type) => type === 'OFFERS').length;
-    tell(pair);
+    reportFull(pair);
     pair.harness.advance(2_000);
     expect(pair.scheduler.types().filter((type) => type === 'OFFERS').length).toBeGreaterThan(offersBefore);
     expect(toApiAgent(pair.harness.core.view, pair.agent.id)).toMatchObject({ state: 'ACTIVE' });

@@ -31,9 +31,9 @@ const stop = (...machines: mesos.MachineID[]): master.Call => ({
 const modes = ({ core }: Harness) =>
   Object.fromEntries(Array.from(core.view.machines.values(), ({ id, mode }) => [id.hostname, mode]));
 const rescinds = (scheduler: FakeScheduler) => scheduler.types().filter((type) => type === 'RESCIND').length;
-const asked = (scheduler: FakeScheduler) =>
+const inverseOffersOf = (scheduler: FakeScheduler) =>
   scheduler.events.flatMap(({ inverse_offers }) => inverse_offers?.inverse_offers ?? []);
-const takenBack = (scheduler: FakeScheduler) =>
+const rescindedInverseOffers = (scheduler: FakeScheduler) =>
   scheduler.events.flatMap(({ rescind_inverse_offer }) => rescind_inverse_offer?.inverse_offer_id.value ?? []);
 
 /** Returns a cluster with a task on h1 and the remaining resources offered. */
@@ -219,18 +219,18 @@ describe('agents of a machine in the schedule', () => {
 
 describe('inverse offers', () => {
   /** Returns a cluster in which the framework with a task on h1 has received an inverse offer. */
-  function askedPair(options: HarnessOptions = {}): Pair & { readonly offer: mesos.InverseOffer } {
+  function pairWithInverseOffer(options: HarnessOptions = {}): Pair & { readonly offer: mesos.InverseOffer } {
     const pair = pairOn(options);
     pair.harness.operatorCall(schedule(window(H1)));
     pair.harness.settle();
-    const [offer] = asked(pair.scheduler);
+    const [offer] = inverseOffersOf(pair.scheduler);
     if (offer === undefined) throw new Error('there is no inverse offer');
     return { ...pair, offer };
   }
   const statuses = (harness: Harness) => maintenanceStatus(harness.core.view).draining_machines?.[0]?.statuses;
 
   it('are sent once to each framework with resources on the agent and listed in its state', () => {
-    const { harness, scheduler, agent, offer } = askedPair();
+    const { harness, scheduler, agent, offer } = pairWithInverseOffer();
     expect(offer).toMatchObject({
       id: { value: expect.stringMatching(/^m1-O\d+$/) },
       url: { scheme: 'http', path: '/slave(1)', address: { hostname: 'h1', ip: '10.0.0.1' } },
@@ -242,40 +242,40 @@ describe('inverse offers', () => {
     const other = harness.scheduler({ role: 'other' });
     other.subscribe({ suppressed_roles: ['other'] });
     harness.advance(10_000);
-    expect(asked(scheduler)).toHaveLength(1);
-    expect(asked(other)).toEqual([]);
+    expect(inverseOffersOf(scheduler)).toHaveLength(1);
+    expect(inverseOffersOf(other)).toEqual([]);
     const framework = harness.core.view.frameworks.get(scheduler.id);
     expect(framework === undefined ? undefined : describeFramework(framework).inverse_offers).toEqual([offer]);
   });
 
   it.each(['ACCEPT', 'DECLINE'] as const)('record %s with its time and are resent when the filter expires', (how) => {
-    const { harness, scheduler, offer } = askedPair();
+    const { harness, scheduler, offer } = pairWithInverseOffer();
     answer(scheduler, how, [offer], 20);
     const timestamp = { nanoseconds: (BigInt(START_UNIX_MS) + BigInt(harness.nowMs)) * 1_000_000n };
     expect(statuses(harness)).toEqual([{ status: how, framework_id: { value: scheduler.id }, timestamp }]);
     harness.advance(18_000);
-    expect(asked(scheduler)).toHaveLength(1);
+    expect(inverseOffersOf(scheduler)).toHaveLength(1);
     harness.advance(4_000);
-    expect(asked(scheduler)).toHaveLength(2);
+    expect(inverseOffersOf(scheduler)).toHaveLength(2);
     expect(statuses(harness)).toMatchObject([{ status: how }]);
   });
 
   it('are resent promptly with a zero filter and after REVIVE', () => {
-    const { harness, scheduler, offer } = askedPair();
+    const { harness, scheduler, offer } = pairWithInverseOffer();
     answer(scheduler, 'DECLINE', [offer], 0);
     harness.advance(1_000);
-    const again = asked(scheduler);
+    const again = inverseOffersOf(scheduler);
     expect(again).toHaveLength(2);
     answer(scheduler, 'DECLINE', again, 3600);
     harness.advance(5_000);
-    expect(asked(scheduler)).toHaveLength(2);
+    expect(inverseOffersOf(scheduler)).toHaveLength(2);
     scheduler.call({ type: 'REVIVE' });
     harness.settle();
-    expect(asked(scheduler)).toHaveLength(3);
+    expect(inverseOffersOf(scheduler)).toHaveLength(3);
   });
 
   it('ignore responses with an unknown ID or from another framework', () => {
-    const { harness, scheduler, offer } = askedPair();
+    const { harness, scheduler, offer } = pairWithInverseOffer();
     const other = harness.scheduler({ role: 'other' });
     other.subscribe();
     answer(other, 'ACCEPT', [offer]);
@@ -286,20 +286,20 @@ describe('inverse offers', () => {
   });
 
   it('are rescinded after --offer-timeout and resent', () => {
-    const { harness, scheduler, offer } = askedPair({ config: { offerTimeoutMs: 10_000 } });
+    const { harness, scheduler, offer } = pairWithInverseOffer({ config: { offerTimeoutMs: 10_000 } });
     harness.advance(12_000);
-    expect(takenBack(scheduler)).toEqual([offer.id.value]);
-    expect(asked(scheduler)).toHaveLength(2);
+    expect(rescindedInverseOffers(scheduler)).toEqual([offer.id.value]);
+    expect(inverseOffersOf(scheduler)).toHaveLength(2);
     expect(harness.core.view.inverseOffers.size).toBe(1);
   });
 
   it('are rescinded by a schedule change, which also clears the responses', () => {
-    const { harness, scheduler, offer } = askedPair();
+    const { harness, scheduler, offer } = pairWithInverseOffer();
     const later = { ...START, duration: { nanoseconds: 1 } };
     harness.operatorCall(schedule({ machine_ids: [H1], unavailability: later }));
     harness.settle();
-    expect(takenBack(scheduler)).toEqual([offer.id.value]);
-    const [, next] = asked(scheduler);
+    expect(rescindedInverseOffers(scheduler)).toEqual([offer.id.value]);
+    const [, next] = inverseOffersOf(scheduler);
     expect(next?.unavailability).toEqual(later);
     if (next !== undefined) answer(scheduler, 'ACCEPT', [next]);
     expect(statuses(harness)).toHaveLength(1);
@@ -311,9 +311,9 @@ describe('inverse offers', () => {
   });
 
   it("are not rescinded if their machine's window is unchanged", () => {
-    const { harness, scheduler } = askedPair();
+    const { harness, scheduler } = pairWithInverseOffer();
     harness.operatorCall(schedule(window(H1), window(H2)));
-    expect(takenBack(scheduler)).toEqual([]);
+    expect(rescindedInverseOffers(scheduler)).toEqual([]);
   });
 
   it.each<[string, (pair: Pair) => void]>([
@@ -325,21 +325,21 @@ describe('inverse offers', () => {
         void harness.operatorCall({ type: 'DEACTIVATE_AGENT', deactivate_agent: { agent_id: { value: agent.id } } }),
     ],
   ])('are rescinded when %s', (_when, happen) => {
-    const pair = askedPair();
+    const pair = pairWithInverseOffer();
     happen(pair);
     pair.harness.advance(2_000);
-    expect(takenBack(pair.scheduler)).toEqual([pair.offer.id.value]);
-    expect(asked(pair.scheduler)).toHaveLength(1);
+    expect(rescindedInverseOffers(pair.scheduler)).toEqual([pair.offer.id.value]);
+    expect(inverseOffersOf(pair.scheduler)).toHaveLength(1);
     expect(pair.harness.core.view.inverseOffers.size).toBe(0);
   });
 
   it('are removed when their framework disconnects and resent when it resubscribes', () => {
-    const { harness, scheduler } = askedPair();
+    const { harness, scheduler } = pairWithInverseOffer();
     scheduler.disconnect();
     expect(harness.core.view.inverseOffers.size).toBe(0);
     scheduler.subscribe();
     harness.settle();
-    expect(asked(scheduler)).toHaveLength(1);
+    expect(inverseOffersOf(scheduler)).toHaveLength(1);
     scheduler.call({ type: 'TEARDOWN' });
     harness.advance(1_000);
     expect(harness.core.view.inverseOffers.size).toBe(0);
@@ -356,7 +356,7 @@ describe('inverse offers', () => {
   });
 
   it('have their responses listed in the maintenance status, along with down machines', () => {
-    const { harness, scheduler, offer } = askedPair();
+    const { harness, scheduler, offer } = pairWithInverseOffer();
     answer(scheduler, 'ACCEPT', [offer]);
     harness.operatorCall(schedule(window(H1, H2)));
     harness.operatorCall(start(H2));

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { PagedItem, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
 
-class Thing extends PagedItem {
+class NamedItem extends PagedItem {
   constructor(readonly name: string) {
     super();
   }
@@ -15,14 +15,14 @@ it('the pages of a PagedMap hold its items in order and change revision when an 
   const act = fc.tuple(fc.constantFrom<Act[0]>('add', 'add', 'remove', 'touch'), fc.nat(2999));
   fc.assert(
     fc.property(fc.array(act, { maxLength: 6000, size: 'max' }), (acts) => {
-      const book = new PagedMap<Thing>();
-      const plain = new Map<string, Thing>();
+      const book = new PagedMap<NamedItem>();
+      const plain = new Map<string, NamedItem>();
       /** The cached text of each page and the revision at which it was cached. */
-      const kept = new WeakMap<PageView<Thing>, readonly [revision: number, text: string]>();
+      const kept = new WeakMap<PageView<NamedItem>, readonly [revision: number, text: string]>();
       for (const [what, number] of acts) {
         const name = String(number);
         if (what === 'add' && !plain.has(name)) {
-          const thing = new Thing(name);
+          const thing = new NamedItem(name);
           book.set(name, thing);
           plain.set(name, thing);
         } else if (what === 'remove') expect(book.delete(name)).toBe(plain.delete(name));
@@ -32,7 +32,7 @@ it('the pages of a PagedMap hold its items in order and change revision when an 
       expect(pages.flatMap(({ items }) => items)).toEqual([...plain.values()]);
       expect([...book.keys()]).toEqual([...plain.keys()]);
       expect(pages.length).toBeLessThanOrEqual(1 + (2 * plain.size) / 128);
-      const textOf = ({ items }: PageView<Thing>) => items.map((item) => `${item.name} ${item.revision}`).join();
+      const textOf = ({ items }: PageView<NamedItem>) => items.map((item) => `${item.name} ${item.revision}`).join();
       for (const page of pages) kept.set(page, [page.revision, textOf(page)]);
       for (const [what, number] of acts.slice(0, 20)) {
         if (what === 'remove') book.delete(String(number));

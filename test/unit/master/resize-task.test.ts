@@ -26,7 +26,7 @@ function running(info: Partial<mesos.FrameworkInfo> = {}) {
   return pair;
 }
 
-function ask(harness: Harness, call: Partial<api.Call_ResizeTask>) {
+function requestResize(harness: Harness, call: Partial<api.Call_ResizeTask>) {
   const requestId = harness.newId();
   harness.send({
     kind: 'extension-call',
@@ -37,7 +37,7 @@ function ask(harness: Harness, call: Partial<api.Call_ResizeTask>) {
   return () => harness.outcome(requestId);
 }
 
-function bookedOf({ core }: Harness, agent: FakeAgent): readonly (number | undefined)[] {
+function allocatedOf({ core }: Harness, agent: FakeAgent): readonly (number | undefined)[] {
   checkView(core.view);
   const allocated = core.view.agents.get(agent.id)?.allocated();
   return [allocated?.scalar('cpus'), allocated?.scalar('mem')];
@@ -50,11 +50,11 @@ describe('RESIZE_TASK', () => {
   it('allocates the maximum of both sizes until the agent responds, then reports the change', () => {
     const { agent, harness } = running();
     const watcher = harness.watch({ kinds: ['TASKS'] });
-    const outcome = ask(harness, { cpus: 2, mem_mb: 256 });
-    expect(bookedOf(harness, agent)).toEqual([2, 512]);
+    const outcome = requestResize(harness, { cpus: 2, mem_mb: 256 });
+    expect(allocatedOf(harness, agent)).toEqual([2, 512]);
     expect(outcome()).toBeUndefined();
     agent.answerResizes();
-    expect(bookedOf(harness, agent)).toEqual([2, 256]);
+    expect(allocatedOf(harness, agent)).toEqual([2, 256]);
     expect(outcome()).toMatchObject({
       status: 200,
       extension: { resize_task: { before: { cpus: 1, mem_mb: 512 }, after: { cpus: 2, mem_mb: 256 } } },
@@ -66,17 +66,17 @@ describe('RESIZE_TASK', () => {
   it('rescinds offers only when it needs their resources', () => {
     const { agent, harness, scheduler } = running();
     const { id } = scheduler.takeOffer();
-    ask(harness, { cpus: 1, mem_mb: 256 });
+    requestResize(harness, { cpus: 1, mem_mb: 256 });
     expect(scheduler.events.filter(({ type }) => type === 'RESCIND')).toEqual([]);
     agent.answerResizes();
-    ask(harness, { cpus: 3 });
+    requestResize(harness, { cpus: 3 });
     expect(scheduler.events.filter(({ rescind }) => rescind?.offer_id.value === id.value)).toHaveLength(1);
-    expect(bookedOf(harness, agent)).toEqual([3, 256]);
+    expect(allocatedOf(harness, agent)).toEqual([3, 256]);
   });
 
   it('is rejected without effect if the agent lacks free resources', () => {
     const { agent, harness, scheduler } = running();
-    const outcome = ask(harness, { cpus: 5 });
+    const outcome = requestResize(harness, { cpus: 5 });
     expect(outcome()?.status).toBe(409);
     expect(messageOf(outcome())).toContain('4 more cpus are needed, and 3 are there that no task uses');
     expect(agent.received('resize_task')).toEqual([]);
@@ -85,82 +85,82 @@ describe('RESIZE_TASK', () => {
 
   it('keeps the old size and returns the reason if the agent rejects it', () => {
     const { agent, harness } = running();
-    const outcome = ask(harness, { mem_mb: 64 });
+    const outcome = requestResize(harness, { mem_mb: 64 });
     agent.answerResizes('300.0 MB of memory are in use, more than 64.0 MB');
     expect(outcome()?.status).toBe(409);
     expect(messageOf(outcome())).toBe("task 'a': 300.0 MB of memory are in use, more than 64.0 MB");
-    expect(bookedOf(harness, agent)).toEqual([1, 512]);
+    expect(allocatedOf(harness, agent)).toEqual([1, 512]);
   });
 
   it('only validates in a dry run', () => {
     const { agent, harness } = running();
-    expect(ask(harness, { cpus: 2, dry_run: true })()).toMatchObject({
+    expect(requestResize(harness, { cpus: 2, dry_run: true })()).toMatchObject({
       status: 200,
       extension: { resize_task: { before: { cpus: 1 }, after: { cpus: 2 } } },
     });
-    expect(ask(harness, { cpus: 9, dry_run: true })()?.status).toBe(409);
+    expect(requestResize(harness, { cpus: 9, dry_run: true })()?.status).toBe(409);
     expect(agent.received('resize_task')).toEqual([]);
     // Only the agent knows the actual memory usage.
-    const isInUse = ask(harness, { mem_mb: 64, dry_run: true });
+    const isInUse = requestResize(harness, { mem_mb: 64, dry_run: true });
     agent.answerResizes('in use');
-    const isFree = ask(harness, { mem_mb: 128, dry_run: true });
+    const isFree = requestResize(harness, { mem_mb: 128, dry_run: true });
     agent.answerResizes();
     expect([isInUse()?.status, isFree()]).toMatchObject([
       409,
       { extension: { resize_task: { after: { mem_mb: 128 } } } },
     ]);
-    expect(bookedOf(harness, agent)).toEqual([1, 512]);
+    expect(allocatedOf(harness, agent)).toEqual([1, 512]);
   });
 
   it('keeps a pending allocation when the response to an earlier request arrives late', () => {
     const { agent, harness } = running();
-    ask(harness, { mem_mb: 256, dry_run: true });
+    requestResize(harness, { mem_mb: 256, dry_run: true });
     const asked = agent.received('resize_task').at(-1);
-    ask(harness, { cpus: 3 });
+    requestResize(harness, { cpus: 3 });
     if (asked !== undefined) agent.frame({ task_resized: { ...asked, resources: cpusMem(1, 512) } });
-    expect(bookedOf(harness, agent)).toEqual([3, 512]);
+    expect(allocatedOf(harness, agent)).toEqual([3, 512]);
   });
 
   it('responds 504 if the link is lost, then uses the size from the reregistration', () => {
     const { agent, harness } = running();
     agent.hears = false;
-    const outcome = ask(harness, { cpus: 2 });
+    const outcome = requestResize(harness, { cpus: 2 });
     agent.disconnect();
     expect(outcome()?.status).toBe(504);
-    expect(bookedOf(harness, agent)).toEqual([2, 512]);
+    expect(allocatedOf(harness, agent)).toEqual([2, 512]);
     agent.connect().reregister();
-    expect(bookedOf(harness, agent)).toEqual([1, 512]);
+    expect(allocatedOf(harness, agent)).toEqual([1, 512]);
   });
 
   it('adopts a resize that the agent completed while disconnected', () => {
     const { agent, harness } = running();
-    ask(harness, { cpus: 2, mem_mb: 256 });
+    requestResize(harness, { cpus: 2, mem_mb: 256 });
     agent.disconnect();
     agent.answerResizes();
     agent.connect().reregister();
-    expect(bookedOf(harness, agent)).toEqual([2, 256]);
+    expect(allocatedOf(harness, agent)).toEqual([2, 256]);
   });
 
   it('requires a known task, no pending resize, and a connected agent that supports it', () => {
     const { agent, harness } = running();
-    ask(harness, { cpus: 2 });
-    expect(messageOf(ask(harness, { cpus: 3 })())).toBe("task 'a' is being resized already");
+    requestResize(harness, { cpus: 2 });
+    expect(messageOf(requestResize(harness, { cpus: 3 })())).toBe("task 'a' is being resized already");
     agent.answerResizes();
     agent.resizesTasks = false;
     agent.disconnect();
-    expect(messageOf(ask(harness, { cpus: 3 })())).toContain('is not connected');
+    expect(messageOf(requestResize(harness, { cpus: 3 })())).toContain('is not connected');
     agent.connect().reregister();
-    expect(messageOf(ask(harness, { cpus: 3 })())).toContain('cannot resize tasks: upgrade it first');
-    expect(ask(harness, { task_id: { value: 'nope' }, cpus: 3 })()?.status).toBe(404);
+    expect(messageOf(requestResize(harness, { cpus: 3 })())).toContain('cannot resize tasks: upgrade it first');
+    expect(requestResize(harness, { task_id: { value: 'nope' }, cpus: 3 })()?.status).toBe(404);
   });
 
   it('responds 409 and frees the resources if the task terminates meanwhile', () => {
     const { agent, harness } = running();
-    const outcome = ask(harness, { cpus: 2 });
+    const outcome = requestResize(harness, { cpus: 2 });
     agent.update('a', 'TASK_FINISHED');
     agent.answerResizes();
     expect(outcome()?.status).toBe(409);
-    expect(bookedOf(harness, agent)).toEqual([0, 0]);
+    expect(allocatedOf(harness, agent)).toEqual([0, 0]);
   });
 
   it("respects the role's quota limit and other roles' guarantees", () => {
@@ -168,12 +168,12 @@ describe('RESIZE_TASK', () => {
     const quota = (role: string, part: object) =>
       harness.operatorCall({ type: 'UPDATE_QUOTA', update_quota: { quota_configs: [{ role, ...part }] } });
     quota('web', { limits: { cpus: { value: 2 } } });
-    expect(messageOf(ask(harness, { cpus: 3 })())).toBe(
+    expect(messageOf(requestResize(harness, { cpus: 3 })())).toBe(
       "2 more cpus are too much for role 'web', which uses 1 and may have 2",
     );
     quota('web', {});
     quota('db', { guarantees: { cpus: { value: 2 } } });
-    expect(messageOf(ask(harness, { cpus: 3 })())).toContain('are kept for guarantees of other roles');
-    expect(ask(harness, { cpus: 2, dry_run: true })()?.status).toBe(200);
+    expect(messageOf(requestResize(harness, { cpus: 3 })())).toContain('are kept for guarantees of other roles');
+    expect(requestResize(harness, { cpus: 2, dry_run: true })()?.status).toBe(200);
   });
 });

@@ -23,7 +23,7 @@ const step = fc.oneof(
   ),
 );
 
-class Story {
+class WatchSimulation {
   readonly #cut = new SnapshotMerger();
   readonly #stored = new Map<string, store.Entry>();
   readonly #seen = new Map<string, store.Entry>();
@@ -98,7 +98,7 @@ class Story {
 test('a store watcher converges to the store and never sees a revision go backwards', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-      const story = new Story();
+      const story = new WatchSimulation();
       for (const each of steps)
         if (each.kind === 'write') story.write(each.keys, each.isDeleted);
         else story[each.kind]();

@@ -12,7 +12,7 @@ import { ANONYMOUS_CALLER, type Caller, SERVICES_CALLER } from '../../../src/sec
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as registry from '../../../src/wire/gen/mesoctl-registry.js';
 
-class Asked {
+class StoreCallFixture {
   readonly refusals: [Rejection, Readonly<Record<string, string>>][] = [];
   writer: registry.StoreWriter | undefined;
   result: number | Rejection = 7;
@@ -55,7 +55,7 @@ test.each<[string, Caller, string, boolean, registry.StoreWriter]>([
   ['services, others as anybody', SERVICES_CALLER, 'n', true, { principal: SERVICES_CALLER.principal }],
   ['anybody of an open cluster', ANONYMOUS_CALLER, 'services', false, { principal: undefined }],
 ])('STORE_WRITE is allowed for %s', async (_who, caller, namespace, isSecured, writer) => {
-  const asked = new Asked(caller);
+  const asked = new StoreCallFixture(caller);
   expect(await asked.write(namespace, isSecured)).toEqual({ type: 'STORE_WRITE', store_written: { revision: 7 } });
   expect(asked.writer).toEqual(writer);
 });
@@ -65,14 +65,14 @@ test.each<[string, Caller, string]>([
   ['an account that is called as the masters call services', impostor, 'services'],
   ['an account that may only look', { ...ann, level: 'view' }, 'n'],
 ])('STORE_WRITE is forbidden for %s', async (_who, caller, namespace) => {
-  const asked = new Asked(caller);
+  const asked = new StoreCallFixture(caller);
   expect(await asked.write(namespace)).toBeUndefined();
   expect(asked.refusals).toMatchObject([[{ code: 'forbidden' }, {}]]);
   expect(asked.writer).toBeUndefined();
 });
 
 test('a store call is authorized by the payload of its type, ignoring other payloads', async () => {
-  const asked = new Asked(ann);
+  const asked = new StoreCallFixture(ann);
   const ask = (namespace: string) => {
     const call: api.Call = {
       type: 'STORE_WRITE',
@@ -88,7 +88,7 @@ test('a store call is authorized by the payload of its type, ignoring other payl
 });
 
 test('a rate-limited store write gets a Retry-After header', async () => {
-  const asked = new Asked(ann);
+  const asked = new StoreCallFixture(ann);
   asked.result = reject('too-many', 'too fast');
   await asked.write('n');
   expect(asked.refusals).toEqual([[asked.result, { 'Retry-After': '1' }]]);
@@ -96,7 +96,7 @@ test('a rate-limited store write gets a Retry-After header', async () => {
 
 test('a scheduler call with a superseded lease is rejected, synchronously if that is known', async () => {
   const judge = (id: string | undefined, known: boolean | Promise<boolean | Rejection>) => {
-    const asked = new Asked(ann, id === undefined ? {} : { 'mesoctl-lease': id });
+    const asked = new StoreCallFixture(ann, id === undefined ? {} : { 'mesoctl-lease': id });
     asked.leases.set('5', known);
     return checkSchedulerLease(asked.site(true), asked.exchange);
   };

@@ -22,7 +22,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** One client's unreliable connection to the masters. */
-class Line {
+class UnreliableClient {
   isCut = false;
 
   constructor(private readonly cluster: SimulatedCluster) {}
@@ -81,7 +81,7 @@ interface History {
 /** Repeatedly acquires the lease, holds it for a while, and then releases it or loses the connection. */
 async function hold(cluster: SimulatedCluster, holder: string, history: History): Promise<never> {
   for (;;) {
-    const line = new Line(cluster);
+    const line = new UnreliableClient(cluster);
     const source = { client: line, clock: systemClock, namespace: NAMESPACE };
     const lease = await acquireLease(source, 'leader', { holder, ttlMs: TTL_MS, value: holder });
     for (const [name, { id, lost }] of history.holders)
@@ -98,7 +98,7 @@ async function hold(cluster: SimulatedCluster, holder: string, history: History)
 
 /** Repeatedly appends a word to a shared value by compare-and-set. */
 async function add(cluster: SimulatedCluster, client: string, history: History): Promise<never> {
-  const line = new Line(cluster);
+  const line = new UnreliableClient(cluster);
   for (let count = 0; ; count++) {
     const word = `${client}.${count}`;
     try {

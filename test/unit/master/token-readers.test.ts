@@ -12,7 +12,7 @@ import {
   issueNodeCertificate,
 } from '../../../src/security/certificates/certificate.js';
 import { issueTicket, MASTERS_AUDIENCE } from '../../../src/security/tickets/tickets.js';
-import { MemoryRecordBook } from '../../harness/memory-record-book.js';
+import { MemoryRecordStore } from '../../harness/memory-record-book.js';
 
 const NOW = Date.UTC(2027, 2, 1);
 let nowMs = NOW;
@@ -26,7 +26,7 @@ const identity = {
   authorities: [authority.certificate],
 };
 
-const accounts = new MasterAccounts({ records: new MemoryRecordBook(), clock, pin: () => '' });
+const accounts = new MasterAccounts({ records: new MemoryRecordStore(), clock, pin: () => '' });
 const authenticator = new RequestAuthenticator({
   daemon: 'master',
   clock,

@@ -3,7 +3,7 @@ import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { LAUNCH_LABEL } from '../../../src/wire/launch-label.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { Harness, type HarnessOptions, resource } from './support/harness.js';
-import { checkSettledMirror, pictureOf } from './support/mirrored.js';
+import { checkSettledMirror, expectedMirrorOf } from './support/mirrored.js';
 import { realAllocator } from './support/real-allocator.js';
 import { offeredPair, runningPair } from './support/scenarios.js';
 
@@ -26,7 +26,7 @@ describe('the snapshot of a watcher', () => {
       tasks: 2,
       info: { cluster_id: 'cluster' },
     });
-    checkSettledMirror(all, pictureOf(harness.core.view));
+    checkSettledMirror(all, expectedMirrorOf(harness.core.view));
     expect(all.tasks.get(`${scheduler.id}/a`)).toMatchObject({
       state: 'TASK_RUNNING',
       place: 'LIVE',
@@ -65,7 +65,7 @@ describe('the snapshot of a watcher', () => {
     expect([watcher.tasks.size, watcher.isSynced]).toEqual([2, false]);
     harness.catchUp(watcher);
     expect(watcher.isSynced).toBe(true);
-    checkSettledMirror(watcher, pictureOf(harness.core.view));
+    checkSettledMirror(watcher, expectedMirrorOf(harness.core.view));
   });
 
   it('does not block other work while paused', () => {
@@ -74,7 +74,7 @@ describe('the snapshot of a watcher', () => {
     scheduler.call({ type: 'TEARDOWN' });
     expect(harness.core.view.completedFrameworks.has(scheduler.id)).toBe(true);
     harness.catchUp(slow);
-    checkSettledMirror(slow, pictureOf(harness.core.view));
+    checkSettledMirror(slow, expectedMirrorOf(harness.core.view));
   });
 
   it('has the newest task for a reused ID, even for a slow reader', () => {
@@ -90,7 +90,7 @@ describe('the snapshot of a watcher', () => {
     scheduler.launch(offer, taskInfo(offer, 'a'));
     harness.catchUp(slow);
     expect(slow.tasks.get(`${scheduler.id}/a`)).toMatchObject({ state: 'TASK_STAGING', place: 'LIVE' });
-    checkSettledMirror(slow, pictureOf(harness.core.view));
+    checkSettledMirror(slow, expectedMirrorOf(harness.core.view));
   });
 
   it('does not leave a stale role that existed only between two role updates', () => {
@@ -299,7 +299,7 @@ describe('watch events for frameworks and tasks', () => {
       'CHANGED',
       'CHANGED',
     ]);
-    checkSettledMirror(watcher, pictureOf(harness.core.view));
+    checkSettledMirror(watcher, expectedMirrorOf(harness.core.view));
   });
 
   it('include TASKS_REMOVED and FRAMEWORK_REMOVED when completed entries are evicted', () => {

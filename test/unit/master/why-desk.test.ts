@@ -15,10 +15,10 @@ const ANSWER: ExplainResult = {
   available: 0,
 };
 const PIECES = 1_000;
-const nobodyLeft = () => false;
+const neverAbandoned = () => false;
 
 /** A fake context in which each clock read takes a millisecond and an explanation has `PIECES` units of work. */
-class Site implements WhyContext {
+class FakeWhyContext implements WhyContext {
   nowMs = 0;
   kind: 'leading' | 'recovering' = 'leading';
   /**
@@ -43,7 +43,7 @@ class Site implements WhyContext {
 
 describe('the WHY handler', () => {
   it('yields to the event loop every few milliseconds', async () => {
-    const site = new Site();
+    const site = new FakeWhyContext();
     let turns = 0;
     let isDone = false;
     const count = () => {
@@ -51,7 +51,7 @@ describe('the WHY handler', () => {
       if (!isDone) setImmediate(count);
     };
     setImmediate(count);
-    const answer = await createWhyHandler()(site, {}, nobodyLeft);
+    const answer = await createWhyHandler()(site, {}, neverAbandoned);
     isDone = true;
     expect(answer).toMatchObject({ summary: 'Nothing.' });
     const slices = site.pieces.filter((isResumed) => isResumed).length;
@@ -61,44 +61,44 @@ describe('the WHY handler', () => {
   });
 
   it('runs queries sequentially and rejects those beyond 32', async () => {
-    const site = new Site();
+    const site = new FakeWhyContext();
     const ask = createWhyHandler();
-    const asked = Array.from({ length: 40 }, () => ask(site, {}, nobodyLeft));
+    const asked = Array.from({ length: 40 }, () => ask(site, {}, neverAbandoned));
     await asked[0];
     expect(site.begun).toBeLessThanOrEqual(2);
     const answers = await Promise.all(asked);
     expect(answers.filter((answer) => 'summary' in answer)).toHaveLength(32);
     expect(answers.slice(32)).toEqual(Array(8).fill(expect.objectContaining({ code: 'unavailable' })));
-    expect(await ask(site, {}, nobodyLeft)).toMatchObject({ summary: 'Nothing.' });
+    expect(await ask(site, {}, neverAbandoned)).toMatchObject({ summary: 'Nothing.' });
   });
 
   it.each([
-    ['the time is over', 'unavailable', /too busy/, (site: Site) => (site.nowMs += 11_000)],
-    ['the master leads no more', 'unavailable', /leader changed/, (site: Site) => (site.kind = 'recovering')],
-    ['another term began', 'unavailable', /leader changed/, (site: Site) => (site.harness = new Harness())],
+    ['the time is over', 'unavailable', /too busy/, (site: FakeWhyContext) => (site.nowMs += 11_000)],
+    ['the master leads no more', 'unavailable', /leader changed/, (site: FakeWhyContext) => (site.kind = 'recovering')],
+    ['another term began', 'unavailable', /leader changed/, (site: FakeWhyContext) => (site.harness = new Harness())],
   ])('aborts a query when %s', async (_, code, message, change) => {
-    const site = new Site();
-    const answer = createWhyHandler()(site, {}, nobodyLeft);
+    const site = new FakeWhyContext();
+    const answer = createWhyHandler()(site, {}, neverAbandoned);
     setImmediate(() => change(site));
     expect(await answer).toMatchObject({ code, message: expect.stringMatching(message) });
     expect(site.pieces.length).toBeLessThan(PIECES);
   });
 
   it('aborts an abandoned query and continues with the next', async () => {
-    const site = new Site();
+    const site = new FakeWhyContext();
     const ask = createWhyHandler();
-    const [left, other] = [ask(site, {}, () => site.pieces.length > 0), ask(site, {}, nobodyLeft)];
+    const [left, other] = [ask(site, {}, () => site.pieces.length > 0), ask(site, {}, neverAbandoned)];
     expect(await left).toMatchObject({ code: 'unavailable' });
     expect(await other).toMatchObject({ summary: 'Nothing.' });
   });
 
   it('responds not-found if the framework is removed during the query', async () => {
-    const site = new Site();
+    const site = new FakeWhyContext();
     const scheduler = site.harness.scheduler();
     scheduler.subscribe();
     const question = { framework_id: { value: scheduler.id } };
     const frameworks = site.view().frameworks as Map<string, never>;
-    const answer = createWhyHandler()(site, question, nobodyLeft);
+    const answer = createWhyHandler()(site, question, neverAbandoned);
     setImmediate(() => frameworks.delete(scheduler.id));
     expect(await answer).toMatchObject({ code: 'not-found' });
     expect(site.begun).toBe(1);

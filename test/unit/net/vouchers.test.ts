@@ -52,14 +52,14 @@ function ask(port: number, trust: Trust): Promise<string> {
   });
 }
 
-const believing = (authority: CertificateAuthority): Trust => ({
+const trusting = (authority: CertificateAuthority): Trust => ({
   role: 'master',
   authorities: [authority.certificate],
 });
 const REFUSED = 'The certificate is of another authority than those of this cluster';
 
 /** Returns the length of the certificate chain that the server presents for `servername`. */
-function countShown(port: number, servername: string): Promise<number> {
+function presentedChainLength(port: number, servername: string): Promise<number> {
   return new Promise((resolve, reject) => {
     const socket = connect({ host: '127.0.0.1', port, servername, rejectUnauthorized: false }, () => {
       let count = 0;
@@ -74,11 +74,11 @@ describe('mesoctl clients during CA rotation', () => {
   it('connect with only an older CA, and detect that it is outdated', async () => {
     const port = await serve(new KeyRing(today));
     for (const authority of [first, second, third]) {
-      const trust = believing(authority);
+      const trust = trusting(authority);
       expect(await ask(port, trust)).toBe('nobody');
       expect(isCaListOutdated(trust.authorities ?? [])).toBe(authority !== third);
     }
-    expect(await ask(port, believing(stranger))).toBe(REFUSED);
+    expect(await ask(port, trusting(stranger))).toBe(REFUSED);
   });
 
   it('verify a server with either CA between the two rotation steps', async () => {
@@ -90,9 +90,9 @@ describe('mesoctl clients during CA rotation', () => {
     const authorities = [second.certificate, first.certificate];
     const keys = new KeyRing({ certificate: certificate ?? '', key, authorities });
     const port = await serve(keys);
-    expect(await ask(port, believing(second))).toBe(REFUSED);
+    expect(await ask(port, trusting(second))).toBe(REFUSED);
     keys.replace({ ...keys.identity, ofNewest, vouchers: vouchers.slice(1) });
-    for (const authority of [first, second]) expect(await ask(port, believing(authority))).toBe('nobody');
+    for (const authority of [first, second]) expect(await ask(port, trusting(authority))).toBe('nobody');
     // Nodes that were offline trust only the first CA.
     expect(await ask(port, { role: 'master', keys: ringOf(first, 'agent') })).toBe('agent');
   });
@@ -112,7 +112,7 @@ describe('nodes after CA rotation', () => {
     const port = await serve(new KeyRing(today));
     const names = ['mesoctl.internal', 'master.mesoctl.internal', 'm1.example.com'];
     // For nodes, the second certificate is the CA itself.
-    expect(await Promise.all(names.map((name) => countShown(port, name)))).toEqual([2, 3, 2]);
+    expect(await Promise.all(names.map((name) => presentedChainLength(port, name)))).toEqual([2, 3, 2]);
   });
 });
 

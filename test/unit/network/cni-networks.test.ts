@@ -5,7 +5,7 @@ import { messageOf } from '../../../src/base/error.js';
 import type { CniNetwork } from '../../../src/runtime/network/cni/cni-network.js';
 import { type CniNetworks, cniNetworks } from '../../../src/runtime/network/cni/cni-networks.js';
 import type { AttachRequest, Network } from '../../../src/runtime/network/network.js';
-import { WrittenPlugins } from './written-plugins.js';
+import { FakeCniPlugins } from './written-plugins.js';
 
 const ID = '00000000-0000-4000-8000-000000000001';
 const INTERFACE = { containerId: ID, namespacePath: '/run/none', interfaceName: 'eth0' };
@@ -15,7 +15,7 @@ function request(more: Partial<AttachRequest> = {}): AttachRequest {
   return { ...INTERFACE, portMappings: [], info: { name: 'web' }, ...more };
 }
 
-function say(result: unknown): string {
+function echoJson(result: unknown): string {
   return `echo '${JSON.stringify(result)}'`;
 }
 
@@ -28,11 +28,11 @@ function isAlive(pid: number): boolean {
 }
 
 describe('CNI networks', () => {
-  let written: WrittenPlugins;
+  let written: FakeCniPlugins;
   let networks: CniNetworks;
   let warnings: string[];
   beforeEach(() => {
-    written = new WrittenPlugins();
+    written = new FakeCniPlugins();
     warnings = [];
     const logger = {
       debug: () => undefined,
@@ -66,8 +66,8 @@ describe('CNI networks', () => {
     const info = { name: 'web', labels: { labels: [{ key: 'zone', value: 'a' }] } };
 
     beforeEach(() => {
-      written.write('first', say({ ...ADDRESS, from: 'first' }));
-      written.write('second', say({ ...ADDRESS, from: 'second' }));
+      written.write('first', echoJson({ ...ADDRESS, from: 'first' }));
+      written.write('second', echoJson({ ...ADDRESS, from: 'second' }));
       written.configure('web.conflist', {
         name: 'web',
         cniVersion: '1.0.0',
@@ -137,7 +137,7 @@ describe('CNI networks', () => {
     });
 
     it('stops ADD at the first failing plugin', async () => {
-      written.write('first', `${say({ code: 103, msg: 'no address left', details: 'in 10.1.2.0/24' })}; exit 1`);
+      written.write('first', `${echoJson({ code: 103, msg: 'no address left', details: 'in 10.1.2.0/24' })}; exit 1`);
       await expect(attach()).rejects.toMatchObject({
         code: 'LAUNCH_FAILED',
         message: 'network web: plugin first: no address left: in 10.1.2.0/24',
@@ -152,7 +152,7 @@ describe('CNI networks', () => {
   ])('detaches and retries after the temporary error $msg', async (error) => {
     const count = join(written.pluginDir, 'count');
     const passing = `[ $CNI_COMMAND = DEL ] || { echo >> ${count}; [ $(wc -l < ${count}) -gt 2 ]; }`;
-    written.write('plugin', `${passing} || { ${say(error)}; exit 1; }; ${say(ADDRESS)}`);
+    written.write('plugin', `${passing} || { ${echoJson(error)}; exit 1; }; ${echoJson(ADDRESS)}`);
     written.configure('web.conf', { name: 'web', type: 'plugin' });
     expect((await attach()).attached.addresses).toHaveLength(1);
     const commands = written.calls().map(({ environment }) => environment.CNI_COMMAND);
@@ -195,7 +195,7 @@ describe('CNI networks', () => {
   it('runs CHECK unless it is disabled or unsupported', async () => {
     written.write(
       'plugin',
-      `[ $CNI_COMMAND != CHECK ] || { ${say({ code: 100, msg: 'no route' })}; exit 1; }; ${say(ADDRESS)}`,
+      `[ $CNI_COMMAND != CHECK ] || { ${echoJson({ code: 100, msg: 'no route' })}; exit 1; }; ${echoJson(ADDRESS)}`,
     );
     const check = async (more: object) => {
       written.configure('web.conf', { name: 'web', type: 'plugin', ...more });
@@ -205,7 +205,7 @@ describe('CNI networks', () => {
     await expect(check({})).rejects.toThrow('network web: plugin plugin: no route');
     expect(written.calls()[1]?.input.prevResult).toEqual(ADDRESS);
     await check({ plugins: [{ type: 'plugin' }], disableCheck: true });
-    written.write('plugin', say(ADDRESS), ['0.3.1']);
+    written.write('plugin', echoJson(ADDRESS), ['0.3.1']);
     await check({});
   });
 
@@ -225,7 +225,7 @@ describe('CNI networks', () => {
     ['1.1.0', { ips: [{ address: '10.1.2.3/24' }, { address: 'fd00::3/64' }] }],
   ])('reads results of version %s', async (cniVersion, result) => {
     const dns = { nameservers: ['10.1.2.1'], domain: 'lan', search: ['a.lan'], options: ['ndots:2'] };
-    written.write('plugin', say({ cniVersion, dns, ...result }), [cniVersion]);
+    written.write('plugin', echoJson({ cniVersion, dns, ...result }), [cniVersion]);
     written.configure('web.conf', { name: 'web', type: 'plugin', cniVersion });
     expect((await attach()).attached).toMatchObject({
       addresses: [
@@ -240,7 +240,7 @@ describe('CNI networks', () => {
   it.each([
     ['prints no result', 'true', /printed no result that can be read/],
     ['prints half a result', 'echo "{"', /printed no result that can be read/],
-    ['names no address', say({ ips: [{ address: 'somewhere' }] }), /printed no result that can be read/],
+    ['names no address', echoJson({ ips: [{ address: 'somewhere' }] }), /printed no result that can be read/],
     ['fails with a number only', 'echo \'{"code": 11}\'; exit 1', /plugin plugin: try again later$/],
     ['fails without a word', 'exit 3', /plugin plugin: it ended with status 3 and said nothing$/],
     ['is killed', 'kill -9 $$', /plugin plugin: it was ended by SIGKILL$/],
@@ -254,7 +254,7 @@ describe('CNI networks', () => {
 
   describe('network settings requested by a task', () => {
     beforeEach(() => {
-      written.write('plugin', say(ADDRESS));
+      written.write('plugin', echoJson(ADDRESS));
       written.configure('web.conf', { name: 'web', type: 'plugin', capabilities: { ips: true } });
     });
 
@@ -264,7 +264,7 @@ describe('CNI networks', () => {
       const { args, runtimeConfig } = written.calls()[0]?.input ?? {};
       expect(runtimeConfig).toEqual({ ips: ['10.1.2.3'] });
       expect(args).toMatchObject({ cni: { ips: ['10.1.2.3'] } });
-      written.write('plugin', say({ ips: [{ address: 'fd00::1:2/64' }] }));
+      written.write('plugin', echoJson({ ips: [{ address: 'fd00::1:2/64' }] }));
       await attach(asking('FD00:0:0:0::1:2/64'));
       await expect(attach(asking('10.1.2.4'))).rejects.toThrow(
         'network web: its plugins did not give the address 10.1.2.4',
@@ -286,7 +286,7 @@ describe('CNI networks', () => {
 
   describe('the configuration directory', () => {
     it('is read again when it changes', async () => {
-      written.write('plugin', say(ADDRESS));
+      written.write('plugin', echoJson(ADDRESS));
       expect(await networks.names()).toEqual([]);
       written.configure('any-name', { name: 'web', type: 'plugin' });
       expect(await networks.names()).toEqual(['web']);
@@ -296,7 +296,7 @@ describe('CNI networks', () => {
     });
 
     it('reports each invalid file once, and explains why its network is unavailable', async () => {
-      written.write('plugin', say(ADDRESS));
+      written.write('plugin', echoJson(ADDRESS));
       written.configure('1', { name: 'good', type: 'plugin' });
       written.configure('2', { name: 'good', type: 'plugin' });
       written.configure('3', '{');
@@ -325,7 +325,7 @@ describe('CNI networks', () => {
     });
 
     it('tolerates byte-order marks, CRLF and editor backup files', async () => {
-      written.write('plugin', say(ADDRESS));
+      written.write('plugin', echoJson(ADDRESS));
       const text = JSON.stringify({ name: 'web', type: 'plugin' }, undefined, 2).replaceAll('\n', '\r\n');
       written.configure('web.conf', `\ufeff${text}`);
       written.configure('web.conf~', text);
@@ -344,7 +344,7 @@ describe('CNI networks', () => {
 
   describe('CNI version negotiation', () => {
     async function versionOf(named: object, ...supported: (readonly string[] | 'silent')[]): Promise<unknown> {
-      for (const [index, versions] of supported.entries()) written.write(`p${index}`, say(ADDRESS), versions);
+      for (const [index, versions] of supported.entries()) written.write(`p${index}`, echoJson(ADDRESS), versions);
       written.configure('web.conf', {
         name: 'web',
         plugins: supported.map((_, index) => ({ type: `p${index}` })),

@@ -3,13 +3,13 @@ import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-export interface NotedCall {
+export interface RecordedPluginCall {
   readonly plugin: string;
   readonly environment: Readonly<Record<string, string>>;
   readonly input: Readonly<Record<string, unknown>>;
 }
 
-export class WrittenPlugins {
+export class FakeCniPlugins {
   readonly #root = mkdtempSync(join(tmpdir(), 'mesoctl-cni-'));
   readonly pluginDir = this.#make('plugins');
   readonly configDir = this.#make('networks');
@@ -32,16 +32,16 @@ export class WrittenPlugins {
   }
 
   /** Returns and clears the recorded calls, excluding VERSION. */
-  calls(): readonly NotedCall[] {
+  calls(): readonly RecordedPluginCall[] {
     const lines = existsSync(this.#log) ? readFileSync(this.#log, 'utf8').split('\n') : [];
     rmSync(this.#log, { force: true });
-    return Array.from({ length: Math.floor(lines.length / 3) }, (_, index): NotedCall => {
+    return Array.from({ length: Math.floor(lines.length / 3) }, (_, index): RecordedPluginCall => {
       const [plugin = '', variables = '', input = ''] = lines.slice(3 * index);
       const pairs = variables.split('\t').filter((pair) => /^(CNI_|PATH|HOME)/.test(pair));
       return {
         plugin,
         environment: Object.fromEntries(pairs.map((pair) => pair.split(/=(.*)/, 2) as [string, string])),
-        input: JSON.parse(input) as NotedCall['input'],
+        input: JSON.parse(input) as RecordedPluginCall['input'],
       };
     });
   }

@@ -80,7 +80,7 @@ interface Holding extends OfferDecision {
 }
 
 /** An allocator, together with a simple model of what it has offered and allocated. */
-class World {
+class AllocatorModel {
   readonly allocator: Allocator;
   holdings: Holding[] = [];
   readonly agents = new Map<string, Resources>();
@@ -300,7 +300,7 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
   it('never over-allocates, never loses a resource, keeps its sums', () => {
     fc.assert(
       fc.property(fc.array(command, { minLength: 10, maxLength: 80, size: 'max' }), (commands) => {
-        const world = new World(options, Number.POSITIVE_INFINITY);
+        const world = new AllocatorModel(options, Number.POSITIVE_INFINITY);
         for (const step of commands) {
           world.apply(step);
           world.check();
@@ -316,8 +316,8 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
         fc.array(command, { minLength: 10, maxLength: 80, size: 'max' }),
         fc.integer({ min: 1, max: 7 }),
         (commands, budget) => {
-          const whole = new World(options, Number.POSITIVE_INFINITY);
-          const sliced = new World(options, budget);
+          const whole = new AllocatorModel(options, Number.POSITIVE_INFINITY);
+          const sliced = new AllocatorModel(options, budget);
           for (const step of commands) expect(sliced.apply(step)).toEqual(whole.apply(step));
         },
       ),
@@ -329,7 +329,7 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
     const unlimited = command.filter(({ kind }) => kind !== 'quota');
     fc.assert(
       fc.property(fc.array(unlimited, { minLength: 10, maxLength: 80, size: 'max' }), (commands) => {
-        const world = new World(options, Number.POSITIVE_INFINITY);
+        const world = new AllocatorModel(options, Number.POSITIVE_INFINITY);
         for (const step of commands) {
           world.apply(step);
           if (step.kind !== 'allocate') continue;
@@ -353,7 +353,7 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
         fc.integer({ min: 1, max: 6 }),
         fc.nat(),
         (commands, between, listed, chosen) => {
-          const world = new World(options, Number.POSITIVE_INFINITY);
+          const world = new AllocatorModel(options, Number.POSITIVE_INFINITY);
           for (const step of commands) world.apply(step);
           const ids = [undefined, ...world.frameworks.keys()];
           const frameworkId = ids[chosen % ids.length];
@@ -383,7 +383,7 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
   it('keeps roles within their limits', () => {
     fc.assert(
       fc.property(fc.array(command, { minLength: 10, maxLength: 80, size: 'max' }), (commands) => {
-        const world = new World(options, Number.POSITIVE_INFINITY);
+        const world = new AllocatorModel(options, Number.POSITIVE_INFINITY);
         for (const step of commands) {
           const before = consumed(world);
           world.apply(step);
@@ -402,7 +402,7 @@ describe.each(SORTERS)('allocator under random load %o', { timeout: DEADLINE_MS 
  * Returns the CPUs that each top-level role's subtree consumes: unreserved non-revocable allocations plus all
  * reservations.
  */
-function consumed(world: World): Map<string, number> {
+function consumed(world: AllocatorModel): Map<string, number> {
   const out = new Map<string, number>();
   const isUnder = (role: string, top: string) => role === top || role.startsWith(`${top}/`);
   for (const top of ['eng', 'ops']) {

@@ -8,7 +8,7 @@ const quota = (guarantees: Amounts, limits: Amounts = {}): QuotaAmounts => ({
   guarantees: new Map(Object.entries(guarantees)),
   limits: new Map(Object.entries(limits)),
 });
-const complaint = (quotas: Readonly<Record<string, QuotaAmounts>>) =>
+const validationError = (quotas: Readonly<Record<string, QuotaAmounts>>) =>
   validateQuotaTree(new Map(Object.entries(quotas)))?.message;
 
 describe('validateQuotaTree', () => {
@@ -28,7 +28,7 @@ describe('validateQuotaTree', () => {
     ['no limit where the parent has one', { eng: quota({}, { cpus: 3 }), 'eng/a': quota({}, { mem: 5 }) }],
     ['three levels', { a: quota({ cpus: 2 }), 'a/b': quota({ cpus: 2 }), 'a/b/c': quota({ cpus: 1 }) }],
   ])('accepts %s', (_what, quotas) => {
-    expect(complaint(quotas)).toBeUndefined();
+    expect(validationError(quotas)).toBeUndefined();
   });
 
   it.each<[string, Readonly<Record<string, QuotaAmounts>>, string]>([
@@ -54,6 +54,6 @@ describe('validateQuotaTree', () => {
       "role 'a/b' guarantees 0 cpus, less than the 1",
     ],
   ])('rejects %s', (_what, quotas, message) => {
-    expect(complaint(quotas)).toContain(message);
+    expect(validationError(quotas)).toContain(message);
   });
 });

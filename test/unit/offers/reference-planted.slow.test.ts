@@ -26,20 +26,20 @@ import {
   SHARED,
   sequences,
 } from '../../reference/events.js';
-import { findViolation, SCRIPT_FOLLOWS, type Terms } from '../../reference/trial.js';
+import { findViolation, SCRIPT_FOLLOWS, type TrialOptions } from '../../reference/trial.js';
 
 const SEQUENCES = 1_500;
 const SEED = 20_261_128;
 
 /** Injects a bug and returns a function that removes it. */
-type Plant = () => () => void;
+type Mutation = () => () => void;
 
 /** Returns a mutation that replaces a method with the result of `wrong(original)`. */
-function plant<T extends object, K extends keyof T>(
+function mutateMethod<T extends object, K extends keyof T>(
   owner: { readonly prototype: T },
   name: K,
   wrong: (right: T[K]) => T[K],
-): Plant {
+): Mutation {
   return () => {
     const right = Object.getOwnPropertyDescriptor(owner.prototype, name);
     if (right === undefined) throw new Error(`there is no ${String(name)} to break`);
@@ -49,8 +49,8 @@ function plant<T extends object, K extends keyof T>(
 }
 
 /** Returns a mutation that corrupts a client with `change` after each `describe` call. */
-function misdescribed(change: (client: AllocatorClient) => void): Plant {
-  return plant(
+function misdescribed(change: (client: AllocatorClient) => void): Mutation {
+  return mutateMethod(
     AllocatorClient,
     'describe',
     (right) =>
@@ -64,12 +64,12 @@ function misdescribed(change: (client: AllocatorClient) => void): Plant {
 const nothing = () => () => {};
 
 /** Rows of [description, expected violation, event family that exposes it, mutation]. */
-const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
+const INVARIANT_MUTATIONS: readonly (readonly [string, RegExp, Family, Mutation])[] = [
   [
     'a limit is ignored at a grandparent',
     /and its limit is/,
     QUOTA,
-    plant(
+    mutateMethod(
       QuotaRun,
       'remainingLimits',
       (right) =>
@@ -87,7 +87,7 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
     'reservations do not count against a limit',
     /and its limit is/,
     QUOTA,
-    plant(
+    mutateMethod(
       RoleNode,
       'consumed',
       () =>
@@ -100,7 +100,7 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
     'a filter is dropped too early',
     /refused until/,
     EVERYTHING,
-    plant(
+    mutateMethod(
       RefuseFilters,
       'expire',
       (right) =>
@@ -109,12 +109,12 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
         },
     ),
   ],
-  ['filters are not looked at', /refused until/, EVERYTHING, plant(RefuseFilters, 'blocks', () => () => false)],
+  ['filters are not looked at', /refused until/, EVERYTHING, mutateMethod(RefuseFilters, 'blocks', () => () => false)],
   [
     'an offer is made twice',
     /offered twice in one run/,
     EVERYTHING,
-    plant(
+    mutateMethod(
       AllocationRun,
       'step',
       (right) =>
@@ -128,7 +128,7 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
     'a slice loses an agent',
     /in slices of/,
     EVERYTHING,
-    plant(
+    mutateMethod(
       AllocationRun,
       'step',
       (right) =>
@@ -138,12 +138,12 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
         },
     ),
   ],
-  ['offered resources stay free', /is free|do not make/, EVERYTHING, plant(AgentState, 'shrink', nothing)],
+  ['offered resources stay free', /is free|do not make/, EVERYTHING, mutateMethod(AgentState, 'shrink', nothing)],
   [
     'what is given back is lost',
     /do not make/,
     EVERYTHING,
-    plant(
+    mutateMethod(
       AgentState,
       'grow',
       () =>
@@ -156,13 +156,13 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
     'constraints are ignored',
     /constraint is against it/,
     EVERYTHING,
-    plant(AllocatorClient, 'accepts', () => () => true),
+    mutateMethod(AllocatorClient, 'accepts', () => () => true),
   ],
   [
     'an agent that changed is not looked at again',
     /constraint is against it|was not offered/,
     EVERYTHING,
-    plant(Ledger, 'forgetConstraintOutcomes', nothing),
+    mutateMethod(Ledger, 'forgetConstraintOutcomes', nothing),
   ],
   [
     'revocable resources go to everybody',
@@ -200,7 +200,7 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
     'suppressed frameworks are offered to',
     /takes no part/,
     EVERYTHING,
-    plant(
+    mutateMethod(
       Ledger,
       'settleActivity',
       (right) =>
@@ -210,21 +210,21 @@ const AGAINST_A_LAW: readonly (readonly [string, RegExp, Family, Plant])[] = [
         },
     ),
   ],
-  ['an order is not brought up to date', /its largest offer is/, PLAIN, plant(SiblingOrder, 'touch', nothing)],
-  ['a weight is ignored', /its largest offer is/, PLAIN, plant(ShareTable, 'setWeight', nothing)],
+  ['an order is not brought up to date', /its largest offer is/, PLAIN, mutateMethod(SiblingOrder, 'touch', nothing)],
+  ['a weight is ignored', /its largest offer is/, PLAIN, mutateMethod(ShareTable, 'setWeight', nothing)],
 ];
 
 /** Bugs that violate no invariant and are detected only by the reference. */
-const AGAINST_THE_REFERENCE: readonly (readonly [string, Family, Plant])[] = [
-  ['a filter never ends', EVERYTHING, plant(RefuseFilters, 'expire', () => () => true)],
-  ['revive keeps the filters', EVERYTHING, plant(RefuseFilters, 'removeClient', nothing)],
-  ['whoever gained nothing once is not asked again', EVERYTHING, plant(AgentState, 'unsettleAll', nothing)],
-  ['what guarantees need is given away', QUOTA, plant(QuotaRun, 'boundByHeadroom', () => (target) => target)],
-  ['guarantees are not served first', QUOTA, plant(QuotaRun, 'findMissing', () => () => undefined)],
+const REFERENCE_MUTATIONS: readonly (readonly [string, Family, Mutation])[] = [
+  ['a filter never ends', EVERYTHING, mutateMethod(RefuseFilters, 'expire', () => () => true)],
+  ['revive keeps the filters', EVERYTHING, mutateMethod(RefuseFilters, 'removeClient', nothing)],
+  ['whoever gained nothing once is not asked again', EVERYTHING, mutateMethod(AgentState, 'unsettleAll', nothing)],
+  ['what guarantees need is given away', QUOTA, mutateMethod(QuotaRun, 'boundByHeadroom', () => (target) => target)],
+  ['guarantees are not served first', QUOTA, mutateMethod(QuotaRun, 'findMissing', () => () => undefined)],
   [
     'a subrole draws on its own guarantee only',
     QUOTA,
-    plant(
+    mutateMethod(
       QuotaRun,
       'findMissing',
       () =>
@@ -233,11 +233,11 @@ const AGAINST_THE_REFERENCE: readonly (readonly [string, Family, Plant])[] = [
         },
     ),
   ],
-  ['a shared volume counts for nobody', SHARED, plant(RoleTree, 'chargeVolumes', nothing)],
+  ['a shared volume counts for nobody', SHARED, mutateMethod(RoleTree, 'chargeVolumes', nothing)],
   [
     'allocations are not counted',
     PLAIN,
-    plant(
+    mutateMethod(
       ShareTable,
       'charge',
       (right) =>
@@ -250,11 +250,15 @@ const AGAINST_THE_REFERENCE: readonly (readonly [string, Family, Plant])[] = [
 
 function find(
   family: Family,
-  mistake: Plant,
-  how: Pick<Terms, 'compares'> & { readonly shrinks?: boolean; readonly options?: string; readonly isSliced?: boolean },
+  mistake: Mutation,
+  how: Pick<TrialOptions, 'compares'> & {
+    readonly shrinks?: boolean;
+    readonly options?: string;
+    readonly isSliced?: boolean;
+  },
 ): string | undefined {
   const { compares, shrinks = false, options = '', isSliced = true } = how;
-  const mend = mistake();
+  const restore = mistake();
   try {
     return findViolation({
       sequences: sequences(family),
@@ -269,26 +273,26 @@ function find(
       }),
     });
   } finally {
-    mend();
+    restore();
   }
 }
 
 describe('injected allocator bugs', () => {
-  it.each(AGAINST_A_LAW)('%s: an invariant is violated', (_, complaint, family, mistake) => {
+  it.each(INVARIANT_MUTATIONS)('%s: an invariant is violated', (_, complaint, family, mistake) => {
     expect(find(family, mistake, { compares: 'nothing' })).toMatch(complaint);
   });
 
-  it.each(AGAINST_THE_REFERENCE)('%s: the reference disagrees', (_, family, mistake) => {
+  it.each(REFERENCE_MUTATIONS)('%s: the reference disagrees', (_, family, mistake) => {
     expect(find(family, mistake, { compares: 'offers' })).toMatch(/the reference offers|of the reference/);
   });
 });
 
 /** Rows of [description, mutation], run with a limit of two offers per framework. */
-const AGAINST_THE_BOUND: readonly (readonly [string, Plant])[] = [
-  ['offers are not counted', plant(Ledger, 'countOffer', () => () => false)],
+const OFFER_LIMIT_MUTATIONS: readonly (readonly [string, Mutation])[] = [
+  ['offers are not counted', mutateMethod(Ledger, 'countOffer', () => () => false)],
   [
     'an offer that ended still counts',
-    plant(
+    mutateMethod(
       Ledger,
       'countOffer',
       (right) =>
@@ -300,14 +304,14 @@ const AGAINST_THE_BOUND: readonly (readonly [string, Plant])[] = [
 ];
 
 describe('injected bugs in the limit on outstanding offers', () => {
-  it.each(AGAINST_THE_BOUND)('%s: the reference disagrees', (_, mistake) => {
+  it.each(OFFER_LIMIT_MUTATIONS)('%s: the reference disagrees', (_, mistake) => {
     const told = find(EVERYTHING, mistake, { compares: 'offers', options: 'bound=2' });
     expect(told).toMatch(/the reference offers|has \d+ offers of 2/);
   });
 });
 
 /** Rows of [description, expected violation, event family that exposes it, mutation]. */
-const AGAINST_CHANGES: readonly (readonly [string, RegExp, Family, Plant])[] = [
+const STATE_CHANGE_MUTATIONS: readonly (readonly [string, RegExp, Family, Mutation])[] = [
   [
     'refined reservations go to everybody',
     /it may not have/,
@@ -316,25 +320,35 @@ const AGAINST_CHANGES: readonly (readonly [string, RegExp, Family, Plant])[] = [
       client.takesRefined = true;
     }),
   ],
-  ['an answer to an inverse offer is not heard', /wanted back/, OPERATIONS, plant(InverseOffers, 'settle', nothing)],
-  ['maintenance is not noted', /wanted back/, OPERATIONS, plant(InverseOffers, 'update', nothing)],
+  [
+    'an answer to an inverse offer is not heard',
+    /wanted back/,
+    OPERATIONS,
+    mutateMethod(InverseOffers, 'settle', nothing),
+  ],
+  ['maintenance is not noted', /wanted back/, OPERATIONS, mutateMethod(InverseOffers, 'update', nothing)],
   [
     'a weight changes without a new order',
     /the reference offers|of the reference/,
     OPERATIONS,
-    plant(ShareTable, 'setWeight', nothing),
+    mutateMethod(ShareTable, 'setWeight', nothing),
   ],
-  ['quota between slices is not heeded', /its limit is/, INTERRUPTED, plant(AllocationRun, 'takeQuota', nothing)],
+  [
+    'quota between slices is not heeded',
+    /its limit is/,
+    INTERRUPTED,
+    mutateMethod(AllocationRun, 'takeQuota', nothing),
+  ],
   [
     'what was decided by other facts is offered',
     /takes no part|against it|is free|its limit is|refused until|whitelist|is out, but/,
     INTERRUPTED,
-    plant(AllocationRun, 'dropHeld', () => () => false),
+    mutateMethod(AllocationRun, 'dropHeld', () => () => false),
   ],
 ];
 
 describe('injected bugs in the handling of state changes', () => {
-  it.each(AGAINST_CHANGES)('%s: the bug is detected', (_, complaint, family, mistake) => {
+  it.each(STATE_CHANGE_MUTATIONS)('%s: the bug is detected', (_, complaint, family, mistake) => {
     const compares = family === INTERRUPTED ? 'roles' : 'offers';
     const told = find(family, mistake, { compares, isSliced: family !== INTERRUPTED });
     expect(told).toMatch(complaint);
@@ -342,10 +356,10 @@ describe('injected bugs in the handling of state changes', () => {
 });
 
 /** Rows of [description, mutation]. */
-const AMONG_MANY: readonly (readonly [string, Plant])[] = [
+const MANY_CLIENT_MUTATIONS: readonly (readonly [string, Mutation])[] = [
   [
     'an order of more than 128 is not brought up to date',
-    plant(
+    mutateMethod(
       SiblingOrder,
       'refresh',
       (right) =>
@@ -356,7 +370,7 @@ const AMONG_MANY: readonly (readonly [string, Plant])[] = [
   ],
   [
     'the 33rd client is settled with the first',
-    plant(
+    mutateMethod(
       AgentState,
       'isSettled',
       (right) =>
@@ -368,7 +382,7 @@ const AMONG_MANY: readonly (readonly [string, Plant])[] = [
 ];
 
 describe('injected bugs that appear only with many clients', () => {
-  it.each(AMONG_MANY)('%s: the reference disagrees', (_, mistake) => {
+  it.each(MANY_CLIENT_MUTATIONS)('%s: the reference disagrees', (_, mistake) => {
     onTestFinished(mistake());
     const told = findViolation({ ...CROWD_SEARCHES['decides as the reference does'], seed: SEED });
     expect(told).toMatch(/the reference offers/);
@@ -377,16 +391,16 @@ describe('injected bugs that appear only with many clients', () => {
 
 describe('a counterexample', () => {
   it('is printed as a golden script that fails with the bug and passes without it', () => {
-    const [, , family, mistake] = AGAINST_A_LAW[0] ?? [];
+    const [, , family, mistake] = INVARIANT_MUTATIONS[0] ?? [];
     if (family === undefined || mistake === undefined) throw new Error('there is a first mistake');
     const told = find(family, mistake, { compares: 'offers', shrinks: true }) ?? '';
     const script = told.slice(told.indexOf(SCRIPT_FOLLOWS) + SCRIPT_FOLLOWS.length).trimStart();
     const commands = script.split('\n').filter((line) => /^[a-z-]+ /.test(line) && !line.includes('->'));
     expect(commands.length, script).toBeLessThan(12);
     expect(replay(script, new Interpreter())).toBe(script);
-    const mend = mistake();
+    const restore = mistake();
     const replayed = replay(script, new Interpreter());
-    mend();
+    restore();
     expect(replayed).not.toBe(script);
   });
 });

@@ -29,7 +29,7 @@ const DEADLINE_MS = 900_000;
 const SEED = Number(process.env.MESOCTL_SEED);
 
 /** Throws the first violation. It does not use `expect`, so that the long message stays readable. */
-function expectLawful(search: Omit<Search, 'seed' | 'shrinks'>): void {
+function expectNoViolation(search: Omit<Search, 'seed' | 'shrinks'>): void {
   const violation = findViolation({ ...search, seed: SEED, shrinks: true, hasBudget: true });
   if (violation !== undefined) throw new Error(violation);
 }
@@ -38,7 +38,7 @@ describe('the allocator', () => {
   it(
     'decides as the reference does on random clusters',
     () => {
-      expectLawful({
+      expectNoViolation({
         sequences: clusters(),
         runs: 5_000,
         terms: (_, seed) => ({ compares: 'offers', judges: false, options: optionsOf(seed) }),
@@ -58,7 +58,7 @@ describe('the allocator', () => {
   ] as const)(
     'keeps every law through random sequences %s',
     (_, family, runs) => {
-      expectLawful({
+      expectNoViolation({
         sequences: sequences(family),
         runs,
         terms: (budget, seed) => ({ budget, compares: 'offers', judges: true, options: optionsOf(seed) }),
@@ -73,7 +73,7 @@ describe('the allocator', () => {
   ] as const)(
     'preserves all invariants with an offer limit, in sequences %s',
     (_, family) => {
-      expectLawful({
+      expectNoViolation({
         sequences: sequences(family),
         runs: 500,
         terms: (budget, seed) => ({
@@ -97,7 +97,7 @@ describe('the allocator', () => {
     'preserves all invariants %s',
     (_, family, runs, more) => {
       const isInterrupted = family === INTERRUPTED;
-      expectLawful({
+      expectNoViolation({
         sequences: sequences(family),
         runs,
         terms: (budget, seed) => ({

@@ -27,7 +27,7 @@ const volume = (id: string, size: number, more: Partial<mesos.Resource> = {}): m
     disk: { persistence: { id }, volume: { container_path: 'data', mode: 'RW' } },
     ...more,
   });
-const complaint = (resource: mesos.Resource): string | undefined => validateResources([resource])?.message;
+const validationError = (resource: mesos.Resource): string | undefined => validateResources([resource])?.message;
 
 describe('scalars', () => {
   it('are thousandths, so sums of decimals are exact', () => {
@@ -190,9 +190,9 @@ describe('the resource text format', () => {
 
 describe('validation', () => {
   it('tolerates zero, refuses negative, huge and not finite scalars', () => {
-    expect(complaint(scalar('gpus', 0))).toBeUndefined();
+    expect(validationError(scalar('gpus', 0))).toBeUndefined();
     for (const value of [-1, 1e16, Number.NaN, Number.POSITIVE_INFINITY])
-      expect(complaint(scalar('cpus', value))).toBeDefined();
+      expect(validationError(scalar('cpus', value))).toBeDefined();
   });
 
   it.each<[string, mesos.Resource]>([
@@ -243,7 +243,7 @@ describe('validation', () => {
     ],
     ['shared without a volume', scalar('cpus', 1, { shared: {} })],
   ])('refuses %s', (_what, resource) => {
-    expect(complaint(resource)).toBeDefined();
+    expect(validationError(resource)).toBeDefined();
   });
 
   it('converts between the three formats', () => {

@@ -47,14 +47,14 @@ function contentsOf(file: string): string | undefined {
   let store: LogStore | undefined;
   try {
     store = LogStore.open(fixture.options({ file }));
-    const before = tell(store);
+    const before = dumpStore(store);
     const next = store.lastIndex + 1;
     store.persist(batch([data(next, 9, 'next 1')], { hardState: { term: 9, vote: 'a', commit: 0 } }));
     store.commit();
     applyAll(store, next);
     store.close();
     store = LogStore.open(fixture.options({ file }));
-    return before + tell(store);
+    return before + dumpStore(store);
   } catch (error) {
     if (error instanceof MesoError && /^WORK_DIR_(CORRUPT|NEWER)$/.test(error.code) && error.message.includes(file))
       return undefined;
@@ -64,7 +64,7 @@ function contentsOf(file: string): string | undefined {
   }
 }
 
-function tell(store: LogStore): string {
+function dumpStore(store: LogStore): string {
   const { identity, stored, notice } = store.load();
   return JSON.stringify([identity, stored, notice, store.readLog(1, 99, 1e9), stateOf(store)]);
 }

@@ -9,7 +9,7 @@ import { until } from '../../harness/process.mjs';
 import { batch, CLUSTER, configurationOf, data, LogFixture } from './log-fixture.js';
 
 /** The client side of the worker's port. Records every reply. */
-class Asker {
+class WorkerClient {
   readonly replies: LogReply[] = [];
   readonly #port: MessagePort;
   #woken: (() => void) | undefined;
@@ -50,18 +50,18 @@ class Asker {
 }
 
 let fixture: LogFixture;
-let asker: Asker;
+let client: WorkerClient;
 let workerPort: MessagePort;
 
 beforeEach(() => {
   fixture = new LogFixture();
   const { port1, port2 } = new MessageChannel();
-  asker = new Asker(port1);
+  client = new WorkerClient(port1);
   workerPort = port2;
 });
 
 afterEach(() => {
-  asker.close();
+  client.close();
   fixture.dispose();
 });
 
@@ -73,8 +73,8 @@ const persist = (...args: Parameters<typeof batch>): LogRequest => ({ kind: 'per
 
 test('the log worker first reports the state that it loaded', async () => {
   start();
-  expect((await asker.until('opened')).identity.standing).toEqual({ kind: 'member', clusterId: CLUSTER });
-  expect(asker.kinds).toEqual(['opened']);
+  expect((await client.until('opened')).identity.standing).toEqual({ kind: 'member', clusterId: CLUSTER });
+  expect(client.kinds).toEqual(['opened']);
 });
 
 test('queued batches share transactions and are acknowledged in order', async () => {
@@ -89,28 +89,28 @@ test('queued batches share transactions and are acknowledged in order', async ()
     return store;
   });
   const requests = Array.from({ length: 20 }, (_, i) => persist([data(i + 1, 1, `k${i} v`)]));
-  asker.post(...requests, { kind: 'close' });
-  await asker.until('closed');
+  client.post(...requests, { kind: 'close' });
+  await client.until('closed');
   const batches = requests.map((request) => (request.kind === 'persist' ? request.batch.batch : 0));
-  expect(asker.replies.flatMap((reply) => (reply.kind === 'persisted' ? [reply.batch] : []))).toEqual(batches);
+  expect(client.replies.flatMap((reply) => (reply.kind === 'persisted' ? [reply.batch] : []))).toEqual(batches);
   expect(commits).toBeLessThan(5);
 });
 
 test('the log worker applies entries, and then serves state and log reads', async () => {
   start();
-  asker.post(
+  client.post(
     persist([data(1, 1, '=master one'), data(2, 1, 'a 1')]),
     { kind: 'apply', index: 2, resultsFrom: 2 },
     { kind: 'read-state', requestId: 7 },
     { kind: 'read-log', to: 'b', fromIndex: 1, toIndex: 2, maxBytes: 1e6 },
   );
-  const state = await asker.until('state');
+  const state = await client.until('state');
   expect(state).toMatchObject({ requestId: 7, index: 2 });
   expect(Buffer.from(state.state).toString()).toBe('{"=master":"one","a":"1"}');
-  const applied = await asker.until('applied');
+  const applied = await client.until('applied');
   expect(applied.results.map(({ index, result }) => [index, Buffer.from(result).toString()])).toEqual([[2, 'a@2']]);
   expect(Buffer.from(applied.notice?.data ?? []).toString()).toBe('one');
-  const { entries } = await asker.until('log-read');
+  const { entries } = await client.until('log-read');
   expect(entries.map(({ index, body }) => [index, body.kind === 'data' && Buffer.from(body.data).toString()])).toEqual([
     [1, '=master one'],
     [2, 'a 1'],
@@ -119,8 +119,8 @@ test('the log worker applies entries, and then serves state and log reads', asyn
 
 test('applied entries are committed even if no other write follows', async () => {
   start();
-  asker.post(persist([data(1, 1, 'a 1')]), { kind: 'apply', index: 1 });
-  await asker.until('applied');
+  client.post(persist([data(1, 1, 'a 1')]), { kind: 'apply', index: 1 });
+  await client.until('applied');
   await until('the applied index is committed', () => {
     // A separate reader sees only committed data.
     const copy = fixture.open({ file: fixture.crashCopy({ file: fixture.file } as LogStore) });
@@ -130,20 +130,20 @@ test('applied entries are committed even if no other write follows', async () =>
 
 test('a snapshot is opened, read in chunks and installed elsewhere', async () => {
   start();
-  asker.post(
+  client.post(
     persist([data(1, 1, 'a 1'), data(2, 1, 'b 2')]),
     { kind: 'apply', index: 2 },
     { kind: 'open-snapshot', to: 'b' },
   );
-  const { snapshot } = await asker.until('snapshot-opened');
+  const { snapshot } = await client.until('snapshot-opened');
   if (snapshot === undefined) throw new Error('no snapshot');
-  asker.post({ kind: 'read-snapshot', to: 'b', snapshotId: snapshot.id, offset: 0, maxBytes: 1e9 });
-  const { data: bytes } = await asker.until('snapshot-read');
+  client.post({ kind: 'read-snapshot', to: 'b', snapshotId: snapshot.id, offset: 0, maxBytes: 1e9 });
+  const { data: bytes } = await client.until('snapshot-read');
   expect(bytes.length).toBe(snapshot.sizeBytes);
-  asker.post({ kind: 'close-snapshot', snapshotId: snapshot.id });
+  client.post({ kind: 'close-snapshot', snapshotId: snapshot.id });
 
   const { port1, port2 } = new MessageChannel();
-  const other = new Asker(port1);
+  const other = new WorkerClient(port1);
   runLogWorker({ port: port2, open: () => fixture.openMember({ file: fixture.newFile() }) });
   const more = { chunk: { snapshot, offset: 0, data: bytes }, install: snapshot };
   other.post(persist([], more), { kind: 'read-state', requestId: 1 });
@@ -157,23 +157,23 @@ test('a snapshot is opened, read in chunks and installed elsewhere', async () =>
 test('a failed snapshot save is reported without stopping the worker', async () => {
   start();
   const path = `${fixture.root}/nowhere/file`;
-  asker.post({ kind: 'save-snapshot', requestId: 3, path });
-  const { snapshot, error } = await asker.until('snapshot-saved');
+  client.post({ kind: 'save-snapshot', requestId: 3, path });
+  const { snapshot, error } = await client.until('snapshot-saved');
   expect([snapshot, error?.code]).toEqual([undefined, 'DISK']);
-  asker.post({ kind: 'close' });
-  await asker.until('closed');
+  client.post({ kind: 'close' });
+  await client.until('closed');
 });
 
 test('the bootstrap state is acknowledged and persisted', async () => {
   start(() => fixture.open());
-  asker.post({
+  client.post({
     kind: 'keep-standing',
     standing: { kind: 'member', clusterId: 'c' },
     configuration: configurationOf('x'),
   });
-  await asker.until('standing-kept');
-  asker.post({ kind: 'close' });
-  await asker.until('closed');
+  await client.until('standing-kept');
+  client.post({ kind: 'close' });
+  await client.until('closed');
   expect(fixture.open().load()).toMatchObject({
     identity: { standing: { kind: 'member', clusterId: 'c' } },
     stored: { base: { configuration: configurationOf('x') } },
@@ -184,18 +184,18 @@ test('every request fails if the directory cannot be opened', async () => {
   start(() => {
     throw new MesoError('WORK_DIR_LOCKED', 'taken');
   });
-  asker.post(persist([]), { kind: 'close' });
+  client.post(persist([]), { kind: 'close' });
   await new Promise((resolve) => workerPort.once('close', resolve));
-  expect(asker.replies.length).toBeGreaterThan(0);
-  expect(new Set(asker.kinds)).toEqual(new Set(['failed']));
+  expect(client.replies.length).toBeGreaterThan(0);
+  expect(new Set(client.kinds)).toEqual(new Set(['failed']));
 });
 
 test('after a failure nothing is acknowledged any more', async () => {
   start();
-  asker.post(persist([data(9, 1, 'gap')]), persist([data(1, 1, 'a 1')]), { kind: 'apply', index: 1 });
-  await asker.until('failed');
-  asker.post({ kind: 'close' });
+  client.post(persist([data(9, 1, 'gap')]), persist([data(1, 1, 'a 1')]), { kind: 'apply', index: 1 });
+  await client.until('failed');
+  client.post({ kind: 'close' });
   await new Promise((resolve) => workerPort.once('close', resolve));
-  expect(new Set(asker.kinds)).toEqual(new Set(['opened', 'failed']));
+  expect(new Set(client.kinds)).toEqual(new Set(['opened', 'failed']));
   expect(Store.open(fixture.options()).load().stored.lastIndex).toBe(0);
 });

@@ -15,7 +15,7 @@ import {
   mergeDeviceRules,
 } from '../../../src/runtime/devices/device-rules.js';
 
-interface Question {
+interface DeviceAccessRequest {
   readonly type: 'block' | 'char';
   readonly major: number;
   readonly minor: number;
@@ -26,7 +26,7 @@ interface Question {
  * Runs the filter and returns whether it allows the access. Supports only the eBPF instructions that the compiler
  * emits.
  */
-function ask(program: Buffer, { access, major, minor, type }: Question): boolean {
+function runFilter(program: Buffer, { access, major, minor, type }: DeviceAccessRequest): boolean {
   const context = [(access << 16) | (type === 'block' ? 1 : 2), major, minor];
   const registers = new Array<number>(11).fill(Number.NaN);
   registers[1] = -1;
@@ -58,7 +58,7 @@ const rule = fc.record({
 });
 
 describe('the eBPF device filter', () => {
-  const allows = (one: DeviceRule, { access: asked, major, minor, type: kind }: Question) =>
+  const allows = (one: DeviceRule, { access: asked, major, minor, type: kind }: DeviceAccessRequest) =>
     one.type === kind &&
     (one.major ?? major) === major &&
     (one.minor ?? minor) === minor &&
@@ -70,7 +70,7 @@ describe('the eBPF device filter', () => {
         fc.array(rule, { maxLength: 6 }),
         fc.record({ type, major: number, minor: number, access }),
         (rules, question) => {
-          expect(ask(compileDeviceRules(rules), question)).toBe(
+          expect(runFilter(compileDeviceRules(rules), question)).toBe(
             mergeDeviceRules(rules).some((one) => allows(one, question)),
           );
         },
@@ -81,11 +81,11 @@ describe('the eBPF device filter', () => {
   it('allows the standard devices by default, and mknod of others', () => {
     const program = compileDeviceRules(DEFAULT_DEVICE_RULES);
     const asked = { type: 'char', access: MAY_READ | MAY_WRITE } as const;
-    expect(ask(program, { ...asked, major: 1, minor: 3 })).toBe(true);
-    expect(ask(program, { ...asked, major: 136, minor: 77 })).toBe(true);
-    expect(ask(program, { ...asked, major: 1, minor: 1 })).toBe(false);
-    expect(ask(program, { ...asked, type: 'block', major: 8, minor: 0 })).toBe(false);
-    expect(ask(program, { type: 'block', major: 8, minor: 0, access: MAY_MKNOD })).toBe(true);
+    expect(runFilter(program, { ...asked, major: 1, minor: 3 })).toBe(true);
+    expect(runFilter(program, { ...asked, major: 136, minor: 77 })).toBe(true);
+    expect(runFilter(program, { ...asked, major: 1, minor: 1 })).toBe(false);
+    expect(runFilter(program, { ...asked, type: 'block', major: 8, minor: 0 })).toBe(false);
+    expect(runFilter(program, { type: 'block', major: 8, minor: 0, access: MAY_MKNOD })).toBe(true);
   });
 
   it('merges the permissions of two rules for the same device', () => {

@@ -17,7 +17,7 @@ function load(flags: Record<string, string>) {
   return loadAgentConfig({ flags: { master: '127.0.0.1:5050', 'work-dir': '/tmp/none', ...flags }, env: {} });
 }
 
-function complaint(act: () => unknown): string {
+function errorMessageOf(act: () => unknown): string {
   try {
     act();
   } catch (error) {
@@ -55,7 +55,7 @@ describe('fixed container limits', () => {
     ['hugetlb-limits', '2MB=10', /"10" is not a size/],
     ['hugetlb-limits', '2MB=1GB,2048KB=0', /pages of 2048KB are there twice/],
   ])('--%s=%s is refused', (name, value, message) => {
-    expect(complaint(() => load({ [name]: value }))).toMatch(message);
+    expect(errorMessageOf(() => load({ [name]: value }))).toMatch(message);
   });
 
   it('are ignored with a warning if their isolator is disabled', () => {
@@ -71,13 +71,17 @@ describe('fixed container limits', () => {
     expect(readFixedLimits(isolation, { cpusetCpus: '0' })).toEqual({
       'cgroups/cpuset': [{ file: 'cpuset.cpus', value: '0' }],
     });
-    expect(complaint(() => readFixedLimits(isolation, { cpusetCpus: '0-9999' }))).toMatch(
+    expect(errorMessageOf(() => readFixedLimits(isolation, { cpusetCpus: '0-9999' }))).toMatch(
       /this machine has the cpus 0/,
     );
     const hugetlbLimits = new Map([[3 * MB, 0]]);
-    expect(complaint(() => readFixedLimits(isolation, { hugetlbLimits }))).toMatch(/there are no pages of 3MB here/);
+    expect(errorMessageOf(() => readFixedLimits(isolation, { hugetlbLimits }))).toMatch(
+      /there are no pages of 3MB here/,
+    );
     const ioLimits = { readBytes: 1 };
-    expect(complaint(() => readFixedLimits(isolation, { ioLimits, limitedDir: '/proc' }))).toMatch(/is on no disk/);
+    expect(errorMessageOf(() => readFixedLimits(isolation, { ioLimits, limitedDir: '/proc' }))).toMatch(
+      /is on no disk/,
+    );
   });
 
   it('apply to the outer container of a nested one', () => {

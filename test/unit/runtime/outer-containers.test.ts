@@ -7,14 +7,14 @@ import { Cgroup } from '../../../src/runtime/cgroups/cgroup.js';
 import type { CgroupRoot } from '../../../src/runtime/cgroups/root.js';
 import { type ContainerResources, isolator } from '../../../src/runtime/isolators/isolator.js';
 import { Container } from '../../../src/runtime/linux/container.js';
-import { OuterContainers } from '../../../src/runtime/linux/outer-containers.js';
+import { TaskGroupContainers } from '../../../src/runtime/linux/outer-containers.js';
 
 /** A memory size whose update the fake isolator delays. */
 const SLOW_MB = 500;
 
 let dir: string;
 let written: (number | undefined)[];
-let outers: OuterContainers;
+let outers: TaskGroupContainers;
 beforeEach(() => {
   dir = mkdtempSync(join(tmpdir(), 'mesoctl-outer-'));
   mkdirSync(join(dir, 'outer'));
@@ -28,7 +28,7 @@ beforeEach(() => {
     },
   });
   const root = { container: (id: string) => new Cgroup(join(dir, id)) } as CgroupRoot;
-  outers = new OuterContainers([update], root);
+  outers = new TaskGroupContainers([update], root);
 });
 afterEach(() => rmSync(dir, { recursive: true, force: true }));
 

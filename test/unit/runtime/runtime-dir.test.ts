@@ -22,21 +22,21 @@ const MIN_FREE_BYTES = 256 * 1024 * 1024;
 const SHM = '/dev/shm';
 
 /** Returns the reason why the tmpfs tests cannot run, or undefined if they can. */
-function findObstacle(): string | undefined {
+function findSkipReason(): string | undefined {
   if (process.geteuid?.() !== 0) return 'not root';
   if (!existsSync(SHM)) return `no ${SHM}`;
   const { bavail, bsize, type } = statfsSync(SHM);
   return type === TMPFS_MAGIC && bavail * bsize >= MIN_FREE_BYTES ? undefined : `${SHM} is no tmpfs with enough room`;
 }
 
-const obstacle = findObstacle();
+const skipReason = findSkipReason();
 
 let workDir: string;
 let root: string;
 
 beforeEach(() => {
   workDir = mkdtempSync(join(tmpdir(), 'mesoctl-runtime-dir-'));
-  root = mkdtempSync(join(obstacle === undefined ? SHM : tmpdir(), 'mesoctl-runtime-dir-'));
+  root = mkdtempSync(join(skipReason === undefined ? SHM : tmpdir(), 'mesoctl-runtime-dir-'));
 });
 
 afterEach(() => {
@@ -95,7 +95,7 @@ describe('a new agent', () => {
   });
 });
 
-describe.skipIf(obstacle !== undefined)('the runtime directory on a tmpfs (needs root and /dev/shm)', () => {
+describe.skipIf(skipReason !== undefined)('the runtime directory on a tmpfs (needs root and /dev/shm)', () => {
   const open = () => openRuntimeDir(workDir, { roots: ['/nowhere', root] });
 
   it('is not shared with a new agent on a copy of the work directory', () => {

@@ -18,7 +18,7 @@ function approverOf(text: unknown, hasAccounts = false) {
   return createApprover({ acls, hasAccounts });
 }
 
-function complaint(text: unknown): string | undefined {
+function validationError(text: unknown): string | undefined {
   const acls = parseAcls(text);
   return isRejection(acls) ? acls.message : undefined;
 }
@@ -59,7 +59,7 @@ describe('--acls validation', () => {
     ['no object', [], 'must be a JSON object of actions and their rules'],
     ['neither yes nor no', { permissive: 'maybe' }, '"permissive" must be true or false'],
     ['a word of every object', { constructor: [] }, '"constructor" is no action'],
-  ])('rejects %s', (_, text, message) => expect(complaint(text)).toBe(message));
+  ])('rejects %s', (_, text, message) => expect(validationError(text)).toBe(message));
 });
 
 it('accepts a single rule or value in place of a list, as Mesos does', () => {

@@ -23,58 +23,58 @@ function certificate(changes: Partial<Parameters<typeof issueNodeCertificate>[0]
   return issueNodeCertificate({ authority, publicKey, node: AGENT, names: [], nowMs: NOW, ...changes });
 }
 
-function judged(pem: string, options: Partial<Parameters<typeof verifyNode>[1]> = {}) {
+function verify(pem: string, options: Partial<Parameters<typeof verifyNode>[1]> = {}) {
   return verifyNode(new X509Certificate(pem), { authorities: [authority.certificate], nowMs: NOW, ...options });
 }
 
 describe('verifyNode', () => {
   it("returns the node's role and id from a cluster certificate", () => {
     const pem = certificate();
-    expect(judged(pem)).toEqual(AGENT);
+    expect(verify(pem)).toEqual(AGENT);
     const read = new X509Certificate(pem);
     expect(Date.parse(read.validTo)).toBe(NOW + 365 * DAY);
     expect(read.serialNumber).toMatch(/^[4-7][0-9A-F]{31}$/);
     expect(fingerprintOf(read)).toMatch(/^[0-9a-f]{64}$/);
-    expect(judged(certificate({ node: { ...AGENT, role: 'master' } }))).toMatchObject({ role: 'master' });
+    expect(verify(certificate({ node: { ...AGENT, role: 'master' } }))).toMatchObject({ role: 'master' });
   });
 
   it('rejects a certificate from another CA, even one with the same name', () => {
     const other = createCertificateAuthority({ nowMs: NOW });
-    expect(judged(certificate({ authority: other }))).toMatchObject({ code: 'unauthenticated' });
+    expect(verify(certificate({ authority: other }))).toMatchObject({ code: 'unauthenticated' });
     // This certificate has the cluster CA's name and key identifier, but is signed by another key.
     const forged = certificate({ authority: { certificate: authority.certificate, key: other.key } });
-    expect(judged(forged)).toMatchObject({ message: expect.stringContaining('another authority') });
+    expect(verify(forged)).toMatchObject({ message: expect.stringContaining('another authority') });
   });
 
   it('rejects a certificate that a node signed', () => {
     const node = createKey();
     const middle = { certificate: certificate({ publicKey: node.publicKey }), key: node.key };
     const forged = certificate({ authority: middle, node: { ...AGENT, role: 'master' } });
-    expect(judged(forged)).toMatchObject({ code: 'unauthenticated' });
-    expect(judged(forged, { authorities: [middle.certificate] })).toMatchObject({ code: 'unauthenticated' });
+    expect(verify(forged)).toMatchObject({ code: 'unauthenticated' });
+    expect(verify(forged, { authorities: [middle.certificate] })).toMatchObject({ code: 'unauthenticated' });
   });
 
   it('rejects the CA certificate itself', () => {
-    expect(judged(authority.certificate)).toMatchObject({ message: 'The certificate names no node of a cluster' });
+    expect(verify(authority.certificate)).toMatchObject({ message: 'The certificate names no node of a cluster' });
   });
 
   it('accepts a certificate from an hour before issue until expiry, and later only for renewal', () => {
     const pem = certificate({ days: 1 });
-    expect(judged(pem, { nowMs: NOW - 3_600_000 })).toMatchObject(AGENT);
-    expect(judged(pem, { nowMs: NOW - 3_601_000 })).toMatchObject({
+    expect(verify(pem, { nowMs: NOW - 3_600_000 })).toMatchObject(AGENT);
+    expect(verify(pem, { nowMs: NOW - 3_601_000 })).toMatchObject({
       message: `The certificate of agent ${AGENT.id} is valid from 2027-02-28T23:00:00.000Z, and the clock here says 2027-02-28T22:59:59.000Z: one of the two is wrong`,
     });
-    expect(judged(pem, { nowMs: NOW + DAY })).toMatchObject(AGENT);
-    expect(judged(pem, { nowMs: NOW + DAY + 1000 })).toMatchObject({
+    expect(verify(pem, { nowMs: NOW + DAY })).toMatchObject(AGENT);
+    expect(verify(pem, { nowMs: NOW + DAY + 1000 })).toMatchObject({
       message: `The certificate of agent ${AGENT.id} was valid until 2027-03-02T00:00:00.000Z, and the clock here says 2027-03-02T00:00:01.000Z`,
     });
-    expect(judged(pem, { nowMs: NOW + 900 * DAY, atAnyTime: true })).toMatchObject(AGENT);
+    expect(verify(pem, { nowMs: NOW + 900 * DAY, atAnyTime: true })).toMatchObject(AGENT);
   });
 
   it('accepts a certificate whose validity is capped at that of its CA', () => {
     const short = createCertificateAuthority({ nowMs: NOW, days: 3 });
     const pem = certificate({ authority: short });
-    expect(judged(pem, { authorities: [short.certificate] })).toEqual(AGENT);
+    expect(verify(pem, { authorities: [short.certificate] })).toEqual(AGENT);
     expect(Date.parse(new X509Certificate(pem).validTo)).toBe(NOW + 3 * DAY);
   });
 });

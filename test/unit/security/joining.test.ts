@@ -34,7 +34,7 @@ import {
 import { unverifiedNodeName } from '../../../src/security/certificates/verify-node.js';
 import type { NodeRole } from '../../../src/security/identity.js';
 import { issueTicket, MASTERS_AUDIENCE, MAX_TICKET_BYTES } from '../../../src/security/tickets/tickets.js';
-import { MemoryRecordBook } from '../../harness/memory-record-book.js';
+import { MemoryRecordStore } from '../../harness/memory-record-book.js';
 import { silentLogger } from '../http/fixture.js';
 
 const DAY_MS = 24 * 3_600_000;
@@ -67,7 +67,7 @@ let folder: string;
 let server: HttpServer;
 let master: string;
 let keys: MasterKeys;
-let records: MemoryRecordBook;
+let records: MemoryRecordStore;
 let tokens: FakeTokens;
 let expected: string[];
 let resolve: (host: string) => Promise<readonly string[]>;
@@ -78,7 +78,7 @@ beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), 'mesoctl-joining-'));
   const config = { workDir: join(folder, 'master'), ip: '127.0.0.1' };
   keys = await MasterKeys.open({ config, clock: systemClock });
-  records = new MemoryRecordBook();
+  records = new MemoryRecordStore();
   tokens = new FakeTokens();
   expected = [];
   resolve = async (host) => (host === 'n1.example' ? ['127.0.0.1'] : []);

@@ -17,18 +17,18 @@ import { createCertificateAuthority, createKey } from '../../../src/security/cer
 import { crossSignedChainFor } from '../../../src/security/certificates/cross-signing.js';
 import { sealKey, unsealKey } from '../../../src/security/certificates/seal.js';
 import { verifyNode } from '../../../src/security/certificates/verify-node.js';
-import { MemoryRecordBook } from '../../harness/memory-record-book.js';
+import { MemoryRecordStore } from '../../harness/memory-record-book.js';
 import { silentLogger } from '../http/fixture.js';
 
 let folder: string;
-let records: MemoryRecordBook;
+let records: MemoryRecordStore;
 let absent: string[];
 let aheadMs: number;
-const ends: (() => void)[] = [];
+const cleanups: (() => void)[] = [];
 
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), 'mesoctl-rotation-'));
-  records = new MemoryRecordBook();
+  records = new MemoryRecordStore();
   absent = [];
   aheadMs = 0;
   const authority = createCertificateAuthority({ nowMs: Date.now() });
@@ -36,7 +36,7 @@ beforeEach(() => {
 });
 
 afterEach(() => {
-  for (const end of ends.splice(0)) end();
+  for (const end of cleanups.splice(0)) end();
   rmSync(folder, { recursive: true, force: true });
 });
 
@@ -50,7 +50,7 @@ async function master(name: string, securityFile = join(folder, 'cluster.pem')) 
     records,
     absentMasters: async () => absent,
   });
-  ends.push(keeper.watch());
+  cleanups.push(keeper.watch());
   await keeper.settled;
   return { keys, keeper };
 }
@@ -58,7 +58,7 @@ async function master(name: string, securityFile = join(folder, 'cluster.pem')) 
 type Master = Awaited<ReturnType<typeof master>>;
 
 /** Returns whether `client` trusts the certificate of `server`. */
-function believes(client: Master, server: Master): boolean {
+function trusts(client: Master, server: Master): boolean {
   const { authorities } = client.keys.ring.identity;
   const shown = new X509Certificate(server.keys.ring.identity.certificate);
   return !isRejection(verifyNode(shown, { authorities, nowMs: Date.now() }));
@@ -76,13 +76,13 @@ it('all masters follow a CA rotation, including one that was offline at its star
   expect(m2.keys.authorityOfAgents).toEqual(m1.keys.authorityOfAgents);
   // This master starts with only the first CA, because it missed the start of the rotation.
   const away = await master('m3');
-  expect([believes(away, m1), believes(m1, away)]).toEqual([true, true]);
+  expect([trusts(away, m1), trusts(m1, away)]).toEqual([true, true]);
 
   expect(await m1.keeper.finish()).toBeUndefined();
   await Promise.all([m2.keeper.settled, away.keeper.settled]);
   for (const each of [m1, m2, away]) {
     expect(each.keys.ring.identity.authorities).toEqual([m1.keys.authorityOfAgents.certificate]);
-    expect([believes(each, m1), believes(m1, each)]).toEqual([true, true]);
+    expect([trusts(each, m1), trusts(m1, each)]).toEqual([true, true]);
   }
 });
 
@@ -129,11 +129,11 @@ it('old CAs cross-sign new ones on every master, until a rotation distrusts them
 it('a master that restarts during a CA rotation resumes it', async () => {
   const m1 = await master('m1');
   await m1.keeper.rotate();
-  for (const end of ends.splice(0)) end();
+  for (const end of cleanups.splice(0)) end();
   const again = await master('m1');
   expect(again.keys.node).toEqual(m1.keys.node);
   expect(again.keys.authorityOfAgents).toEqual(m1.keys.authorityOfAgents);
-  for (const end of ends.splice(0)) end();
+  for (const end of cleanups.splice(0)) end();
   // The rotation finishes while the master is not watching, so it learns of that at its next start.
   await again.keeper.finish();
   expect((await master('m1')).keys.ring.identity.authorities).toEqual([m1.keys.authorityOfAgents.certificate]);

@@ -29,7 +29,7 @@ const MATCHES: Readonly<Record<string, boolean>> = {
   'ANY NONE': true,
 };
 const ALLOWS: Readonly<Record<string, boolean>> = { 'SOME ANY': true, 'ANY ANY': true };
-const look = (matrix: Readonly<Record<string, boolean>>, asked: Entity, rule: Entity) =>
+const lookUp = (matrix: Readonly<Record<string, boolean>>, asked: Entity, rule: Entity) =>
   asked.type === 'SOME' && rule.type === 'SOME' ? isSubset(asked, rule) : matrix[`${asked.type} ${rule.type}`] === true;
 
 function model(rules: readonly WrittenRule[], permissive: boolean, principal?: string, role?: string): boolean {
@@ -47,10 +47,10 @@ function model(rules: readonly WrittenRule[], permissive: boolean, principal?: s
   for (const { principals, roles } of split) {
     const [pattern = ''] = roles.type === 'SOME' ? roles.values : [];
     if (pattern.endsWith('/%')) {
-      if (role?.startsWith(pattern.slice(0, -1)) === true && look(MATCHES, subject, principals))
-        return look(ALLOWS, subject, principals);
-    } else if (look(MATCHES, subject, principals) && look(MATCHES, object, roles))
-      return look(ALLOWS, subject, principals) && look(ALLOWS, object, roles);
+      if (role?.startsWith(pattern.slice(0, -1)) === true && lookUp(MATCHES, subject, principals))
+        return lookUp(ALLOWS, subject, principals);
+    } else if (lookUp(MATCHES, subject, principals) && lookUp(MATCHES, object, roles))
+      return lookUp(ALLOWS, subject, principals) && lookUp(ALLOWS, object, roles);
   }
   return permissive;
 }

@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
 import { simpleMatch } from '../../sim/services/simple-match.js';
 import { appSpec } from '../../sim/services/specs.js';
-import { World } from '../../sim/services/world.js';
+import { ServicesSimulation } from '../../sim/services/world.js';
 
 const MAX_CALL_BYTES = 16 * 2 ** 20;
 
 it('launches instances that together exceed the size of one call in several ACCEPTs', () => {
   const command = { value: 'x'.repeat(2 ** 20) };
   const sizes: number[] = [];
-  const world = new World({
+  const world = new ServicesSimulation({
     onEffect: (effect) => effect.kind === 'accept' && sizes.push(JSON.stringify(effect.operations).length),
     core: {
       *match(input) {

@@ -3,9 +3,9 @@ import { expect, it } from 'vitest';
 import { isGap } from '../../../src/services/core/apps/archive.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { appSpec } from '../../sim/services/specs.js';
-import { World } from '../../sim/services/world.js';
+import { ServicesSimulation } from '../../sim/services/world.js';
 
-function change(world: World, id: string, spec: AppSpec | null) {
+function change(world: ServicesSimulation, id: string, spec: AppSpec | null) {
   const basedOn = world.core.view.apps.get(id)?.version ?? null;
   const request = world.ask({ type: 'apps', apps: [{ id, spec, basedOn }], force: true });
   world.advance(10);
@@ -13,14 +13,14 @@ function change(world: World, id: string, spec: AppSpec | null) {
 }
 
 it('accepts a new app while more than 100 others fit nowhere', () => {
-  const world = new World();
+  const world = new ServicesSimulation();
   for (let i = 0; i < 101; i++) change(world, `/waiting-${i}`, appSpec(`/waiting-${i}`));
   expect(change(world, '/next', appSpec('/next'))).toMatchObject({ type: 'deployed' });
   expect(world.core.view.deployments.size).toBe(102);
 });
 
 it('a dry run changes nothing and is rejected like the real change', () => {
-  const world = new World();
+  const world = new ServicesSimulation();
   const check = (basedOn: string | null) => {
     const apps = [{ id: '/web', spec: { ...appSpec('/web'), mem: 77 }, basedOn }];
     const request = world.ask({ type: 'apps', apps, force: false, isDryRun: true });
@@ -34,7 +34,7 @@ it('a dry run changes nothing and is rejected like the real change', () => {
 });
 
 it('limits the archive of deleted apps, leaves one gap per remaining group, and keeps it across a takeover', () => {
-  const world = new World({ core: { archiveBytes: () => 2_000 } });
+  const world = new ServicesSimulation({ core: { archiveBytes: () => 2_000 } });
   change(world, '/shop/web', appSpec('/shop/web'));
   for (let i = 0; i < 10; i++)
     for (const id of [`/shop/job-${i}`, `/preview-${i}/web`]) {

@@ -1,12 +1,12 @@
 /** The event stream sends an event to a role-bound reader only if the core has attached the apps or jobs that it concerns. */
 import { expect, it } from 'vitest';
 import type { PublishedEvent } from '../../../src/services/core/protocol.js';
-import { JobWorld, jobSpec } from '../../sim/services/job-world.js';
+import { JobSimulation, jobSpec } from '../../sim/services/job-world.js';
 import { appSpec } from '../../sim/services/specs.js';
 
 function start() {
   const events: PublishedEvent[] = [];
-  const world = new JobWorld({ onEffect: (effect) => effect.kind === 'tell' && events.push(effect.event) });
+  const world = new JobSimulation({ onEffect: (effect) => effect.kind === 'tell' && events.push(effect.event) });
   /** The distinct roles of the events of one type. An event without subjects contributes undefined. */
   const rolesOf = (type: string) => [
     ...new Set(events.flatMap((event) => (event.type === type ? event.subjects?.map(({ role }) => role) : []))),

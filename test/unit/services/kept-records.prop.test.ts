@@ -128,7 +128,7 @@ function nameOf(record: StoredRecord): RecordName | { readonly kind: 'framework'
 }
 
 /** Returns the part of a record that is stored. After a takeover, status updates and checks supply the rest. */
-function keptOf(record: StoredRecord): StoredRecord {
+function storedPartOf(record: StoredRecord): StoredRecord {
   if (record.kind !== 'instance') return record;
   const { isHealthy: _isHealthy, task: _task, ...instance } = record.instance;
   return { kind: 'instance', instance: { ...instance, health: [] } };
@@ -138,7 +138,7 @@ class Model {
   readonly #records = new Map<string, StoredRecord>();
 
   apply(change: RecordChange): void {
-    if (change.kind === 'put') this.#records.set(JSON.stringify(nameOf(change.record)), keptOf(change.record));
+    if (change.kind === 'put') this.#records.set(JSON.stringify(nameOf(change.record)), storedPartOf(change.record));
     else this.#records.delete(JSON.stringify(change.name));
   }
 

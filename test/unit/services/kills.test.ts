@@ -2,19 +2,19 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import type { RunSpec } from '../../../src/services/jobs/job-spec.js';
-import { JobWorld, jobSpec } from '../../sim/services/job-world.js';
+import { JobSimulation, jobSpec } from '../../sim/services/job-world.js';
 import { appSpec } from '../../sim/services/specs.js';
 
 const MINUTE = 60_000;
 
-function setAway(world: JobWorld, id: string, isAway: boolean, isWhole = false): void {
+function setAway(world: JobSimulation, id: string, isAway: boolean, isWhole = false): void {
   present(world.cluster.agents.get(id), 'the agent exists').standing = isAway ? 'silent' : 'registered';
   const facts = { id, host: id, isDraining: false, isAway, attributes: [] };
   world.post({ kind: 'agents', changed: [facts], gone: [], isWhole });
   world.advance(10);
 }
 
-function runJob(world: JobWorld, run: Partial<RunSpec> = {}) {
+function runJob(world: JobSimulation, run: Partial<RunSpec> = {}) {
   world.answerTo({ type: 'put-job', spec: jobSpec([], run) });
   world.answerTo({ type: 'run-job', jobId: 'report' });
   world.advance(2_000);
@@ -22,7 +22,7 @@ function runJob(world: JobWorld, run: Partial<RunSpec> = {}) {
   return present(world.cluster.tasks.get(world.runs[0]?.taskId ?? ''), 'the run has a task');
 }
 
-function deploy(world: JobWorld, instances: number | null): void {
+function deploy(world: JobSimulation, instances: number | null): void {
   const spec = instances === null ? null : { ...appSpec('/w'), cpus: 0.5, instances };
   const basedOn = world.core.view.apps.get('/w')?.version ?? null;
   world.ask({ type: 'apps', apps: [{ id: '/w', spec, basedOn }], force: true });
@@ -34,7 +34,7 @@ function deploy(world: JobWorld, instances: number | null): void {
 
 describe('a KILL that the master has dropped', () => {
   it('is sent again as soon as the agent of a timed-out run is back', () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     runJob(world, { timeoutSeconds: 5 });
     setAway(world, 'a1', true);
     world.advance(6_000);
@@ -44,7 +44,7 @@ describe('a KILL that the master has dropped', () => {
   });
 
   it('is sent again when a snapshot of agents follows a gap in the event stream', () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     deploy(world, 1);
     present(world.cluster.agents.get('a1'), 'the agent exists').standing = 'silent';
     deploy(world, null);
@@ -54,7 +54,7 @@ describe('a KILL that the master has dropped', () => {
   });
 
   it('does not delay kills on other agents', () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     deploy(world, 200);
     world.cluster.addAgent('a2', 1);
     const task = runJob(world, { timeoutSeconds: 10 });
@@ -65,7 +65,7 @@ describe('a KILL that the master has dropped', () => {
   });
 
   it('is sent again after a takeover even though the job has been deleted', () => {
-    const world = new JobWorld();
+    const world = new JobSimulation();
     const task = runJob(world);
     setAway(world, 'a1', true);
     world.answerTo({ type: 'delete-job', jobId: 'report', stopsRuns: true });
@@ -78,7 +78,7 @@ describe('a KILL that the master has dropped', () => {
 
   it('is not repeated for a run that was given up as unreachable', () => {
     const effects: string[] = [];
-    const world = new JobWorld({ onEffect: ({ kind }) => effects.push(kind) });
+    const world = new JobSimulation({ onEffect: ({ kind }) => effects.push(kind) });
     const task = runJob(world, { timeoutSeconds: 5 });
     world.cluster.loseAgent('a1', 'unreachable');
     world.advance(11 * MINUTE);
@@ -93,7 +93,7 @@ describe('a KILL that the master has dropped', () => {
 });
 
 it('an unreachable run is not given up while the scheduler is disconnected, because its agent may be back', () => {
-  const world = new JobWorld();
+  const world = new JobSimulation();
   runJob(world);
   world.cluster.loseAgent('a1', 'unreachable');
   world.advance(MINUTE);

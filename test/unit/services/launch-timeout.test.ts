@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { present } from '../../../src/base/assert.js';
 import { downloadMessage } from '../../../src/wire/download-progress.js';
-import { JobWorld, jobSpec } from '../../sim/services/job-world.js';
+import { JobSimulation, jobSpec } from '../../sim/services/job-world.js';
 import { appSpec } from '../../sim/services/specs.js';
 
 const MINUTE = 60_000;
@@ -14,7 +14,7 @@ function messageAt(megabytes: number): string {
 /** Launches one task of an app or of a job, and lets its agent confirm it. */
 function launch(kind: 'app' | 'job', options: { launchTimeoutMs?: number; timeoutSeconds?: number } = {}) {
   const { launchTimeoutMs, timeoutSeconds } = options;
-  const world = new JobWorld({ core: { launchTimeoutMs } });
+  const world = new JobSimulation({ core: { launchTimeoutMs } });
   if (kind === 'app')
     world.ask({ type: 'apps', apps: [{ id: '/w', spec: appSpec('/w'), basedOn: null }], force: false });
   else {
@@ -78,7 +78,7 @@ it("a download does not use up a job's own timeout", () => {
 });
 
 it('applies on_failure after three launches have timed out, also without a deadline', () => {
-  const world = new JobWorld({});
+  const world = new JobSimulation({});
   const rollout = { canary: 0, autoPromote: false, minHealthySeconds: 0, onFailure: 'pause', drainSeconds: 0 } as const;
   world.ask({ type: 'apps', apps: [{ id: '/w', spec: appSpec('/w', { rollout }), basedOn: null }], force: false });
   world.advance(14 * MINUTE);

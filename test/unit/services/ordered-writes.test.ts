@@ -9,17 +9,17 @@ const LEASE: Lease = {
   release: () => Promise.resolve(),
 };
 
-type Fate = 'arrives' | 'answer lost' | 'arrives late';
+type WriteOutcome = 'arrives' | 'answer lost' | 'arrives late';
 
 /** Fake store behind an unreliable connection. The test chooses the outcome of each write. */
 class LossyStore implements Pick<StoreClient, 'read' | 'write'> {
   readonly entries = new Map<string, StoreEntry>();
   /** Delayed writes that have not been applied. */
   readonly late: (readonly StoreChange[])[] = [];
-  readonly #fates: Fate[];
+  readonly #fates: WriteOutcome[];
   #revision = 0;
 
-  constructor(...fates: readonly Fate[]) {
+  constructor(...fates: readonly WriteOutcome[]) {
     this.#fates = [...fates];
   }
 

@@ -15,7 +15,7 @@ import { readApp } from '../../../src/services/spec/read-app.js';
 import { isSpecErrors } from '../../../src/services/spec/spec-errors.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { simpleMatch } from '../../sim/services/simple-match.js';
-import { World } from '../../sim/services/world.js';
+import { ServicesSimulation } from '../../sim/services/world.js';
 
 const TASK_IP = '10.200.0.2';
 const BRIDGE = [{ mode: 'container/bridge' }];
@@ -52,7 +52,7 @@ function taskOf(spec: AppSpec): mesos.TaskInfo {
 /** Launches `spec` on the agent a1, whose host ports begin at 31000. */
 function launch(spec: AppSpec) {
   const effects: ServicesEffect[] = [];
-  const world = new World({
+  const world = new ServicesSimulation({
     onEffect: (effect) => effects.push(effect),
     core: {
       *match(input) {

@@ -53,7 +53,7 @@ async function runJson(options: Partial<SimulateOptions>) {
   return JSON.parse((await run({ ...options, json: true })).stdout);
 }
 
-async function complaintAbout(text: string): Promise<string> {
+async function scenarioError(text: string): Promise<string> {
   await writeFile(file, text);
   const failure = await run({ file }).catch((error: unknown) => error);
   expect(failure).toBeInstanceOf(MesoError);
@@ -122,14 +122,14 @@ describe('simulate', () => {
   });
 
   it('reports invalid YAML aliases and an empty trace', async () => {
-    expect(await complaintAbout('agents: *none\n')).toBe(
+    expect(await scenarioError('agents: *none\n')).toBe(
       'test.yaml line 1, column 9: nothing before it is called &none',
     );
     const tens = (of: string) => `[${Array.from({ length: 10 }, () => of).join(', ')}]`;
     const bomb = `a: &a ${tens('x')}\nb: &b ${tens('*a')}\nc: &c ${tens('*b')}\nagents: ${tens('*c')}\n`;
-    expect(await complaintAbout(bomb)).toMatch(/^test.yaml: .*alias/);
+    expect(await scenarioError(bomb)).toMatch(/^test.yaml: .*alias/);
     await writeFile(join(directory, 'lengths.csv'), '# nothing\n');
-    expect(await complaintAbout(SCENARIO)).toBe('lengths.csv: there is nothing in it');
+    expect(await scenarioError(SCENARIO)).toBe('lengths.csv: there is nothing in it');
   });
 
   it('writes series as CSV', async () => {
@@ -216,7 +216,7 @@ describe('scenario and trace file formats', () => {
 
   it('names an unsupported encoding', async () => {
     await writeFile(join(directory, 'lengths.csv'), Buffer.from('# M\xFCnchen\nlength\n10s\n20\n', 'latin1'));
-    expect(await complaintAbout(SCENARIO)).toMatch(/^cannot read lengths.csv: .*0xFC in line 1.*Windows-1252/);
+    expect(await scenarioError(SCENARIO)).toMatch(/^cannot read lengths.csv: .*0xFC in line 1.*Windows-1252/);
   });
 
   const ROWS = [
@@ -246,8 +246,8 @@ describe('scenario and trace file formats', () => {
     ['at,tasks\n0,1,2\n', 'x.csv line 2: 3 values under 2 columns'],
     ['at,tasks\n0\n', 'x.csv line 2: 1 values under 2 columns'],
     ['at,length\n"0\n",3\n\n1,soon\n', 'x.csv line 5: length: "soon" is not a duration'],
-  ])('reports the invalid line of the trace %j', (text, complaint) => {
-    expect(() => parseTrace(text, 'x.csv', ['at'])).toThrow(complaint);
+  ])('reports the invalid line of the trace %j', (text, expectedError) => {
+    expect(() => parseTrace(text, 'x.csv', ['at'])).toThrow(expectedError);
   });
 });
 
@@ -275,19 +275,19 @@ describe('scenario validation', () => {
     ['weight: 2', 'limits: { cpu: 1 }', 'line 7: roles.web.limits.cpu: no resource cpu: did you mean cpus?'],
     ['weight: 2', 'guarantees: { mem: -1 }', 'roles.web.guarantees.mem: '],
     ['duration: 10m', 'policies: { fair_sharing_excluded_resource_names: [gpu] }', 'did you mean gpus?'],
-  ])('reports an error if %s is replaced by %s', async (from, to, complaint) => {
+  ])('reports an error if %s is replaced by %s', async (from, to, expectedError) => {
     expect(SCENARIO).toContain(from);
-    expect(await complaintAbout(SCENARIO.replace(from, to))).toContain(complaint);
+    expect(await scenarioError(SCENARIO.replace(from, to))).toContain(expectedError);
   });
 
   it('names the line of a trace', async () => {
     await writeFile(join(directory, 'lengths.csv'), 'length\n10s\nlong\n');
-    expect(await complaintAbout(SCENARIO)).toContain('lengths.csv line 3: length: "long" is not a duration');
+    expect(await scenarioError(SCENARIO)).toContain('lengths.csv line 3: length: "long" is not a duration');
     await writeFile(join(directory, 'lengths.csv'), 'lenght\n10s\n');
-    expect(await complaintAbout(SCENARIO)).toContain('there is no column "lenght". Did you mean "length"?');
+    expect(await scenarioError(SCENARIO)).toContain('there is no column "lenght". Did you mean "length"?');
     await writeFile(join(directory, 'lengths.csv'), 'length\n10s\n');
     await writeFile(join(directory, 'jobs.json'), '[{"tasks": 3}]');
-    expect(await complaintAbout(SCENARIO)).toContain('jobs.json row 1: at is missing');
+    expect(await scenarioError(SCENARIO)).toContain('jobs.json row 1: at is missing');
     await rm(join(directory, 'jobs.json'));
     await expect(run({ file })).rejects.toMatchObject({ code: 'NOT_FOUND' });
   });
@@ -301,6 +301,6 @@ describe('scenario validation', () => {
     await expect(run({ set: ['agents.7.count=1'] })).rejects.toThrow('"7" is none of the 1 of the list');
     await expect(run({ set: ['nonsense'] })).rejects.toThrow('PATH=VALUE');
     await expect(run({ file: join(directory, 'none.yaml') })).rejects.toMatchObject({ code: 'NOT_FOUND' });
-    expect(await complaintAbout('just text')).toContain('this takes fields (name, ');
+    expect(await scenarioError('just text')).toContain('this takes fields (name, ');
   });
 });

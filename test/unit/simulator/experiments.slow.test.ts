@@ -7,7 +7,7 @@ import { compareWithPartitions, partitionScenarios } from '../../../src/simulato
 import { projectRoot } from '../../harness/process.mjs';
 import { simulate } from '../../harness/simulate.js';
 
-const PATIENCE_MS = 240_000;
+const TIMEOUT_MS = 240_000;
 
 async function load(file: string, ...assignments: readonly string[]) {
   const raw = await readScenarioFile(join(projectRoot, 'examples/simulate', file));
@@ -20,15 +20,15 @@ async function localityAt(delay: string): Promise<number> {
 }
 
 describe('delay scheduling (H3)', () => {
-  it('achieves less than 60 % locality without a delay', { timeout: PATIENCE_MS }, async () => {
+  it('achieves less than 60 % locality without a delay', { timeout: TIMEOUT_MS }, async () => {
     expect(await localityAt('0s')).toBeLessThan(0.6);
   });
 
-  it('achieves 95 % locality with a delay of one second', { timeout: PATIENCE_MS }, async () => {
+  it('achieves 95 % locality with a delay of one second', { timeout: TIMEOUT_MS }, async () => {
     expect(await localityAt('1s')).toBeGreaterThanOrEqual(0.95);
   });
 
-  it('achieves 98 % locality with a delay of five seconds', { timeout: PATIENCE_MS }, async () => {
+  it('achieves 98 % locality with a delay of five seconds', { timeout: TIMEOUT_MS }, async () => {
     expect(await localityAt('5s')).toBeGreaterThanOrEqual(0.98);
   });
 });
@@ -41,26 +41,26 @@ describe('a framework that hoards offers', () => {
   }
   const SECOND = 1000;
 
-  it('starves a waiting framework', { timeout: PATIENCE_MS }, async () => {
+  it('starves a waiting framework', { timeout: TIMEOUT_MS }, async () => {
     expect(await longestWaitMs()).toBeGreaterThan(2000 * SECOND);
   });
 
-  it('is not stopped by max_offer_fraction alone', { timeout: PATIENCE_MS }, async () => {
+  it('is not stopped by max_offer_fraction alone', { timeout: TIMEOUT_MS }, async () => {
     expect(await longestWaitMs('max_offer_fraction=0.5')).toBeGreaterThan(2000 * SECOND);
   });
 
-  it('delays others only until rescind_held_offers_after', { timeout: PATIENCE_MS }, async () => {
+  it('delays others only until rescind_held_offers_after', { timeout: TIMEOUT_MS }, async () => {
     expect(await longestWaitMs('rescind_held_offers_after=30s')).toBeLessThan(31 * SECOND);
   });
 
-  it('cannot starve others under max_offers_per_framework', { timeout: PATIENCE_MS }, async () => {
+  it('cannot starve others under max_offers_per_framework', { timeout: TIMEOUT_MS }, async () => {
     expect(await longestWaitMs('max_offers_per_framework=10')).toBeLessThan(15 * SECOND);
     expect(await longestWaitMs('max_offers_per_framework=10', 'max_offer_fraction=0.5')).toBeLessThan(SECOND);
   });
 });
 
 describe('sharing against static partitions (H4)', () => {
-  it('gains as much as in the Mesos paper', { timeout: PATIENCE_MS }, async () => {
+  it('gains as much as in the Mesos paper', { timeout: TIMEOUT_MS }, async () => {
     const { scenario, partitions } = await load('sharing.yaml');
     const shared = simulate(scenario);
     const { resources, groups } = compareWithPartitions(shared, partitionScenarios(scenario, partitions).map(simulate));
@@ -86,7 +86,7 @@ describe('sharing against static partitions (H4)', () => {
     }
   });
 
-  it('is within 1 % of ideal DRF one task length after a framework joins', { timeout: PATIENCE_MS }, async () => {
+  it('is within 1 % of ideal DRF one task length after a framework joins', { timeout: TIMEOUT_MS }, async () => {
     const { scenario } = await load('fair-shares.yaml');
     const { fairness } = simulate(scenario);
     expect(fairness.settledMax).toBeLessThanOrEqual(0.01);

@@ -46,7 +46,7 @@ let events: readonly api.Event[] | undefined;
 export function mockupEvents(): readonly api.Event[] {
   if (events === undefined) {
     const load = loadOf();
-    events = [...snapshotEvents(load), ...lifeEvents(load)];
+    events = [...snapshotEvents(load), ...recentEvents(load)];
   }
   return events;
 }
@@ -66,7 +66,7 @@ export function infoOf(term = 14, leader = 'm2'): api.Response_Info {
 
 function snapshotEvents({ tasks, offers }: Load): readonly api.Event[] {
   const time = NOW - WATCHED_S;
-  const books = bookkeeping(tasks, offers);
+  const books = sumUsage(tasks, offers);
   const agents = Array.from({ length: AGENTS }, (_, index) => agentOf(index + 1, books));
   const subscribed = {
     info: infoOf(),
@@ -86,8 +86,8 @@ function snapshotEvents({ tasks, offers }: Load): readonly api.Event[] {
 }
 
 /** Returns the events of the last five minutes, including one COUNTED event per second. */
-function lifeEvents({ tasks, offers }: Load): readonly api.Event[] {
-  const books = bookkeeping(tasks, offers);
+function recentEvents({ tasks, offers }: Load): readonly api.Event[] {
+  const books = sumUsage(tasks, offers);
   const lost = { ...agentOf(9, books), state: 'UNREACHABLE', since: NOW - 4 * MINUTE } as const;
   const fresh = { ...agentOf(1000, books), registered_at: NOW - 14, since: NOW - 14 };
   const ci = frameworks(books).filter(({ name }) => name === 'ci');
@@ -120,7 +120,7 @@ function countsAt(second: number): api.Counts {
   };
 }
 
-interface Books {
+interface UsageTotals {
   readonly agents: ReadonlyMap<string, Entry>;
   readonly frameworks: ReadonlyMap<string, Entry>;
   readonly roles: ReadonlyMap<string, Entry>;
@@ -141,7 +141,7 @@ function noSums(): Sums {
   return { cpus: 0, gpus: 0, mem_mb: 0, disk_mb: 0 };
 }
 
-function bookkeeping(tasks: readonly api.Task[], offers: readonly api.Offer[]): Books {
+function sumUsage(tasks: readonly api.Task[], offers: readonly api.Offer[]): UsageTotals {
   const agents = new Map<string, Entry>();
   const frameworks = new Map<string, Entry>();
   const roles = new Map<string, Entry>();
@@ -189,7 +189,7 @@ function totalOf(number: number): Sums {
   };
 }
 
-function agentOf(number: number, { agents }: Books): api.Agent {
+function agentOf(number: number, { agents }: UsageTotals): api.Agent {
   const isDraining = number >= 17 && number <= 19;
   const isOff = number === 60 || number === 61;
   const { tasks, allocated, offered } = agents.get(agentId(number)) ?? NOTHING;
@@ -223,7 +223,7 @@ const FRAMEWORKS: readonly (readonly [number, string, string])[] = [
   ...Array.from({ length: 9 }, (_, index) => [20 + index, `svc-${index + 1}`, 'dev'] as const),
 ];
 
-function frameworks({ frameworks: entries }: Books): api.Framework[] {
+function frameworks({ frameworks: entries }: UsageTotals): api.Framework[] {
   return FRAMEWORKS.map(([number, name, role]): api.Framework => {
     const { tasks, offers, allocated, offered } = entries.get(frameworkId(number)) ?? NOTHING;
     const isGone = name === 'jobs';
@@ -257,7 +257,7 @@ function frameworks({ frameworks: entries }: Books): api.Framework[] {
   });
 }
 
-function roles({ roles: entries }: Books): api.Role[] {
+function roles({ roles: entries }: UsageTotals): api.Role[] {
   const role = (name: string, weight: number, frameworks: number, more: Partial<api.Role> = {}): api.Role => {
     const { allocated, offered } = entries.get(name) ?? NOTHING;
     const fair_share = weight / (name.includes('/') ? 11 : 5.5);

@@ -243,7 +243,7 @@ const theme: fc.Arbitrary<Theme> = fc.record({
   unicode: fc.boolean(),
 });
 
-function expectWhole(ui: Ui, columns: number, rows: number, nowMs: number): void {
+function expectWellFormedFrame(ui: Ui, columns: number, rows: number, nowMs: number): void {
   const lines = ui.frame(nowMs);
   expect(lines).toHaveLength(rows);
   for (const line of lines) {
@@ -297,7 +297,7 @@ describe('top', () => {
               ({ columns, rows } = one);
               ui.resize(columns, rows);
             }
-            expectWhole(ui, columns, rows, nowMs);
+            expectWellFormedFrame(ui, columns, rows, nowMs);
           }
         },
       ),
@@ -326,7 +326,7 @@ describe('top', () => {
             ({ columns, rows } = one);
             driver.ui.resize(columns, rows);
           }
-          expectWhole(driver.ui, columns, rows, driver.nowMs);
+          expectWellFormedFrame(driver.ui, columns, rows, driver.nowMs);
         }
       }),
       { numRuns: 40 },

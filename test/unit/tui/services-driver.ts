@@ -56,7 +56,7 @@ export class ServicesDriver extends Driver {
 
   /** Sends the current state of the followed topic to the UI. */
   tell(): this {
-    if (this.topic !== undefined) this.ui.onServices(this.trouble ?? this.#newsOf(this.topic));
+    if (this.topic !== undefined) this.ui.onServices(this.trouble ?? this.#updateOf(this.topic));
     this.frame();
     return this;
   }
@@ -100,7 +100,7 @@ export class ServicesDriver extends Driver {
     return this;
   }
 
-  #newsOf(topic: ServicesTopic): ServicesUpdate {
+  #updateOf(topic: ServicesTopic): ServicesUpdate {
     if ('id' in topic)
       return topic.kind === 'app'
         ? appDetailUpdate(this.apps.get(topic.id), FRAMEWORK)

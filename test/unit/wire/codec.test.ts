@@ -9,7 +9,7 @@ import * as scheduler from '../../../src/wire/gen/scheduler.js';
 
 const bytes = (...values: number[]): Uint8Array => Uint8Array.from(values);
 
-function complaint(value: object | Rejection): string {
+function errorMessageOf(value: object | Rejection): string {
   if (!isRejection(value)) throw new Error(`not a rejection: ${JSON.stringify(value)}`);
   expect(value.code).toBe('malformed');
   return value.message;
@@ -95,7 +95,7 @@ describe('decodeProtobuf', () => {
   it('leaves a field with an unknown enum number unset', () => {
     expect(decodeProtobuf(scheduler.Call, bytes(0x10, 0x63))).toEqual({});
     expect(decodeProtobuf(scheduler.Call, bytes(0x10, 0x02, 0x10, 0x63))).toEqual({ type: 'TEARDOWN' });
-    expect(complaint(decodeProtobuf(mesos.TaskStatus, bytes(0x0a, 3, 0x0a, 1, 0x61, 0x10, 0x63)))).toBe(
+    expect(errorMessageOf(decodeProtobuf(mesos.TaskStatus, bytes(0x0a, 3, 0x0a, 1, 0x61, 0x10, 0x63)))).toBe(
       'mesos.v1.TaskStatus: missing required fields: state',
     );
   });
@@ -139,7 +139,7 @@ describe('decodeProtobuf', () => {
       container_id: { value: 'c' },
       limits: { '': { value: 1 } },
     });
-    expect(complaint(decodeProtobuf(type, limits(0x0a, 1, 0x6d)))).toContain(
+    expect(errorMessageOf(decodeProtobuf(type, limits(0x0a, 1, 0x6d)))).toContain(
       'missing required fields: limits["m"].value',
     );
   });
@@ -157,14 +157,14 @@ describe('decodeProtobuf', () => {
 
   it('lists missing required fields with their paths', () => {
     const call = bytes(0x10, 3, 0x22, 6, 0x0a, 0, 0x12, 2, 0x12, 0);
-    expect(complaint(decodeProtobuf(scheduler.Call, call))).toBe(
+    expect(errorMessageOf(decodeProtobuf(scheduler.Call, call))).toBe(
       'mesos.v1.scheduler.Call: missing required fields: accept.offer_ids[0].value',
     );
   });
 
   it('bounds the list of missing fields', () => {
     const offerIds = Array.from({ length: 1000 }, () => [0x0a, 0]).flat();
-    const message = complaint(decodeProtobuf(scheduler.Call_Accept, bytes(...offerIds)));
+    const message = errorMessageOf(decodeProtobuf(scheduler.Call_Accept, bytes(...offerIds)));
     expect(message.split(',').length).toBe(20);
   });
 
@@ -184,8 +184,8 @@ describe('decodeProtobuf', () => {
       ['encoded surrogate', bytes(0x0a, 3, 0xed, 0xa0, 0x80), 'not valid UTF-8'],
     ];
     for (const [what, wire, text] of refused)
-      expect(complaint(decodeProtobuf(mesos.TaskID, wire)), what).toContain(text);
-    expect(complaint(decodeProtobuf(scheduler.Call, bytes(0x22, 5, 0x0a, 3, 0x0a, 9, 0x61)))).toBe(
+      expect(errorMessageOf(decodeProtobuf(mesos.TaskID, wire)), what).toContain(text);
+    expect(errorMessageOf(decodeProtobuf(scheduler.Call, bytes(0x22, 5, 0x0a, 3, 0x0a, 9, 0x61)))).toBe(
       'Failed to parse mesos.v1.scheduler.Call from protobuf: accept.offer_ids[0].value: message is truncated',
     );
   });
@@ -197,8 +197,8 @@ describe('decodeProtobuf', () => {
       return encodeProtobuf(mesos.ContainerID, id);
     };
     expect(isRejection(decodeProtobuf(mesos.ContainerID, nested(101)))).toBe(false);
-    expect(complaint(decodeProtobuf(mesos.ContainerID, nested(102)))).toContain('nested more than 100 levels');
-    expect(complaint(decodeProtobuf(mesos.ContainerID, bytes(...Array(5000).fill(0x0b))))).toContain(
+    expect(errorMessageOf(decodeProtobuf(mesos.ContainerID, nested(102)))).toContain('nested more than 100 levels');
+    expect(errorMessageOf(decodeProtobuf(mesos.ContainerID, bytes(...Array(5000).fill(0x0b))))).toContain(
       'nested more than 100 levels',
     );
   });

@@ -31,7 +31,7 @@ interface Outcome {
   readonly accepted: boolean;
 }
 
-function judged(value: unknown, reencode: () => void): Outcome {
+function checkOutcome(value: unknown, reencode: () => void): Outcome {
   if (!isRejection(value)) {
     reencode();
     return { accepted: true };
@@ -119,7 +119,7 @@ function protobufCase(dice: Dice): Outcome {
   const garbage = dice.chance(3);
   const bytes = garbage ? dice.bytes(dice.roll(80)) : mutate(encodeProtobuf(type, randomMessage(type, dice)), dice);
   const value = decodeProtobuf(type, bytes);
-  return judged(value, () => {
+  return checkOutcome(value, () => {
     encodeProtobuf(type, value as Record<string, unknown>);
     encodeJson(type, value as Record<string, unknown>);
   });
@@ -133,7 +133,7 @@ function jsonCase(dice: Dice): Outcome {
   else if (kind === 1) text = JSON.stringify(confused(type, dice));
   else text = Buffer.from(mutate(Buffer.from(encodeJson(type, randomMessage(type, dice))), dice)).toString('latin1');
   const value = decodeJson(type, text);
-  return judged(value, () => {
+  return checkOutcome(value, () => {
     encodeProtobuf(type, value as Record<string, unknown>);
     encodeJson(type, value as Record<string, unknown>);
   });
@@ -143,7 +143,7 @@ function bodyCase(dice: Dice): Outcome {
   const type = dice.pick(MESSAGE_TYPES);
   const format = dice.pick(['json', 'protobuf'] as const);
   const value = decodeMessage(format, type, dice.bytes(dice.roll(200)));
-  return judged(value, () => undefined);
+  return checkOutcome(value, () => undefined);
 }
 
 function recordCase(dice: Dice): Outcome {
@@ -153,7 +153,7 @@ function recordCase(dice: Dice): Outcome {
   for (let at = 0; at < bytes.length; ) {
     const size = 1 + dice.roll(20);
     const records = decoder.push(bytes.subarray(at, at + size));
-    if (isRejection(records)) return judged(records, () => undefined);
+    if (isRejection(records)) return checkOutcome(records, () => undefined);
     expect(records.every((record) => record.length > 0 && record.length <= 60)).toBe(true);
     expect(decoder.pendingBytes).toBeLessThanOrEqual(60 + 21);
     at += size;
@@ -163,14 +163,14 @@ function recordCase(dice: Dice): Outcome {
 
 /** Runs well-formed messages with random contents through every validator. */
 function validationCase(dice: Dice): Outcome {
-  const complaints = [
+  const rejections = [
     validateSchedulerCall(randomMessage(scheduler.Call as unknown as AnyMessageType, dice)),
     validateExecutorCall(randomMessage(executor.Call as unknown as AnyMessageType, dice) as unknown as executor.Call),
     validateMasterCall(randomMessage(master.Call as unknown as AnyMessageType, dice)),
     validateAgentCall(randomMessage(agent.Call as unknown as AnyMessageType, dice)),
     ...insideCall(randomMessage(scheduler.Call as unknown as AnyMessageType, dice)),
   ];
-  return complaints.map((complaint) => judged(complaint, () => undefined)).at(-1) ?? { accepted: true };
+  return rejections.map((rejection) => checkOutcome(rejection, () => undefined)).at(-1) ?? { accepted: true };
 }
 
 function insideCall({ subscribe, accept }: scheduler.Call): unknown[] {
@@ -264,6 +264,6 @@ describe('the wire layer under fuzz', () => {
     const start = cpuTimeMs();
     const value = run();
     expect(cpuTimeMs() - start).toBeLessThan(MAX_CASE_CPU_MS);
-    judged(value, () => undefined);
+    checkOutcome(value, () => undefined);
   });
 });

@@ -3,7 +3,7 @@ import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { redactExecutorSecrets, redactHealthCheckSecrets } from '../../../src/wire/hide-secrets.js';
 
 const secret: mesos.Secret = { type: 'VALUE', value: { data: Buffer.from('xyzzy') } };
-const told = { type: 'VALUE', value: undefined };
+const redacted = { type: 'VALUE', value: undefined };
 
 describe('secret redaction', () => {
   const command: mesos.CommandInfo = {
@@ -29,16 +29,16 @@ describe('secret redaction', () => {
     };
     const hidden = redactExecutorSecrets({ executor_id: { value: 'e' }, command, container });
     expect(JSON.stringify(hidden)).not.toContain(JSON.stringify(secret.value));
-    expect(hidden.command?.environment?.variables?.[1]).toEqual({ name: 'B', type: 'SECRET', secret: told });
-    expect(hidden.container?.mesos?.image?.docker).toEqual({ name: 'x', config: told });
+    expect(hidden.command?.environment?.variables?.[1]).toEqual({ name: 'B', type: 'SECRET', secret: redacted });
+    expect(hidden.container?.mesos?.image?.docker).toEqual({ name: 'x', config: redacted });
     expect(hidden.container?.volumes?.map(({ source, image }) => source?.secret ?? image?.docker?.config)).toEqual([
-      told,
-      told,
+      redacted,
+      redacted,
       undefined,
     ]);
     expect(
       redactHealthCheckSecrets({ type: 'COMMAND', command })?.command?.environment?.variables?.[1]?.secret,
-    ).toEqual(told);
+    ).toEqual(redacted);
     expect(container.volumes?.[0]?.source?.secret).toBe(secret);
   });
 

@@ -16,7 +16,7 @@ import {
 } from '../../../src/wire/json.js';
 import type { MessageType } from '../../../src/wire/schema.js';
 
-function complaint(value: unknown): string {
+function errorMessageOf(value: unknown): string {
   if (!isRejection(value)) throw new Error('not a rejection');
   expect(value.code).toBe('malformed');
   return value.message;
@@ -326,7 +326,7 @@ describe('decodeJson prevents prototype pollution', () => {
     const message = decoded(mesos.TaskID, '{"__proto__":{"value":"evil"},"value":"t"}');
     expect(Object.keys(message)).toEqual(['value']);
     expect(Object.getPrototypeOf(message)).toBe(Object.prototype);
-    expect(complaint(decodeJson(mesos.TaskID, '{"__proto__":{"value":"evil"}}'))).toContain(
+    expect(errorMessageOf(decodeJson(mesos.TaskID, '{"__proto__":{"value":"evil"}}'))).toContain(
       'missing required fields: value',
     );
   });
@@ -454,18 +454,18 @@ describe('decodeJson refuses', () => {
     ],
   ];
   it.each(refused)('%s', (_what, type, text, expected) => {
-    expect(complaint(decodeJson(type, text))).toContain(expected);
+    expect(errorMessageOf(decodeJson(type, text))).toContain(expected);
   });
 
   it('too deep nesting, known and unknown', () => {
     const known = `${'{"parent":'.repeat(200)}{}${'}'.repeat(200)}`;
-    expect(complaint(decodeJson(mesos.ContainerID, known))).toContain('nested more than 100 levels');
+    expect(errorMessageOf(decodeJson(mesos.ContainerID, known))).toContain('nested more than 100 levels');
     const unknown = `{"x":${'['.repeat(100_000)}${']'.repeat(100_000)},"nanoseconds":1234567890123456789}`;
-    expect(complaint(decodeJson(mesos.TimeInfo, unknown))).toContain('nested more than 200 levels');
+    expect(errorMessageOf(decodeJson(mesos.TimeInfo, unknown))).toContain('nested more than 200 levels');
   });
 
   it('with messages of bounded length on one line', () => {
-    const message = complaint(decodeJson(mesos.CommandInfo, JSON.stringify({ shell: '\n'.repeat(100_000) })));
+    const message = errorMessageOf(decodeJson(mesos.CommandInfo, JSON.stringify({ shell: '\n'.repeat(100_000) })));
     expect(message.length).toBeLessThan(300);
     expect(message).not.toContain('\n');
   });
@@ -475,7 +475,7 @@ describe('parseJsonText and decodeJsonValue', () => {
   it('decode a body that is not a single message', () => {
     const values = parseJsonText('[{"value":"a"},{"value":"b"}]') as unknown[];
     expect(values.map((value) => decodeJsonValue(mesos.TaskID, value))).toEqual([{ value: 'a' }, { value: 'b' }]);
-    expect(complaint(parseJsonText('[1,'))).toContain('Failed to parse JSON');
-    expect(complaint(decodeJsonValue(mesos.TaskID, 5))).toContain('expected an object');
+    expect(errorMessageOf(parseJsonText('[1,'))).toContain('Failed to parse JSON');
+    expect(errorMessageOf(decodeJsonValue(mesos.TaskID, 5))).toContain('expected an object');
   });
 });

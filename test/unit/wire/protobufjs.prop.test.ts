@@ -29,11 +29,11 @@ const keys = ['cpus', 'eng/web', '', 'ключ'];
 const TO_OBJECT = { longs: String, enums: String, bytes: Array };
 
 /** Converts a message to the form that protobufjs' `toObject` returns. */
-function theirWords(value: unknown): unknown {
+function toProtobufjsObject(value: unknown): unknown {
   if (value instanceof Uint8Array) return [...value];
-  if (Array.isArray(value)) return value.map(theirWords);
+  if (Array.isArray(value)) return value.map(toProtobufjsObject);
   if (typeof value !== 'object' || value === null) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, theirWords(item)]));
+  return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, toProtobufjsObject(item)]));
 }
 
 /** 64-bit integers as text on both sides, which is how toObject gives them. */
@@ -74,7 +74,7 @@ describe('the protobuf codec and protobufjs', () => {
         const message = randomMessage(type, new Dice(seed), { keys });
         const theirs = root.lookupType(type.fullName);
         const seen = theirs.toObject(theirs.decode(encodeProtobuf(type, message)), TO_OBJECT);
-        expect(seen).toEqual(longsAsText(theirs, theirWords(message) as Record<string, unknown>));
+        expect(seen).toEqual(longsAsText(theirs, toProtobufjsObject(message) as Record<string, unknown>));
       }),
       { numRuns: 2000 },
     );
@@ -85,7 +85,7 @@ describe('the protobuf codec and protobufjs', () => {
       fc.property(cases, ([type, seed]) => {
         const message = randomMessage(type, new Dice(seed), { keys });
         const theirs = root.lookupType(type.fullName);
-        const plain = longsAsText(theirs, theirWords(message) as Record<string, unknown>);
+        const plain = longsAsText(theirs, toProtobufjsObject(message) as Record<string, unknown>);
         const bytes = theirs.encode(theirs.fromObject(plain)).finish();
         const decoded = decodeProtobuf(type, bytes);
         expect(isRejection(decoded) ? decoded.message : decoded).toEqual(message);

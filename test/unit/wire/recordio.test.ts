@@ -5,7 +5,7 @@ import { encodeRecord, RecordDecoder } from '../../../src/wire/recordio.js';
 const open = (maxRecordBytes = 1000): RecordDecoder => new RecordDecoder({ maxRecordBytes });
 const texts = (result: readonly Buffer[] | Rejection): unknown => (isRejection(result) ? result : result.map(String));
 
-function complaint(value: unknown): Rejection {
+function asRejection(value: unknown): Rejection {
   if (!isRejection(value)) throw new Error('not a rejection');
   return value;
 }
@@ -52,16 +52,16 @@ describe('RecordDecoder', () => {
     ['endless digits', '1'.repeat(21), 'too many digits'],
     ['endless zeros', '0'.repeat(21), 'too many digits'],
   ])('refuses a length of %s', (_what, text, expected) => {
-    const rejection = complaint(open().push(Buffer.from(text)));
+    const rejection = asRejection(open().push(Buffer.from(text)));
     expect(rejection.code).toBe('malformed');
     expect(rejection.message).toContain(expected);
   });
 
   it('rejects an oversized record by its length line, and accepts one at the limit', () => {
-    const rejection = complaint(open(10).push(Buffer.from('11\n')));
+    const rejection = asRejection(open(10).push(Buffer.from('11\n')));
     expect(rejection.code).toBe('too-large');
     expect(rejection.message).toContain('11 bytes exceeds the limit of 10');
-    expect(complaint(open(10).push(Buffer.from('18446744073709551615\n'))).code).toBe('too-large');
+    expect(asRejection(open(10).push(Buffer.from('18446744073709551615\n'))).code).toBe('too-large');
     expect(texts(open(10).push(Buffer.from('10\n0123456789')))).toEqual(['0123456789']);
   });
 

@@ -11,7 +11,7 @@ import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import * as store from '../../../wire/gen/mesoctl-store.js';
 import { FORMAT_WITH_DOCUMENTS } from './registry-schema.js';
 import { columnsCrc, entryCrc, keyedCrc } from './row-checksums.js';
-import type { StoredNamespace, StoreTables } from './store-operations.js';
+import type { NamespaceUsage, StoreTables } from './store-operations.js';
 
 interface EntryRow {
   readonly namespace: string;
@@ -24,7 +24,7 @@ interface EntryRow {
 /** A raw row: the rowid, followed by the columns of `EntryRow`. */
 type NumberedRow = readonly [number, string, string, number, number, Buffer];
 
-interface NamespaceRow extends StoredNamespace {
+interface NamespaceRow extends NamespaceUsage {
   readonly name: string;
   readonly crc: number;
 }
@@ -62,12 +62,12 @@ export class SqliteStore implements StoreTables {
     this.#writable().putRevision.run(revision, columnsCrc(revision));
   }
 
-  namespace(name: string): StoredNamespace | undefined {
+  namespace(name: string): NamespaceUsage | undefined {
     const row = this.#statements?.namespace.get(name);
     return row && this.#verifiedNamespace(row);
   }
 
-  putNamespace(name: string, namespace: StoredNamespace | undefined): void {
+  putNamespace(name: string, namespace: NamespaceUsage | undefined): void {
     if (namespace === undefined) {
       this.#statements?.deleteNamespace.run(name);
       return;
@@ -186,7 +186,7 @@ export class SqliteStore implements StoreTables {
     return row;
   }
 
-  #verifiedNamespace({ bytes, crc, keys, leases, name, owner }: NamespaceRow): StoredNamespace {
+  #verifiedNamespace({ bytes, crc, keys, leases, name, owner }: NamespaceRow): NamespaceUsage {
     if (columnsCrc(name, owner, keys, bytes, leases) !== crc) throw this.#corrupt(`the namespace ${name} of the store`);
     return { owner, keys, bytes, leases };
   }

@@ -10,7 +10,7 @@ import type * as store from '../../../wire/gen/mesoctl-store.js';
 import type { RegistryResult } from '../core/protocol.js';
 import { type FailedRegistryResult, OK, refuse } from './registry-result.js';
 
-export interface StoredNamespace {
+export interface NamespaceUsage {
   /** The owning principal. Empty if the writer was anonymous. */
   readonly owner: string;
   readonly keys: number;
@@ -23,9 +23,9 @@ export interface StoreTables {
   /** Returns the latest revision, or 0 before the first write. */
   revision(): number;
   putRevision(revision: number): void;
-  namespace(name: string): StoredNamespace | undefined;
+  namespace(name: string): NamespaceUsage | undefined;
   /** Writes a namespace's metadata, or deletes it if undefined. */
-  putNamespace(name: string, namespace: StoredNamespace | undefined): void;
+  putNamespace(name: string, namespace: NamespaceUsage | undefined): void;
   /** Returns the totals across all namespaces. */
   totals(): { readonly namespaces: number; readonly bytes: number; readonly leases: number };
   /** Returns an entry's revision and size without reading its value. */
@@ -37,7 +37,7 @@ export interface StoreTables {
   putLease(namespace: string, name: string, lease: store.Lease | undefined): void;
 }
 
-const NEW: Omit<StoredNamespace, 'owner'> = { keys: 0, bytes: 0, leases: 0 };
+const NEW: Omit<NamespaceUsage, 'owner'> = { keys: 0, bytes: 0, leases: 0 };
 const MIB = 1024 * 1024;
 
 export function writeStore(tables: StoreTables, operation: registry.WriteStore): RegistryResult {
@@ -106,7 +106,7 @@ export function sizeOf(key: string, value: Uint8Array): number {
  * Returns the existing or initial namespace, or undefined if another principal owns it. An ownerless one from an open
  * cluster is claimed.
  */
-function owned(tables: StoreTables, name: string, writer: registry.StoreWriter): StoredNamespace | undefined {
+function owned(tables: StoreTables, name: string, writer: registry.StoreWriter): NamespaceUsage | undefined {
   const { may_all: mayAll = false, principal = '' } = writer;
   const found = tables.namespace(name);
   if (!mayUseNamespace(found?.owner, writer)) return undefined;
@@ -136,7 +136,7 @@ function checkLimits(
     after,
     before,
     limits,
-  }: { readonly before: StoredNamespace; readonly after: StoredNamespace; readonly limits: registry.StoreLimits },
+  }: { readonly before: NamespaceUsage; readonly after: NamespaceUsage; readonly limits: registry.StoreLimits },
 ): string | undefined {
   const [namespaceBytes, totalBytes] = [Number(limits.namespace_bytes), Number(limits.total_bytes)];
   if (after.keys > before.keys && after.keys > limits.namespace_keys)
@@ -162,6 +162,6 @@ function nextRevision(tables: StoreTables): number {
 }
 
 /** Updates a namespace. An empty one is deleted and loses its owner. */
-function putNamespace(tables: StoreTables, name: string, namespace: StoredNamespace): void {
+function putNamespace(tables: StoreTables, name: string, namespace: NamespaceUsage): void {
   tables.putNamespace(name, namespace.keys + namespace.leases === 0 ? undefined : namespace);
 }

@@ -11,7 +11,7 @@ import { isRejection, type Rejection, reject } from '../../../base/rejection.js'
 import type { Caller } from '../../../security/caller.js';
 import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as store from '../../../wire/gen/mesoctl-store.js';
-import { type LeaseKey, parseLease, SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
+import { type LeaseKey, parseLeaseHeader, SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import type { Registry } from '../registry/registry.js';
 import { rejectionOf } from '../registry/registry-result.js';
 import { mayUseNamespace, rejectNotOwner } from '../registry/store-operations.js';
@@ -84,7 +84,7 @@ export class StoreService {
     const operation = {
       namespace,
       changes,
-      lease: lease === undefined ? undefined : parseLease(lease),
+      lease: lease === undefined ? undefined : parseLeaseHeader(lease),
       writer,
       limits: namespace === SERVICES_NAMESPACE && lease !== undefined ? withOverdraft(limits) : limits,
     };

@@ -6,7 +6,7 @@ import { KubernetesApi } from './kubernetes-api.js';
 import { startKubernetes } from './kubernetes-servers.js';
 import { encodePod, nameOf, newPod, type Pod, podsOf } from './kubernetes-wire.js';
 import { forEachOf, type Trial } from './trial.js';
-import { type Launches, roomOf, tasksOf, type Work } from './work.js';
+import { type Launches, nodeCapacityOf, tasksOf, type Work } from './work.js';
 
 const PODS = '/api/v1/namespaces/default/pods';
 const JSON_TYPE = 'application/json';
@@ -50,7 +50,7 @@ export async function launchOnKubernetes(trial: Trial): Promise<Launches> {
 }
 
 function nodeOf(name: string, work: Work): object {
-  const { cpu, memoryMb, tasks } = roomOf(work);
+  const { cpu, memoryMb, tasks } = nodeCapacityOf(work);
   const capacity = { cpu: `${cpu}m`, memory: `${memoryMb}Mi`, pods: String(tasks) };
   return { metadata: { name }, status: { capacity, conditions: [{ type: 'Ready', status: 'True' }] } };
 }

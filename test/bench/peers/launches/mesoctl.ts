@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import type { EmulationRecord } from '../../../../src/cli/emulate/emulation-report.js';
 import { mesoctlPath } from '../../../harness/process.mjs';
-import { type Launches, roomOf, TASK, tasksOf, type Work } from './work.js';
+import { type Launches, nodeCapacityOf, TASK, tasksOf, type Work } from './work.js';
 
 /** What docs/scale.md advises for a large cluster. */
 const NODE_OPTIONS = '--max-semi-space-size=32 --max-old-space-size=8192';
@@ -11,7 +11,7 @@ const NODE_OPTIONS = '--max-semi-space-size=32 --max-old-space-size=8192';
 export async function launchOnMesoctl(work: Work, directory: string): Promise<Launches> {
   const resources = ({ cpu, memoryMb }: typeof TASK) => `cpus:${cpu / 1000};mem:${memoryMb}`;
   const args = [
-    ...['--agents', String(work.nodes), '--agent-resources', resources(roomOf(work))],
+    ...['--agents', String(work.nodes), '--agent-resources', resources(nodeCapacityOf(work))],
     ...['--tasks', String(tasksOf(work)), '--task-resources', resources(TASK), '--task-length', 'forever'],
     ...['--skip-starting', '--work-dir', directory, '--json', '--quiet'],
   ];

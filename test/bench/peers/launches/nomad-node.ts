@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { NomadRpc } from './nomad-rpc.js';
 import type { Trial } from './trial.js';
-import { roomOf } from './work.js';
+import { nodeCapacityOf } from './work.js';
 
 export const DRIVER = 'raw_exec';
 export const TASK_NAME = 'task';
@@ -35,7 +35,7 @@ export class NomadNode {
 
   /** Registers the node and resolves once it is schedulable. */
   async join(name: string): Promise<void> {
-    const { cpu, memoryMb } = roomOf(this.#trial.work);
+    const { cpu, memoryMb } = nodeCapacityOf(this.#trial.work);
     const node = {
       ID: this.#id,
       SecretID: this.#secret,

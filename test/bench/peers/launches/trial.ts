@@ -5,7 +5,7 @@ import { usageOf } from '../../process-usage.js';
 import { type Launches, tasksOf, type Work } from './work.js';
 
 /** Request concurrency, equal to the number of submitters in C1M. */
-const AT_ONCE = 64;
+const MAX_CONCURRENCY = 64;
 /** Timeout for a server to become ready, or for at least one more task to start. */
 const STALL_MS = 300_000;
 const POLL_MS = 50;
@@ -16,7 +16,7 @@ export async function forEachOf(count: number, act: (at: number) => Promise<unkn
   const worker = async () => {
     while (next < count) await act(next++);
   };
-  await Promise.all(Array.from({ length: AT_ONCE }, worker));
+  await Promise.all(Array.from({ length: MAX_CONCURRENCY }, worker));
 }
 
 export class Trial {

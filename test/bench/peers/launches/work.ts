@@ -26,7 +26,11 @@ export function tasksOf({ jobs, tasksPerJob }: Work): number {
 /**
  * Returns a node's capacity: 25% above its share of the tasks, so that no scheduler must search for the last free slot.
  */
-export function roomOf(work: Work): { readonly tasks: number; readonly cpu: number; readonly memoryMb: number } {
+export function nodeCapacityOf(work: Work): {
+  readonly tasks: number;
+  readonly cpu: number;
+  readonly memoryMb: number;
+} {
   const tasks = Math.ceil((1.25 * tasksOf(work)) / work.nodes);
   return { tasks, cpu: tasks * TASK.cpu, memoryMb: tasks * TASK.memoryMb };
 }

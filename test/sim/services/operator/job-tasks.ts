@@ -2,7 +2,7 @@
 import { runIdOf } from '../../../../src/services/jobs/run.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { jobSpec } from '../job-world.js';
-import type { World } from '../world.js';
+import type { ServicesSimulation } from '../world.js';
 import { Violation } from './reference-model.js';
 
 const JOB_TIMEOUT_SECONDS = 25;
@@ -15,7 +15,7 @@ export class JobTasks {
   /** When each agent last connected to the master. A disconnected agent has no entry. */
   readonly #connectedAtMs = new Map<string, number>();
 
-  constructor(private readonly world: World) {}
+  constructor(private readonly world: ServicesSimulation) {}
 
   startRun(): void {
     const spec = jobSpec([], { timeoutSeconds: JOB_TIMEOUT_SECONDS });

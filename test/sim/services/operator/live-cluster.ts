@@ -19,7 +19,7 @@ import { matchInSlices } from '../../../../src/services/placement/match-offers.j
 import { assignServicePorts } from '../../../../src/services/placement/service-ports.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
-import { World, type WorldOptions } from '../world.js';
+import { ServicesSimulation, type ServicesSimulationOptions } from '../world.js';
 import { CHECK_TIMING, WRONG_COMMAND, WRONG_PATH } from './definitions.js';
 import { JobTasks } from './job-tasks.js';
 import { AGENT_NAMES, AGENTS, type AgentName, type Program } from './scenario.js';
@@ -57,7 +57,7 @@ export interface Observer {
   stepped(): void;
 }
 
-export interface LiveClusterOptions extends Pick<WorldOptions, 'Core'> {
+export interface LiveClusterOptions extends Pick<ServicesSimulationOptions, 'Core'> {
   readonly stopSeconds: number;
   readonly observer: Observer;
 }
@@ -77,7 +77,7 @@ const OTHER_RESOURCES: readonly mesos.Resource[] = [
 ];
 
 export class LiveCluster {
-  readonly world: World;
+  readonly world: ServicesSimulation;
   readonly jobs: JobTasks;
   readonly states = new Map<AgentName, AgentState>();
   /** The next task that is launched pulls its image slowly. */
@@ -92,7 +92,7 @@ export class LiveCluster {
 
   constructor(options: LiveClusterOptions) {
     this.#options = options;
-    this.world = new World({
+    this.world = new ServicesSimulation({
       ...options,
       core: { match: matchInSlices, giveServicePorts: assignServicePorts },
       jobs: () => new JobScheduler({ random: seededRandom(1), nextDue }),

@@ -18,7 +18,7 @@ import { handleMarathonRequest } from '../../../../src/services/http/marathon/ma
 import { Permissions } from '../../../../src/services/http/permissions.js';
 import type { Reply } from '../../../../src/services/http/reply.js';
 import type { ActiveScheduler } from '../../../../src/services/shell/services.js';
-import type { World } from '../world.js';
+import type { ServicesSimulation } from '../world.js';
 import type { Reports } from './check-reports.js';
 
 export interface Response {
@@ -35,7 +35,7 @@ export interface Rules {
 export class OperatorApi {
   /** `planted` replaces the real functions. */
   constructor(
-    private readonly world: World,
+    private readonly world: ServicesSimulation,
     private readonly planted: Partial<Rules>,
   ) {}
 

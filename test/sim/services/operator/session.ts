@@ -1,6 +1,6 @@
 /** Plays one scenario against the product and the reference model. Rejects with a Violation when they disagree. */
 import { present } from '../../../../src/base/assert.js';
-import type { WorldOptions } from '../world.js';
+import type { ServicesSimulationOptions } from '../world.js';
 import { checkAllIsWell, checkReports } from './check-reports.js';
 import {
   type Definition,
@@ -28,7 +28,7 @@ import {
 } from './scenario.js';
 
 /** The parts of the product that a planted bug can replace. */
-export type Product = Pick<WorldOptions, 'Core'> & Partial<Rules>;
+export type Product = Pick<ServicesSimulationOptions, 'Core'> & Partial<Rules>;
 
 /** By app: the new definition, or undefined to delete the app. */
 type Edits = ReadonlyMap<AppName, Definition | undefined>;

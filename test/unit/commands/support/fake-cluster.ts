@@ -54,7 +54,7 @@ export function taskOf(id: string, facts: Partial<api.Task> = {}): api.Task {
   };
 }
 
-export interface FakeThings {
+export interface FakeClusterState {
   readonly agents?: readonly api.Agent[];
   readonly frameworks?: readonly api.Framework[];
   readonly tasks?: readonly api.Task[];
@@ -88,11 +88,11 @@ export class FakeCluster implements ClusterClient {
   /** If set, task kills and agent changes fail with this error. */
   refusal: MesoError | undefined;
   waitsForAgent = false;
-  readonly #things: FakeThings;
+  readonly #things: FakeClusterState;
   readonly #queue: api.Event[] = [];
   #wake: () => void = () => undefined;
 
-  constructor(things: FakeThings = {}) {
+  constructor(things: FakeClusterState = {}) {
     this.#things = things;
   }
 

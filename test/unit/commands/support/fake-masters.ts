@@ -2,10 +2,10 @@
 import type { ServerResponse } from 'node:http';
 import { encodeProtobuf } from '../../../../src/wire/codec.js';
 import * as api from '../../../../src/wire/gen/mesoctl-api.js';
-import { FakeMaster, type Seen } from '../../client/fake-master.js';
+import { FakeMaster, type RecordedRequest } from '../../client/fake-master.js';
 import { INFO } from './fake-cluster.js';
 
-export interface Refusal {
+export interface ErrorResponse {
   readonly status: number;
   readonly text: string;
 }
@@ -36,7 +36,7 @@ export class FakeMasters {
   /** The version that `GET /version` returns. */
   version = '0.1.0';
   /** If set, the error response to membership changes and snapshot requests. */
-  refusal: Refusal | undefined;
+  refusal: ErrorResponse | undefined;
   /** Whether to apply a change and then drop the connection without a response. */
   losesAnswers = false;
   /** Whether to ignore changes and never respond. */
@@ -70,7 +70,7 @@ export class FakeMasters {
     await this.#server?.close();
   }
 
-  #answer({ call, path }: Seen, response: ServerResponse): void {
+  #answer({ call, path }: RecordedRequest, response: ServerResponse): void {
     const leadsElsewhere = this.leaderAt !== undefined || !this.members.some(({ self, leader }) => self && leader);
     if (path === '/version') response.end(JSON.stringify({ mesoctl_version: this.version }));
     else if (leadsElsewhere && call.type !== 'MEMBERS') this.#redirect(path, response);

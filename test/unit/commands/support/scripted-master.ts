@@ -13,7 +13,9 @@ afterEach(async () => {
 });
 
 /** Starts a master that offers one agent. `onCall` receives every call except SUBSCRIBE and can send events. */
-export async function scripted(onCall: (call: scheduler.Call, send: (event: scheduler.Event) => void) => void) {
+export async function startScriptedMaster(
+  onCall: (call: scheduler.Call, send: (event: scheduler.Event) => void) => void,
+) {
   let stream: ServerResponse | undefined;
   const send = (event: scheduler.Event) => void stream?.write(encodeRecord(encodeProtobuf(scheduler.Event, event)));
   const offer = () => {

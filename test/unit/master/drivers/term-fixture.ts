@@ -14,7 +14,7 @@ import { encodeProtobuf } from '../../../../src/wire/codec.js';
 import * as internal from '../../../../src/wire/gen/internal.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import type { MessageType } from '../../../../src/wire/schema.js';
-import { MemoryRecordBook } from '../../../harness/memory-record-book.js';
+import { MemoryRecordStore } from '../../../harness/memory-record-book.js';
 import { Harness } from '../support/harness.js';
 
 export const PID = 'scheduler(1)@10.0.0.7:4000';
@@ -42,7 +42,7 @@ class FakeLink implements LibprocessLink {
 
 export class Term {
   readonly harness: Harness;
-  readonly records: MemoryRecordBook;
+  readonly records: MemoryRecordStore;
   readonly drivers: DriverManager;
   readonly links: FakeLink[] = [];
   readonly warnings: string[] = [];
@@ -62,7 +62,7 @@ export class Term {
       elect: false,
     });
     this.harness = harness;
-    this.records = before?.records ?? new MemoryRecordBook();
+    this.records = before?.records ?? new MemoryRecordStore();
     const logger = { warn: (_: object, text: string) => this.warnings.push(text), debug: () => undefined };
     this.drivers = new DriverManager({
       logger: logger as unknown as Logger,

@@ -13,7 +13,7 @@ import {
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import { type FakeWatcher, type Mirror, taskKey } from './fake-watcher.js';
 
-export function pictureOf(view: MasterView): Mirror {
+export function expectedMirrorOf(view: MasterView): Mirror {
   const agents = new Map<string, api.Agent>();
   for (const ids of [view.agents, view.recoveredAgents, view.unreachableAgents])
     for (const id of ids.keys()) {

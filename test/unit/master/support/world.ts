@@ -23,7 +23,7 @@ import { type FakeScheduler, taskInfo } from './fake-scheduler.js';
 import type { FakeWatcher, Mirror } from './fake-watcher.js';
 import { cpusMem, Harness, resource } from './harness.js';
 import { checkRegistry, checkView } from './invariants.js';
-import { checkMirror, checkSettledMirror, pictureOf } from './mirrored.js';
+import { checkMirror, checkSettledMirror, expectedMirrorOf } from './mirrored.js';
 
 export interface Move {
   readonly kind: MoveKind;
@@ -132,7 +132,7 @@ export const RESIZE_MOVES: readonly MoveKind[] = [
 ];
 
 /** Moves weighted toward frameworks becoming visible or invisible to a role-restricted account. */
-export const SIGHT_MOVES: readonly MoveKind[] = [
+export const VISIBILITY_MOVES: readonly MoveKind[] = [
   ...times(8, 'update'),
   ...times(8, 'watch'),
   ...times(10, 'launch'),
@@ -161,7 +161,7 @@ const RESOURCES = [...cpusMem(4, 4096), resource('disk', 1000)];
 const SCHEDULERS = 3;
 const AGENTS = 3;
 const WAITS_MS = [1, 5, 400, 1_000, 6_000, 16_000, 95_000, 700_000];
-const PATIENCE_MS = 40_000;
+const PONG_INTERVAL_MS = 40_000;
 const KINDS: readonly (readonly api.Kind[])[] = [
   [],
   [],
@@ -193,25 +193,25 @@ function seenBy(caller: Caller, view: MasterView): MasterView {
   return filterCluster(view, new ViewAuthorizer(ACCOUNTS, caller, view));
 }
 
-export interface WorldOptions {
+export interface ClusterSimulationOptions {
   readonly allocator: 'bookkeeping' | 'sliced' | 'hierarchical';
   readonly stepBudget: number;
 }
 
-export class World {
+export class ClusterSimulation {
   harness: Harness;
   schedulers: FakeScheduler[] = [];
   agents: FakeAgent[] = [];
   #masters = 0;
   #tasks = 0;
-  readonly #options: WorldOptions;
+  readonly #options: ClusterSimulationOptions;
   /** Streams that were accepted and neither side closed. */
   readonly #openStreams = new Set<ConnectionId>();
   readonly #closedByClient = new Set<ConnectionId>();
   /** Streams that got SUBSCRIBED, by framework. */
   readonly #subscribed = new Map<string, Set<ConnectionId>>();
 
-  constructor(options: WorldOptions) {
+  constructor(options: ClusterSimulationOptions) {
     this.#options = options;
     this.harness = this.#elect(undefined);
     for (let i = 0; i < SCHEDULERS; i++)
@@ -286,7 +286,7 @@ export class World {
     if (synced.length === 0) return;
     const { view } = this.harness.core;
     for (const caller of new Set(synced.map((watcher) => watcher.caller))) {
-      const picture = pictureOf(seesEverything(ACCOUNTS, caller) ? view : seenBy(caller, view));
+      const picture = expectedMirrorOf(seesEverything(ACCOUNTS, caller) ? view : seenBy(caller, view));
       for (const watcher of synced) if (watcher.caller === caller) check(watcher, picture);
     }
   }
@@ -608,8 +608,8 @@ export class World {
 
   /** Advances time. Connected agents with `hears` set respond to pings. */
   #wait(forMs: number): void {
-    for (let left = forMs; left > 0; left -= PATIENCE_MS) {
-      this.harness.advance(Math.min(left, PATIENCE_MS));
+    for (let left = forMs; left > 0; left -= PONG_INTERVAL_MS) {
+      this.harness.advance(Math.min(left, PONG_INTERVAL_MS));
       for (const agent of this.agents) if (agent.hears && agent.connectionId !== undefined) agent.pong();
     }
   }

@@ -22,7 +22,7 @@ function pairOf(leader: Leader, owner: bigint, first = 0): Contender[] {
 }
 
 const us = leaderOf(2);
-const verdictOn = (mark: Buffer, contenders: Contender[]) => decideAnnouncement({ mark, contenders }, us, SESSION);
+const decisionFor = (mark: Buffer, contenders: Contender[]) => decideAnnouncement({ mark, contenders }, us, SESSION);
 const BOTH = ['info_0000000000', 'json.info_0000000001'];
 
 it('row 44: the binary znode comes first, and the JSON znode has the Mesos format', () => {
@@ -46,50 +46,50 @@ describe('a leader announcing itself in ZooKeeper', () => {
   it.each(['', 'null', '7', 'made by hand', '{"cluster_id":"lab"}'])(
     'writes to a path without children whose marker is %j',
     (mark) => {
-      expect(verdictOn(Buffer.from(mark), [])).toEqual({ kind: 'write', stale: [] });
+      expect(decisionFor(Buffer.from(mark), [])).toEqual({ kind: 'write', stale: [] });
     },
   );
 
   it('leaves its own znodes unchanged', () => {
-    expect(verdictOn(markerOf(us), pairOf(us, SESSION))).toEqual({ kind: 'announced' });
+    expect(decisionFor(markerOf(us), pairOf(us, SESSION))).toEqual({ kind: 'announced' });
   });
 
   it('row 45: replaces the znodes of an earlier leader', () => {
-    expect(verdictOn(markerOf(leaderOf(1)), pairOf(leaderOf(1), 1n))).toEqual({ kind: 'write', stale: BOTH });
+    expect(decisionFor(markerOf(leaderOf(1)), pairOf(leaderOf(1), 1n))).toEqual({ kind: 'write', stale: BOTH });
   });
 
   it('row 46: replaces its own znodes from another session', () => {
-    expect(verdictOn(markerOf(us), pairOf(us, 1n))).toEqual({ kind: 'write', stale: BOTH });
+    expect(decisionFor(markerOf(us), pairOf(us, 1n))).toEqual({ kind: 'write', stale: BOTH });
   });
 
   it('rewrites both znodes if one is missing or changed, or the marker is missing', () => {
     const [binary, json] = pairOf(us, SESSION) as [Contender, Contender];
-    expect(verdictOn(markerOf(us), [json])).toEqual({ kind: 'write', stale: [json.name] });
-    expect(verdictOn(markerOf(us), [binary])).toEqual({ kind: 'write', stale: [binary.name] });
-    expect(verdictOn(markerOf(us), [binary, { ...json, data: Buffer.from('x') }])).toEqual({
+    expect(decisionFor(markerOf(us), [json])).toEqual({ kind: 'write', stale: [json.name] });
+    expect(decisionFor(markerOf(us), [binary])).toEqual({ kind: 'write', stale: [binary.name] });
+    expect(decisionFor(markerOf(us), [binary, { ...json, data: Buffer.from('x') }])).toEqual({
       kind: 'write',
       stale: BOTH,
     });
-    expect(verdictOn(NO_MARK, [binary, json])).toEqual({ kind: 'write', stale: BOTH });
+    expect(decisionFor(NO_MARK, [binary, json])).toEqual({ kind: 'write', stale: BOTH });
   });
 
   it('yields to a later leader as long as that leader has znodes', () => {
     const later = leaderOf(3);
-    expect(verdictOn(markerOf(later), pairOf(later, 1n))).toEqual({ kind: 'superseded', term: 3 });
-    expect(verdictOn(markerOf(later), [])).toEqual({ kind: 'write', stale: [] });
+    expect(decisionFor(markerOf(later), pairOf(later, 1n))).toEqual({ kind: 'superseded', term: 3 });
+    expect(decisionFor(markerOf(later), [])).toEqual({ kind: 'write', stale: [] });
   });
 
   it('row 59: writes nothing if a foreign master is present, regardless of the marker', () => {
     const other = leaderOf(1, 'other');
     const foreign = { kind: 'foreign', rival: 'the master at 10.0.0.1:5050' };
     for (const mark of [NO_MARK, markerOf(other), markerOf(leaderOf(1)), markerOf(us)])
-      for (const node of pairOf(other, 1n)) expect(verdictOn(mark, [node])).toEqual(foreign);
-    expect(verdictOn(markerOf(leaderOf(1)), [...pairOf(leaderOf(1), 1n), ...pairOf(other, 2n, 2)])).toEqual(foreign);
-    expect(verdictOn(markerOf(us), [...pairOf(other, 1n), ...pairOf(us, SESSION, 2)])).toEqual(foreign);
+      for (const node of pairOf(other, 1n)) expect(decisionFor(mark, [node])).toEqual(foreign);
+    expect(decisionFor(markerOf(leaderOf(1)), [...pairOf(leaderOf(1), 1n), ...pairOf(other, 2n, 2)])).toEqual(foreign);
+    expect(decisionFor(markerOf(us), [...pairOf(other, 1n), ...pairOf(us, SESSION, 2)])).toEqual(foreign);
   });
 
   it('row 59: treats an unreadable znode as foreign', () => {
-    expect(verdictOn(NO_MARK, [{ name: 'member_0000000004', data: Buffer.alloc(0), owner: 0n }])).toEqual({
+    expect(decisionFor(NO_MARK, [{ name: 'member_0000000004', data: Buffer.alloc(0), owner: 0n }])).toEqual({
       kind: 'foreign',
       rival: 'whoever made its node member_0000000004',
     });
@@ -97,6 +97,6 @@ describe('a leader announcing itself in ZooKeeper', () => {
 
   it('stays announced when a foreign master registers after it', () => {
     const contenders = [...pairOf(us, SESSION), ...pairOf(leaderOf(5, 'other'), 1n, 2)];
-    expect(verdictOn(markerOf(us), contenders)).toEqual({ kind: 'announced', rival: 'the master at 10.0.0.5:5050' });
+    expect(decisionFor(markerOf(us), contenders)).toEqual({ kind: 'announced', rival: 'the master at 10.0.0.5:5050' });
   });
 });

@@ -15,7 +15,7 @@ import { agent, type FrameworkOptions, framework, NO_USE, newAllocator, res } fr
 /** Wall clock at the monotonic time 0. */
 export const START_UNIX_MS = 1_700_000_000_000;
 
-export class Plant {
+export class ExplainCluster {
   readonly allocator: Allocator;
   nowMs = 0;
   readonly troubles = new Map<string, AgentBlocker>();
@@ -83,7 +83,7 @@ export class Plant {
     return this;
   }
 
-  do(change: (allocator: Allocator, plant: Plant) => void): this {
+  do(change: (allocator: Allocator, plant: ExplainCluster) => void): this {
     change(this.allocator, this);
     return this;
   }

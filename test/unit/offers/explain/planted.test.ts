@@ -6,10 +6,10 @@ import { describe, expect, it } from 'vitest';
 import type { ExplainCode, ExplainQuery, ExplainReason, ExplainResult } from '../../../../src/offers/explain/types.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
 import { res } from '../fixtures.js';
-import { constraints, Plant, rack, START_UNIX_MS } from './plant.js';
+import { constraints, ExplainCluster, rack, START_UNIX_MS } from './plant.js';
 
-interface Planted {
-  readonly plant: () => Plant;
+interface Scenario {
+  readonly plant: () => ExplainCluster;
   readonly ask: Partial<ExplainQuery>;
   readonly cause: ExplainCode;
   /** Expected fields of the first reason. */
@@ -39,42 +39,42 @@ const revocable = (text: string) =>
 const lacks = (name: string, wanted: number, has: number) => [{ name, wanted, has, lacks: wanted - has }];
 const where = (...texts: readonly string[]) => ({ constraints: { role_constraints: { '*': constraints(...texts) } } });
 
-const SITUATIONS: Readonly<Record<string, Planted>> = {
+const SITUATIONS: Readonly<Record<string, Scenario>> = {
   // No agents, or no framework that can receive offers.
   'a cluster without agents': {
-    plant: () => new Plant().framework('f'),
+    plant: () => new ExplainCluster().framework('f'),
     ask: { frameworkId: 'f' },
     cause: 'NO_AGENTS',
     numbers: { agents: 0 },
   },
   'a task for a cluster without agents': {
-    plant: () => new Plant(),
+    plant: () => new ExplainCluster(),
     ask: { wanted: res('cpus:1') },
     cause: 'NO_AGENTS',
     says: /No offer of cpus 1: no agent is registered/,
   },
   'a framework nobody has heard of': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096'),
     ask: { frameworkId: 'ghost' },
     cause: 'NOT_SUBSCRIBED',
     says: /ghost is not subscribed to any role/,
   },
   'a role without frameworks': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').framework('f', ['ops']),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f', ['ops']),
     ask: { role: 'eng' },
     cause: 'NOT_SUBSCRIBED',
     numbers: { role: 'eng', agents: 1 },
     says: /no framework is subscribed to role eng/i,
   },
   'a framework under a role it does not have': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').framework('f', ['ops']),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f', ['ops']),
     ask: { frameworkId: 'f', role: 'eng' },
     cause: 'NOT_SUBSCRIBED',
     says: /f is not subscribed to role eng/,
   },
   'a framework whose scheduler is away': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .do((allocator) => allocator.deactivateFramework('f'))
@@ -87,7 +87,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a paused allocator': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .do((allocator) => allocator.pause()),
@@ -97,7 +97,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a task while the allocator is paused': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .agent('b', 'cpus:1;mem:64')
         .do((allocator) => allocator.pause()),
@@ -107,14 +107,14 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     all: ['PAUSED', 'TOO_SMALL'],
   },
   'a framework that suppressed its role': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').framework('f', ['eng'], { suppressed: ['eng'] }),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f', ['eng'], { suppressed: ['eng'] }),
     ask: { frameworkId: 'f' },
     cause: 'SUPPRESSED',
     numbers: { role: 'eng', agents: 1 },
   },
   'a framework that suppressed hides that nothing is free': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('g')
         .allocate()
@@ -126,20 +126,22 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     all: ['SUPPRESSED', 'IN_USE'],
   },
   'one role suppressed and the other one served': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').framework('f', ['eng', 'ops'], { suppressed: ['eng'] }),
+    plant: () =>
+      new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f', ['eng', 'ops'], { suppressed: ['eng'] }),
     ask: { frameworkId: 'f', role: 'eng' },
     cause: 'SUPPRESSED',
     numbers: { role: 'eng' },
   },
   'one role suppressed is told behind the one that waits': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').framework('f', ['eng', 'ops'], { suppressed: ['eng'] }),
+    plant: () =>
+      new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f', ['eng', 'ops'], { suppressed: ['eng'] }),
     ask: { frameworkId: 'f', wanted: res('cpus:8') },
     cause: 'TOO_SMALL',
     all: ['TOO_SMALL', 'SUPPRESSED'],
   },
   'a framework that does not read': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .do((allocator) => allocator.setBackPressure('f', true)),
@@ -149,7 +151,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a role whose only framework does not read and has suppressed': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('f', ['eng'], { suppressed: ['eng'] })
         .do((allocator) => allocator.setBackPressure('f', true)),
@@ -158,7 +160,9 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a framework that is away hides that it suppressed': {
     plant: () =>
-      new Plant().agent('a', 'cpus:4;mem:4096').framework('f', ['eng'], { suppressed: ['eng'], active: false }),
+      new ExplainCluster()
+        .agent('a', 'cpus:4;mem:4096')
+        .framework('f', ['eng'], { suppressed: ['eng'], active: false }),
     ask: { frameworkId: 'f' },
     cause: 'NOT_SUBSCRIBED',
     numbers: { state: 'DISCONNECTED' },
@@ -167,7 +171,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   // Agents that are not offered at all.
   'an agent whose link is lost': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .deactivate('a', { code: 'UNREACHABLE', state: 'DISCONNECTED', sinceUnixMs: START_UNIX_MS })
@@ -179,7 +183,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'an agent that is unreachable': {
     plant: () =>
-      new Plant().framework('f').do((_, { absent }) =>
+      new ExplainCluster().framework('f').do((_, { absent }) =>
         absent.push({
           id: 'x',
           hostname: 'x.example',
@@ -194,7 +198,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'an unreachable agent that is asked about': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .framework('f')
         .agent('a', 'cpus:4;mem:4096')
         .do((_, { absent }) => absent.push({ id: 'x', hostname: undefined, code: 'UNREACHABLE', state: 'RECOVERED' })),
@@ -203,7 +207,8 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     numbers: { state: 'RECOVERED', agents: 1 },
   },
   'a draining agent': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').framework('f').deactivate('a', { code: 'DRAINING' }),
+    plant: () =>
+      new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f').deactivate('a', { code: 'DRAINING' }),
     ask: { frameworkId: 'f', wanted: res('cpus:1') },
     cause: 'DRAINING',
     numbers: { agents: 1, bestHostname: 'a.example' },
@@ -212,7 +217,10 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a drained agent that would be too small as well': {
     plant: () =>
-      new Plant().agent('a', 'cpus:4;mem:4096').framework('f').deactivate('a', { code: 'DRAINING', state: 'DRAINED' }),
+      new ExplainCluster()
+        .agent('a', 'cpus:4;mem:4096')
+        .framework('f')
+        .deactivate('a', { code: 'DRAINING', state: 'DRAINED' }),
     ask: { frameworkId: 'f', wanted: res('cpus:8') },
     cause: 'DRAINING',
     numbers: { state: 'DRAINED' },
@@ -221,7 +229,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a draining agent nearer than one that is too small': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('small', 'cpus:1;mem:64')
         .agent('big', 'cpus:8;mem:4096')
         .framework('f')
@@ -231,21 +239,26 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     all: ['DRAINING', 'TOO_SMALL'],
   },
   'a deactivated agent': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').framework('f').deactivate('a', { code: 'DEACTIVATED' }),
+    plant: () =>
+      new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f').deactivate('a', { code: 'DEACTIVATED' }),
     ask: { frameworkId: 'f' },
     cause: 'DEACTIVATED',
     numbers: { agents: 1 },
   },
   'a deactivated agent that somebody asks about': {
     plant: () =>
-      new Plant().agent('a', 'cpus:4;mem:4096').framework('f').framework('g').deactivate('a', { code: 'DEACTIVATED' }),
+      new ExplainCluster()
+        .agent('a', 'cpus:4;mem:4096')
+        .framework('f')
+        .framework('g')
+        .deactivate('a', { code: 'DEACTIVATED' }),
     ask: { agentId: 'a' },
     cause: 'DEACTIVATED',
     numbers: { frameworks: 2, agents: 1 },
   },
   'a machine down for maintenance': {
     plant: () =>
-      new Plant().framework('f').do((_, { absent }) =>
+      new ExplainCluster().framework('f').do((_, { absent }) =>
         absent.push({
           id: 'x',
           hostname: 'x.example',
@@ -261,20 +274,21 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     first: /^Bring x.example up when its maintenance is over \(STOP_MAINTENANCE\)\.$/,
   },
   'a connected agent whose machine is down': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').framework('f').deactivate('a', { code: 'MAINTENANCE' }),
+    plant: () =>
+      new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f').deactivate('a', { code: 'MAINTENANCE' }),
     ask: { frameworkId: 'f', wanted: res('cpus:1') },
     cause: 'MAINTENANCE',
     numbers: { bestAgentId: 'a' },
   },
   'an agent that is off for no known reason': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').framework('f').deactivate('a'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f').deactivate('a'),
     ask: { frameworkId: 'f' },
     cause: 'INACTIVE',
     numbers: { agents: 1 },
   },
   'an agent that is off hides a whitelist': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .deactivate('a')
@@ -285,7 +299,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'agents that are not on the whitelist': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .agent('b', 'cpus:4;mem:4096')
         .framework('f')
@@ -296,7 +310,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a whitelist that hides a constraint': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096', rack('b1'))
         .framework('f', ['*'], where('rack=b2'))
         .do((allocator) => allocator.updateWhitelist(new Set())),
@@ -307,27 +321,30 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
 
   // Incompatible agents and frameworks.
   'GPUs for a framework that cannot use them': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096;gpus:2').framework('f'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096;gpus:2').framework('f'),
     ask: { frameworkId: 'f' },
     cause: 'CAPABILITY',
     numbers: { capability: 'GPU_RESOURCES', lackedBy: 'framework', bestAgentId: 'a' },
   },
   'an agent that knows one role only': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096', { capabilities: new Set() }).framework('f', ['eng']),
+    plant: () =>
+      new ExplainCluster().agent('a', 'cpus:4;mem:4096', { capabilities: new Set() }).framework('f', ['eng']),
     ask: { frameworkId: 'f' },
     cause: 'CAPABILITY',
     numbers: { capability: 'MULTI_ROLE', lackedBy: 'agent' },
   },
   'an agent that knows no roles within roles': {
     plant: () =>
-      new Plant().agent('a', 'cpus:4;mem:4096', { capabilities: new Set(['MULTI_ROLE']) }).framework('f', ['eng/web']),
+      new ExplainCluster()
+        .agent('a', 'cpus:4;mem:4096', { capabilities: new Set(['MULTI_ROLE']) })
+        .framework('f', ['eng/web']),
     ask: { role: 'eng/web', wanted: res('cpus:1') },
     cause: 'CAPABILITY',
     numbers: { capability: 'HIERARCHICAL_ROLE', lackedBy: 'agent' },
   },
   'limits on an agent that cannot hold them': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .do((_, { unlimited }) => unlimited.add('a')),
@@ -336,26 +353,26 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     numbers: { capability: 'TASK_RESOURCE_LIMITS', lackedBy: 'agent' },
   },
   'revocable cpus for a framework that does not take them': {
-    plant: () => new Plant().agent('a', res('cpus:1;mem:4096').add(revocable('cpus:8'))).framework('f'),
+    plant: () => new ExplainCluster().agent('a', res('cpus:1;mem:4096').add(revocable('cpus:8'))).framework('f'),
     ask: { frameworkId: 'f', wanted: res('cpus:4') },
     cause: 'CAPABILITY',
     numbers: { capability: 'REVOCABLE_RESOURCES', lackedBy: 'framework' },
   },
   'an agent that lends nothing, for who wants that': {
-    plant: () => new Plant().agent('a', 'cpus:8;mem:4096').framework('f'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:8;mem:4096').framework('f'),
     ask: { frameworkId: 'f', wanted: revocable('cpus:4') },
     cause: 'TOO_SMALL',
     says: /a.example lends nothing/,
   },
   'GPUs hide that the agent is too small': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096;gpus:2').framework('f'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096;gpus:2').framework('f'),
     ask: { frameworkId: 'f', wanted: res('cpus:16') },
     cause: 'CAPABILITY',
     behind: ['TOO_SMALL'],
   },
   'an agent in another region': {
     plant: () =>
-      new Plant({ domain: { fault_domain: { region: { name: 'eu' }, zone: { name: 'z' } } } })
+      new ExplainCluster({ domain: { fault_domain: { region: { name: 'eu' }, zone: { name: 'z' } } } })
         .agent('a', 'cpus:4;mem:4096', { region: 'us' })
         .framework('f'),
     ask: { frameworkId: 'f' },
@@ -365,7 +382,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a region that hides what is in use': {
     plant: () =>
-      new Plant({ domain: { fault_domain: { region: { name: 'eu' }, zone: { name: 'z' } } } })
+      new ExplainCluster({ domain: { fault_domain: { region: { name: 'eu' }, zone: { name: 'z' } } } })
         .agent('a', 'cpus:4;mem:4096', { region: 'us' })
         .framework('g', ['*'], { capabilities: ['REGION_AWARE'] })
         .allocate()
@@ -377,7 +394,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a rack that no agent has': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096', rack('b1'))
         .agent('b', 'cpus:4;mem:4096')
         .framework('f', ['*'], where('rack=b2')),
@@ -386,13 +403,14 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     numbers: { agents: 2, constraint: 'rack = b2 (it has b1)' },
   },
   'constraints of a question in the place of the framework’s': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096', rack('b1')).framework('f', ['*'], where('rack=b1')),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096', rack('b1')).framework('f', ['*'], where('rack=b1')),
     ask: { frameworkId: 'f', wanted: res('cpus:1'), constraints: constraints('rack~c.*', 'hostname=z.example') },
     cause: 'CONSTRAINT',
     numbers: { constraint: 'rack matches c.* (it has b1) or hostname = z.example (it has a.example)' },
   },
   'the second of two constraints that must hold': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096', rack('b1')).framework('f', ['*'], where('rack=b1&zone?')),
+    plant: () =>
+      new ExplainCluster().agent('a', 'cpus:4;mem:4096', rack('b1')).framework('f', ['*'], where('rack=b1&zone?')),
     ask: { frameworkId: 'f' },
     cause: 'CONSTRAINT',
     numbers: { constraint: 'zone is there (it has none)' },
@@ -400,59 +418,63 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
 
   // Agent resources.
   'a task larger than every agent': {
-    plant: () => new Plant().agent('a', 'cpus:2;mem:4096').agent('b', 'cpus:3;mem:4096'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:2;mem:4096').agent('b', 'cpus:3;mem:4096'),
     ask: { wanted: res('cpus:4;mem:1024') },
     cause: 'TOO_SMALL',
     numbers: { agents: 2, bestAgentId: 'b', shortages: lacks('cpus', 4, 3) },
     says: /2 agents are too small even when idle: the nearest, b.example, has cpus 3 of the 4 wanted/,
   },
   'a task too large in two ways': {
-    plant: () => new Plant().agent('a', 'cpus:2;mem:512').framework('f'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:2;mem:512').framework('f'),
     ask: { frameworkId: 'f', wanted: res('cpus:4;mem:1024') },
     cause: 'TOO_SMALL',
     numbers: { shortages: [...lacks('cpus', 4, 2), ...lacks('mem', 1024, 512)] },
   },
   'ports that no agent has': {
-    plant: () => new Plant().agent('a', 'cpus:2;mem:512;ports:[31000-31009]'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:2;mem:512;ports:[31000-31009]'),
     ask: { wanted: res('cpus:1;ports:[31005-31014]') },
     cause: 'TOO_SMALL',
     numbers: { shortages: lacks('ports', 10, 5) },
   },
   'more ports than any agent has': {
-    plant: () => new Plant().agent('a', 'cpus:2;mem:512;ports:[31000-31009]'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:2;mem:512;ports:[31000-31009]'),
     ask: { wanted: Resources.of([{ name: 'ports', type: 'SCALAR', scalar: { value: 12 } }]) },
     cause: 'TOO_SMALL',
     numbers: { shortages: lacks('ports', 12, 10) },
   },
   'an agent below the smallest offer even when idle': {
-    plant: () => new Plant({ minAllocatable: [res('cpus:1;mem:128')] }).agent('a', 'cpus:0.5;mem:128').framework('f'),
+    plant: () =>
+      new ExplainCluster({ minAllocatable: [res('cpus:1;mem:128')] }).agent('a', 'cpus:0.5;mem:128').framework('f'),
     ask: { frameworkId: 'f' },
     cause: 'TOO_SMALL',
     numbers: { shortages: lacks('cpus', 1, 0.5) },
   },
   'what is reserved for others': {
-    plant: () => new Plant().agent('a', 'cpus:1;mem:64;cpus(eng):8').framework('f', ['ops']),
+    plant: () => new ExplainCluster().agent('a', 'cpus:1;mem:64;cpus(eng):8').framework('f', ['ops']),
     ask: { frameworkId: 'f', wanted: res('cpus:4') },
     cause: 'RESERVED',
     numbers: { holders: [{ role: 'eng', resources: expect.anything() }], shortages: lacks('cpus', 4, 1) },
     says: /a.example has enough only with what is reserved: on it cpus 8 for role eng/,
   },
   'an agent that is reserved as a whole': {
-    plant: () => new Plant().agent('a', 'cpus(eng/web):4;mem(eng/web):512').framework('f', ['eng']),
+    plant: () => new ExplainCluster().agent('a', 'cpus(eng/web):4;mem(eng/web):512').framework('f', ['eng']),
     ask: { role: 'eng' },
     cause: 'RESERVED',
     numbers: { holders: [{ role: 'eng/web', resources: expect.anything() }] },
   },
   'a reservation that hides a quota': {
     plant: () =>
-      new Plant().agent('a', 'cpus:1;mem:64;cpus(eng):8').framework('f', ['ops']).quota('ops', {}, { cpus: 1 }),
+      new ExplainCluster()
+        .agent('a', 'cpus:1;mem:64;cpus(eng):8')
+        .framework('f', ['ops'])
+        .quota('ops', {}, { cpus: 1 }),
     ask: { frameworkId: 'f', wanted: res('cpus:4') },
     cause: 'RESERVED',
     behind: [],
   },
   'an agent full of tasks': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('g', ['ops'])
         .allocate()
@@ -469,7 +491,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a whole agent in use, for whoever asks about it': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('g')
         .allocate()
@@ -481,7 +503,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'tasks and offers that only together fill an agent': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('g')
         .allocate()
@@ -494,7 +516,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'an agent in use hides a filter and says what limits come next': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('g')
         .allocate()
@@ -509,7 +531,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a limit that forbids it even when the agent is free again': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('g')
         .allocate()
@@ -524,7 +546,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a limit that forbids it even when nothing is offered': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('g')
         .allocate()
@@ -536,7 +558,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a limit that tasks have used up, while the rest of the agent is offered to another role': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('f', ['ops'])
         .allocate()
@@ -550,7 +572,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'an agent offered to another framework': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('g', ['ops'])
         .after(5000)
@@ -574,14 +596,15 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     says: /a.example is offered to g in role ops, offer O0 for 40s/,
   },
   'an offer that the framework holds itself': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').framework('f').allocate().after(60_000),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f').allocate().after(60_000),
     ask: { frameworkId: 'f', wanted: res('cpus:1') },
     cause: 'OFFERED',
     numbers: { isOwn: true, sinceUnixMs: START_UNIX_MS },
     says: /offered to f already/,
   },
   'a task while all is offered': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').agent('b', 'cpus:4;mem:64').framework('f').allocate(),
+    plant: () =>
+      new ExplainCluster().agent('a', 'cpus:4;mem:4096').agent('b', 'cpus:4;mem:64').framework('f').allocate(),
     ask: { wanted: res('cpus:1;mem:512') },
     cause: 'OFFERED',
     numbers: { agents: 1, bestAgentId: 'a' },
@@ -590,7 +613,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
 
   'an offer that times out': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('g', ['ops'])
         .do((_, { takenBackAfterMs }) => {
@@ -607,7 +630,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'an offer that somebody sits on': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('g', ['ops'])
         .do((_, { takenBackAfterMs }) => {
@@ -625,7 +648,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   // Limits on the number and size of offers.
   'a framework that holds as many offers as it may': {
     plant: () =>
-      new Plant({ maxOffersPerFramework: 2 })
+      new ExplainCluster({ maxOffersPerFramework: 2 })
         .agent('a', 'cpus:4;mem:4096')
         .agent('b', 'cpus:4;mem:4096')
         .agent('c', 'cpus:4;mem:4096')
@@ -641,7 +664,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a framework at its bound hides that nothing is free': {
     plant: () =>
-      new Plant({ maxOffersPerFramework: 1 })
+      new ExplainCluster({ maxOffersPerFramework: 1 })
         .agent('a', 'cpus:4;mem:4096')
         .framework('f', ['eng', 'ops'])
         .allocate()
@@ -653,7 +676,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'an agent that is left to nobody but who has enough': {
     plant: () =>
-      new Plant({ maxOffersPerFramework: 1 })
+      new ExplainCluster({ maxOffersPerFramework: 1 })
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .allocate()
@@ -665,7 +688,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a framework at its bound whose offer ended': {
     plant: () =>
-      new Plant({ maxOffersPerFramework: 1 })
+      new ExplainCluster({ maxOffersPerFramework: 1 })
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .allocate()
@@ -677,7 +700,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'others at their bound do not come first': {
     plant: () =>
-      new Plant({ maxOffersPerFramework: 1 })
+      new ExplainCluster({ maxOffersPerFramework: 1 })
         .agent('a', 'cpus:4;mem:4096;disk:9')
         .framework('g', ['ops'])
         .allocate()
@@ -688,7 +711,8 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     cause: 'AVAILABLE',
   },
   'a task larger than the part of an agent that an offer holds': {
-    plant: () => new Plant({ maxOfferFraction: 0.5 }).agent('a', 'cpus:4;mem:4096').agent('b', 'cpus:2;mem:64'),
+    plant: () =>
+      new ExplainCluster({ maxOfferFraction: 0.5 }).agent('a', 'cpus:4;mem:4096').agent('b', 'cpus:2;mem:64'),
     ask: { wanted: res('cpus:3;mem:512') },
     cause: 'OFFER_FRACTION',
     numbers: { fraction: 0.5, shortages: lacks('cpus', 3, 2), agents: 1, bestAgentId: 'a' },
@@ -697,7 +721,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a part of an agent that is in use besides': {
     plant: () =>
-      new Plant({ maxOfferFraction: 0.25 })
+      new ExplainCluster({ maxOfferFraction: 0.25 })
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .allocate()
@@ -709,7 +733,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a part that was declined is what would be offered': {
     plant: () =>
-      new Plant({ maxOfferFraction: 0.5 })
+      new ExplainCluster({ maxOfferFraction: 0.5 })
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .allocate()
@@ -722,7 +746,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   // Quota.
   'a limit that is used up': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:8;mem:4096')
         .framework('f', ['ops'])
         .quota('ops', {}, { cpus: 3 })
@@ -735,7 +759,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a limit that was set below what is used': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:8;mem:4096')
         .framework('f', ['ops'])
         .allocate()
@@ -748,7 +772,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a limit of an ancestor': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:8;mem:4096')
         .framework('g', ['eng'])
         .quota('eng', {}, { cpus: 5 })
@@ -761,14 +785,14 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     numbers: { role: 'eng', shortages: [{ name: 'cpus', wanted: 4, has: 2, lacks: 2, limit: 5, consumed: 3 }] },
   },
   'a limit on a role that nobody is in yet': {
-    plant: () => new Plant().agent('a', 'cpus:8;mem:4096').quota('eng', {}, { cpus: 2 }),
+    plant: () => new ExplainCluster().agent('a', 'cpus:8;mem:4096').quota('eng', {}, { cpus: 2 }),
     ask: { role: 'eng/new', wanted: res('cpus:4') },
     cause: 'QUOTA_LIMIT',
     numbers: { role: 'eng', shortages: [{ name: 'cpus', wanted: 4, has: 2, lacks: 2, limit: 2, consumed: 0 }] },
   },
   'reservations consume a limit': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', res('cpus:4;mem:4096').add(reserved('cpus:2', 'ops')))
         .framework('f', ['ops'])
         .quota('ops', {}, { cpus: 3 }),
@@ -777,7 +801,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     numbers: { role: 'ops', shortages: [{ name: 'cpus', wanted: 4, has: 3, lacks: 1, limit: 3, consumed: 2 }] },
   },
   'what is kept for a guarantee': {
-    plant: () => new Plant().agent('a', 'cpus:8;mem:4096').framework('f', ['ops']).quota('eng', { cpus: 6 }),
+    plant: () => new ExplainCluster().agent('a', 'cpus:8;mem:4096').framework('f', ['ops']).quota('eng', { cpus: 6 }),
     ask: { frameworkId: 'f', wanted: res('cpus:4') },
     cause: 'HEADROOM',
     numbers: { shortages: lacks('cpus', 4, 2), holders: [{ role: 'eng', resources: expect.anything() }] },
@@ -785,7 +809,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'everything is kept for guarantees of two roles': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('f', ['ops'])
         .quota('eng', { cpus: 3, mem: 4096 })
@@ -802,7 +826,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a limit hides what is kept for a guarantee': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:8;mem:4096')
         .framework('f', ['ops'])
         .quota('eng', { cpus: 8 })
@@ -815,7 +839,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   // Minimum offer sizes and decline filters.
   'what is left is less than the smallest offer': {
     plant: () =>
-      new Plant({ minAllocatable: [res('cpus:1')] })
+      new ExplainCluster({ minAllocatable: [res('cpus:1')] })
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .allocate()
@@ -826,7 +850,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a framework that wants larger offers than there are': {
     plant: () =>
-      new Plant().agent('a', 'cpus:4;mem:4096').framework('f', ['*'], {
+      new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f', ['*'], {
         offerFilters: { '*': { min_allocatable_resources: { quantities: [{ quantities: { cpus: { value: 6 } } }] } } },
       }),
     ask: { frameworkId: 'f', wanted: res('cpus:1') },
@@ -835,7 +859,12 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'an offer that was declined': {
     plant: () =>
-      new Plant().agent('a', 'cpus:4;mem:4096').framework('f').allocate().decline('f', 'a', 60_000).after(20_000),
+      new ExplainCluster()
+        .agent('a', 'cpus:4;mem:4096')
+        .framework('f')
+        .allocate()
+        .decline('f', 'a', 60_000)
+        .after(20_000),
     ask: { frameworkId: 'f' },
     cause: 'FILTERED',
     numbers: { untilUnixMs: START_UNIX_MS + 60_000, sinceUnixMs: START_UNIX_MS, offerId: 'O0', agents: 1 },
@@ -843,7 +872,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'of several filters the one that ends first': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .agent('b', 'cpus:4;mem:4096')
         .framework('f')
@@ -856,14 +885,19 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a filter that hides nothing but the order': {
     plant: () =>
-      new Plant().agent('a', 'cpus:4;mem:4096').framework('f').allocate().decline('f', 'a', 60_000).framework('g'),
+      new ExplainCluster()
+        .agent('a', 'cpus:4;mem:4096')
+        .framework('f')
+        .allocate()
+        .decline('f', 'a', 60_000)
+        .framework('g'),
     ask: { agentId: 'a', frameworkId: 'f' },
     cause: 'FILTERED',
     behind: [],
   },
   'a filter that ended': {
     plant: () =>
-      new Plant().agent('a', 'cpus:4;mem:4096').framework('f').allocate().decline('f', 'a', 5000).after(5000),
+      new ExplainCluster().agent('a', 'cpus:4;mem:4096').framework('f').allocate().decline('f', 'a', 5000).after(5000),
     ask: { frameworkId: 'f' },
     cause: 'AVAILABLE',
     numbers: { agents: 1 },
@@ -872,7 +906,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   // Fair sharing.
   'a role with a smaller share comes first': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:10;mem:10000')
         .framework('f', ['ops'])
         .allocate()
@@ -888,7 +922,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'a greater weight comes first': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .do((allocator) => allocator.updateWeights(new Map([['eng', 4]])))
         .agent('a', 'cpus:10;mem:10000')
         .framework('g', ['eng'])
@@ -906,7 +940,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'another framework of the same role comes first': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:10;mem:10000')
         .framework('f')
         .allocate()
@@ -921,7 +955,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'whoever comes first but has declined is not ahead': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:10;mem:10000')
         .framework('f', ['ops'])
         .allocate()
@@ -934,7 +968,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'frameworks that are drawn at random': {
     plant: () =>
-      new Plant({ roleSorter: 'random', frameworkSorter: 'random' })
+      new ExplainCluster({ roleSorter: 'random', frameworkSorter: 'random' })
         .agent('a', 'cpus:10;mem:10000')
         .framework('f', ['ops'])
         .framework('g', ['eng']),
@@ -943,7 +977,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     numbers: { isDrawn: true, ahead: [{ role: 'eng', frameworkId: 'g', share: 0, weight: 1 }] },
   },
   'nothing at all in the way': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096').agent('b', 'cpus:1;mem:64'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096').agent('b', 'cpus:1;mem:64'),
     ask: { wanted: res('cpus:2') },
     cause: 'AVAILABLE',
     numbers: { agents: 1, bestAgentId: 'a' },
@@ -951,7 +985,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
   },
   'an agent about to be offered': {
     plant: () =>
-      new Plant()
+      new ExplainCluster()
         .agent('a', 'cpus:4;mem:4096')
         .framework('f')
         .framework('g', ['eng'], { suppressed: ['eng'] }),
@@ -961,7 +995,7 @@ const SITUATIONS: Readonly<Record<string, Planted>> = {
     says: /a.example goes to f with the next allocation/,
   },
   'an agent that no framework is there for': {
-    plant: () => new Plant().agent('a', 'cpus:4;mem:4096'),
+    plant: () => new ExplainCluster().agent('a', 'cpus:4;mem:4096'),
     ask: { agentId: 'a' },
     cause: 'NOT_SUBSCRIBED',
     numbers: { frameworks: 0 },
@@ -980,7 +1014,7 @@ describe('offer explanations', () => {
       if (all !== undefined) expect(answer.reasons.map(({ code }) => code)).toEqual(all);
       if (says !== undefined) expect(answer.summary).toMatch(says);
       if (step !== undefined) expect([answer.firstStep, ...answer.commands].join(' ')).toMatch(step);
-      expectWhole(answer);
+      expectWellFormed(answer);
     },
   );
 
@@ -992,7 +1026,7 @@ describe('offer explanations', () => {
   });
 
   it('reflect changes made between slices', () => {
-    const planted = new Plant().framework('f');
+    const planted = new ExplainCluster().framework('f');
     for (const id of ['a', 'b', 'c', 'd', 'e']) planted.agent(id, 'cpus:4;mem:4096');
     let pieces = 0;
     const answer = planted.askInSlices({ frameworkId: 'f', wanted: res('cpus:1') }, () => {
@@ -1019,7 +1053,9 @@ describe('offer explanations', () => {
     { left: 'b1', joined: 'b2', offered: [] },
     { left: 'b2', joined: 'b1', offered: ['new'] },
   ])('do not apply the constraint result of a removed agent in $left to a new one in $joined', (racks) => {
-    const planted = new Plant().framework('f', ['*'], where('rack=b1')).agent('old', 'cpus:4', rack(racks.left));
+    const planted = new ExplainCluster()
+      .framework('f', ['*'], where('rack=b1'))
+      .agent('old', 'cpus:4', rack(racks.left));
     planted.askInSlices({ frameworkId: 'f' }, () => {
       planted.allocator.removeAgent('old');
       return true;
@@ -1031,7 +1067,7 @@ describe('offer explanations', () => {
   it('handle a minimum with 200,000 alternatives', () => {
     const quantities = Array.from({ length: 200_000 }, () => ({ quantities: { cpus: { value: 8 } } }));
     const offerFilters = { '*': { min_allocatable_resources: { quantities } } };
-    const planted = new Plant().framework('f', ['*'], { offerFilters }).agent('a', 'cpus:4');
+    const planted = new ExplainCluster().framework('f', ['*'], { offerFilters }).agent('a', 'cpus:4');
     expect(planted.ask({ frameworkId: 'f' }).reasons[0]?.code).toBe('TOO_SMALL');
   });
 
@@ -1075,7 +1111,7 @@ const ALL_CODES: readonly ExplainCode[] = [
 ];
 
 /** Asserts the invariants of every explain result. */
-function expectWhole(answer: ExplainResult): void {
+function expectWellFormed(answer: ExplainResult): void {
   expect(answer.reasons.length).toBeGreaterThan(0);
   expect(answer.firstStep).toMatch(/^[A-Z].*\.$/);
   expect(answer.summary).toMatch(/^\S.*\.$/);

@@ -18,7 +18,7 @@ const CONFIGURATION: Configuration = {
 };
 
 /** Member `a`, with two fake peers that accept everything and a fake log worker that never applies entries. */
-class Played {
+class TestNode {
   readonly answers: HostReply[] = [];
   readonly node: RaftNode;
   /** The commit index last sent to the log worker. */
@@ -130,34 +130,34 @@ class Played {
   }
 }
 
-const played: Played[] = [];
+const testNodes: TestNode[] = [];
 
 afterEach(() => {
-  for (const { node } of played.splice(0)) node.onRequest({ kind: 'close' });
+  for (const { node } of testNodes.splice(0)) node.onRequest({ kind: 'close' });
 });
 
-async function begun(): Promise<Played> {
-  const one = new Played();
-  played.push(one);
+async function startNode(): Promise<TestNode> {
+  const one = new TestNode();
+  testNodes.push(one);
   await until('it has begun', () => one.answers.some(({ kind }) => kind === 'leadership'));
   return one;
 }
 
 test('an empty directory cannot join itself', async () => {
-  const one = new Played('a:5060');
+  const one = new TestNode('a:5060');
   await until('it ends', () => one.answers.some(({ kind }) => kind === 'ended'));
   expect(one.answers.at(-1)).toMatchObject({ error: { code: 'BAD_INPUT' } });
 });
 
 test('a member that lacks entries it acknowledged marks its directory as having lost data', async () => {
-  const one = await begun();
+  const one = await startNode();
   one.hear({ kind: 'heartbeat', from: 'b', to: 'a', term: 3, commit: 7, round: 1 });
   await until('it notices', () => one.condemned !== undefined);
   expect(one.condemned).toBe('it acknowledged entries up to 7, and has them up to 0');
 });
 
 test('a member stops with WORK_DIR_CORRUPT if a leader contradicts a committed entry', async () => {
-  const one = await begun();
+  const one = await startNode();
   const envelope = { kind: 'append', from: 'b', to: 'a', prevIndex: 0, prevTerm: 0 } as const;
   const entry = (term: number) => ({ index: 1, term, body: { kind: 'no-op' } }) as const;
   one.hear({ ...envelope, term: 1, entries: [entry(1)], commit: 1 });
@@ -169,7 +169,7 @@ test('a member stops with WORK_DIR_CORRUPT if a leader contradicts a committed e
 
 describe('a member that lost its leadership', () => {
   test('fails a proposal with OUTCOME_UNKNOWN when a snapshot covers its index', async () => {
-    const one = await begun();
+    const one = await startNode();
     one.hear({ kind: 'timeout-now', from: 'b', to: 'a', term: 0 });
     await until('it leads', () => one.isLeader());
     one.node.onRequest({ kind: 'propose', requestId: 1, data: new Uint8Array(1), features: 1 });
@@ -192,7 +192,7 @@ describe('a member that lost its leadership', () => {
 });
 
 test('forwards shared state to the host after applying entries or installing a snapshot', async () => {
-  const one = await begun();
+  const one = await startNode();
   const shared = (text: string) => ({ shared: Buffer.from(text) });
   one.node.onLog({ kind: 'applied', index: 1, results: [], notice: undefined, ...shared('one') });
   one.node.onLog({ kind: 'applied', index: 2, results: [], notice: undefined });

@@ -8,7 +8,7 @@ import {
 
 const SELF = { id: 'a', name: 'm1', address: '10.0.0.1:5060' };
 
-function place(more: Partial<IdentityCheckInput> & { readonly known?: string } = {}): IdentityCheckInput {
+function checkInput(more: Partial<IdentityCheckInput> & { readonly known?: string } = {}): IdentityCheckInput {
   const member = { ...SELF, address: more.known ?? SELF.address };
   const configuration = { members: [member], voters: ['a'], outgoing: [], learners: [] };
   const stored = {
@@ -30,29 +30,29 @@ function introduction(id: string, address: string): PeerAnnouncement {
 
 describe('the advertised address check', () => {
   test('probes only addresses on which the member does not listen', () => {
-    expect(addressesToProbe(place())).toEqual([]);
-    expect(addressesToProbe(place({ known: '10.0.0.9:5060' }))).toEqual(['10.0.0.9:5060']);
-    expect(addressesToProbe(place({ listening: '10.0.0.4:5060' }))).toEqual(['10.0.0.1:5060']);
+    expect(addressesToProbe(checkInput())).toEqual([]);
+    expect(addressesToProbe(checkInput({ known: '10.0.0.9:5060' }))).toEqual(['10.0.0.9:5060']);
+    expect(addressesToProbe(checkInput({ listening: '10.0.0.4:5060' }))).toEqual(['10.0.0.1:5060']);
   });
 
   test('passes if the address leads back to the member', async () => {
-    const surroundings = new MemberIdentityCheck();
-    const looking = surroundings.look(place({ listening: '0.0.0.0:5060' }));
-    surroundings.onTrouble({ address: SELF.address, code: 'self', detail: '' });
+    const identityCheck = new MemberIdentityCheck();
+    const looking = identityCheck.look(checkInput({ listening: '0.0.0.0:5060' }));
+    identityCheck.onTrouble({ address: SELF.address, code: 'self', detail: '' });
     expect(await looking).toBeUndefined();
   });
 
   test('returns an unreachable address', async () => {
-    const surroundings = new MemberIdentityCheck();
-    const looking = surroundings.look(place({ listening: '10.0.0.4:5060' }));
-    surroundings.onTrouble({ address: SELF.address, code: 'unreachable', detail: '' });
+    const identityCheck = new MemberIdentityCheck();
+    const looking = identityCheck.look(checkInput({ listening: '10.0.0.4:5060' }));
+    identityCheck.onTrouble({ address: SELF.address, code: 'unreachable', detail: '' });
     expect(await looking).toBe(SELF.address);
   });
 
   test('fails if another master responds at the address', async () => {
-    const surroundings = new MemberIdentityCheck();
-    const looking = surroundings.look(place({ listening: '10.0.0.4:5060' }));
-    surroundings.onIntroduction(introduction('b', SELF.address));
+    const identityCheck = new MemberIdentityCheck();
+    const looking = identityCheck.look(checkInput({ listening: '10.0.0.4:5060' }));
+    identityCheck.onIntroduction(introduction('b', SELF.address));
     await expect(looking).rejects.toMatchObject({
       code: 'REFUSED',
       message: expect.stringContaining('name-b answers'),
@@ -60,16 +60,16 @@ describe('the advertised address check', () => {
   });
 
   test('fails if another cluster responds at the address', async () => {
-    const surroundings = new MemberIdentityCheck();
-    const looking = surroundings.look(place({ listening: '10.0.0.4:5060' }));
-    surroundings.onTrouble({ address: SELF.address, code: 'wrong-cluster', detail: '' });
+    const identityCheck = new MemberIdentityCheck();
+    const looking = identityCheck.look(checkInput({ listening: '10.0.0.4:5060' }));
+    identityCheck.onTrouble({ address: SELF.address, code: 'wrong-cluster', detail: '' });
     await expect(looking).rejects.toMatchObject({ message: expect.stringContaining('another cluster') });
   });
 
   test('passes if another master has taken over a former address', async () => {
-    const surroundings = new MemberIdentityCheck();
-    const looking = surroundings.look(place({ known: '10.0.0.9:5060' }));
-    surroundings.onIntroduction(introduction('b', '10.0.0.9:5060'));
+    const identityCheck = new MemberIdentityCheck();
+    const looking = identityCheck.look(checkInput({ known: '10.0.0.9:5060' }));
+    identityCheck.onIntroduction(introduction('b', '10.0.0.9:5060'));
     expect(await looking).toBeUndefined();
   });
 });
@@ -78,9 +78,9 @@ describe('a directory restored from a snapshot', () => {
   const replaced = ['b', 'c', 'd'];
 
   test('refuses to start while a majority of the old cluster is running', async () => {
-    const surroundings = new MemberIdentityCheck();
-    const looking = surroundings.look(place({ replaced, quietMs: 60_000 }));
-    for (const id of ['b', 'x', 'b', 'c']) surroundings.onForeigner(introduction(id, `${id}:5060`));
+    const identityCheck = new MemberIdentityCheck();
+    const looking = identityCheck.look(checkInput({ replaced, quietMs: 60_000 }));
+    for (const id of ['b', 'x', 'b', 'c']) identityCheck.onForeigner(introduction(id, `${id}:5060`));
     await expect(looking).rejects.toMatchObject({
       code: 'REFUSED',
       message: expect.stringContaining('name-b (b:5060), name-c (c:5060)'),
@@ -88,15 +88,15 @@ describe('a directory restored from a snapshot', () => {
   });
 
   test('starts if the old cluster has no majority', async () => {
-    const surroundings = new MemberIdentityCheck();
-    surroundings.onForeigner(introduction('b', 'b:5060'));
-    expect(await surroundings.look(place({ replaced, quietMs: 1 }))).toBeUndefined();
+    const identityCheck = new MemberIdentityCheck();
+    identityCheck.onForeigner(introduction('b', 'b:5060'));
+    expect(await identityCheck.look(checkInput({ replaced, quietMs: 1 }))).toBeUndefined();
   });
 
   test('skips the check once it has appended an entry', async () => {
-    const surroundings = new MemberIdentityCheck();
-    for (const id of replaced) surroundings.onForeigner(introduction(id, `${id}:5060`));
-    const { stored } = place();
-    expect(await surroundings.look(place({ replaced, stored: { ...stored, lastIndex: 10 } }))).toBeUndefined();
+    const identityCheck = new MemberIdentityCheck();
+    for (const id of replaced) identityCheck.onForeigner(introduction(id, `${id}:5060`));
+    const { stored } = checkInput();
+    expect(await identityCheck.look(checkInput({ replaced, stored: { ...stored, lastIndex: 10 } }))).toBeUndefined();
   });
 });

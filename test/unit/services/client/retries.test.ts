@@ -5,26 +5,26 @@ import { MesoError } from '../../../../src/base/error.js';
 import { ServicesClient } from '../../../../src/services/client/services-client.js';
 import { FakeMaster } from '../../client/fake-master.js';
 
-type Answer = (response: ServerResponse) => void;
+type Responder = (response: ServerResponse) => void;
 
 const CURRENT = { 'Mesoctl-Idempotency': 'supported' };
 const EARLIER = {};
 const NEVER = new AbortController().signal;
 
-const say =
-  (status: number, message = '', headers = {}): Answer =>
+const respondWith =
+  (status: number, message = '', headers = {}): Responder =>
   (response) =>
     void response.writeHead(status, headers).end(JSON.stringify({ message, id: 'run-1' }));
-const drop: Answer = (response) => void response.destroy();
+const drop: Responder = (response) => void response.destroy();
 
 /**
  * Starts a fake scheduler that sends `answers` in order and repeats the last. `release` holds the response headers for
  * the client's probe.
  */
-async function scheduler(release: Record<string, string>, ...answers: readonly Answer[]) {
+async function scheduler(release: Record<string, string>, ...answers: readonly Responder[]) {
   const keys: unknown[] = [];
   const server = await FakeMaster.start(({ headers, path }, response) => {
-    if (path === '/v2/leader') return say(200, '', release)(response);
+    if (path === '/v2/leader') return respondWith(200, '', release)(response);
     keys.push(headers['idempotency-key']);
     return (answers[keys.length - 1] ?? answers.at(-1))?.(response);
   });
@@ -33,17 +33,26 @@ async function scheduler(release: Record<string, string>, ...answers: readonly A
 }
 
 test('retries a change with the same idempotency key until it succeeds', async () => {
-  const { address, keys } = await scheduler(CURRENT, drop, say(504), say(503), say(201, '', CURRENT));
+  const { address, keys } = await scheduler(
+    CURRENT,
+    drop,
+    respondWith(504),
+    respondWith(503),
+    respondWith(201, '', CURRENT),
+  );
   expect(await new ServicesClient({ address }).runJob('pay', {}, NEVER)).toMatchObject({ id: 'run-1' });
   expect([keys.length, new Set(keys).size, typeof keys[0]]).toEqual([4, 1, 'string']);
 });
 
 test.each([
   ['a lost connection', drop],
-  ['504', say(504)],
-  ['500', say(500)],
-  ['its 503', say(503, 'another process schedules services now: look at what became of the change, then try again')],
-  ['its 502', say(502, 'The connection to whoever schedules was lost: a change may have been made or not')],
+  ['504', respondWith(504)],
+  ['500', respondWith(500)],
+  [
+    'its 503',
+    respondWith(503, 'another process schedules services now: look at what became of the change, then try again'),
+  ],
+  ['its 502', respondWith(502, 'The connection to whoever schedules was lost: a change may have been made or not')],
 ])('does not repeat a change at a release that ignores keys, and reports %s as unknown', async (_, answer) => {
   const { address, keys } = await scheduler(EARLIER, answer);
   const run = new ServicesClient({ address, waitsForTakeover: true }).runJob('pay', {}, NEVER);
@@ -52,23 +61,23 @@ test.each([
 });
 
 test('does not repeat a change at a successor that ignores keys', async () => {
-  const [old, next] = [await scheduler(CURRENT, say(504)), await scheduler(EARLIER, say(201))];
+  const [old, next] = [await scheduler(CURRENT, respondWith(504)), await scheduler(EARLIER, respondWith(201))];
   const client = new ServicesClient({ address: old.address, lookAgain: async () => next.address });
   await expect(client.runJob('pay', {}, NEVER)).rejects.toMatchObject({ code: 'OUTCOME_UNKNOWN' });
   expect(next.keys).toEqual([]);
 });
 
 test.each([
-  ['OUTCOME_UNKNOWN', say(401)],
-  ['REFUSED', say(409, '', CURRENT)],
+  ['OUTCOME_UNKNOWN', respondWith(401)],
+  ['REFUSED', respondWith(409, '', CURRENT)],
 ])('reports a refusal after an unknown outcome only if the key was looked up: %s', async (code, refusal) => {
-  const { address } = await scheduler(CURRENT, say(504), refusal);
+  const { address } = await scheduler(CURRENT, respondWith(504), refusal);
   await expect(new ServicesClient({ address }).runJob('pay', {}, NEVER)).rejects.toMatchObject({ code });
 });
 
 test.each([
   ['while the answer is awaited', []],
-  ['during the retries', [say(504), say(503)]],
+  ['during the retries', [respondWith(504), respondWith(503)]],
 ])('reports a deadline that passes %s as an unknown outcome', async (_, before) => {
   const late = new AbortController();
   const { address } = await scheduler(CURRENT, ...before, () => late.abort(new MesoError('TIMEOUT', 'too late')));
@@ -77,10 +86,10 @@ test.each([
 });
 
 test.each([
-  ['answers 503', say(503)],
+  ['answers 503', respondWith(503)],
   ['stays silent', () => undefined],
 ])('reads from the successor of a scheduler that %s', async (_, answer) => {
-  const [old, next] = [await scheduler(CURRENT, answer), await scheduler(CURRENT, say(200))];
+  const [old, next] = [await scheduler(CURRENT, answer), await scheduler(CURRENT, respondWith(200))];
   const client = new ServicesClient({
     address: old.address,
     lookAgain: async () => next.address,
@@ -90,8 +99,8 @@ test.each([
 });
 
 test('opens the stream of events at the successor of a scheduler that is cut off', async () => {
-  const events: Answer = (response) => void response.end('event: deployment_info\ndata: {}\n\n');
-  const [old, next] = [await scheduler(CURRENT, say(503)), await scheduler(CURRENT, events)];
+  const events: Responder = (response) => void response.end('event: deployment_info\ndata: {}\n\n');
+  const [old, next] = [await scheduler(CURRENT, respondWith(503)), await scheduler(CURRENT, events)];
   const client = new ServicesClient({
     address: old.address,
     lookAgain: async () => next.address,
@@ -102,7 +111,7 @@ test('opens the stream of events at the successor of a scheduler that is cut off
 
 test('closes a silent stream of events once the masters name a successor, and opens the next one there', async () => {
   const events =
-    (type: string): Answer =>
+    (type: string): Responder =>
     (response) =>
       void response.write(`event: ${type}\ndata: {}\n\n`);
   const [old, next] = [await scheduler(CURRENT, events('old')), await scheduler(CURRENT, events('next'))];

@@ -13,7 +13,7 @@ import { readAppOrPod } from '../../../../src/services/spec/read-pod.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { writeApp } from '../../../../src/services/spec/write-app.js';
 import { writePod } from '../../../../src/services/spec/write-pod.js';
-import { World } from '../../../sim/services/world.js';
+import { ServicesSimulation } from '../../../sim/services/world.js';
 import { startPort } from '../http/fixture.js';
 import { demandOf, matchOffers, offerOf, passInput } from '../placement/small-cluster.js';
 import type { Json } from './rows.js';
@@ -147,7 +147,7 @@ describe('values that Marathon accepts', () => {
     const healthChecks = ['first', 'second'].map((value) => ({ protocol: 'COMMAND', command: { value } }));
     const spec = read(app({ healthChecks }));
     expect(launch(spec).task.health_check?.command?.value).toBe('first');
-    const world = new World();
+    const world = new ServicesSimulation();
     world.cluster.addAgent('a', 1);
     world.ask({ type: 'apps', apps: [{ id: spec.id, spec, basedOn: null }], force: false });
     world.advance(1_000);

@@ -10,16 +10,16 @@ import { Prober } from '../../../../src/services/shell/prober.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import type { GroupSettings } from '../../../../src/services/spec/read-group.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
-import { World } from '../../../sim/services/world.js';
+import { ServicesSimulation } from '../../../sim/services/world.js';
 import { silentLogger } from '../../http/fixture.js';
-import { appSpec, demandOf, factsOf, matchOffers, offerOf, passInput } from '../placement/small-cluster.js';
+import { appSpec, demandOf, matchOffers, offerOf, passInput, schedulerAgentsOf } from '../placement/small-cluster.js';
 
 export const DATABASE = appSpec({ id: '/data/db', instances: 1 });
 
 export function launch(spec: AppSpec) {
   const offer = offerOf('a', { role: spec.role, gpus: spec.gpus });
   offer.resources?.push(mountDisk('/small', 500), mountDisk('/large', 900));
-  const cluster = { agents: factsOf([offer], { hasEngine: true }), reserver: { frameworkId: 'f' } };
+  const cluster = { agents: schedulerAgentsOf([offer], { hasEngine: true }), reserver: { frameworkId: 'f' } };
   const { placed } = matchOffers(passInput([demandOf(spec, spec.instances)], [offer], cluster));
   return placed.map(({ group, operations, task }) => ({ group, operations, task }));
 }
@@ -32,7 +32,7 @@ function mountDisk(root: string, value: number): mesos.Resource {
 export class Timeline {
   readonly events: string[] = [];
   readonly probes: ProbeTarget[] = [];
-  readonly world: World = new World({
+  readonly world: ServicesSimulation = new ServicesSimulation({
     onEffect: (effect) => {
       if (effect.kind === 'accept') this.events.push(`launch ${effect.taskIds}`);
       if (effect.kind === 'kill') this.events.push(`kill ${effect.taskId}`);

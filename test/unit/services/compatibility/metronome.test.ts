@@ -13,7 +13,7 @@ import { withMetronomeDialect } from '../../../../src/services/spec/metronome-jo
 import { readJob } from '../../../../src/services/spec/read-job.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 import { writeMetronomeJob } from '../../../../src/services/spec/write-job.js';
-import { JobWorld } from '../../../sim/services/job-world.js';
+import { JobSimulation } from '../../../sim/services/job-world.js';
 import { startJobsPort } from '../http/jobs-fixture.js';
 import { checkKeys } from './check-keys.js';
 import { jobKeys, ownJobKeys, routes, variables } from './metronome.js';
@@ -27,7 +27,7 @@ function launch(spec: JobSpec) {
 
 /** Starts a run whose task fails after 10 s, lets the schedule fire, and returns the states of all runs after each step. */
 function simulate(spec: JobSpec): unknown {
-  const world = new JobWorld({ core: { match: matchInSlices } });
+  const world = new JobSimulation({ core: { match: matchInSlices } });
   const steps = [
     () => world.answerTo({ type: 'put-job', spec }),
     () => world.answerTo({ type: 'run-job', jobId: spec.id }),

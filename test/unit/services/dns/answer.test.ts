@@ -2,7 +2,7 @@ import { type Answer, DNSSEC_OK, encode, type OptAnswer, RECURSION_DESIRED } fro
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { answerQuery } from '../../../../src/services/dns/answer.js';
-import { ask, queryOf, replyTo, said, zoneOf } from './fixture.js';
+import { answerTexts, queryOf, queryZone, replyTo, zoneOf } from './fixture.js';
 
 const NAME = 'b-a.marathon.mesos';
 const SERVICE = '_b-a._tcp.marathon.mesos';
@@ -66,7 +66,7 @@ test('a label with a dot or a non-ASCII byte gets NXDOMAIN and is echoed unchang
   for (const byte of [0x2e, 0xff]) {
     const query = queryOf(NAME);
     query[query.indexOf('-')] = byte;
-    expect(said(replyTo(zone, query))).toBe('NXDOMAIN');
+    expect(answerTexts(replyTo(zone, query))).toBe('NXDOMAIN');
     expect(answerQuery(zone, query, 'udp')?.subarray(12, query.length)).toEqual(query.subarray(12));
   }
 });
@@ -84,7 +84,7 @@ test.each([
   expect(length).toBeGreaterThan(size - 50);
   expect(replyTo(many, query).flag_tc).toBe(true);
   expect(replyTo(many, query, 'tcp').flag_tc).toBe(false);
-  expect(new Set(ask(many, SERVICE, 'SRV')).size).toBe(200);
+  expect(new Set(queryZone(many, SERVICE, 'SRV')).size).toBe(200);
 });
 
 test('omitting additional records that do not fit does not set TC', () => {

@@ -9,7 +9,7 @@ import type { DnsTask } from '../../../../src/services/dns/dns-task.js';
 import type { DnsTransport } from '../../../../src/services/dns/message.js';
 import { Zone } from '../../../../src/services/dns/zone.js';
 
-export type Replied = DecodedPacket & { readonly rcode: string };
+export type DecodedReply = DecodedPacket & { readonly rcode: string };
 
 export function zoneOf(tasks: readonly Partial<DnsTask>[] = [], random = seededRandom(1)): Zone {
   const zone = new Zone(random);
@@ -35,17 +35,17 @@ export function queryOf(name: string, type = 'A', more: Packet = {}): Buffer {
   return encode({ type: 'query', id: 7, questions: [{ name, type: type as RecordType }], ...more });
 }
 
-export function replyTo(zone: Zone, query: Buffer, transport: DnsTransport = 'udp'): Replied {
-  return decode(answerQuery(zone, query, transport) ?? Buffer.alloc(0)) as Replied;
+export function replyTo(zone: Zone, query: Buffer, transport: DnsTransport = 'udp'): DecodedReply {
+  return decode(answerQuery(zone, query, transport) ?? Buffer.alloc(0)) as DecodedReply;
 }
 
 /** Returns the answer records as sorted text, or the response code if there are none. */
-export function said({ answers = [], rcode }: Replied): readonly string[] | string {
+export function answerTexts({ answers = [], rcode }: DecodedReply): readonly string[] | string {
   return answers.length === 0 ? rcode : answers.map(textOf).sort();
 }
 
-export function ask(zone: Zone, name: string, type = 'A'): readonly string[] | string {
-  return said(replyTo(zone, queryOf(name, type), 'tcp'));
+export function queryZone(zone: Zone, name: string, type = 'A'): readonly string[] | string {
+  return answerTexts(replyTo(zone, queryOf(name, type), 'tcp'));
 }
 
 function textOf(record: Answer): string {
@@ -54,12 +54,12 @@ function textOf(record: Answer): string {
 }
 
 /** Sends the queries over UDP to 127.0.0.1 and returns the first reply. */
-export async function askByUdp(port: number, ...queries: readonly Buffer[]): Promise<Replied> {
+export async function queryOverUdp(port: number, ...queries: readonly Buffer[]): Promise<DecodedReply> {
   const socket = createSocket('udp4');
   try {
     for (const query of queries) socket.send(query, port, '127.0.0.1');
     const [reply] = await once(socket, 'message');
-    return decode(reply) as Replied;
+    return decode(reply) as DecodedReply;
   } finally {
     socket.close();
   }
@@ -69,11 +69,11 @@ export async function askByUdp(port: number, ...queries: readonly Buffer[]): Pro
  * Sends the queries on one TCP connection to 127.0.0.1, half-closes it, and returns all replies until the server closes
  * it.
  */
-export async function askByTcp(port: number, ...queries: readonly Buffer[]): Promise<readonly Replied[]> {
+export async function queryOverTcp(port: number, ...queries: readonly Buffer[]): Promise<readonly DecodedReply[]> {
   const socket = connect(port, '127.0.0.1').end(Buffer.concat(queries.map(framed)));
-  const replies: Replied[] = [];
+  const replies: DecodedReply[] = [];
   for (let rest = Buffer.concat(await socket.toArray()); rest.length > 0; rest = rest.subarray(2 + rest.readUInt16BE()))
-    replies.push(decode(rest.subarray(2)) as Replied);
+    replies.push(decode(rest.subarray(2)) as DecodedReply);
   return replies;
 }
 

@@ -12,7 +12,7 @@ import { until } from '../../../harness/process.mjs';
 import { silentLogger } from '../../http/fixture.js';
 import { FakeServices } from '../http/fake-services.js';
 import { startPort } from '../http/fixture.js';
-import { ask, zoneOf } from './fixture.js';
+import { queryZone, zoneOf } from './fixture.js';
 
 const APP = { id: '/a/b', cmd: 'serve', portDefinitions: [{ port: 0, name: 'http' }] };
 const IN_NETWORK = {
@@ -47,16 +47,16 @@ function follow(source: Partial<TasksSource>): Zone {
 }
 
 /** Resolves when the zone returns `wanted` for `name`. SRV records are compared by port only. */
-function says(zone: Zone, name: string, wanted: unknown, type = 'A'): Promise<boolean> {
+function untilRecords(zone: Zone, name: string, wanted: unknown, type = 'A'): Promise<boolean> {
   const found = () => {
-    const said = ask(zone, `${name}.mesos`, type);
+    const said = queryZone(zone, `${name}.mesos`, type);
     return JSON.stringify(typeof said === 'string' ? said : said.map((text) => text.replace(/.*:/, '')).sort());
   };
   return until(`${name} is ${wanted}`, () => found() === JSON.stringify(wanted), { explain: found });
 }
 
 function ports(zone: Zone, wanted: readonly number[]): Promise<boolean> {
-  return says(zone, '_http._b-a._tcp.marathon', wanted.map(String), 'SRV');
+  return untilRecords(zone, '_http._b-a._tcp.marathon', wanted.map(String), 'SRV');
 }
 
 function change(services: FakeServices, instance: Instance, more: Partial<Instance>, type: string): void {
@@ -105,7 +105,7 @@ test('keeps failing instances published only while the prober is cut off and the
     await ports(zone, isReady ? [31_000] : [31_000, 31_001]);
   }
   services.isProberCutOff = false;
-  await says(zone, '_http._b-a._tcp.marathon', 'NXDOMAIN', 'SRV');
+  await untilRecords(zone, '_http._b-a._tcp.marathon', 'NXDOMAIN', 'SRV');
 });
 
 test('a run is published under the name of its job while it is running', async () => {
@@ -115,10 +115,10 @@ test('a run is published under the name of its job while it is running', async (
   const place = { agentId: 'S1', host: 'a1', values: {}, ports: [], launchedAt: 0 };
   const run = services.startRun(job, { state: 'running', place });
   const zone = follow({ services: () => services });
-  await says(zone, 'report-team.marathon', ['10.0.1.1']);
+  await untilRecords(zone, 'report-team.marathon', ['10.0.1.1']);
   services.runs.set('team.report', [{ ...run, state: 'succeeded' }]);
   services.tell('run_changed_event', { jobId: run.jobId, runId: run.id }, true);
-  await says(zone, 'report-team.marathon', 'NXDOMAIN');
+  await untilRecords(zone, 'report-team.marathon', 'NXDOMAIN');
 });
 
 test('a run has no record while an app has the name of its job', async () => {
@@ -128,14 +128,14 @@ test('a run has no record while an app has the name of its job', async () => {
   const place = { agentId: 'c-S9', host: 'a9', values: {}, ports: [], launchedAt: 0 };
   services.startRun(job, { state: 'running', place });
   const zone = follow({ services: () => services });
-  await says(zone, 'b-a.marathon', ['10.0.1.9']);
+  await untilRecords(zone, 'b-a.marathon', ['10.0.1.9']);
   services.run(APP);
   services.tell('group_change_success');
   services.tell('instance_changed_event', { instanceId: services.start('/a/b').id });
-  await says(zone, 'b-a.marathon', ['10.0.1.1']);
+  await untilRecords(zone, 'b-a.marathon', ['10.0.1.1']);
   services.apps.delete('/a/b');
   services.tell('app_terminated_event');
-  await says(zone, 'b-a.marathon', ['10.0.1.1', '10.0.1.9']);
+  await untilRecords(zone, 'b-a.marathon', ['10.0.1.1', '10.0.1.9']);
 });
 
 test('keeps the records of a lost scheduler until its successor reports newer state', async () => {
@@ -165,13 +165,13 @@ test('keeps the records of a lost scheduler until its successor reports newer st
 
   holder = second.address;
   await first.close();
-  await says(zone, '_framework._tcp.marathon', [String(second.port)], 'SRV');
+  await untilRecords(zone, '_framework._tcp.marathon', [String(second.port)], 'SRV');
   await ports(zone, [31_000]);
-  await says(zone, '_http._c._tcp.marathon', ['80'], 'SRV');
-  expect(ask(zone, 'c.marathon.mesos')).toEqual(['10.0.0.1']);
+  await untilRecords(zone, '_http._c._tcp.marathon', ['80'], 'SRV');
+  expect(queryZone(zone, 'c.marathon.mesos')).toEqual(['10.0.0.1']);
   const addresses = [{ ipAddress: '10.0.0.9', protocol: 'IPv4' }] as const;
   change(second.services, unheard, { task: { state: 'TASK_RUNNING', addresses } }, 'status_update_event');
-  await says(zone, 'c.marathon', ['10.0.0.9']);
+  await untilRecords(zone, 'c.marathon', ['10.0.0.9']);
 });
 
 test('a process that starts during a takeover publishes the instances that were ready', async () => {
@@ -213,7 +213,7 @@ test('agent records follow the last complete snapshot and later changes', async 
   async function* watch() {
     for (const event of events) {
       yield event;
-      seen.push(ask(zone, 'slave.mesos'));
+      seen.push(queryZone(zone, 'slave.mesos'));
     }
   }
   void followAgents(zone, clusterOf({ watch }));
@@ -231,6 +231,6 @@ test('leader.mesos keeps the previous leader during an election', async () => {
   const zone = zoneOf();
   const members = [{ api_address: '10.0.0.5:5050', leader: false }, { raft_address: '10.0.0.6:5060' }];
   void followMasters(zone, clusterOf({ members: () => Promise.resolve({ members: { members } }) }));
-  await says(zone, 'master', ['10.0.0.5', '10.0.0.6']);
-  expect([ask(zone, 'leader.mesos'), ask(zone, 'ns1.mesos')]).toEqual([['10.0.0.2'], ['10.0.0.3']]);
+  await untilRecords(zone, 'master', ['10.0.0.5', '10.0.0.6']);
+  expect([queryZone(zone, 'leader.mesos'), queryZone(zone, 'ns1.mesos')]).toEqual([['10.0.0.2'], ['10.0.0.3']]);
 });

@@ -7,7 +7,7 @@ import { answerQuery } from '../../../../src/services/dns/answer.js';
 import { DnsServer, type DnsServerOptions } from '../../../../src/services/dns/server.js';
 import { until } from '../../../harness/process.mjs';
 import { silentLogger } from '../../http/fixture.js';
-import { askByTcp, askByUdp, framed, queryOf, said, zoneOf } from './fixture.js';
+import { answerTexts, framed, queryOf, queryOverTcp, queryOverUdp, zoneOf } from './fixture.js';
 
 const zone = zoneOf([{}]);
 const LEADER = queryOf('leader.mesos');
@@ -33,7 +33,7 @@ function connection(port: number): Socket {
   return socket.resume();
 }
 
-async function askOn(socket: Socket): Promise<void> {
+async function queryOn(socket: Socket): Promise<void> {
   socket.write(framed(LEADER));
   await once(socket, 'data');
 }
@@ -45,7 +45,7 @@ test('keeps answering UDP queries after a malformed packet or a handler error', 
       return answerQuery(zone, packet, transport);
     },
   }).open();
-  expect(said(await askByUdp(port, Buffer.from('no'), queryOf('bug.mesos'), LEADER))).toEqual(['10.0.0.2']);
+  expect(answerTexts(await queryOverUdp(port, Buffer.from('no'), queryOf('bug.mesos'), LEADER))).toEqual(['10.0.0.2']);
 });
 
 test.each(['127.0.0.1', '127.0.0.2'])('on a wildcard address, a UDP query to %s is answered from there', async (ip) => {
@@ -58,8 +58,8 @@ test.each(['127.0.0.1', '127.0.0.2'])('on a wildcard address, a UDP query to %s 
 });
 
 test('answers pipelined TCP queries in order', async () => {
-  const replies = await askByTcp(await serverOf().open(), LEADER, queryOf('no.mesos'), queryOf('master0.mesos'));
-  expect(replies.map(said)).toEqual([['10.0.0.2'], 'NXDOMAIN', ['10.0.0.1']]);
+  const replies = await queryOverTcp(await serverOf().open(), LEADER, queryOf('no.mesos'), queryOf('master0.mesos'));
+  expect(replies.map(answerTexts)).toEqual([['10.0.0.2'], 'NXDOMAIN', ['10.0.0.1']]);
 });
 
 test('reassembles a TCP query that arrives in several chunks', async () => {
@@ -90,10 +90,10 @@ test('closes a connection at the query deadline even if bytes keep trickling in'
 test('closes the longest-idle connection when the connection limit is exceeded', async () => {
   const port = await serverOf({ limits: { connections: 2, deadlineMs: NEVER_MS } }).open();
   const [first, second] = [connection(port), connection(port)];
-  for (const socket of [first, second, first]) await askOn(socket);
-  await askOn(connection(port));
+  for (const socket of [first, second, first]) await queryOn(socket);
+  await queryOn(connection(port));
   await until('it is closed', () => second.closed);
-  await askOn(first);
+  await queryOn(first);
 });
 
 test('fails with PORT_IN_USE for a bound TCP or UDP port, and can be opened later', async () => {
@@ -109,5 +109,5 @@ test('fails with PORT_IN_USE for a bound TCP or UDP port, and can be opened late
   await expect(server.open()).rejects.toMatchObject(inUse);
   await once(udp.close(), 'close');
   expect(await server.open()).toBe(port);
-  expect((await askByTcp(port, LEADER)).map(said)).toEqual([['10.0.0.2']]);
+  expect((await queryOverTcp(port, LEADER)).map(answerTexts)).toEqual([['10.0.0.2']]);
 });

@@ -4,7 +4,7 @@ import { type DnsOptions, startDns } from '../../../../src/services/dns/start-dn
 import { until } from '../../../harness/process.mjs';
 import { silentLogger } from '../../http/fixture.js';
 import { startPort } from '../http/fixture.js';
-import { askByUdp, queryOf, said } from './fixture.js';
+import { answerTexts, queryOf, queryOverUdp } from './fixture.js';
 
 test('startDns fails on a port in use, or retries until it is free with waitsForPort', async () => {
   const other = new DnsServer({ ip: '127.0.0.1', port: 0, logger: silentLogger, answer: () => undefined });
@@ -30,5 +30,5 @@ test('startDns fails on a port in use, or retries until it is free with waitsFor
   await until('it says so', () => messages.includes('there is no DNS until --dns-port can be opened'));
   await other.close();
   await until('it has the port', () => messages.includes('DNS is ready'));
-  expect(said(await askByUdp(options.port, queryOf('mesos', 'NS')))).toEqual(['ns1.mesos']);
+  expect(answerTexts(await queryOverUdp(options.port, queryOf('mesos', 'NS')))).toEqual(['ns1.mesos']);
 });

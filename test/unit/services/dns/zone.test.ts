@@ -4,7 +4,7 @@ import { instanceSuffixOf } from '../../../../src/services/dns/labels.js';
 import type { DnsTransport } from '../../../../src/services/dns/message.js';
 import { Zone } from '../../../../src/services/dns/zone.js';
 import { labelOf } from '../../../../src/services/spec/dns-label.js';
-import { ask, queryOf, replyTo, taskOf, zoneOf } from './fixture.js';
+import { queryOf, queryZone, replyTo, taskOf, zoneOf } from './fixture.js';
 
 /** mesos-dns hashes this task id to 4dfjd. */
 const ID = 'liquor-store.b8db9f73-562f-11e4-a088-c20493233aa5';
@@ -21,7 +21,7 @@ test.each([
 
 test('an app cannot take the name of an instance of another app', () => {
   const zone = zoneOf([{ id: ID }, { name: 'b-a-4dfjd-s9', agentId: 'c-S10' }]);
-  expect(ask(zone, `${ONE}.mesos`)).toEqual(['10.0.1.9']);
+  expect(queryZone(zone, `${ONE}.mesos`)).toEqual(['10.0.1.9']);
 });
 
 describe('zone records', () => {
@@ -52,7 +52,7 @@ describe('zone records', () => {
     ['_framework._tcp.marathon', 'SRV', ['marathon.mesos:8080']],
     ['b-a.marathon', 'ANY', ['10.0.1.9']],
   ])('%s answers a query of type %s', (name, type, records) => {
-    expect(ask(zone, `${name}.mesos`, type)).toEqual(records);
+    expect(queryZone(zone, `${name}.mesos`, type)).toEqual(records);
   });
 
   test.each([
@@ -69,7 +69,7 @@ describe('zone records', () => {
     ['marathon.slave', 'A'],
     ['_tcp', 'A'],
   ])('%s exists but has no %s record', (name, type) => {
-    expect(ask(zone, `${name}.mesos`, type)).toBe('NOERROR');
+    expect(queryZone(zone, `${name}.mesos`, type)).toBe('NOERROR');
   });
 
   test.each([
@@ -82,7 +82,7 @@ describe('zone records', () => {
     'master2',
     'master01',
   ])('%s gets NXDOMAIN', (name) => {
-    expect(ask(zone, `${name}.mesos`, 'ANY')).toBe('NXDOMAIN');
+    expect(queryZone(zone, `${name}.mesos`, 'ANY')).toBe('NXDOMAIN');
   });
 });
 
@@ -92,17 +92,17 @@ test('a task with its own IP publishes it, and each SRV record targets the addre
     { name: 'peers', number: 7000, protocols: ['udp', 'tcp'], isOfAgent: false },
   ] as const;
   const zone = zoneOf([{ id: ID, addresses: ['172.16.0.5', 'fd00::5'], ports }]);
-  expect(ask(zone, 'b-a.marathon.mesos')).toEqual(['172.16.0.5']);
-  expect(ask(zone, 'b-a.marathon.mesos', 'AAAA')).toEqual(['fd00::5']);
-  expect(ask(zone, 'b-a.marathon.slave.mesos')).toEqual(['10.0.1.9']);
-  expect(ask(zone, '_b-a._tcp.marathon.mesos', 'SRV')).toEqual([`${ONE}.mesos:7000`, `${ONE}.slave.mesos:31000`]);
-  expect(ask(zone, '_b-a._udp.marathon.mesos', 'SRV')).toEqual([`${ONE}.mesos:7000`]);
-  expect(ask(zone, '_b-a._tcp.marathon.slave.mesos', 'SRV')).toEqual([`${ONE}.slave.mesos:31000`]);
+  expect(queryZone(zone, 'b-a.marathon.mesos')).toEqual(['172.16.0.5']);
+  expect(queryZone(zone, 'b-a.marathon.mesos', 'AAAA')).toEqual(['fd00::5']);
+  expect(queryZone(zone, 'b-a.marathon.slave.mesos')).toEqual(['10.0.1.9']);
+  expect(queryZone(zone, '_b-a._tcp.marathon.mesos', 'SRV')).toEqual([`${ONE}.mesos:7000`, `${ONE}.slave.mesos:31000`]);
+  expect(queryZone(zone, '_b-a._udp.marathon.mesos', 'SRV')).toEqual([`${ONE}.mesos:7000`]);
+  expect(queryZone(zone, '_b-a._tcp.marathon.slave.mesos', 'SRV')).toEqual([`${ONE}.slave.mesos:31000`]);
 });
 
 test('A records are deduplicated and shuffled', () => {
   const zone = zoneOf([{}, {}, { agentId: 'c-S10' }]);
-  expect(ask(zone, 'b-a.marathon.mesos')).toEqual(['10.0.1.10', '10.0.1.9']);
+  expect(queryZone(zone, 'b-a.marathon.mesos')).toEqual(['10.0.1.10', '10.0.1.9']);
   const firsts = Array.from({ length: 30 }, () => replyTo(zone, queryOf('b-a.marathon.mesos')).answers?.[0]);
   expect(new Set(firsts.map((first) => JSON.stringify(first))).size).toBe(2);
 });
@@ -111,37 +111,37 @@ test('the instance name of a long task name is shortened to one label and resolv
   const name = 'x'.repeat(63);
   const zone = zoneOf([{ id: ID, name }]);
   const target = `${'x'.repeat(54)}-4dfjd-s9.marathon.mesos`;
-  expect(ask(zone, `${name}.marathon.mesos`)).toEqual(['10.0.1.9']);
-  expect(ask(zone, target)).toEqual(['10.0.1.9']);
+  expect(queryZone(zone, `${name}.marathon.mesos`)).toEqual(['10.0.1.9']);
+  expect(queryZone(zone, target)).toEqual(['10.0.1.9']);
 });
 
 test('removing a task removes only its own records', () => {
   const zone = zoneOf([{ id: ID }, { agentId: 'c-S10' }, { name: 'b-a', addresses: ['172.16.0.5'] }]);
   zone.tasks.change({ key: 'i0' });
-  expect(ask(zone, `${ONE}.mesos`)).toBe('NXDOMAIN');
-  expect(ask(zone, 'b.a.marathon.mesos')).toEqual(['10.0.1.10']);
-  expect(ask(zone, 'b-a.marathon.mesos')).toEqual(['10.0.1.10', '172.16.0.5']);
+  expect(queryZone(zone, `${ONE}.mesos`)).toBe('NXDOMAIN');
+  expect(queryZone(zone, 'b.a.marathon.mesos')).toEqual(['10.0.1.10']);
+  expect(queryZone(zone, 'b-a.marathon.mesos')).toEqual(['10.0.1.10', '172.16.0.5']);
   zone.tasks.change({ key: 'i1' });
-  expect(ask(zone, 'a.marathon.mesos')).toBe('NXDOMAIN');
-  expect(ask(zone, 'b-a.marathon.mesos')).toEqual(['172.16.0.5']);
+  expect(queryZone(zone, 'a.marathon.mesos')).toBe('NXDOMAIN');
+  expect(queryZone(zone, 'b-a.marathon.mesos')).toEqual(['172.16.0.5']);
 });
 
 test("a reregistering agent keeps its address, and a removed agent loses its tasks' records", () => {
   const zone = zoneOf([{ addresses: ['172.16.0.5'] }]);
   zone.putAgent('c-S9', undefined);
-  expect(ask(zone, 'b-a.marathon.slave.mesos')).toEqual(['10.0.1.9']);
+  expect(queryZone(zone, 'b-a.marathon.slave.mesos')).toEqual(['10.0.1.9']);
   zone.removeAgent('c-S9');
-  expect(ask(zone, 'b-a.marathon.mesos')).toBe('NXDOMAIN');
-  expect(ask(zone, 'slave.mesos')).toEqual(['10.0.1.10']);
+  expect(queryZone(zone, 'b-a.marathon.mesos')).toBe('NXDOMAIN');
+  expect(queryZone(zone, 'slave.mesos')).toEqual(['10.0.1.10']);
 });
 
 test('returns SERVFAIL for data that is not loaded yet, so that resolvers try another master', () => {
   for (const name of ['b-a.marathon', 'leader', 'master', 'master0', 'slave', 'marathon'])
-    expect(ask(new Zone(seededRandom(1)), `${name}.mesos`), name).toBe('SERVFAIL');
+    expect(queryZone(new Zone(seededRandom(1)), `${name}.mesos`), name).toBe('SERVFAIL');
   const zone = zoneOf([{ addresses: undefined }, { name: 'c', agentId: 'c-S11' }]);
   zone.putAgent('c-S11', undefined);
-  expect(ask(zone, 'b-a.marathon.mesos')).toBe('SERVFAIL');
-  expect(ask(zone, 'c.marathon.mesos')).toBe('SERVFAIL');
+  expect(queryZone(zone, 'b-a.marathon.mesos')).toBe('SERVFAIL');
+  expect(queryZone(zone, 'c.marathon.mesos')).toBe('SERVFAIL');
 });
 
 test('a query samples a bounded number of tasks, however large the app is', () => {

@@ -4,7 +4,7 @@
  */
 import { describe, expect, it } from 'vitest';
 import { z } from 'zod';
-import { type Answered, startPort, type TestPort } from './fixture.js';
+import { startPort, type TestPort, type TestResponse } from './fixture.js';
 
 const time = z.iso.datetime({ precision: 3 });
 const counts = { tasksRunning: z.int(), tasksStaged: z.int(), tasksHealthy: z.int(), tasksUnhealthy: z.int() };
@@ -34,7 +34,7 @@ async function withApp(): Promise<TestPort> {
   return port;
 }
 
-function read(shape: z.ZodType, { json, status }: Answered, expected = 200): void {
+function read(shape: z.ZodType, { json, status }: TestResponse, expected = 200): void {
   expect([status, shape.safeParse(json).error?.issues ?? []]).toEqual([expected, []]);
 }
 

@@ -6,7 +6,7 @@ import { silentLogger } from '../../http/fixture.js';
 import { FakeMaster } from './fake-master.js';
 import { FakeServices } from './fake-services.js';
 
-export interface Answered {
+export interface TestResponse {
   readonly status: number;
   readonly headers: Headers;
   readonly text: string;
@@ -19,7 +19,7 @@ export interface TestPort extends ServicesHttp {
   readonly address: Address;
   readonly services: FakeServices;
   readonly master: FakeMaster;
-  ask(method: string, path: string, body?: unknown, headers?: Record<string, string>): Promise<Answered>;
+  ask(method: string, path: string, body?: unknown, headers?: Record<string, string>): Promise<TestResponse>;
 }
 
 const open = new Set<() => Promise<void>>();
@@ -65,7 +65,7 @@ export async function ask(
   method: string,
   body?: unknown,
   headers: Record<string, string> = {},
-): Promise<Answered> {
+): Promise<TestResponse> {
   const answer = await fetch(url, {
     method,
     headers: { 'content-type': 'application/json', ...headers },

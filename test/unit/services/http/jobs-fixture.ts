@@ -1,10 +1,10 @@
 import { present } from '../../../../src/base/assert.js';
-import { JobWorld } from '../../../sim/services/job-world.js';
+import { JobSimulation } from '../../../sim/services/job-world.js';
 import { startPort } from './fixture.js';
 
 /** Starts a services port in front of the real core. Its virtual clock starts on Thursday, 1 January 2026. */
 export async function startJobsPort() {
-  const world = new JobWorld();
+  const world = new JobSimulation();
   const { address, ask, services } = await startPort();
   Object.defineProperty(services, 'jobs', { get: () => world.core.jobs });
   services.askJobs = async (change) => present(world.answerTo(change), 'the core answers');

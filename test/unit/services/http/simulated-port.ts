@@ -4,7 +4,7 @@ import type { ProbeResult, PublishedEvent } from '../../../../src/services/core/
 import { RequestDispatcher } from '../../../../src/services/shell/request-dispatcher.js';
 import type { TaskState } from '../../../../src/wire/gen/mesos.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
-import { ResidentWorld } from '../../../sim/services/resident-world.js';
+import { ResidentSimulation } from '../../../sim/services/resident-world.js';
 import { startPort } from './fixture.js';
 
 export const WEB = {
@@ -22,7 +22,7 @@ export const POD = {
 
 export async function startSimulatedPort() {
   const events: PublishedEvent[] = [];
-  const world = new ResidentWorld({
+  const world = new ResidentSimulation({
     onEffect: (effect) => {
       if (effect.kind === 'answer') void desk.answer(effect);
       if (effect.kind === 'tell' && !effect.event.isOurs) events.push(effect.event);

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { JobWorld, jobSpec } from '../../../sim/services/job-world.js';
+import { JobSimulation, jobSpec } from '../../../sim/services/job-world.js';
 
 test('a new job is refused if another job has its DNS name', () => {
-  const world = new JobWorld();
+  const world = new JobSimulation();
   const put = (id: string) => world.answerTo({ type: 'put-job', spec: { ...jobSpec([]), id } });
   expect(put('b.report')).toMatchObject({ type: 'job' });
   expect(put('report-b')).toMatchObject({ status: 422, message: expect.stringContaining('report-b.marathon.mesos') });

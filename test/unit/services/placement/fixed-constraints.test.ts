@@ -3,7 +3,7 @@ import { agentMeetsConstraint } from '../../../../src/services/placement/fixed-c
 import type { Constraint } from '../../../../src/services/spec/app-spec.js';
 import { attributesOf } from './small-cluster.js';
 
-const spot = {
+const testAgent = {
   host: 'node-7.lan',
   region: 'eu',
   zone: 'eu-1',
@@ -34,12 +34,12 @@ describe('constraints that depend only on the agent', () => {
     [['rack', 'LIKE', '('], false],
     [['rack', 'UNLIKE', '('], false],
   ])('%j evaluates to %s', (constraint, expected) => {
-    expect(agentMeetsConstraint(constraint, spot)).toBe(expected);
+    expect(agentMeetsConstraint(constraint, testAgent)).toBe(expected);
   });
 
   it('an agent without the attribute meets only UNLIKE', () => {
     const operators = ['LIKE', 'IS', 'CLUSTER', 'UNLIKE'] as const;
-    expect(operators.filter((operator) => agentMeetsConstraint(['gpu', operator, 'x'], spot))).toEqual(['UNLIKE']);
+    expect(operators.filter((operator) => agentMeetsConstraint(['gpu', operator, 'x'], testAgent))).toEqual(['UNLIKE']);
   });
 
   it('evaluates a pattern that would cause catastrophic backtracking', () => {

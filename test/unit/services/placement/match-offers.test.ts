@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { PlacementResult } from '../../../../src/services/placement/placement.js';
 import type { AppSpec, Constraint } from '../../../../src/services/spec/app-spec.js';
-import { appSpec, demandOf, factsOf, matchOffers, offerOf, passInput, threeOffers } from './small-cluster.js';
+import { appSpec, demandOf, matchOffers, offerOf, passInput, schedulerAgentsOf, threeOffers } from './small-cluster.js';
 
 /** Returns the number of tasks placed on each agent, such as "a2:2 a3:1". */
 function spread({ placed }: PlacementResult): string {
@@ -156,12 +156,14 @@ describe('offers', () => {
   it('are declined within ten minutes of maintenance, and used last within a day of it', () => {
     const offers = threeOffers();
     const at = 1_000_000;
-    expect(rejected({}, offers, { agents: factsOf(offers, { unavailableAt: at + 500_000 }) })).toEqual({
+    expect(rejected({}, offers, { agents: schedulerAgentsOf(offers, { unavailableAt: at + 500_000 }) })).toEqual({
       AgentMaintenance: 3,
     });
-    expect(rejected({}, offers, { agents: factsOf(offers, { isDraining: true }) })).toEqual({ AgentMaintenance: 3 });
-    const soon = factsOf(offers.slice(0, 2), { unavailableAt: at + 3_600_000 });
-    const leaving = new Map([...factsOf(offers), ...soon]);
+    expect(rejected({}, offers, { agents: schedulerAgentsOf(offers, { isDraining: true }) })).toEqual({
+      AgentMaintenance: 3,
+    });
+    const soon = schedulerAgentsOf(offers.slice(0, 2), { unavailableAt: at + 3_600_000 });
+    const leaving = new Map([...schedulerAgentsOf(offers), ...soon]);
     const result = matchOffers(passInput([demandOf(appSpec(), 1)], offers, { agents: leaving }));
     expect(spread(result)).toBe('a3:1');
   });
@@ -171,7 +173,7 @@ describe('offers', () => {
     const inEngine = (changes: Partial<typeof docker>): Partial<AppSpec> => ({
       container: { type: 'DOCKER', docker: { ...docker, ...changes }, volumes: [] },
     });
-    const withEngine = { agents: factsOf(threeOffers(), { hasEngine: true }) };
+    const withEngine = { agents: schedulerAgentsOf(threeOffers(), { hasEngine: true }) };
     expect(rejected(inEngine({}))).toEqual({});
     expect(rejected(inEngine({ privileged: true }))).toEqual({ UnfulfilledConstraint: 3 });
     expect(rejected(inEngine({ privileged: true }), threeOffers(), withEngine)).toEqual({});

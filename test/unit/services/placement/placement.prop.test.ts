@@ -5,7 +5,7 @@ import { CountedConstraints } from '../../../../src/services/placement/counted-c
 import { matchInSlices } from '../../../../src/services/placement/match-offers.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../../../src/services/placement/placement.js';
 import type { Constraint } from '../../../../src/services/spec/app-spec.js';
-import { appSpec, demandOf, factsOf, matchOffers, offerOf, passInput } from './small-cluster.js';
+import { appSpec, demandOf, matchOffers, offerOf, passInput, schedulerAgentsOf } from './small-cluster.js';
 
 const constraint = fc.constantFrom<Constraint>(
   ['hostname', 'UNIQUE'],
@@ -102,7 +102,7 @@ describe('placement', () => {
     fc.assert(
       fc.property(cluster, (given) => {
         const offers = offersOf(given);
-        const agents = factsOf(offers);
+        const agents = schedulerAgentsOf(offers);
         let demands = demandsOf(given);
         const placed: PlacedTask[] = [];
         for (const offer of offers) {

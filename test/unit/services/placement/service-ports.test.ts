@@ -9,7 +9,7 @@ const random = seededRandom(3);
 const withPorts = (...ports: number[]) =>
   appSpec({ portDefinitions: ports.map((port) => ({ port, protocol: 'tcp' as const })) });
 
-function given(spec: AppSpec, previous?: AppSpec, taken: Iterable<number> = []): readonly number[] {
+function assignedPorts(spec: AppSpec, previous?: AppSpec, taken: Iterable<number> = []): readonly number[] {
   const result = assignServicePorts(spec, previous, new Set(taken), random);
   if (isRejection(result)) throw new Error(result.message);
   return servicePortsOf(result);
@@ -17,7 +17,7 @@ function given(spec: AppSpec, previous?: AppSpec, taken: Iterable<number> = []):
 
 describe('service ports', () => {
   it('are assigned uniquely from 10000 to 20000 where the app specifies 0', () => {
-    const ports = given(withPorts(0, 8080, 0));
+    const ports = assignedPorts(withPorts(0, 8080, 0));
     expect(ports[1]).toBe(8080);
     expect(new Set(ports).size).toBe(3);
     expect(ports.every((port) => port === 8080 || (port >= 10_000 && port <= 20_000))).toBe(true);
@@ -25,9 +25,9 @@ describe('service ports', () => {
 
   it('are reused in an update unless the app names them or another app has them', () => {
     const before = withPorts(10_001, 10_002);
-    expect(given(withPorts(0, 0), before)).toEqual([10_001, 10_002]);
-    expect(given(withPorts(0, 10_001), before)).toEqual([10_002, 10_001]);
-    expect(given(withPorts(0), before, [10_001])).toEqual([10_002]);
+    expect(assignedPorts(withPorts(0, 0), before)).toEqual([10_001, 10_002]);
+    expect(assignedPorts(withPorts(0, 10_001), before)).toEqual([10_002, 10_001]);
+    expect(assignedPorts(withPorts(0), before, [10_001])).toEqual([10_002]);
   });
 
   it('are assigned to the port mappings of a container network', () => {
@@ -36,12 +36,12 @@ describe('service ports', () => {
       networks: [{ mode: 'container/bridge' }],
       container: { type: 'MESOS', volumes: [], portMappings },
     });
-    expect(given(spec)[0]).toBeGreaterThanOrEqual(10_000);
+    expect(assignedPorts(spec)[0]).toBeGreaterThanOrEqual(10_000);
   });
 
   it('cannot be assigned to an app that needs more than the range has', () => {
     const all = Array.from({ length: 10_001 }, () => 0);
-    expect(new Set(given(withPorts(...all))).size).toBe(10_001);
+    expect(new Set(assignedPorts(withPorts(...all))).size).toBe(10_001);
     const refused = assignServicePorts(withPorts(...all, 0), undefined, new Set(), random);
     expect(isRejection(refused) && refused.message).toMatch(/needs 10002 service ports, and 10001 from 10000 to 20000/);
   });

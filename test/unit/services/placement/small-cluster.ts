@@ -79,7 +79,7 @@ export function threeOffers(options: AgentOptions = {}): mesos.Offer[] {
   ];
 }
 
-export function factsOf(
+export function schedulerAgentsOf(
   offers: readonly mesos.Offer[],
   changes: Partial<SchedulerAgent> = {},
 ): Map<string, SchedulerAgent> {
@@ -98,7 +98,7 @@ export function passInput(
   return {
     offers,
     demands,
-    agents: factsOf(offers),
+    agents: schedulerAgentsOf(offers),
     random: seededRandom(1),
     at: 1_000_000,
     isRestingPort: () => false,

@@ -11,7 +11,7 @@ function read(json: unknown, options: Partial<ReadAppOptions> = {}): AppSpec {
 }
 
 /** Returns each validation error as `/path: message`. */
-function faults(json: unknown, options: Partial<ReadAppOptions> = {}): string[] {
+function validationErrors(json: unknown, options: Partial<ReadAppOptions> = {}): string[] {
   const app = readApp(json, { isPartial: true, ...options });
   return isSpecErrors(app) ? app.details.map(({ errors, path }) => `${path}: ${errors.join('; ')}`) : [];
 }
@@ -46,7 +46,9 @@ describe('defaults', () => {
     const written = JSON.parse(JSON.stringify(writeApp(app)));
     for (const part of [written.labels, written.env])
       expect(JSON.stringify(part)).toBe(JSON.stringify(JSON.parse(texts)));
-    expect(faults({ ...web, labels: JSON.parse('{"__proto__": 1}') })).toEqual(['/labels/__proto__: it must be text']);
+    expect(validationErrors({ ...web, labels: JSON.parse('{"__proto__": 1}') })).toEqual([
+      '/labels/__proto__: it must be text',
+    ]);
   });
 
   test('null is treated as absent and unknown keys are ignored', () => {
@@ -105,11 +107,13 @@ describe('deprecated keys', () => {
   });
 
   test('are rejected together with their replacements', () => {
-    expect(faults({ ...web, uris: ['a'], fetch: [{ uri: 'b' }] })).toEqual(['/uris: it cannot stand beside "fetch"']);
-    expect(faults({ ...web, ports: [1], portDefinitions: [{ port: 2 }] })).toEqual([
+    expect(validationErrors({ ...web, uris: ['a'], fetch: [{ uri: 'b' }] })).toEqual([
+      '/uris: it cannot stand beside "fetch"',
+    ]);
+    expect(validationErrors({ ...web, ports: [1], portDefinitions: [{ port: 2 }] })).toEqual([
       '/ports: it says something else than "portDefinitions"',
     ]);
-    expect(faults({ ...web, ipAddress: { networkName: 'a' }, networks: [{ name: 'a' }] })).toEqual([
+    expect(validationErrors({ ...web, ipAddress: { networkName: 'a' }, networks: [{ name: 'a' }] })).toEqual([
       '/ipAddress: it cannot stand beside "networks"',
     ]);
   });
@@ -172,19 +176,21 @@ describe('ids and roles', () => {
   });
 
   test.each(['/', 'Web', 'a_b', '-a', 'a/restart', 'a..b'])('"%s" is an invalid id', (id) => {
-    expect(faults({ id, cmd: 'x' })).toEqual([expect.stringMatching(/^\/id: /)]);
+    expect(validationErrors({ id, cmd: 'x' })).toEqual([expect.stringMatching(/^\/id: /)]);
   });
 
   test('any role is accepted, and can be inferred from acceptedResourceRoles', () => {
     expect(read({ ...web, role: 'slave_public' }).role).toBe('slave_public');
     expect(read({ ...web, acceptedResourceRoles: ['*', 'slave_public'] }).role).toBe('slave_public');
-    expect(faults({ ...web, acceptedResourceRoles: ['a', 'b'] })).toEqual([expect.stringMatching(/^\/accepted/)]);
+    expect(validationErrors({ ...web, acceptedResourceRoles: ['a', 'b'] })).toEqual([
+      expect.stringMatching(/^\/accepted/),
+    ]);
   });
 
   test('enforceRole allows only the role of the group', () => {
     expect(read(web, { enforceRole: true }).role).toBe('shop');
     expect(read({ ...web, role: 'shop' }).role).toBe('shop');
-    expect(faults({ ...web, role: '*' }, { enforceRole: true })).toEqual(['/role: here it can be shop']);
+    expect(validationErrors({ ...web, role: '*' }, { enforceRole: true })).toEqual(['/role: here it can be shop']);
   });
 });
 
@@ -202,7 +208,7 @@ test('reports type and range errors as "Invalid JSON" with their paths', () => {
     ],
   });
   expect(readApp([], { isPartial: true })).toMatchObject({ details: [{ path: '/' }] });
-  expect(faults({ cmd: 'x' })).toEqual(['/id: it is missing']);
+  expect(validationErrors({ cmd: 'x' })).toEqual(['/id: it is missing']);
 });
 
 const image = { docker: { image: 'nginx' } };
@@ -261,6 +267,6 @@ describe('app validation', () => {
       '/container/portMappings(0)/networkNames: ',
     ],
   ])('rejects %s', (_name, change, begin) => {
-    expect(faults({ ...web, ...change })).toContainEqual(expect.stringContaining(begin));
+    expect(validationErrors({ ...web, ...change })).toContainEqual(expect.stringContaining(begin));
   });
 });

@@ -13,7 +13,7 @@ function valid(spec: AppSpec | SpecErrors): AppSpec {
 }
 
 /** Returns each validation error as `/path: message`. */
-function faults(spec: AppSpec | SpecErrors): string[] {
+function validationErrors(spec: AppSpec | SpecErrors): string[] {
   return isSpecErrors(spec) ? spec.details.flatMap(({ errors, path }) => errors.map((why) => `${path}: ${why}`)) : [];
 }
 
@@ -102,8 +102,10 @@ describe('a pod', () => {
     const existing = valid(readPod(whole));
     const change = (json: Record<string, unknown>, isPartial = true) => readAppOrPod(json, { existing, isPartial });
     expect(change({ instances: 5 })).toEqual({ ...existing, instances: 5 });
-    expect(faults(change({ mem: 5 }))).toEqual([expect.stringMatching(/^\/mem: .* changes as a whole/)]);
-    expect(faults(change({ cmd: 'true' }, false))).toEqual([expect.stringMatching(/^\/id: \/shop\/web is a pod/)]);
+    expect(validationErrors(change({ mem: 5 }))).toEqual([expect.stringMatching(/^\/mem: .* changes as a whole/)]);
+    expect(validationErrors(change({ cmd: 'true' }, false))).toEqual([
+      expect.stringMatching(/^\/id: \/shop\/web is a pod/),
+    ]);
   });
 
   const http = { name: 'http' };
@@ -161,6 +163,6 @@ describe('a pod', () => {
     ['/executorResources/mem: it must be 32 or more', { executorResources: { mem: 1 } }],
     ['/linuxInfo: containers share neither', { linuxInfo: { ipcInfo: { mode: 'PRIVATE' } } }],
   ])('is refused: %s', (words, pod, ...containers) => {
-    expect(faults(readPod(podOf(pod, ...containers)))).toEqual([expect.stringContaining(words)]);
+    expect(validationErrors(readPod(podOf(pod, ...containers)))).toEqual([expect.stringContaining(words)]);
   });
 });

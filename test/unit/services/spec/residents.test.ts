@@ -15,7 +15,7 @@ function read(json: object, options: Partial<ReadAppOptions> = {}): AppSpec {
   return spec;
 }
 
-function faults(json: object, options: Partial<ReadAppOptions> = {}): readonly string[] {
+function validationErrors(json: object, options: Partial<ReadAppOptions> = {}): readonly string[] {
   const spec = readApp(json, { isPartial: false, ...options });
   return isSpecErrors(spec) ? spec.faults.map(({ at, why }) => `${at.join('.')}: ${why}`) : [];
 }
@@ -31,7 +31,7 @@ describe('an app with persistent volumes', () => {
   it('reserves for its own role, the group\'s enforced role or "marathon", and keeps that role', () => {
     expect(read(db).role).toBe('marathon');
     expect(read(db, { enforceRole: true }).role).toBe('shop');
-    expect(faults({ ...db, role: 'other' }, { enforceRole: true })).toEqual(['role: here it can be shop']);
+    expect(validationErrors({ ...db, role: 'other' }, { enforceRole: true })).toEqual(['role: here it can be shop']);
     const existing = read({ ...db, role: 'slave_public' });
     expect(read(db, { existing }).role).toBe('slave_public');
   });
@@ -47,7 +47,7 @@ describe('an app with persistent volumes', () => {
     [withVolumes({ ...data, containerPath: 'd'.repeat(220) }), 'longer than 255 bytes'],
     [withVolumes(data, data), 'container.volumes.1.containerPath: another volume'],
   ])('is refused with %j', (change, fault) => {
-    expect(faults({ ...db, ...change })).toContainEqual(expect.stringContaining(fault));
+    expect(validationErrors({ ...db, ...change })).toContainEqual(expect.stringContaining(fault));
   });
 
   test.each<[object, string]>([
@@ -57,19 +57,19 @@ describe('an app with persistent volumes', () => {
     [withVolumes({ ...data, persistent: { size: 20 } }), 'container.volumes'],
     [withVolumes(), 'container.volumes'],
   ])('cannot change to %j', (change, at) => {
-    expect(faults(change, { existing: read(db), isPartial: true })).toEqual([
+    expect(validationErrors(change, { existing: read(db), isPartial: true })).toEqual([
       `${at}: it cannot change while the app has persistent volumes`,
     ]);
   });
 
   it('can change its command, instance count and host volumes', () => {
     const change = { cmd: 'other', instances: 3, ...withVolumes({ containerPath: 'etc', hostPath: '/etc' }, data) };
-    expect(faults(change, { existing: read(db), isPartial: true })).toEqual([]);
+    expect(validationErrors(change, { existing: read(db), isPartial: true })).toEqual([]);
   });
 
   it('cannot be created by adding volumes to an existing app', () => {
     const existing = read({ id: db.id, cmd: 'serve' });
-    expect(faults(db, { existing })).toEqual([expect.stringContaining('cannot be added')]);
+    expect(validationErrors(db, { existing })).toEqual([expect.stringContaining('cannot be added')]);
   });
 });
 

@@ -8,13 +8,13 @@ import type { ClusterModel } from '../../../../src/views/model/cluster-model.js'
 import type * as api from '../../../../src/wire/gen/mesoctl-api.js';
 import { until } from '../../../harness/process.mjs';
 
-type Said = api.Event | Disconnected | readonly api.Event[] | MesoError;
+type StreamItem = api.Event | Disconnected | readonly api.Event[] | MesoError;
 
 const event = (type: api.Event_Type): api.Event => ({ type, time: 1 });
 const lost = (text: string) => new MesoError('CONNECTION_LOST', text);
 
 /** Runs a feed over scripted subscriptions. The last subscription stays open. */
-function open(subscriptions: readonly (readonly Said[])[]) {
+function open(subscriptions: readonly (readonly StreamItem[])[]) {
   const log: string[] = [];
   const waits: number[] = [];
   let next = 0;

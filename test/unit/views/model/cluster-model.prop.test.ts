@@ -233,7 +233,7 @@ interface OpenView {
 }
 
 /** One test run: a model, its reference implementation and the views that are open on the model. */
-class Trial {
+class ModelHarness {
   readonly model: ClusterModel = createClusterModel();
   readonly naive = new Naive();
   readonly views: OpenView[] = [];
@@ -507,13 +507,13 @@ describe('ClusterModel', () => {
   it('matches a naive recomputation after any sequence of events', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const trial = new Trial();
+        const harness = new ModelHarness();
         for (const one of steps) {
-          trial.run(one);
-          if (trial.isConnected) trial.check();
+          harness.run(one);
+          if (harness.isConnected) harness.check();
         }
-        trial.sync();
-        trial.check();
+        harness.sync();
+        harness.check();
       }),
       { numRuns: 150 },
     );
@@ -522,18 +522,18 @@ describe('ClusterModel', () => {
   it('changes the version of a view only when its rows or their order change', () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
-        const trial = new Trial();
+        const harness = new ModelHarness();
         for (const one of steps) {
-          const before = trial.views.map(({ view }) => ({ view, version: view.version, rows: view.window(0, 1000) }));
-          const versionBefore = trial.model.version;
-          trial.run(one);
+          const before = harness.views.map(({ view }) => ({ view, version: view.version, rows: view.window(0, 1000) }));
+          const versionBefore = harness.model.version;
+          harness.run(one);
           for (const { view, version, rows } of before) {
             const after = view.window(0, 1000);
             const isSame = after.length === rows.length && after.every((row, index) => row === rows[index]);
             if (!isSame) expect(view.version).toBeGreaterThan(version);
             // An update that repeats the same data must not change the version.
             if (isSame && one.kind !== 'view') expect(view.version).toBe(version);
-            if (!isSame && one.kind !== 'view') expect(trial.model.version).toBeGreaterThan(versionBefore);
+            if (!isSame && one.kind !== 'view') expect(harness.model.version).toBeGreaterThan(versionBefore);
           }
         }
       }),

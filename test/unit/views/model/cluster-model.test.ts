@@ -9,7 +9,7 @@ import { info } from './fixtures.js';
 const START = 1_790_000_000;
 
 /** Drives a model with events and a manual clock. */
-class Told {
+class ModelDriver {
   readonly model: ClusterModel = createClusterModel();
   now = START;
 
@@ -82,76 +82,76 @@ function offer(id: string, more: Partial<api.Offer> = {}): api.Offer {
 
 describe('agent and framework names', () => {
   it('appear in task and offer rows once they are known', () => {
-    const told = new Told()
+    const driver = new ModelDriver()
       .sync()
       .tasks(task('t1', 'TASK_RUNNING'))
       .send({ type: 'OFFERS_MADE', offers_made: [offer('o1')] });
-    const row = () => told.model.tables.tasks.get('f1/t1');
+    const row = () => driver.model.tables.tasks.get('f1/t1');
     expect(row()).toMatchObject({ frameworkName: 'f1', hostname: '' });
-    told.agent('REGISTERED', agent('a1')).framework('SUBSCRIBED', framework('f1'));
+    driver.agent('REGISTERED', agent('a1')).framework('SUBSCRIBED', framework('f1'));
     expect(row()).toMatchObject({ frameworkName: 'name-f1', hostname: 'host-a1' });
-    expect(told.model.tables.offers.get('o1')).toMatchObject({ frameworkName: 'name-f1', hostname: 'host-a1' });
-    expect(told.model.totals.oldestOffer).toEqual({ madeAt: START, frameworkName: 'name-f1' });
+    expect(driver.model.tables.offers.get('o1')).toMatchObject({ frameworkName: 'name-f1', hostname: 'host-a1' });
+    expect(driver.model.totals.oldestOffer).toEqual({ madeAt: START, frameworkName: 'name-f1' });
   });
 
   it('leave unrelated rows untouched when they change', () => {
     const tasks = [task('t1', 'TASK_RUNNING'), task('t2', 'TASK_RUNNING', { agent_id: { value: 'a2' } })];
-    const told = new Told().sync({ agents: [agent('a1'), agent('a2')], tasks });
-    const untouched = told.model.tables.tasks.get('f1/t2');
-    told.agent('CHANGED', agent('a1', { hostname: 'other' }));
-    expect(told.model.tables.tasks.get('f1/t1')?.hostname).toBe('other');
-    expect(told.model.tables.tasks.get('f1/t2')).toBe(untouched);
+    const driver = new ModelDriver().sync({ agents: [agent('a1'), agent('a2')], tasks });
+    const untouched = driver.model.tables.tasks.get('f1/t2');
+    driver.agent('CHANGED', agent('a1', { hostname: 'other' }));
+    expect(driver.model.tables.tasks.get('f1/t1')?.hostname).toBe('other');
+    expect(driver.model.tables.tasks.get('f1/t2')).toBe(untouched);
   });
 
   it('are kept for a removed agent while a task refers to it', () => {
-    const told = new Told().sync({ agents: [agent('a1')], tasks: [task('t1', 'TASK_RUNNING')] });
-    told.send({ type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: 'a1' }, reason: 'GONE' } });
-    told.tasks(task('t1', 'TASK_GONE_BY_OPERATOR', { place: 'COMPLETED' }));
-    expect(told.model.tables.tasks.get('f1/t1')).toMatchObject({ hostname: 'host-a1', severity: 'unknown' });
+    const driver = new ModelDriver().sync({ agents: [agent('a1')], tasks: [task('t1', 'TASK_RUNNING')] });
+    driver.send({ type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: 'a1' }, reason: 'GONE' } });
+    driver.tasks(task('t1', 'TASK_GONE_BY_OPERATOR', { place: 'COMPLETED' }));
+    expect(driver.model.tables.tasks.get('f1/t1')).toMatchObject({ hostname: 'host-a1', severity: 'unknown' });
   });
 });
 
 describe('the name of a removed agent', () => {
   it('stays when the only row that shows it becomes a problem', () => {
-    const told = new Told().sync({ agents: [agent('a1')], offers: [offer('o1')], tasks: [] });
-    told.send({ type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: 'a1' }, reason: 'GONE' } });
-    expect(told.after(60).model.tables.offers.get('o1')).toMatchObject({ severity: 'bad', hostname: 'host-a1' });
+    const driver = new ModelDriver().sync({ agents: [agent('a1')], offers: [offer('o1')], tasks: [] });
+    driver.send({ type: 'AGENT_REMOVED', agent_removed: { agent_id: { value: 'a1' }, reason: 'GONE' } });
+    expect(driver.after(60).model.tables.offers.get('o1')).toMatchObject({ severity: 'bad', hostname: 'host-a1' });
   });
 });
 
 describe('a reconnection', () => {
   it('keeps the old rows until the new snapshot is complete', () => {
-    const told = new Told().sync({
+    const driver = new ModelDriver().sync({
       agents: [agent('a1')],
       tasks: [task('t1', 'TASK_RUNNING'), task('t2', 'TASK_RUNNING')],
     });
-    const [kept, agentRow] = [told.model.tables.tasks.get('f1/t1'), told.model.tables.agents.get('a1')];
-    const view = told.model.tables.tasks.open();
-    told.model.disconnected({ reason: 'm2 refused', retryAtUnixMs: 1 }, told.now * 1000 + 500);
-    told.model.disconnected({ reason: 'm3 refused', retryAtUnixMs: 2 }, told.now * 1000 + 900);
-    expect(told.model.connection).toEqual({
+    const [kept, agentRow] = [driver.model.tables.tasks.get('f1/t1'), driver.model.tables.agents.get('a1')];
+    const view = driver.model.tables.tasks.open();
+    driver.model.disconnected({ reason: 'm2 refused', retryAtUnixMs: 1 }, driver.now * 1000 + 500);
+    driver.model.disconnected({ reason: 'm3 refused', retryAtUnixMs: 2 }, driver.now * 1000 + 900);
+    expect(driver.model.connection).toEqual({
       kind: 'stale',
       reason: 'm3 refused',
-      sinceUnixMs: told.now * 1000 + 500,
+      sinceUnixMs: driver.now * 1000 + 500,
       retryAtUnixMs: 2,
     });
-    expect(told.model.masterTime(told.now * 1000 + 7000)).toBe(told.now + 7);
+    expect(driver.model.masterTime(driver.now * 1000 + 7000)).toBe(driver.now + 7);
     expect(view.size).toBe(2);
 
-    told.after(3).send({
+    driver.after(3).send({
       type: 'SUBSCRIBED',
       subscribed: { info: { ...info, term: 15 }, heartbeat_interval_seconds: 1, tasks: 1 },
     });
-    expect(told.model.connection).toMatchObject({ kind: 'syncing', received: 0, expected: 1 });
-    told.send({ type: 'SNAPSHOT', snapshot: { tasks: [task('t1', 'TASK_RUNNING')], agents: [agent('a1')] } });
-    expect(told.model.connection).toMatchObject({ kind: 'syncing', received: 1, expected: 1 });
+    expect(driver.model.connection).toMatchObject({ kind: 'syncing', received: 0, expected: 1 });
+    driver.send({ type: 'SNAPSHOT', snapshot: { tasks: [task('t1', 'TASK_RUNNING')], agents: [agent('a1')] } });
+    expect(driver.model.connection).toMatchObject({ kind: 'syncing', received: 1, expected: 1 });
     expect(view.size).toBe(2);
-    told.send({ type: 'SNAPSHOT_END' });
-    expect(told.model.connection).toEqual({ kind: 'live', lastEventUnixMs: told.now * 1000 });
+    driver.send({ type: 'SNAPSHOT_END' });
+    expect(driver.model.connection).toEqual({ kind: 'live', lastEventUnixMs: driver.now * 1000 });
     expect(view.window(0, 10)).toEqual([kept]);
     expect(view.window(0, 10)[0]).toBe(kept);
-    expect(told.model.tables.agents.get('a1')).toBe(agentRow);
-    expect(told.log()).toEqual([
+    expect(driver.model.tables.agents.get('a1')).toBe(agentRow);
+    expect(driver.log()).toEqual([
       'new leader m2:5050, term 15',
       'connection lost: m2 refused',
       'connected to leader m2:5050, term 14',
@@ -226,44 +226,47 @@ describe('totals of the generated cluster', () => {
 
 describe('retention limits', () => {
   it('keep the newest 10,000 completed tasks, 1,000 events and 120 history points', () => {
-    const told = new Told().sync();
-    for (let i = 0; i < 10_050; i++) told.tasks(task(`t${i}`, 'TASK_FAILED', { place: 'COMPLETED', since: START + i }));
-    expect(told.model.tables.tasks.size).toBe(10_000);
-    expect(told.model.tables.tasks.get('f1/t49')).toBeUndefined();
-    expect(told.model.tables.tasks.get('f1/t50')).toBeDefined();
-    for (let i = 0; i < 700; i++) told.after(1).tasks(task(`r${i}`, 'TASK_RUNNING'));
-    expect(told.model.events.length).toBe(1000);
-    const sequences = told.model.events.map(({ sequence }) => sequence);
+    const driver = new ModelDriver().sync();
+    for (let i = 0; i < 10_050; i++)
+      driver.tasks(task(`t${i}`, 'TASK_FAILED', { place: 'COMPLETED', since: START + i }));
+    expect(driver.model.tables.tasks.size).toBe(10_000);
+    expect(driver.model.tables.tasks.get('f1/t49')).toBeUndefined();
+    expect(driver.model.tables.tasks.get('f1/t50')).toBeDefined();
+    for (let i = 0; i < 700; i++) driver.after(1).tasks(task(`r${i}`, 'TASK_RUNNING'));
+    expect(driver.model.events.length).toBe(1000);
+    const sequences = driver.model.events.map(({ sequence }) => sequence);
     expect(sequences).toEqual(sequences.toSorted((a, b) => b - a));
-    for (let i = 0; i < 200; i++) told.after(5);
-    expect(told.model.history.cpus.length).toBe(120);
-    expect(told.model.history.launchesPerSecond.length).toBe(120);
+    for (let i = 0; i < 200; i++) driver.after(5);
+    expect(driver.model.history.cpus.length).toBe(120);
+    expect(driver.model.history.launchesPerSecond.length).toBe(120);
   });
 
   it('do not let routine events evict the event of a lost agent', () => {
-    const told = new Told().sync({ agents: [agent('a1', { usage: { agent_id: { value: 'a1' }, tasks: 31 } })] });
-    told.agent('UNREACHABLE', agent('a1', { state: 'UNREACHABLE' }));
-    for (let i = 0; i < 3000; i++) told.tasks(task(`t${i}`, 'TASK_RUNNING'));
-    expect(told.log()).toContain('agent host-a1 UNREACHABLE, 31 tasks');
+    const driver = new ModelDriver().sync({
+      agents: [agent('a1', { usage: { agent_id: { value: 'a1' }, tasks: 31 } })],
+    });
+    driver.agent('UNREACHABLE', agent('a1', { state: 'UNREACHABLE' }));
+    for (let i = 0; i < 3000; i++) driver.tasks(task(`t${i}`, 'TASK_RUNNING'));
+    expect(driver.log()).toContain('agent host-a1 UNREACHABLE, 31 tasks');
   });
 
   it('drop routine events that arrive too fast to read', () => {
-    const told = new Told().sync();
-    const routine = () => told.log().filter((text) => text.startsWith('task ')).length;
-    for (let i = 0; i < 500; i++) told.tasks(task(`t${i}`, 'TASK_RUNNING'));
+    const driver = new ModelDriver().sync();
+    const routine = () => driver.log().filter((text) => text.startsWith('task ')).length;
+    for (let i = 0; i < 500; i++) driver.tasks(task(`t${i}`, 'TASK_RUNNING'));
     expect(routine()).toBe(30);
-    told.after(10).tasks(task('t501', 'TASK_RUNNING'));
+    driver.after(10).tasks(task('t501', 'TASK_RUNNING'));
     expect(routine()).toBe(30);
-    told.after(20).tasks(task('t502', 'TASK_RUNNING'));
+    driver.after(20).tasks(task('t502', 'TASK_RUNNING'));
     expect(routine()).toBe(31);
   });
 });
 
 describe('history', () => {
   it('derives rates from counter differences and resets for a new leader', () => {
-    const told = new Told().sync({ counts: { tasks_launched: 1000, offers_sent: 50, tasks_failed: 5 } });
+    const driver = new ModelDriver().sync({ counts: { tasks_launched: 1000, offers_sent: 50, tasks_failed: 5 } });
     for (let i = 1; i <= 10; i++)
-      told.after(1).send({
+      driver.after(1).send({
         type: 'COUNTED',
         counted: {
           tasks_launched: 1000 + 12 * i,
@@ -273,8 +276,8 @@ describe('history', () => {
           offers_accepted: i,
         },
       });
-    expect(told.model.history.now).toEqual({ launchesPerSecond: 12, offersPerSecond: 3 });
-    expect(told.model.history.last5Minutes).toEqual({
+    expect(driver.model.history.now).toEqual({ launchesPerSecond: 12, offersPerSecond: 3 });
+    expect(driver.model.history.last5Minutes).toEqual({
       seconds: 10,
       finished: 0,
       failed: 11,
@@ -282,34 +285,34 @@ describe('history', () => {
       accepted: 10,
       declined: 0,
     });
-    told.sync({ counts: { tasks_launched: 1, offers_sent: 1 } }, { term: 15 });
-    expect(told.model.history.now).toEqual({ launchesPerSecond: 0, offersPerSecond: 0 });
-    expect(told.model.history.last5Minutes).toMatchObject({ failed: 0, seconds: 0 });
+    driver.sync({ counts: { tasks_launched: 1, offers_sent: 1 } }, { term: 15 });
+    expect(driver.model.history.now).toEqual({ launchesPerSecond: 0, offersPerSecond: 0 });
+    expect(driver.model.history.last5Minutes).toMatchObject({ failed: 0, seconds: 0 });
   });
 
   it('drops counts older than 5 minutes and shows a rate of 0 without new counts', () => {
-    const told = new Told().sync({ counts: { tasks_finished: 0, tasks_launched: 0 } });
-    told.after(1).send({ type: 'COUNTED', counted: { tasks_finished: 7, tasks_launched: 7 } });
-    expect(told.model.history.last5Minutes.finished).toBe(7);
-    expect(told.model.history.now.launchesPerSecond).toBe(7);
-    told.after(10);
-    expect(told.model.history.now.launchesPerSecond).toBe(0);
-    told.after(295).send({ type: 'COUNTED', counted: { tasks_finished: 8, tasks_launched: 7 } });
-    expect(told.model.history.last5Minutes).toMatchObject({ finished: 1, seconds: 300 });
+    const driver = new ModelDriver().sync({ counts: { tasks_finished: 0, tasks_launched: 0 } });
+    driver.after(1).send({ type: 'COUNTED', counted: { tasks_finished: 7, tasks_launched: 7 } });
+    expect(driver.model.history.last5Minutes.finished).toBe(7);
+    expect(driver.model.history.now.launchesPerSecond).toBe(7);
+    driver.after(10);
+    expect(driver.model.history.now.launchesPerSecond).toBe(0);
+    driver.after(295).send({ type: 'COUNTED', counted: { tasks_finished: 8, tasks_launched: 7 } });
+    expect(driver.model.history.last5Minutes).toMatchObject({ finished: 1, seconds: 300 });
   });
 
   it('adds no points while disconnected', () => {
-    const told = new Told().sync().after(5).after(5);
-    const points = told.model.history.cpus.length;
-    told.model.disconnected({ reason: 'gone', retryAtUnixMs: 0 }, told.now * 1000);
-    told.after(60);
-    expect(told.model.history.cpus.length).toBe(points);
+    const driver = new ModelDriver().sync().after(5).after(5);
+    const points = driver.model.history.cpus.length;
+    driver.model.disconnected({ reason: 'gone', retryAtUnixMs: 0 }, driver.now * 1000);
+    driver.after(60);
+    expect(driver.model.history.cpus.length).toBe(points);
   });
 });
 
 describe('problems', () => {
   it('are empty for a healthy cluster', () => {
-    const told = new Told().sync({
+    const driver = new ModelDriver().sync({
       agents: [agent('a1'), agent('a2', { state: 'DRAINING' })],
       frameworks: [framework('f1')],
       tasks: [
@@ -320,96 +323,99 @@ describe('problems', () => {
       offers: [offer('o1')],
       roles: [{ name: 'web', frameworks: 1, guarantee: { cpus: 1 }, allocated: { cpus: 1 } }],
     });
-    expect(told.after(10).model.problems(5)).toEqual({ total: 0, first: [] });
+    expect(driver.after(10).model.problems(5)).toEqual({ total: 0, first: [] });
   });
 
   it('include unreachable and disconnected agents with their task counts until they return', () => {
-    const told = new Told().sync({ agents: [agent('a1'), agent('a2')], tasks: [task('t1', 'TASK_RUNNING')] });
-    told.agent('UNREACHABLE', agent('a1', { state: 'UNREACHABLE', since: START + 1 }));
-    told.agent('DISCONNECTED', agent('a2', { state: 'DISCONNECTED', since: START + 2 }));
-    expect(told.problems()).toEqual(['host-a2 disconnected (0 tasks)', 'host-a1 unreachable (1 task)']);
-    expect(told.model.problems(1)).toMatchObject({
+    const driver = new ModelDriver().sync({ agents: [agent('a1'), agent('a2')], tasks: [task('t1', 'TASK_RUNNING')] });
+    driver.agent('UNREACHABLE', agent('a1', { state: 'UNREACHABLE', since: START + 1 }));
+    driver.agent('DISCONNECTED', agent('a2', { state: 'DISCONNECTED', since: START + 2 }));
+    expect(driver.problems()).toEqual(['host-a2 disconnected (0 tasks)', 'host-a1 unreachable (1 task)']);
+    expect(driver.model.problems(1)).toMatchObject({
       total: 2,
       first: [{ table: 'agents', key: 'a2', since: START + 2 }],
     });
-    told.agent('REREGISTERED', agent('a1'), agent('a2'));
-    expect(told.problems()).toEqual([]);
+    driver.agent('REREGISTERED', agent('a1'), agent('a2'));
+    expect(driver.problems()).toEqual([]);
   });
 
   it('list a lost agent before more recent task failures', () => {
-    const told = new Told().sync({ agents: [agent('a1')], frameworks: [framework('f1')] });
-    told.agent('UNREACHABLE', agent('a1', { state: 'UNREACHABLE', since: START + 1 }));
-    told.tasks(task('t1', 'TASK_FAILED', { place: 'COMPLETED', since: START + 2, reason: 'REASON_TASK_INVALID' }));
-    expect(told.problems()).toEqual(['host-a1 unreachable (0 tasks)', 'task t1 failed, invalid']);
+    const driver = new ModelDriver().sync({ agents: [agent('a1')], frameworks: [framework('f1')] });
+    driver.agent('UNREACHABLE', agent('a1', { state: 'UNREACHABLE', since: START + 1 }));
+    driver.tasks(task('t1', 'TASK_FAILED', { place: 'COMPLETED', since: START + 2, reason: 'REASON_TASK_INVALID' }));
+    expect(driver.problems()).toEqual(['host-a1 unreachable (0 tasks)', 'task t1 failed, invalid']);
   });
 
   it('show when a disconnected framework will be removed', () => {
-    const told = new Told().sync({ frameworks: [framework('f1')], tasks: [task('t1', 'TASK_RUNNING')] });
-    told.framework('DISCONNECTED', framework('f1', { state: 'DISCONNECTED', failover_deadline: START + 540 }));
-    expect(told.problems()).toEqual(['framework name-f1 disconnected (1 task), removed in 9m']);
-    told.framework('DISCONNECTED', framework('f2', { state: 'DISCONNECTED', detached: true }));
-    expect(told.problems()).toHaveLength(1);
-    told.send({
+    const driver = new ModelDriver().sync({ frameworks: [framework('f1')], tasks: [task('t1', 'TASK_RUNNING')] });
+    driver.framework('DISCONNECTED', framework('f1', { state: 'DISCONNECTED', failover_deadline: START + 540 }));
+    expect(driver.problems()).toEqual(['framework name-f1 disconnected (1 task), removed in 9m']);
+    driver.framework('DISCONNECTED', framework('f2', { state: 'DISCONNECTED', detached: true }));
+    expect(driver.problems()).toHaveLength(1);
+    driver.send({
       type: 'FRAMEWORK_REMOVED',
       framework_removed: { framework_id: { value: 'f1' }, reason: 'FAILOVER_TIMEOUT' },
     });
-    expect(told.problems()).toEqual([]);
+    expect(driver.problems()).toEqual([]);
   });
 
   it('group failures by framework and cause, for 5 minutes', () => {
     const failed = (id: string, reason: mesos.TaskStatus_Reason) =>
       task(id, 'TASK_FAILED', { reason, place: 'COMPLETED', since: START + 1 });
-    const told = new Told().sync({ frameworks: [framework('f1')] }).after(1);
-    told.tasks(failed('t1', 'REASON_CONTAINER_LIMITATION_MEMORY'), failed('t2', 'REASON_CONTAINER_LIMITATION_MEMORY'));
-    told.tasks(failed('t2', 'REASON_CONTAINER_LIMITATION_MEMORY'), failed('t3', 'REASON_CONTAINER_LAUNCH_FAILED'));
-    expect(told.problems().toSorted()).toEqual(['name-f1: 2 tasks failed in 5m, OOM', 'task t3 failed, launch']);
-    expect(told.after(290).problems().length).toBe(2);
-    expect(told.after(30).problems()).toEqual([]);
+    const driver = new ModelDriver().sync({ frameworks: [framework('f1')] }).after(1);
+    driver.tasks(
+      failed('t1', 'REASON_CONTAINER_LIMITATION_MEMORY'),
+      failed('t2', 'REASON_CONTAINER_LIMITATION_MEMORY'),
+    );
+    driver.tasks(failed('t2', 'REASON_CONTAINER_LIMITATION_MEMORY'), failed('t3', 'REASON_CONTAINER_LAUNCH_FAILED'));
+    expect(driver.problems().toSorted()).toEqual(['name-f1: 2 tasks failed in 5m, OOM', 'task t3 failed, launch']);
+    expect(driver.after(290).problems().length).toBe(2);
+    expect(driver.after(30).problems()).toEqual([]);
   });
 
   it('ignore old failures and count a failure once across snapshots', () => {
     const old = task('t0', 'TASK_FAILED', { place: 'COMPLETED', since: START - 400 });
     const snapshot = { tasks: [old, task('t1', 'TASK_FAILED', { place: 'COMPLETED' })] };
-    const told = new Told().sync(snapshot).sync(snapshot);
-    expect(told.problems()).toEqual(['task t1 failed, failed']);
+    const driver = new ModelDriver().sync(snapshot).sync(snapshot);
+    expect(driver.problems()).toEqual(['task t1 failed, failed']);
   });
 
   it('include tasks that have not started after 60 s, without a further event', () => {
-    const told = new Told().sync({ frameworks: [framework('f1')] });
-    told.tasks(
+    const driver = new ModelDriver().sync({ frameworks: [framework('f1')] });
+    driver.tasks(
       task('t1', 'TASK_STAGING'),
       task('t2', 'TASK_STAGING', { since: START - 5 }),
       task('t3', 'TASK_RUNNING'),
     );
-    const view = told.model.tables.tasks.open();
+    const view = driver.model.tables.tasks.open();
     const version = view.version;
-    told.after(54);
-    expect([told.problems(), view.version]).toEqual([[], version]);
-    told.after(6);
-    expect(told.problems()).toEqual(['name-f1: 2 tasks not started for over 60s']);
+    driver.after(54);
+    expect([driver.problems(), view.version]).toEqual([[], version]);
+    driver.after(6);
+    expect(driver.problems()).toEqual(['name-f1: 2 tasks not started for over 60s']);
     expect(view.window(0, 1)[0]).toMatchObject({ severity: 'waiting', note: 'not started' });
-    told.tasks(task('t1', 'TASK_RUNNING'), task('t2', 'TASK_RUNNING'));
-    expect(told.problems()).toEqual([]);
+    driver.tasks(task('t1', 'TASK_RUNNING'), task('t2', 'TASK_RUNNING'));
+    expect(driver.problems()).toEqual([]);
   });
 
   it('include offers that are held too long', () => {
-    const told = new Told().sync({
+    const driver = new ModelDriver().sync({
       frameworks: [framework('f1')],
       offers: [offer('o1'), offer('o2', { made_at: START + 30 })],
     });
-    expect(told.after(59).problems()).toEqual([]);
-    expect(told.after(1).problems()).toEqual(['name-f1 holds 1 offer for too long']);
-    expect(told.model.tables.offers.get('o1')).toMatchObject({ severity: 'bad', note: 'held' });
-    expect(told.model.tables.frameworks.get('f1')?.oldestOfferAt).toBe(START);
+    expect(driver.after(59).problems()).toEqual([]);
+    expect(driver.after(1).problems()).toEqual(['name-f1 holds 1 offer for too long']);
+    expect(driver.model.tables.offers.get('o1')).toMatchObject({ severity: 'bad', note: 'held' });
+    expect(driver.model.tables.frameworks.get('f1')?.oldestOfferAt).toBe(START);
     const ended = { offer_id: { value: 'o1' }, framework_id: { value: 'f1' }, agent_id: { value: 'a1' } };
-    told.send({ type: 'OFFERS_ENDED', offers_ended: [{ ...ended, outcome: 'DECLINED' }] });
-    expect(told.problems()).toEqual([]);
-    expect(told.model.tables.frameworks.get('f1')?.oldestOfferAt).toBe(START + 30);
+    driver.send({ type: 'OFFERS_ENDED', offers_ended: [{ ...ended, outcome: 'DECLINED' }] });
+    expect(driver.problems()).toEqual([]);
+    expect(driver.model.tables.frameworks.get('f1')?.oldestOfferAt).toBe(START + 30);
   });
 
   it('include roles starved for 60 s, whose subtree is sorted first', () => {
-    const told = new Told().sync({ roles: [{ name: 'dev' }, { name: 'web' }, { name: 'web/front' }] });
-    const view = told.model.tables.roles.open();
+    const driver = new ModelDriver().sync({ roles: [{ name: 'dev' }, { name: 'web' }, { name: 'web/front' }] });
+    const view = driver.model.tables.roles.open();
     expect(view.window(0, 9).map(({ key }) => key)).toEqual(['dev', 'web', 'web/front']);
     const below: api.Role = {
       name: 'web/front',
@@ -418,19 +424,19 @@ describe('problems', () => {
       guarantee: { cpus: 10 },
       allocated: { cpus: 3 },
     };
-    told.send({ type: 'ROLES_UPDATED', roles_updated: { roles: [below] } });
+    driver.send({ type: 'ROLES_UPDATED', roles_updated: { roles: [below] } });
     expect(view.window(0, 9).map(({ key }) => key)).toEqual(['web', 'web/front', 'dev']);
-    expect(told.after(59).problems()).toEqual([]);
-    expect(told.after(1).problems()).toEqual(['role web/front starved']);
-    told.send({ type: 'ROLES_UPDATED', roles_updated: { roles: [{ ...below, allocated: { cpus: 10 } }] } });
-    expect(told.problems()).toEqual([]);
+    expect(driver.after(59).problems()).toEqual([]);
+    expect(driver.after(1).problems()).toEqual(['role web/front starved']);
+    driver.send({ type: 'ROLES_UPDATED', roles_updated: { roles: [{ ...below, allocated: { cpus: 10 } }] } });
+    expect(driver.problems()).toEqual([]);
   });
 
   it('contain no terminal control characters', () => {
-    const told = new Told().sync({ agents: [agent('a1', { hostname: 'evil\u001b[2J' })] });
-    told.agent('UNREACHABLE', agent('a1', { hostname: 'evil\u001b[2J', state: 'UNREACHABLE' }));
-    told.tasks(task('t\u202e1', 'TASK_FAILED'));
-    for (const text of [...told.problems(), ...told.log()]) expect(text).toBe(sanitize(text));
+    const driver = new ModelDriver().sync({ agents: [agent('a1', { hostname: 'evil\u001b[2J' })] });
+    driver.agent('UNREACHABLE', agent('a1', { hostname: 'evil\u001b[2J', state: 'UNREACHABLE' }));
+    driver.tasks(task('t\u202e1', 'TASK_FAILED'));
+    for (const text of [...driver.problems(), ...driver.log()]) expect(text).toBe(sanitize(text));
   });
 });
 

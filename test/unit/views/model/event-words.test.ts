@@ -10,7 +10,7 @@ const FRAMEWORK = { framework_id: { value: `${ID}-0003` } };
 const TASK: api.Task = { ...FRAMEWORK, ...AGENT, task_id: { value: 'web.11d0' }, state: 'TASK_RUNNING' };
 const OFFER = { offer_id: { value: `${ID}-O118` }, ...FRAMEWORK, ...AGENT };
 
-function known() {
+function populatedModel() {
   const model = createClusterModel();
   const tell = (event: Omit<api.Event, 'time'>) => model.apply({ ...event, time: NOW }, NOW * 1000);
   tell({ type: 'SUBSCRIBED', subscribed: { info, heartbeat_interval_seconds: 1 } });
@@ -26,8 +26,8 @@ function known() {
   return model;
 }
 
-function words(event: Omit<api.Event, 'time'>) {
-  return formatEventLines(known(), { ...event, time: NOW }).map(({ severity, text, weight }) => [
+function eventLines(event: Omit<api.Event, 'time'>) {
+  return formatEventLines(populatedModel(), { ...event, time: NOW }).map(({ severity, text, weight }) => [
     severity,
     text,
     weight,
@@ -35,15 +35,16 @@ function words(event: Omit<api.Event, 'time'>) {
 }
 
 const agentEvent = (reason: api.Event_AgentsUpdated_Reason, state: api.Agent_State) =>
-  words({ type: 'AGENTS_UPDATED', agents_updated: { reason, agents: [{ ...AGENT, state }] } });
+  eventLines({ type: 'AGENTS_UPDATED', agents_updated: { reason, agents: [{ ...AGENT, state }] } });
 const frameworkEvent = (reason: api.Event_FrameworksUpdated_Reason, more: Partial<api.Framework>) =>
-  words({
+  eventLines({
     type: 'FRAMEWORKS_UPDATED',
     frameworks_updated: { reason, frameworks: [{ ...FRAMEWORK, state: 'ACTIVE', ...more }] },
   });
-const taskEvent = (more: Partial<api.Task>) => words({ type: 'TASKS_UPDATED', tasks_updated: [{ ...TASK, ...more }] });
+const taskEvent = (more: Partial<api.Task>) =>
+  eventLines({ type: 'TASKS_UPDATED', tasks_updated: [{ ...TASK, ...more }] });
 const roleEvent = (more: Partial<api.Role>) =>
-  words({
+  eventLines({
     type: 'ROLES_UPDATED',
     roles_updated: { roles: [{ name: 'dev', frameworks: 1, fair_share: 0.5, ...more }] },
   });
@@ -60,7 +61,7 @@ describe('formatEventLines', () => {
     ]);
     expect(agentEvent('CHANGED', 'DRAINING')).toEqual([['waiting', 'agent node-09 DRAINING', 'main']]);
     expect(agentEvent('CHANGED', 'ACTIVE')).toEqual([['normal', 'agent node-09 changed', 'detail']]);
-    expect(words({ type: 'AGENT_REMOVED', agent_removed: { ...AGENT, reason: 'GONE' } })).toEqual([
+    expect(eventLines({ type: 'AGENT_REMOVED', agent_removed: { ...AGENT, reason: 'GONE' } })).toEqual([
       ['unknown', 'agent node-09 marked gone', 'main'],
     ]);
   });
@@ -78,7 +79,7 @@ describe('formatEventLines', () => {
       ['normal', 'framework jobs changed', 'detail'],
     ]);
     const removed = (reason: api.Event_FrameworkRemoved_Reason) =>
-      words({ type: 'FRAMEWORK_REMOVED', framework_removed: { ...FRAMEWORK, reason } });
+      eventLines({ type: 'FRAMEWORK_REMOVED', framework_removed: { ...FRAMEWORK, reason } });
     expect(removed('TEARDOWN')).toEqual([['normal', 'framework jobs torn down', 'main']]);
     expect(removed('FAILOVER_TIMEOUT')).toEqual([['bad', 'framework jobs removed, did not return in time', 'main']]);
   });
@@ -103,11 +104,11 @@ describe('formatEventLines', () => {
 
   it('formats offer events as detail lines', () => {
     const offer: api.Offer = { ...OFFER, role: 'web', made_at: NOW, resources: { cpus: 8, mem_mb: 30 * 1024 } };
-    expect(words({ type: 'OFFERS_MADE', offers_made: [offer] })).toEqual([
+    expect(eventLines({ type: 'OFFERS_MADE', offers_made: [offer] })).toEqual([
       ['normal', 'offer O118 to jobs: 8 cpus, 30G  node-09', 'detail'],
     ]);
     const ended = (outcome: api.Event_OfferEnded_Outcome, refuse_seconds?: number) =>
-      words({ type: 'OFFERS_ENDED', offers_ended: [{ ...OFFER, outcome, refuse_seconds }] });
+      eventLines({ type: 'OFFERS_ENDED', offers_ended: [{ ...OFFER, outcome, refuse_seconds }] });
     expect(ended('DECLINED', 300)).toEqual([
       ['normal', 'offer O118 declined by jobs, not again for 5m  node-09', 'detail'],
     ]);
@@ -127,14 +128,14 @@ describe('formatEventLines', () => {
 
   it('distinguishes a new leader from a reconnection', () => {
     const leads = (term: number) =>
-      words({ type: 'SUBSCRIBED', subscribed: { info: { ...info, term }, heartbeat_interval_seconds: 1 } });
+      eventLines({ type: 'SUBSCRIBED', subscribed: { info: { ...info, term }, heartbeat_interval_seconds: 1 } });
     expect(leads(14)).toEqual([['normal', 'connected to leader m2:5050, term 14', 'main']]);
     expect(leads(15)).toEqual([['waiting', 'new leader m2:5050, term 15', 'main']]);
   });
 
   it('ignores heartbeats, counters and unknown events', () => {
-    expect(words({ type: 'HEARTBEAT' })).toEqual([]);
-    expect(words({ type: 'COUNTED', counted: { offers_sent: 1 } })).toEqual([]);
-    expect(words({ type: 'UNKNOWN' })).toEqual([]);
+    expect(eventLines({ type: 'HEARTBEAT' })).toEqual([]);
+    expect(eventLines({ type: 'COUNTED', counted: { offers_sent: 1 } })).toEqual([]);
+    expect(eventLines({ type: 'UNKNOWN' })).toEqual([]);
   });
 });

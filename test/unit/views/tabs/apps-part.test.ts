@@ -10,15 +10,15 @@ import type { BrowserClientContext } from '../../../../src/views/web-backend/sub
 import { FakeServices, fillServices } from '../../../harness/fake-services.js';
 
 const SOON = { timeout: 60_000 };
-const ending: (() => unknown)[] = [];
+const cleanups: (() => unknown)[] = [];
 
 afterEach(async () => {
-  for (const end of ending.splice(0)) await end();
+  for (const end of cleanups.splice(0)) await end();
 });
 
-async function startWorld() {
+async function startContext() {
   const services = await FakeServices.start();
-  ending.push(() => services.close());
+  cleanups.push(() => services.close());
   fillServices(services);
   const cluster = { value: undefined as string | undefined, asked: 0 };
   const client = {
@@ -33,9 +33,9 @@ async function startWorld() {
 }
 
 test('apps appear once the services start and stay listed when the services are lost', async () => {
-  const { cluster, services, world } = await startWorld();
+  const { cluster, services, world } = await startContext();
   const part = createSubscription(world, { part: 'apps', text: '', count: 2 });
-  ending.push(() => part.close());
+  cleanups.push(() => part.close());
   await vi.waitFor(() => expect(part.value()).toMatchObject({ services: 'none', error: '', rows: [] }), SOON);
   cluster.value = services.address;
   await vi.waitFor(
@@ -52,7 +52,7 @@ test('apps appear once the services start and stay listed when the services are 
 });
 
 test('polling stops when the last app subscription is closed', async () => {
-  const { cluster, world } = await startWorld();
+  const { cluster, world } = await startContext();
   const part = createSubscription(world, { part: 'apps', text: '', count: 2 });
   await vi.waitFor(() => expect(part.value()).toBeDefined(), SOON);
   part.close();
@@ -62,17 +62,17 @@ test('polling stops when the last app subscription is closed', async () => {
 });
 
 test('an app subscription lists the instances with their task keys', async () => {
-  const { cluster, services, world } = await startWorld();
+  const { cluster, services, world } = await startContext();
   cluster.value = services.address;
   const part = createSubscription(world, { part: 'app', app: '/shop/web' });
-  ending.push(() => part.close());
+  cleanups.push(() => part.close());
   await vi.waitFor(() => expect(part.value()).toMatchObject({ instanceCount: 12, isLocked: true }), SOON);
   const [first] = (part.value()?.rows ?? []) as readonly unknown[];
   expect(first).toMatchObject({ state: 'Starting', task: 'F-services/shop_web.instance-00000007._app.1' });
 });
 
 test('a change that a deployment blocks fails with an error that names the app', async () => {
-  const { cluster, services, world } = await startWorld();
+  const { cluster, services, world } = await startContext();
   const restart = { ask: 'changeApp', app: '/shop/web', change: { action: 'restart', force: false } } as const;
   const { signal } = new AbortController();
   await expect(handleBrowserRequest(world, restart, signal)).rejects.toMatchObject({ code: 'NO_LEADER' });

@@ -7,7 +7,7 @@ import { subscribeToDaemonLog } from '../../../../src/views/web-backend/daemon-l
 import type { BrowserClientContext } from '../../../../src/views/web-backend/subscription.js';
 
 /** Builds a client context in which `read` returns the current content of the leader's log. */
-function worldOf(read: () => string): BrowserClientContext {
+function contextOf(read: () => string): BrowserClientContext {
   const client = {
     async call({ read_file }: { readonly read_file: { readonly path: string; readonly offset: number } }) {
       expect(read_file.path).toBe('/master/log');
@@ -21,7 +21,7 @@ function worldOf(read: () => string): BrowserClientContext {
 test('the log of the leader is followed', async () => {
   let text = '{"msg":"started"}\n{"msg":"elected"}\n';
   const part = subscribeToDaemonLog(
-    worldOf(() => text),
+    contextOf(() => text),
     { part: 'daemonLog' },
   );
   const rows = () => (part.value()?.rows ?? []) as readonly string[];
@@ -36,14 +36,14 @@ function missing(): never {
 }
 
 test('a missing log file is reported with a hint about --external-log-file', async () => {
-  const part = subscribeToDaemonLog(worldOf(missing), { part: 'daemonLog' });
+  const part = subscribeToDaemonLog(contextOf(missing), { part: 'daemonLog' });
   await expect.poll(() => part.value()).toMatchObject({ status: 'failed' });
   expect(part.value()?.note).toMatch(/the leader was started without --external-log-file/);
   part.close();
 });
 
 test('following the log of an agent with an unknown address fails with a note', async () => {
-  const part = subscribeToDaemonLog(worldOf(missing), { part: 'daemonLog', agent: 'S1' });
+  const part = subscribeToDaemonLog(contextOf(missing), { part: 'daemonLog', agent: 'S1' });
   await expect.poll(() => part.value()).toMatchObject({ status: 'failed', note: 'its address is not known' });
   part.close();
 });

@@ -20,7 +20,7 @@ import { info } from '../model/fixtures.js';
 
 const START = 1_790_000_000;
 
-class World {
+class ClientHarness {
   nowMs = START * 1000;
   readonly model = createClusterModel();
   readonly sent: MasterMessage[] = [];
@@ -93,9 +93,9 @@ class World {
   }
 }
 
-let world: World;
+let world: ClientHarness;
 beforeEach(() => {
-  world = new World();
+  world = new ClientHarness();
 });
 
 const badAgent = { agent_id: { value: 'a' }, state: 'ACTIVE', attributes: 1 } as unknown as api.Agent;
@@ -122,7 +122,7 @@ describe('updates to a browser client', () => {
   });
 
   it('report an empty cluster only after the first snapshot is complete', async () => {
-    world = new World({ hasSnapshot: false });
+    world = new ClientHarness({ hasSnapshot: false });
     world.open({ part: 'totals' }, 1);
     world.open(byHost, 2);
     await world.turn();
@@ -133,7 +133,7 @@ describe('updates to a browser client', () => {
   });
 
   it('include the rows received so far during the first snapshot', async () => {
-    world = new World({ hasSnapshot: false });
+    world = new ClientHarness({ hasSnapshot: false });
     world.agents('a');
     world.open({ part: 'totals' }, 1);
     world.open(byHost, 2);

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type * as extension from '../../../../src/wire/gen/mesoctl-api.js';
 import { validateExtensionCall } from '../../../../src/wire/validation/extension-call.js';
-import { parseLease } from '../../../../src/wire/validation/store-call.js';
+import { parseLeaseHeader } from '../../../../src/wire/validation/store-call.js';
 
 const value = Buffer.from('v');
 const write = (changes: NonNullable<extension.Call['store_write']>['changes'], more = {}): extension.Call => ({
@@ -54,8 +54,8 @@ test.each<extension.Call>([
   expect(validateExtensionCall(call)).toBeUndefined();
 });
 
-test('parseLease accepts only NAMESPACE/NAME/TOKEN with a positive token', () => {
-  expect(parseLease('services/scheduler/12')).toEqual({ namespace: 'services', name: 'scheduler', token: 12 });
+test('parseLeaseHeader accepts only NAMESPACE/NAME/TOKEN with a positive token', () => {
+  expect(parseLeaseHeader('services/scheduler/12')).toEqual({ namespace: 'services', name: 'scheduler', token: 12 });
   for (const text of ['', 'services/scheduler', 'services/scheduler/0', 'services/scheduler/-1', 'a/b/c/1', '/b/1'])
-    expect(parseLease(text)).toBeUndefined();
+    expect(parseLeaseHeader(text)).toBeUndefined();
 });

@@ -10,7 +10,7 @@ import { type Caller, SERVICES_CALLER } from '../../../../security/caller.js';
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
 import type { MessageFormat } from '../../../../wire/media-type.js';
-import { parseLease, SERVICES_NAMESPACE } from '../../../../wire/validation/store-call.js';
+import { parseLeaseHeader, SERVICES_NAMESPACE } from '../../../../wire/validation/store-call.js';
 import type { ReceivedCall } from '../../../http/handle-call.js';
 import type { MasterHandlerContext } from '../handler-context.js';
 
@@ -66,7 +66,7 @@ export function checkSchedulerLease(
 ): Rejection | undefined | Promise<Rejection | undefined> {
   const text = exchange.header(LEASE_HEADER);
   if (text === undefined) return undefined;
-  const lease = parseLease(text);
+  const lease = parseLeaseHeader(text);
   if (lease === undefined) return reject('invalid', 'Expecting the header Mesoctl-Lease to be NAMESPACE/NAME/TOKEN');
   const evaluate = (isCurrent: boolean | Rejection): Rejection | undefined => {
     if (isRejection(isCurrent)) return isCurrent;
@@ -78,7 +78,7 @@ export function checkSchedulerLease(
 
 /** Returns whether the request comes from the master's own services process, by the lease that it names. */
 export function namesServicesLease(exchange: Exchange): boolean {
-  return parseLease(exchange.header(LEASE_HEADER) ?? '')?.namespace === SERVICES_NAMESPACE;
+  return parseLeaseHeader(exchange.header(LEASE_HEADER) ?? '')?.namespace === SERVICES_NAMESPACE;
 }
 
 async function dispatch(
