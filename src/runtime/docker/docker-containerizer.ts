@@ -33,8 +33,8 @@ import type {
 } from '../containerizer.js';
 import { limitStatistics } from '../monitoring/limit-statistics.js';
 import type { ContainerStreams } from '../streams/container-streams.js';
-import { restrictVolumeAccess } from '../volumes/id-mapped-mounts.js';
 import { SecretFiles } from '../volumes/secret-files.js';
+import { restrictVolumeAccess } from '../volumes/volume-access.js';
 import { ContainerAccess } from './container-access.js';
 import { AGENT_LABEL, containerConfig, containerIdOf } from './container-config.js';
 import { changedResources, loweredMemory } from './container-resources.js';

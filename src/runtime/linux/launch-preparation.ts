@@ -20,9 +20,10 @@ import { IDENTITY_USER_MAP, toHostIds, type UserMap, userMapOf } from '../users/
 import { type UserIds, Users } from '../users/users.js';
 import { isBelow } from '../util/path-below.js';
 import { prepareContainerVolumes } from '../volumes/container-volumes.js';
-import { allowVolumeAccess, probeIdMappedMounts, restrictVolumeAccess } from '../volumes/id-mapped-mounts.js';
+import { probeIdMappedMounts } from '../volumes/id-mapped-mounts.js';
 import { LiveVolumes } from '../volumes/live-volumes.js';
 import { requestedVolumes } from '../volumes/requested-volumes.js';
+import { allowVolumeAccess, restrictVolumeAccess } from '../volumes/volume-access.js';
 import { buildPlan, userOf, variablesOf } from './build-plan.js';
 import type { Container } from './container.js';
 import type { HostRuntime } from './host-runtime.js';

@@ -12,7 +12,7 @@ import { makeBelow, type Owner } from '../sandbox/make-below.js';
 import { pathOfHandle } from '../sandbox/opened-node.js';
 import type { UserIds } from '../users/users.js';
 import { isBelow } from '../util/path-below.js';
-import { isInForeignVolume } from './id-mapped-mounts.js';
+import { isInForeignVolume } from './volume-access.js';
 
 /** Returns a volume's host path, or undefined for other volume types. */
 export function hostPathOf({ host_path, source }: mesos.Volume): string | undefined {

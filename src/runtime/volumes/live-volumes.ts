@@ -24,8 +24,8 @@ import { openBelow, pathOfHandle } from '../sandbox/opened-node.js';
 import type { ContainerStateSection, ContainerStateStore } from '../state/container-state-store.js';
 import { getSupervisorPath } from '../supervisor-path.js';
 import { createMountPoints } from './create-mount-points.js';
-import { allowVolumeAccess, restrictVolumeAccess } from './id-mapped-mounts.js';
 import { overlaps } from './task-volume-uses.js';
+import { allowVolumeAccess, restrictVolumeAccess } from './volume-access.js';
 
 const MOUNT_TIMEOUT_MS = 30_000;
 

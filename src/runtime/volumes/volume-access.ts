@@ -1,0 +1,48 @@
+/**
+ * Restricts access to persistent volumes from the host. A volume can have the permissive mode of an image's directory
+ * and can contain root-owned setuid files, so its parent directory is closed to all users except root.
+ */
+import { chmod, stat } from 'node:fs/promises';
+import { isSubordinateId } from '../users/user-map.js';
+import type { UserIds } from '../users/users.js';
+
+const CLOSED = 0o700;
+const OPEN = 0o755;
+/**
+ * Matches the volume directories of volume.ts and captures their `roles` parent. MOUNT disks have operator-chosen paths
+ * and do not match.
+ */
+const OWN_DIRECTORY = /^(.+\/volumes\/roles)\/[^/]+\/[^/]+$/;
+const BELOW_ROLES = /^(.+?\/volumes\/roles)(?:\/[^/]+){1,2}/;
+
+/**
+ * Restricts the volumes' parent directories to root, unless `isNeeded` reports that tasks reach volumes through
+ * symbolic links.
+ */
+export async function restrictVolumeAccess(directories: readonly string[], isNeeded: () => boolean): Promise<void> {
+  for (const path of rolesDirsOf(directories))
+    if ((await modeOf(path)) !== CLOSED && !isNeeded()) await chmod(path, CLOSED);
+}
+
+export async function allowVolumeAccess(directories: readonly string[]): Promise<void> {
+  for (const path of rolesDirsOf(directories)) if ((await modeOf(path)) === CLOSED) await chmod(path, OPEN);
+}
+
+/**
+ * Whether `path` is below a closed `volumes/roles` and outside the volumes that `user` or one of its groups owns. The
+ * agent mounts host volumes as root, so the closed directory alone does not stop them. `path` has no symlinks.
+ */
+export async function isInForeignVolume(path: string, user: UserIds): Promise<boolean> {
+  const [volume, roles] = BELOW_ROLES.exec(path) ?? [];
+  if (volume === undefined || roles === undefined || (await modeOf(roles)) !== CLOSED) return false;
+  const { gid, uid } = await stat(volume);
+  return uid !== user.uid && !isSubordinateId(uid, user) && ![user.gid, ...user.groups].includes(gid);
+}
+
+function rolesDirsOf(directories: readonly string[]): ReadonlySet<string> {
+  return new Set(directories.flatMap((path) => OWN_DIRECTORY.exec(path)?.[1] ?? []));
+}
+
+async function modeOf(path: string): Promise<number> {
+  return (await stat(path)).mode & 0o777;
+}
