@@ -101,7 +101,7 @@ describe('the manual', () => {
     expect(launch).toContain("$ mesoctl task launch --cpus 2 --mem 1G --name train -- 'python3 train.py | tee log'");
     const master = renderPage('mesoctl-master-start.8').replaceAll(/\s+/g, ' ');
     expect(master).toContain(
-      'Takes a duration from 1secs to 15mins, for example 500ms, 15secs, 10mins. Default: 15secs. Also: --slave-ping-timeout. Environment: MESOS_AGENT_PING_TIMEOUT, MESOS_SLAVE_PING_TIMEOUT.',
+      'Takes a duration from 1secs to 15mins, for example 500ms, 15secs, 10mins. Default: 15secs. Aliases: --slave-ping-timeout. Environment: MESOS_AGENT_PING_TIMEOUT, MESOS_SLAVE_PING_TIMEOUT.',
     );
   });
 });
