@@ -47,7 +47,10 @@ describe('network namespaces', () => {
   it('cannot be created twice, and can be removed repeatedly', async () => {
     const id = randomUUID();
     await namespaces.make(id);
-    await expect(namespaces.make(id)).rejects.toMatchObject({ code: 'LAUNCH_FAILED', message: /EBUSY/ });
+    await expect(namespaces.make(id)).rejects.toMatchObject({
+      code: 'LAUNCH_FAILED',
+      message: expect.stringMatching(/EBUSY/),
+    });
     expect(namespaces.find(id)).toBeDefined();
     for (let times = 0; times < 3; times++) await namespaces.remove(id);
     await expect(namespaces.make('../x')).rejects.toThrow(/no container id/);

@@ -55,7 +55,7 @@ describe('a task that is resized', () => {
     const agent = running();
     agent.frame(order('t1', sized(1, 64)));
     agent.post({ kind: 'task-resized', uuid: UUID, failure: '300.0 MB of memory are in use, more than 64.0 MB' });
-    expect(answers(agent)).toMatchObject([{ resources: sized(1, 512), failure: /300\.0 MB/ }]);
+    expect(answers(agent)).toMatchObject([{ resources: sized(1, 512), failure: expect.stringMatching(/300\.0 MB/) }]);
     expect(amountsOf(agent.store.read().tasks[0]?.task_info.resources)).toEqual([1, 512]);
     expect(agent.drain()).toEqual([]);
   });

@@ -44,7 +44,10 @@ describe('KILL_TASK', () => {
 
   it('responds 404 for an unknown task or framework', () => {
     const { harness, scheduler } = runningPair(['a']);
-    expect(harness.killTask(task('nope'))).toMatchObject({ status: 404, rejection: { message: /^task 'nope'/ } });
+    expect(harness.killTask(task('nope'))).toMatchObject({
+      status: 404,
+      rejection: { message: expect.stringMatching(/^task 'nope'/) },
+    });
     expect(harness.killTask({ ...task('a'), framework_id: { value: 'nobody' } })).toMatchObject({ status: 404 });
     expect(harness.killTask({ ...task('nope'), framework_id: { value: scheduler.id } })).toMatchObject({ status: 404 });
   });
