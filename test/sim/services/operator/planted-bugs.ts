@@ -53,7 +53,7 @@ const CHECKS_IN_PLACE: PlantedBug['changes'] = [
     to: `putApp(context, after);
       if (!isDeepEqual(before.spec.healthChecks, spec.healthChecks))
         for (const it of book.instances.values())
-          if (it.phase === 'running' && it.task !== undefined) require('./probes.js').beginProbes(context, book, it);`,
+          if (it.phase === 'running' && it.task !== undefined) require('../health/probes.js').beginProbes(context, book, it);`,
   },
 ];
 
