@@ -11,7 +11,8 @@ const source = (name) => import(pathToFileURL(join(root, 'src', name)).href);
 
 const { isRejection } = await source('base/rejection.ts');
 const { Router } = await source('http/router.ts');
-const { AGENT_PROCESS_NAME, addAgentRoutes } = await source('daemon/agent/http/routes.ts');
+const { AGENT_PROCESS_NAME } = await source('daemon/agent/drivers/process-names.ts');
+const { addAgentRoutes } = await source('daemon/agent/http/routes.ts');
 const { addMasterRoutes } = await source('daemon/master/http/routes.ts');
 const { createOperatorApi } = await source('daemon/master/http/v1/operator-api.ts');
 const agent = await source('wire/gen/agent.ts');

@@ -1,7 +1,8 @@
 // Tests of the agent's HTTP routes without real containers: unsupported calls, usage and container filters.
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { AGENT_PROCESS_NAME } from '../../../src/daemon/agent/drivers/process-names.js';
 import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
-import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
+import { addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
 import { createHostGuard } from '../../../src/http/host-guard.js';
 import { Router } from '../../../src/http/router.js';
 import { HttpServer } from '../../../src/http/server.js';

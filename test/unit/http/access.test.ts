@@ -1,9 +1,10 @@
 // Pins the realm and permission of each route, and the calls that need no permission, so that additions get reviewed.
 import { afterEach, describe, expect, test } from 'vitest';
 import { isRejection, reject } from '../../../src/base/rejection.js';
+import { AGENT_PROCESS_NAME } from '../../../src/daemon/agent/drivers/process-names.js';
 import * as agentNeeds from '../../../src/daemon/agent/http/call-permissions.js';
 import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
-import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
+import { addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
 import { seesEverything } from '../../../src/daemon/master/core/validation/authorization.js';
 import * as masterNeeds from '../../../src/daemon/master/http/call-permissions.js';
 import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';

@@ -1,8 +1,9 @@
 // Cross-site protection of masters and agents: other sites may neither change state nor load responses as scripts.
 import { request as httpRequest } from 'node:http';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { AGENT_PROCESS_NAME } from '../../../src/daemon/agent/drivers/process-names.js';
 import type { AgentHandlerContext } from '../../../src/daemon/agent/http/handler-context.js';
-import { AGENT_PROCESS_NAME, addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
+import { addAgentRoutes } from '../../../src/daemon/agent/http/routes.js';
 import type { MasterHandlerContext } from '../../../src/daemon/master/http/handler-context.js';
 import { addMasterRoutes } from '../../../src/daemon/master/http/routes.js';
 import { PUBLIC_ACCESS } from '../../../src/http/access.js';
