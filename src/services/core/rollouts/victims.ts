@@ -34,8 +34,8 @@ export function chooseVictims(spec: AppSpec, all: readonly InstancesByStatus[], 
 /** Whether an instance that returns from an unreachable agent breaks UNIQUE or MAX_PER together with those that were placed meanwhile. */
 export function breaksConstraintOnReturn(spec: AppSpec, standings: InstancesByStatus, returning: Instance): boolean {
   if (!spec.constraints.some(([, operator]) => operator === 'UNIQUE' || operator === 'MAX_PER')) return false;
-  const { coming, ready, unheard, up } = standings;
-  const others = [coming, up, ready, unheard].flatMap((instances) => [...instances.values()]);
+  const { coming, leaving, ready, unheard, up } = standings;
+  const others = [coming, up, ready, unheard, leaving].flatMap((instances) => [...instances.values()]);
   return violatorsOf(spec, [returning, ...others.filter(({ id }) => id !== returning.id)]).has(returning);
 }
 

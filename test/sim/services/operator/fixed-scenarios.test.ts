@@ -55,6 +55,17 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'repeat-put', app: 'a', force: true, thenSeconds: 0 },
     ],
   },
+  'keeps the minimum capacity when instances return to a rack whose other agent awaits maintenance': {
+    policy: { ...TWO_PER_RACK, minimumHealthCapacity: 0.5, maximumOverCapacity: 0.5 },
+    instances: 6,
+    checks: 'command',
+    steps: [
+      { do: 'maintain', agent: 'n2', thenSeconds: 60 },
+      { do: 'put-group', edits: { a: 'good', b: 'good', c: 'good' }, force: true, thenSeconds: 8 },
+      { do: 'lose', agent: 'n1', thenSeconds: 60 },
+      { do: 'maintain', agent: 'n3', thenSeconds: 0 },
+    ],
+  },
   'restores MAX_PER when a replaced instance returns and the app has no surplus': {
     policy: { ...TWO_PER_RACK, minimumHealthCapacity: 0.5, maximumOverCapacity: 0.5, stopSeconds: 70 },
     instances: 3,
