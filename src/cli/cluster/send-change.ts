@@ -1,6 +1,7 @@
 /**
  * Sends an operator call that modifies the cluster, or validates it as a dry run (CHECK). The call is well formed and
  * its references are resolved, so any rejection is caused by cluster state. The call is never retried.
+ * A dry run succeeds without validation if the master responds with 501.
  */
 import { MesoError } from '../../base/error.js';
 import type * as master from '../../wire/gen/master.js';

@@ -27,7 +27,7 @@ export class RejectedAgentLog {
 
   note({ code, message, succeeds }: link.Refused, remoteIp: string): void {
     const cause = CAUSES[code];
-    // An agent that is offered a restored cluster retries shortly and is then accepted.
+    // `succeeds` means that this cluster was restored from the agent's cluster, so the agent's retry is accepted.
     if (cause === undefined || succeeds === true) return;
     const reminder = this.#reminders.get(code) ?? new LogRateLimiter(this.#clock);
     this.#reminders.set(code, reminder);

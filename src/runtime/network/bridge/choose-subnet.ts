@@ -1,7 +1,7 @@
 /**
  * Chooses an unused private subnet for the bridge when none is configured. Pure.
  *
- * Agents on one host do not collide, because each bridge number has its own candidate subnets in each range.
+ * Bridge numbers that differ modulo 16 have distinct candidate subnets. `taken` prevents the remaining collisions.
  */
 import { overlap, type Subnet } from './subnet.js';
 

@@ -5,7 +5,7 @@
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_DRIVER_TASK_IDS, MAX_RECEIVED_UUIDS } from '../limits.js';
 
-/** The high-water mark of a set of updates. */
+/** The latest timestamp of a set of updates, and the UUIDs that share it. */
 interface HighWaterMark {
   /** The latest timestamp, in the driver's clock and unit. */
   readonly time: number;

@@ -28,7 +28,7 @@ export function notBegun(timeoutMs: number): TaskCheckResult {
  */
 export function agentExhaustionResult(error: unknown): TaskCheckResult | undefined {
   const { address, code } = error as NodeJS.ErrnoException & { readonly address?: string };
-  // On IPv4, EADDRNOTAVAIL means that no port is free. On IPv6, it means that the host has no IPv6.
+  // On 127.0.0.1, EADDRNOTAVAIL means that no port is free. On IPv6, it means that the host has no IPv6.
   const isExhausted = AGENT_EXHAUSTION_CODES.has(code) || (code === 'EADDRNOTAVAIL' && address === '127.0.0.1');
   return isExhausted ? { kind: 'unavailable', message: messageOf(error) } : undefined;
 }

@@ -1,6 +1,7 @@
 /**
  * Resolves the running task that an operator call refers to. The framework id is optional. Killing or resizing a task
- * requires `teardown_frameworks` in the task's own role, and frameworks for which the caller lacks it are ignored.
+ * requires `teardown_frameworks` in the task's own role. The result is FORBIDDEN if the call names a framework for
+ * which the caller lacks it, or if only such frameworks run the task.
  */
 import { type Rejection, type RejectionCode, reject } from '../../../../base/rejection.js';
 import type { Caller } from '../../../../security/caller.js';
