@@ -9,16 +9,21 @@ import { rootCertificates, type UrlTls } from '../../net/dial.js';
 /** CA bundle paths of common Linux distributions. */
 const BUNDLES = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt', '/etc/ssl/ca-bundle.pem'];
 
-let cached: UrlTls | undefined;
+let cached: { readonly key: string; readonly tls: UrlTls } | undefined;
 
-/** Always returns the same object, so that its TLS context is built once. */
+/** Returns the same object while the environment is unchanged, so that its TLS context is built once. */
 export function trustedCertificates(): UrlTls {
-  cached ??= { ca: readAll() };
-  return cached;
+  const { NODE_EXTRA_CA_CERTS: extra, SSL_CERT_DIR: directories = '', SSL_CERT_FILE: named } = process.env;
+  const key = JSON.stringify([named, extra, directories]);
+  if (cached?.key !== key) cached = { key, tls: { ca: readAll(named, extra, directories) } };
+  return cached.tls;
 }
 
-function readAll(): readonly string[] | undefined {
-  const { NODE_EXTRA_CA_CERTS: extra, SSL_CERT_DIR: directories = '', SSL_CERT_FILE: named } = process.env;
+function readAll(
+  named: string | undefined,
+  extra: string | undefined,
+  directories: string,
+): readonly string[] | undefined {
   const [bundle] = (named ? [named] : BUNDLES).flatMap(textOf);
   const paths = [...(extra ? [extra] : []), ...directories.split(':').flatMap(listDirectory)];
   // A directory usually repeats the bundle, under two names for each certificate.

@@ -8,6 +8,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { findProxy } from '../../../src/net/proxy.js';
 import { download } from '../../../src/runtime/fetcher/http-download.js';
+import { trustedCertificates } from '../../../src/runtime/fetcher/trusted-certificates.js';
 import { identityOf, newAuthority } from '../../harness/identities.js';
 
 describe('a proxy', () => {
@@ -75,6 +76,8 @@ describe('a download through a proxy', () => {
     const ca = newAuthority();
     const { certificate, key } = identityOf(ca, 'master');
     writeFileSync(join(scratch, 'ca.pem'), ca.certificate);
+    // Another test file in this worker may have filled the cache, so this file always starts from that state.
+    trustedCertificates();
     vi.stubEnv('SSL_CERT_FILE', join(scratch, 'ca.pem'));
     plain = await listen(createServer(({ headers }, response) => response.end(`plain ${headers.authorization}`)));
     const tls = { key, cert: certificate };
