@@ -19,7 +19,7 @@ export interface NodeIdentity {
    * one.
    */
   readonly ofNewest?: string | undefined;
-  /** Cross-signed certificates from retired CAs (`vouch`), newest first. Presented to clients. */
+  /** Cross-signed certificates from retired CAs (`crossSign`), newest first. Presented to clients. */
   readonly vouchers?: readonly string[] | undefined;
   /** Ids of revoked nodes. */
   readonly revoked?: ReadonlySet<string> | undefined;

@@ -1,5 +1,5 @@
 /**
- * Builds and verifies chains of cross-signed certificates (`vouch`), which lead from an old trusted CA to a newer one.
+ * Builds and verifies chains of cross-signed certificates (`crossSign`), which lead from an old trusted CA to a newer one.
  * Only clients use them. Nodes do not, so a retired CA cannot authenticate a node.
  */
 import { X509Certificate } from 'node:crypto';

@@ -21,7 +21,7 @@ export class TaskRecord extends PagedItem implements TaskView {
    */
   stateSinceUnixMs: number | undefined;
   readonly launchedAtUnixMs: number | undefined;
-  /** Whether the task's resources are included in `used` of its `Holding`. */
+  /** Whether the task's resources are included in `used` of its `AgentAllocation`. */
   holdsResources = false;
 
   #resources: Resources;

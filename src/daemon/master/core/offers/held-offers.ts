@@ -8,7 +8,7 @@ import type { OfferRecord } from '../model/offer.js';
 import type { Context } from '../step/context.js';
 import { rescindOffer } from './outstanding-offers.js';
 
-/** Starts the periodic check for a new offer. `takeOffer` cancels it. */
+/** Starts the periodic check for a new offer. `removeOffer` cancels it. */
 export function watchHeldOffer(context: Context, offer: OfferRecord): void {
   const afterMs = context.config.rescindHeldOffersAfterMs;
   if (afterMs === undefined) return;

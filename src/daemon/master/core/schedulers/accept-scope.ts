@@ -24,7 +24,7 @@ export interface AcceptScope {
   readonly preparation: TaskNormalizer;
   /** Offered resources consumed by launches and not yet reported to the allocator. */
   paid: Resources[];
-  /** Task resources not yet added to the framework's `Holding`. */
+  /** Task resources not yet added to the framework's `AgentAllocation`. */
   used: Resources[];
 }
 
