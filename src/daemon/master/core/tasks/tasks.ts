@@ -62,7 +62,7 @@ function noteRoleOf(context: Context, framework: FrameworkRecord, { resources }:
   publishChange(context, { type: 'framework-widened', framework, before });
 }
 
-/** Accounts for the resources of tasks added with `admitTask`. */
+/** Accounts for the resources of tasks added with `insertTask`. */
 export function addUsage(context: Context, framework: FrameworkRecord, agent: AgentRecord, resources: Resources): void {
   const holding = present(agent.holdings.get(framework.id), 'a task has a holding');
   changeUsage(context, framework, holding, resources, 1);
