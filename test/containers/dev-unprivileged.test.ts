@@ -29,112 +29,115 @@ it('runs a task without root, and reports the reduced isolation', async (context
   if (stderr.includes('namespaces/pid,')) expect(Number(processes.split(' ')[1])).toBeLessThan(20);
 });
 
-describe.skipIf(!isCheckoutReadable)('the cluster of an ordinary user', () => {
-  let host: FakeHost;
-  let dir: string;
-  let registry: ChildProcess;
-  let dev: ChildProcess;
-  let commands: CommandHost;
-  const mesoctl = (...args: string[]) => commands.run(args, { MESOCTL_MASTER: '127.0.0.1:5050' });
+describe.skipIf(!isCheckoutReadable)(
+  'the cluster of an ordinary user (needs a checkout that other users can read)',
+  () => {
+    let host: FakeHost;
+    let dir: string;
+    let registry: ChildProcess;
+    let dev: ChildProcess;
+    let commands: CommandHost;
+    const mesoctl = (...args: string[]) => commands.run(args, { MESOCTL_MASTER: '127.0.0.1:5050' });
 
-  beforeAll(async () => {
-    host = await FakeHost.open();
-    dir = mkdtempSync(join(tmpdir(), 'mesoctl-unprivileged-'));
-    chownSync(dir, NOBODY, NOBODY);
-    const layer = tar([
-      { path: 'bin/busybox', data: readFileSync('/bin/busybox'), mode: 0o755 },
-      { path: 'bin/sh', type: '2', linkPath: 'busybox' },
-      { path: 'www/index.html', data: 'hello\n' },
-    ]);
-    writeFileSync(join(dir, 'layer.tar'), layer);
-    registry = host.start(process.execPath, [
-      join(import.meta.dirname, 'one-image-registry.mjs'),
-      join(dir, 'layer.tar'),
-    ]);
-    await once(registry.stdout as Readable, 'data');
-    // The fake host gets what a workstation has: a tun device with udev's default mode, and a default route, which leads nowhere here.
-    host.shell(`set -e; mount -t tmpfs net /dev/net; mknod -m 666 /dev/net/tun c 10 200
+    beforeAll(async () => {
+      host = await FakeHost.open();
+      dir = mkdtempSync(join(tmpdir(), 'mesoctl-unprivileged-'));
+      chownSync(dir, NOBODY, NOBODY);
+      const layer = tar([
+        { path: 'bin/busybox', data: readFileSync('/bin/busybox'), mode: 0o755 },
+        { path: 'bin/sh', type: '2', linkPath: 'busybox' },
+        { path: 'www/index.html', data: 'hello\n' },
+      ]);
+      writeFileSync(join(dir, 'layer.tar'), layer);
+      registry = host.start(process.execPath, [
+        join(import.meta.dirname, 'one-image-registry.mjs'),
+        join(dir, 'layer.tar'),
+      ]);
+      await once(registry.stdout as Readable, 'data');
+      // The fake host gets what a workstation has: a tun device with udev's default mode, and a default route, which leads nowhere here.
+      host.shell(`set -e; mount -t tmpfs net /dev/net; mknod -m 666 /dev/net/tun c 10 200
       ip link add eth0 up type veth peer name peer0; ip link set peer0 up
       ip address add 192.0.2.1/24 dev eth0; ip route add default via 192.0.2.2`);
-    const user = [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'];
-    const env = { PATH: process.env.PATH, HOME: dir, TMPDIR: dir };
-    dev = host.start('setpriv', [...user, process.execPath, mesoctlPath, 'dev', '--services'], {
-      env,
-      stdio: 'ignore',
+      const user = [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups'];
+      const env = { PATH: process.env.PATH, HOME: dir, TMPDIR: dir };
+      dev = host.start('setpriv', [...user, process.execPath, mesoctlPath, 'dev', '--services'], {
+        env,
+        stdio: 'ignore',
+      });
+      commands = new CommandHost({ node: [...host.launcher, process.execPath] });
+      await until('the services respond', async () => (await mesoctl('app', 'list')).status === 0, { pollMs: 500 });
     });
-    commands = new CommandHost({ node: [...host.launcher, process.execPath] });
-    await until('the services respond', async () => (await mesoctl('app', 'list')).status === 0, { pollMs: 500 });
-  });
-  afterAll(async () => {
-    await commands?.stop();
-    if (dev?.kill('SIGTERM')) await once(dev, 'exit');
-    registry?.kill();
-    await host?.close();
-    await sweep(dir);
-  });
-
-  it('runs exec commands and COMMAND health checks inside the container', async () => {
-    const healthChecks = [
-      { protocol: 'COMMAND', command: { value: 'test -e /www/index.html' }, delaySeconds: 0, intervalSeconds: 1 },
-    ];
-    const container = { type: 'DOCKER', docker: { image: IMAGE } };
-    const app = { id: '/checked', cmd: 'busybox sleep 1000', cpus: 0.1, mem: 32, container, healthChecks };
-    writeFileSync(join(dir, 'app.json'), JSON.stringify(app));
-    const ran = await mesoctl('app', 'deploy', join(dir, 'app.json'));
-    expect(ran.status, ran.stderr).toBe(0);
-    expect(await mesoctl('app', 'exec', 'checked', '--', 'busybox cat /www/index.html; exit 3')).toMatchObject({
-      status: 3,
-      stdout: 'hello\n',
-      stderr: '',
+    afterAll(async () => {
+      await commands?.stop();
+      if (dev?.kill('SIGTERM')) await once(dev, 'exit');
+      registry?.kill();
+      await host?.close();
+      await sweep(dir);
     });
-  });
 
-  const publish = (name: string) =>
-    mesoctl(
-      'app',
-      'run',
-      name,
-      '--image',
-      IMAGE,
-      '--mem',
-      '32',
-      '--publish',
-      '80',
-      '--',
-      'busybox httpd -f -p 80 -h /www',
-    );
+    it('runs exec commands and COMMAND health checks inside the container', async () => {
+      const healthChecks = [
+        { protocol: 'COMMAND', command: { value: 'test -e /www/index.html' }, delaySeconds: 0, intervalSeconds: 1 },
+      ];
+      const container = { type: 'DOCKER', docker: { image: IMAGE } };
+      const app = { id: '/checked', cmd: 'busybox sleep 1000', cpus: 0.1, mem: 32, container, healthChecks };
+      writeFileSync(join(dir, 'app.json'), JSON.stringify(app));
+      const ran = await mesoctl('app', 'deploy', join(dir, 'app.json'));
+      expect(ran.status, ran.stderr).toBe(0);
+      expect(await mesoctl('app', 'exec', 'checked', '--', 'busybox cat /www/index.html; exit 3')).toMatchObject({
+        status: 3,
+        stdout: 'hello\n',
+        stderr: '',
+      });
+    });
 
-  /** Makes a program unusable on the fake host for the rest of the test. */
-  function uninstall(program: string): void {
-    const path = host.shell(`realpath "$(command -v ${program})"`).trim();
-    host.run('mount', ['--bind', '/dev/null', path]);
-    onTestFinished(() => void host.run('umount', [path]));
-  }
-
-  it.each([
-    ['slirp4netns', 'pasta'],
-    ['pasta', 'slirp4netns'],
-  ])('publishes a port with %s, and closes it with the app', async (name, other) => {
-    uninstall(other);
-    const ran = await publish(name);
-    expect(ran.status, ran.stderr).toBe(0);
-    const port = ran.stdout.trim().split(':').at(-1);
-    for (const ip of ['127.0.0.1', '192.0.2.1'])
-      await until(
-        `${ip} serves the page`,
-        () => host.try('curl', ['-s', '--noproxy', '*', `${ip}:${port}`]).stdout === 'hello\n',
+    const publish = (name: string) =>
+      mesoctl(
+        'app',
+        'run',
+        name,
+        '--image',
+        IMAGE,
+        '--mem',
+        '32',
+        '--publish',
+        '80',
+        '--',
+        'busybox httpd -f -p 80 -h /www',
       );
-    expect((await mesoctl('app', 'exec', name, '--', 'busybox wget -qO- 127.0.0.1')).stdout).toBe('hello\n');
-    expect((await mesoctl('app', 'scale', name, '0')).status).toBe(0);
-    await until('the port is closed', () => !host.run('ss', ['-ltn']).includes(`:${port} `));
-  });
 
-  it('suggests installing slirp4netns or omitting --publish when neither network helper exists', async () => {
-    uninstall('pasta');
-    uninstall('slirp4netns');
-    expect((await publish('unpublished')).stderr).toMatch(/apt-get install slirp4netns.+leave out --publish/s);
-    const { stdout } = await mesoctl('why', 'app', 'unpublished');
-    expect(stdout).toContain('slirp4netns');
-    expect(stdout).not.toContain('app logs');
-  });
-});
+    /** Makes a program unusable on the fake host for the rest of the test. */
+    function uninstall(program: string): void {
+      const path = host.shell(`realpath "$(command -v ${program})"`).trim();
+      host.run('mount', ['--bind', '/dev/null', path]);
+      onTestFinished(() => void host.run('umount', [path]));
+    }
+
+    it.each([
+      ['slirp4netns', 'pasta'],
+      ['pasta', 'slirp4netns'],
+    ])('publishes a port with %s, and closes it with the app', async (name, other) => {
+      uninstall(other);
+      const ran = await publish(name);
+      expect(ran.status, ran.stderr).toBe(0);
+      const port = ran.stdout.trim().split(':').at(-1);
+      for (const ip of ['127.0.0.1', '192.0.2.1'])
+        await until(
+          `${ip} serves the page`,
+          () => host.try('curl', ['-s', '--noproxy', '*', `${ip}:${port}`]).stdout === 'hello\n',
+        );
+      expect((await mesoctl('app', 'exec', name, '--', 'busybox wget -qO- 127.0.0.1')).stdout).toBe('hello\n');
+      expect((await mesoctl('app', 'scale', name, '0')).status).toBe(0);
+      await until('the port is closed', () => !host.run('ss', ['-ltn']).includes(`:${port} `));
+    });
+
+    it('suggests installing slirp4netns or omitting --publish when neither network helper exists', async () => {
+      uninstall('pasta');
+      uninstall('slirp4netns');
+      expect((await publish('unpublished')).stderr).toMatch(/apt-get install slirp4netns.+leave out --publish/s);
+      const { stdout } = await mesoctl('why', 'app', 'unpublished');
+      expect(stdout).toContain('slirp4netns');
+      expect(stdout).not.toContain('app logs');
+    });
+  },
+);

@@ -128,7 +128,9 @@ describe('tar archives of other writers', () => {
 });
 
 // These tests are for the decompressor of Node 22 and later, on which the `node` tier runs this file. Node 20 uses the program.
-describe.runIf('createZstdDecompress' in zlib || spawnSync('zstd', ['--version']).status === 0)('zstd', () => {
+const hasZstd = 'createZstdDecompress' in zlib || spawnSync('zstd', ['--version']).status === 0;
+
+describe.runIf(hasZstd)('zstd (needs Node 22.15 or the zstd program)', () => {
   const plain = tar([FILE]);
   const frames = [plain.subarray(0, 515), Buffer.alloc(0), plain.subarray(515)].map(zstdFrame);
 
