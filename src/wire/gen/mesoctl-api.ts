@@ -746,6 +746,8 @@ export interface Agent {
   containerizers?: string[] | undefined;
   /** it honours the task labels mesoctl.docker.* */
   docker_semantics?: boolean | undefined;
+  /** it runs tasks with secret references and honours the task label mesoctl.file_modes */
+  supports_secrets?: boolean | undefined;
 }
 export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
@@ -766,6 +768,7 @@ export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () 
   { no: 16, name: "domain", label: 'optional', kind: 'message', message: mesos.DomainInfo },
   { no: 17, name: "containerizers", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 18, name: "docker_semantics", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 19, name: "supports_secrets", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type Agent_State = 'UNKNOWN' | 'ACTIVE' | 'DISCONNECTED' | 'UNREACHABLE' | 'RECOVERED' | 'DRAINING' | 'DRAINED' | 'DEACTIVATED';

@@ -436,6 +436,8 @@ export interface Register {
   containerizers?: string[] | undefined;
   /** honours the task labels mesoctl.docker.* */
   docker_semantics?: boolean | undefined;
+  /** uses RunTasks.secrets and honours the task label mesoctl.file_modes */
+  supports_secrets?: boolean | undefined;
 }
 export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Register', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -451,6 +453,7 @@ export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Regi
   { no: 11, name: "oversubscribed_resources", label: 'repeated', kind: 'message', message: mesos.Resource },
   { no: 12, name: "containerizers", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 13, name: "docker_semantics", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 14, name: "supports_secrets", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Reregisters a known agent with its full state. `agent_info.id` is set. */
@@ -486,6 +489,8 @@ export interface Reregister {
   containerizers?: string[] | undefined;
   /** honours the task labels mesoctl.docker.* */
   docker_semantics?: boolean | undefined;
+  /** see Register.supports_secrets */
+  supports_secrets?: boolean | undefined;
 }
 export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.Reregister', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -506,6 +511,7 @@ export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.
   { no: 16, name: "oversubscribed_resources", label: 'repeated', kind: 'message', message: mesos.Resource },
   { no: 17, name: "containerizers", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 18, name: "docker_semantics", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 19, name: "supports_secrets", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Sent with both fields whenever either changes. */
@@ -655,6 +661,8 @@ export interface RunTasks {
   group: boolean;
   /** false: the executor must be running already */
   launch_executor: boolean;
+  /** one for each distinct reference that the agent must resolve */
+  secrets?: ResolvedSecret[] | undefined;
 }
 export const RunTasks: MessageType<RunTasks> = messageType('mesoctl.link.v1.RunTasks', () => [
   { no: 1, name: "framework_info", label: 'required', kind: 'message', message: mesos.FrameworkInfo },
@@ -662,8 +670,10 @@ export const RunTasks: MessageType<RunTasks> = messageType('mesoctl.link.v1.RunT
   { no: 3, name: "executor", label: 'optional', kind: 'message', message: mesos.ExecutorInfo },
   { no: 4, name: "group", label: 'required', kind: 'scalar', scalar: 'bool' },
   { no: 5, name: "launch_executor", label: 'required', kind: 'scalar', scalar: 'bool' },
+  { no: 6, name: "secrets", label: 'repeated', kind: 'message', message: ResolvedSecret },
 ], {
   write(w, m, f, unset) {
+    if (m.secrets !== undefined) f[6](w, m.secrets);
     f[5](w, m.launch_executor ?? unset('launch_executor'));
     f[4](w, m.group ?? unset('group'));
     if (m.executor !== undefined) f[3](w, m.executor);
@@ -679,12 +689,25 @@ export const RunTasks: MessageType<RunTasks> = messageType('mesoctl.link.v1.RunT
         case 26: m.executor = f[3](r, m.executor); break;
         case 32: m.group = f[4](r); break;
         case 40: m.launch_executor = f[5](r); break;
+        case 50: m.secrets = f[6](r, m.secrets); break;
         default: other(r, m, tag);
       }
     }
     return m.framework_info !== undefined && m.group !== undefined && m.launch_executor !== undefined;
   },
 });
+
+/** The value of a secret reference. It must never be logged or written to a disk. */
+export interface ResolvedSecret {
+  /** exactly as the task or executor spells it */
+  reference: mesos.Secret_Reference;
+  /** only the selected member if the reference has a key */
+  value: Uint8Array;
+}
+export const ResolvedSecret: MessageType<ResolvedSecret> = messageType('mesoctl.link.v1.ResolvedSecret', () => [
+  { no: 1, name: "reference", label: 'required', kind: 'message', message: mesos.Secret_Reference },
+  { no: 2, name: "value", label: 'required', kind: 'scalar', scalar: 'bytes' },
+]);
 
 export interface KillTask {
   framework_id: mesos.FrameworkID;

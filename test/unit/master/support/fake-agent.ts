@@ -69,6 +69,7 @@ export class FakeAgent {
   /** Whether the agent's version supports resizing tasks. */
   resizesTasks: boolean;
   hasDockerSemantics: boolean | undefined;
+  supportsSecrets: boolean | undefined;
   /** While false, launches, operations and resize requests from the master are lost. */
   hears = true;
   #uuids = 0;
@@ -132,6 +133,7 @@ export class FakeAgent {
         ip: this.ip,
         resizes_tasks: this.resizesTasks,
         docker_semantics: this.hasDockerSemantics,
+        supports_secrets: this.supportsSecrets,
         ...this.#own,
       },
     });
@@ -154,6 +156,7 @@ export class FakeAgent {
         instance: this.#own.instance,
         resizes_tasks: this.resizesTasks,
         docker_semantics: this.hasDockerSemantics,
+        supports_secrets: this.supportsSecrets,
         ...change,
       },
     });

@@ -38,6 +38,7 @@ export function buildRegistrationMessages({ options, state, streams }: TaskConte
     tells_executor_ends: true,
     resizes_tasks: true,
     docker_semantics: true,
+    supports_secrets: true,
     ...(options.instance === undefined ? {} : { instance: options.instance }),
     ...(options.mesoctlVersion === undefined ? {} : { mesoctl_version: options.mesoctlVersion }),
     ...(options.config.containerizers === undefined ? {} : { containerizers: [...options.config.containerizers] }),

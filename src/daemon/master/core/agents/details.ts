@@ -38,6 +38,7 @@ export function parseAgentDetails(
     | 'oversubscribed_resources'
     | 'containerizers'
     | 'docker_semantics'
+    | 'supports_secrets'
   >,
   agentId: string,
   remoteIp: string,
@@ -71,6 +72,7 @@ export function parseAgentDetails(
     resizesTasks: message.resizes_tasks === true,
     containerizers: message.containerizers ?? [],
     hasDockerSemantics: message.docker_semantics === true,
+    supportsSecrets: message.supports_secrets === true,
   };
 }
 

@@ -60,6 +60,8 @@ export interface AgentDetails {
   readonly containerizers: readonly string[];
   /** Whether the agent honours the labels of wire/docker-semantics.ts. */
   readonly hasDockerSemantics: boolean;
+  /** Whether the agent runs tasks with secret references and file modes. */
+  readonly supportsSecrets: boolean;
 }
 
 export class AgentRecord extends AllocationOwner implements AgentView {
@@ -179,6 +181,9 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   }
   get hasDockerSemantics(): boolean {
     return this.#details.hasDockerSemantics;
+  }
+  get supportsSecrets(): boolean {
+    return this.#details.supportsSecrets;
   }
   get connected(): boolean {
     return this.link !== undefined;

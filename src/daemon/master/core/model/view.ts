@@ -106,6 +106,8 @@ export interface AgentView extends Revisioned {
   readonly containerizers: readonly string[];
   /** Whether the agent honours the labels of wire/docker-semantics.ts. */
   readonly hasDockerSemantics: boolean;
+  /** Whether the agent runs tasks with secret references and file modes. */
+  readonly supportsSecrets: boolean;
   /** The agent's libprocess UPID: `slave(1)@ip:port`. */
   readonly pid: string;
   readonly ip: string;

@@ -68,6 +68,7 @@ function registeredAgent(agent: AgentView): api.Agent {
     domain: info.domain,
     containerizers: agent.containerizers.length === 0 ? undefined : [...agent.containerizers],
     docker_semantics: agent.hasDockerSemantics || undefined,
+    supports_secrets: agent.supportsSecrets || undefined,
     total: toApiAmounts(total),
     reserved: someAmounts(total.reserved()),
     revocable: someAmounts(total.revocable()),

@@ -148,6 +148,7 @@ export const filterAgent = defineFilteredView<AgentView, ViewAuthorizer>()(
     ...([
       'containerizers',
       'hasDockerSemantics',
+      'supportsSecrets',
       'connectionSinceUnixMs',
       'active',
       'deactivation',
