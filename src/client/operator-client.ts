@@ -9,6 +9,7 @@ import { type Address, formatAddress, parseAddress, parseAddresses } from '../ne
 import { createConnectionPool } from '../net/dial.js';
 import * as master from '../wire/gen/master.js';
 import * as extension from '../wire/gen/mesoctl-api.js';
+import type * as secrets from '../wire/gen/mesoctl-secrets.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type { MessageType } from '../wire/schema.js';
 import type { Access } from './access.js';
@@ -101,6 +102,8 @@ const LOOKUPS: ReadonlySet<string> = new Set([
   'LIST_USERS',
   'STORE_READ',
   'LEASE_GET',
+  'LIST_SECRETS',
+  'READ_SECRET',
 ]);
 /** Idempotent calls, which are safe to retry. */
 const REPEATABLE: ReadonlySet<string> = new Set(['LEASE_TAKE', 'LEASE_RELEASE']);
@@ -292,6 +295,35 @@ export class OperatorClient {
    */
   getReleases(options: CallOptions = {}): Promise<extension.Response_Releases> {
     return this.#callForField({ type: 'GET_RELEASES' }, 'releases', options);
+  }
+
+  /**
+   * Creates a secret, or changes its value or roles. Specific to mesoctl. Rejects with REFUSED while a follower runs a
+   * release without secrets. After OUTCOME_UNKNOWN, repeat the call: an unchanged value creates no second version.
+   */
+  setSecret(request: secrets.SetSecret, options: CallOptions = {}): Promise<secrets.SetSecretResult> {
+    return this.#callForField({ type: 'SET_SECRET', set_secret: request }, 'set_secret', options);
+  }
+
+  /** Returns the metadata of the secrets that the caller may see, sorted by name. Specific to mesoctl. */
+  async listSecrets(
+    request: secrets.ListSecrets = {},
+    options: CallOptions = {},
+  ): Promise<readonly secrets.SecretInfo[]> {
+    return (await this.callExtension({ type: 'LIST_SECRETS', list_secrets: request }, options)).secrets ?? [];
+  }
+
+  /**
+   * Returns the value of a secret. Specific to mesoctl. Rejects with NOT_FOUND if the secret is missing or belongs to
+   * other roles, and with REFUSED if its value is lost.
+   */
+  readSecret(request: secrets.ReadSecret, options: CallOptions = {}): Promise<secrets.SecretValue> {
+    return this.#callForField({ type: 'READ_SECRET', read_secret: request }, 'secret_value', options);
+  }
+
+  /** Deletes a secret with all its versions, even if apps use it. Specific to mesoctl. */
+  async deleteSecret(request: secrets.DeleteSecret, options: CallOptions = {}): Promise<void> {
+    await this.callExtension({ type: 'DELETE_SECRET', delete_secret: request }, options);
   }
 
   /** Applies a Raft membership change and resolves with the resulting members. Never retried. Specific to mesoctl. */

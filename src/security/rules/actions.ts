@@ -89,8 +89,11 @@ export const MESOS_ACTIONS: Readonly<Record<MesosActionName, MesosAction>> = TAB
  * - `administer`: manage masters, snapshots, accounts, tokens and certificates.
  * - `view_apps`, `change_apps`: use the services API. Each app or job is also checked against the Mesos actions that it
  *   needs.
+ * - `view_secrets`, `reveal_secrets`, `change_secrets`: list secrets, read their values, and set or delete them.
  */
-export type MesoctlActionName = 'view_masters' | 'administer' | 'view_apps' | 'change_apps';
+export type MesoctlActionName = 'view_masters' | 'administer' | 'view_apps' | 'change_apps' | SecretAction;
+
+export type SecretAction = 'view_secrets' | 'reveal_secrets' | 'change_secrets';
 
 export type Action = MesosActionName | MesoctlActionName;
 

@@ -221,6 +221,7 @@ class StreamModel implements ClusterModel {
       case 'COUNTED':
         if (event.counted !== undefined) this.#historyRecorder.onCounts(event.counted, event.time);
         break;
+      case 'SECRETS_UPDATED':
       case 'HEARTBEAT':
       case 'UNKNOWN':
         break;

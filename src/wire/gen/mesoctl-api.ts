@@ -2,6 +2,7 @@
 import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 import * as master from './master.js';
+import * as mesoctl_secrets from './mesoctl-secrets.js';
 import * as mesoctl_security from './mesoctl-security.js';
 import * as mesoctl_store from './mesoctl-store.js';
 import * as mesos from './mesos.js';
@@ -38,6 +39,10 @@ export interface Call {
   lease_take?: mesoctl_store.TakeLease | undefined;
   lease_release?: mesoctl_store.ReleaseLease | undefined;
   lease_get?: mesoctl_store.GetLease | undefined;
+  set_secret?: mesoctl_secrets.SetSecret | undefined;
+  list_secrets?: mesoctl_secrets.ListSecrets | undefined;
+  read_secret?: mesoctl_secrets.ReadSecret | undefined;
+  delete_secret?: mesoctl_secrets.DeleteSecret | undefined;
 }
 export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -65,10 +70,14 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
   { no: 23, name: "lease_take", label: 'optional', kind: 'message', message: mesoctl_store.TakeLease },
   { no: 24, name: "lease_release", label: 'optional', kind: 'message', message: mesoctl_store.ReleaseLease },
   { no: 25, name: "lease_get", label: 'optional', kind: 'message', message: mesoctl_store.GetLease },
+  { no: 26, name: "set_secret", label: 'optional', kind: 'message', message: mesoctl_secrets.SetSecret },
+  { no: 27, name: "list_secrets", label: 'optional', kind: 'message', message: mesoctl_secrets.ListSecrets },
+  { no: 28, name: "read_secret", label: 'optional', kind: 'message', message: mesoctl_secrets.ReadSecret },
+  { no: 29, name: "delete_secret", label: 'optional', kind: 'message', message: mesoctl_secrets.DeleteSecret },
 ]);
 
-export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES';
-export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30 }, 'UNKNOWN');
+export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET';
+export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34 }, 'UNKNOWN');
 
 /** Requests a scheduler's recent calls and their outcomes. */
 export interface Call_FrameworkCalls {
@@ -135,7 +144,7 @@ export const Call_Why: MessageType<Call_Why> = messageType('mesoctl.api.v1.Call.
 ]);
 
 export interface Call_Subscribe {
-  /** The kinds of objects to stream; empty means all. COUNTED is sent only to subscribers of all kinds. */
+  /** The kinds of objects to stream; empty means all except SECRETS. COUNTED is sent only to subscribers of all those. */
   kinds?: Kind[] | undefined;
   /** the stream ends after SNAPSHOT_END */
   snapshot_only?: boolean | undefined;
@@ -206,8 +215,8 @@ export const Call_Find: MessageType<Call_Find> = messageType('mesoctl.api.v1.Cal
 ]);
 
 /** The kinds of cluster objects. */
-export type Kind = 'UNKNOWN_KIND' | 'AGENTS' | 'FRAMEWORKS' | 'TASKS' | 'OFFERS' | 'ROLES';
-export const Kind: EnumType<Kind> = enumType('mesoctl.api.v1.Kind', { UNKNOWN_KIND: 0, AGENTS: 1, FRAMEWORKS: 2, TASKS: 3, OFFERS: 4, ROLES: 5 }, 'UNKNOWN_KIND');
+export type Kind = 'UNKNOWN_KIND' | 'AGENTS' | 'FRAMEWORKS' | 'TASKS' | 'OFFERS' | 'ROLES' | 'SECRETS';
+export const Kind: EnumType<Kind> = enumType('mesoctl.api.v1.Kind', { UNKNOWN_KIND: 0, AGENTS: 1, FRAMEWORKS: 2, TASKS: 3, OFFERS: 4, ROLES: 5, SECRETS: 6 }, 'UNKNOWN_KIND');
 
 export interface Response {
   type: Call_Type;
@@ -231,6 +240,10 @@ export interface Response {
   /** for LEASE_TAKE and LEASE_GET; unset if the lease is free */
   lease?: mesoctl_store.Lease | undefined;
   releases?: Response_Releases | undefined;
+  set_secret?: mesoctl_secrets.SetSecretResult | undefined;
+  /** LIST_SECRETS: sorted by name; DELETE_SECRET: the deleted secret */
+  secrets?: mesoctl_secrets.SecretInfo[] | undefined;
+  secret_value?: mesoctl_secrets.SecretValue | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -251,6 +264,9 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 16, name: "store_written", label: 'optional', kind: 'message', message: mesoctl_store.Written },
   { no: 17, name: "lease", label: 'optional', kind: 'message', message: mesoctl_store.Lease },
   { no: 18, name: "releases", label: 'optional', kind: 'message', message: Response_Releases },
+  { no: 19, name: "set_secret", label: 'optional', kind: 'message', message: mesoctl_secrets.SetSecretResult },
+  { no: 20, name: "secrets", label: 'repeated', kind: 'message', message: mesoctl_secrets.SecretInfo },
+  { no: 21, name: "secret_value", label: 'optional', kind: 'message', message: mesoctl_secrets.SecretValue },
 ]);
 
 export interface Response_Releases {
@@ -1072,6 +1088,7 @@ export interface Event {
   offers_ended?: Event_OfferEnded[] | undefined;
   roles_updated?: Event_RolesUpdated | undefined;
   counted?: Counts | undefined;
+  secrets_updated?: mesoctl_secrets.SecretsUpdated | undefined;
 }
 export const Event: MessageType<Event> = messageType('mesoctl.api.v1.Event', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Event_Type },
@@ -1090,10 +1107,11 @@ export const Event: MessageType<Event> = messageType('mesoctl.api.v1.Event', () 
   { no: 14, name: "offers_ended", label: 'repeated', kind: 'message', message: Event_OfferEnded },
   { no: 15, name: "roles_updated", label: 'optional', kind: 'message', message: Event_RolesUpdated },
   { no: 16, name: "counted", label: 'optional', kind: 'message', message: Counts },
+  { no: 17, name: "secrets_updated", label: 'optional', kind: 'message', message: mesoctl_secrets.SecretsUpdated },
 ]);
 
-export type Event_Type = 'UNKNOWN' | 'SUBSCRIBED' | 'SNAPSHOT' | 'SNAPSHOT_END' | 'HEARTBEAT' | 'AGENTS_UPDATED' | 'AGENT_REMOVED' | 'AGENTS_USED' | 'FRAMEWORKS_UPDATED' | 'FRAMEWORK_REMOVED' | 'FRAMEWORKS_USED' | 'TASKS_UPDATED' | 'TASKS_REMOVED' | 'OFFERS_MADE' | 'OFFERS_ENDED' | 'ROLES_UPDATED' | 'COUNTED';
-export const Event_Type: EnumType<Event_Type> = enumType('mesoctl.api.v1.Event.Type', { UNKNOWN: 0, SUBSCRIBED: 1, SNAPSHOT: 2, SNAPSHOT_END: 3, HEARTBEAT: 4, AGENTS_UPDATED: 5, AGENT_REMOVED: 6, AGENTS_USED: 7, FRAMEWORKS_UPDATED: 8, FRAMEWORK_REMOVED: 9, FRAMEWORKS_USED: 10, TASKS_UPDATED: 11, TASKS_REMOVED: 12, OFFERS_MADE: 13, OFFERS_ENDED: 14, ROLES_UPDATED: 15, COUNTED: 16 }, 'UNKNOWN');
+export type Event_Type = 'UNKNOWN' | 'SUBSCRIBED' | 'SNAPSHOT' | 'SNAPSHOT_END' | 'HEARTBEAT' | 'AGENTS_UPDATED' | 'AGENT_REMOVED' | 'AGENTS_USED' | 'FRAMEWORKS_UPDATED' | 'FRAMEWORK_REMOVED' | 'FRAMEWORKS_USED' | 'TASKS_UPDATED' | 'TASKS_REMOVED' | 'OFFERS_MADE' | 'OFFERS_ENDED' | 'ROLES_UPDATED' | 'COUNTED' | 'SECRETS_UPDATED';
+export const Event_Type: EnumType<Event_Type> = enumType('mesoctl.api.v1.Event.Type', { UNKNOWN: 0, SUBSCRIBED: 1, SNAPSHOT: 2, SNAPSHOT_END: 3, HEARTBEAT: 4, AGENTS_UPDATED: 5, AGENT_REMOVED: 6, AGENTS_USED: 7, FRAMEWORKS_UPDATED: 8, FRAMEWORK_REMOVED: 9, FRAMEWORKS_USED: 10, TASKS_UPDATED: 11, TASKS_REMOVED: 12, OFFERS_MADE: 13, OFFERS_ENDED: 14, ROLES_UPDATED: 15, COUNTED: 16, SECRETS_UPDATED: 17 }, 'UNKNOWN');
 
 export interface Event_Subscribed {
   info: Response_Info;
@@ -1126,6 +1144,7 @@ export interface Event_Snapshot {
   offers?: Offer[] | undefined;
   roles?: Role[] | undefined;
   counts?: Counts | undefined;
+  secrets?: mesoctl_secrets.SecretInfo[] | undefined;
 }
 export const Event_Snapshot: MessageType<Event_Snapshot> = messageType('mesoctl.api.v1.Event.Snapshot', () => [
   { no: 1, name: "agents", label: 'repeated', kind: 'message', message: Agent },
@@ -1134,6 +1153,7 @@ export const Event_Snapshot: MessageType<Event_Snapshot> = messageType('mesoctl.
   { no: 4, name: "offers", label: 'repeated', kind: 'message', message: Offer },
   { no: 5, name: "roles", label: 'repeated', kind: 'message', message: Role },
   { no: 6, name: "counts", label: 'optional', kind: 'message', message: Counts },
+  { no: 7, name: "secrets", label: 'repeated', kind: 'message', message: mesoctl_secrets.SecretInfo },
 ]);
 
 export interface Event_AgentsUpdated {

@@ -59,6 +59,10 @@ const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {
   LEASE_RELEASE: 'lease_release',
   LEASE_GET: 'lease_get',
   GET_RELEASES: null,
+  SET_SECRET: 'set_secret',
+  LIST_SECRETS: null,
+  READ_SECRET: 'read_secret',
+  DELETE_SECRET: 'delete_secret',
 };
 
 /**
@@ -126,7 +130,7 @@ function validateResize({ cpus, mem_mb, task_id }: api.Call_ResizeTask): Rejecti
 }
 
 function validateFind({ kind, reference, limit, framework_id }: api.Call_Find): Rejection | undefined {
-  if (kind === 'UNKNOWN_KIND') return unknownKind('find.kind');
+  if (kind === 'UNKNOWN_KIND' || kind === 'SECRETS') return unknownKind('find.kind');
   if (reference.length > MAX_ENTITY_REFERENCE_CHARS)
     return reject('invalid', `Expecting 'find.reference' to have at most ${MAX_ENTITY_REFERENCE_CHARS} characters`);
   if (limit !== undefined && limit > MAX_FIND_LIMIT)

@@ -5,6 +5,7 @@ import type { Allocator } from '../../../offers/allocator/allocator.js';
 import type { Approver } from '../../../security/rules/approver.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { MasterConfig } from '../../config/master-config.js';
+import type { Secrets } from './secrets.js';
 
 /** The subset of `MasterConfig` that the core uses. */
 export type MasterCoreConfig = Pick<
@@ -47,6 +48,8 @@ export interface MasterCoreOptions {
   readonly allocator: Allocator;
   /** Authorizes actions and reads. */
   readonly approver: Approver;
+  /** The secret store. If undefined, no secret exists. */
+  readonly secrets?: Secrets | undefined;
   readonly random: Random;
   readonly startedAt: Instant;
   /**

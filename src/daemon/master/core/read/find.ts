@@ -57,6 +57,7 @@ export function findEntities(view: MasterView, find: api.Call_Find): api.Respons
       for (const role of view.roles())
         if (search.matches(role.name, undefined, 0, 0)) search.add(() => ({ role: toApiRole(role) }));
       break;
+    case 'SECRETS':
     case 'UNKNOWN_KIND':
       break;
   }

@@ -12,6 +12,7 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { Counters } from '../metrics/counters.js';
 import { EventCounters } from '../metrics/event-counters.js';
 import type { MasterCoreConfig, MasterCoreOptions } from '../options.js';
+import { NO_SECRETS, type Secrets } from '../secrets.js';
 import { IncrementalWork } from './incremental-work.js';
 import { KeyedQueue } from './keyed-queue.js';
 import { Outbox } from './outbox.js';
@@ -25,6 +26,7 @@ export class Context {
   readonly masterInfo: mesos.MasterInfo;
   readonly allocator: Allocator;
   readonly approver: Approver;
+  readonly secrets: Secrets;
   readonly random: Random;
   readonly state: MasterState;
   readonly timers = new Timers<() => void>();
@@ -45,6 +47,7 @@ export class Context {
     this.masterInfo = options.masterInfo;
     this.allocator = options.allocator;
     this.approver = options.approver;
+    this.secrets = options.secrets ?? NO_SECRETS;
     this.random = options.random;
     this.now = options.startedAt;
     this.#ownerOf = options.ownerOf;
