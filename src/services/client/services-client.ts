@@ -3,7 +3,7 @@
  * responses become errors with a suggested fix.
  */
 import { MesoError } from '../../base/error.js';
-import type { AppHistory, AppListPage, AppReport, JobReport, ProblemsReport } from '../http/reports.js';
+import type { AppHistory, AppListPage, AppReport, JobReport, ProblemsReport, SecretUse } from '../http/reports.js';
 import type { Run } from '../jobs/protocol.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { GroupSettings } from '../spec/read-group.js';
@@ -77,6 +77,16 @@ export class ServicesClient {
    */
   async accountDefaults(signal: AbortSignal): Promise<AccountDefaults> {
     return ((await this.#requestOptional('/mesoctl/v1/defaults', signal)) as AccountDefaults | undefined) ?? {};
+  }
+
+  /**
+   * Lists the apps and jobs that name the secret, or any secret if `name` is undefined. It omits those that the caller
+   * may not see. A scheduler that predates this route has none.
+   */
+  async secretUses(name: string | undefined, signal: AbortSignal): Promise<readonly SecretUse[]> {
+    const query = name === undefined ? '' : `?${new URLSearchParams({ name })}`;
+    const response = await this.#requestOptional(`/mesoctl/v1/secret-uses${query}`, signal);
+    return (response as { readonly uses: readonly SecretUse[] } | undefined)?.uses ?? [];
   }
 
   async history(id: string, signal: AbortSignal): Promise<AppHistory> {

@@ -2,6 +2,7 @@
 import type { EndedTask } from '../core/instances/ended-tasks.js';
 import type { App, ChangeAuthorAndMessage, Instance, Rollout, TaskFailure } from '../core/model.js';
 import type { AppState, ServiceProblem } from '../core/problems.js';
+import type { SecretStatus, UnavailableSecret } from '../core/secrets/secret-status.js';
 import type { LaunchQueueStatus, ReservationStatus } from '../core/view.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -38,6 +39,10 @@ export interface AppReport {
   readonly rollout?: Rollout | undefined;
   readonly lastFailure?: TaskFailure | undefined;
   readonly wait?: LaunchQueueStatus | undefined;
+  /** Undefined if the definition names no secret. */
+  readonly secrets?: readonly SecretStatus[] | undefined;
+  /** The secret for which instances or a rollout are waiting. */
+  readonly awaitedSecret?: UnavailableSecret | undefined;
   readonly instances?: readonly InstanceReport[] | undefined;
   /** The most recently ended tasks, newest first. Present together with `instances`. */
   readonly endedTasks?: readonly EndedTask[] | undefined;
@@ -77,4 +82,17 @@ export interface AppHistory {
  */
 export interface JobReport extends Job {
   readonly runs: readonly Run[];
+  /** Undefined if the definition names no secret. */
+  readonly secrets?: readonly SecretStatus[] | undefined;
+  /** The secret for which a run is waiting. */
+  readonly awaitedSecret?: UnavailableSecret | undefined;
+}
+
+/** One secret of one app or job. GET /mesoctl/v1/secret-uses returns `{uses: SecretUse[]}`; `?name=` selects one secret. */
+export interface SecretUse extends SecretStatus {
+  readonly kind: 'app' | 'job';
+  readonly id: string;
+  readonly role: string;
+  /** True if a new version replaces instances: `onChange` is `restart`, and the app is not scaled to zero. */
+  readonly restarts: boolean;
 }
