@@ -4,6 +4,7 @@
  */
 
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { formatContainerTaskId, parseTaskId } from '../../services/core/instances/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
@@ -20,6 +21,7 @@ import {
   findNewlyFailedTask,
   type LabelledTaskId,
   lastEndedTasks,
+  listEndedTasks,
   listHostsNotReregistered,
   listTasksWithLogs,
   maxLogLabelWidth,
@@ -28,6 +30,7 @@ import { refuseUnknownContainer } from './pod-containers.js';
 
 export interface AppLogFlags extends ServicesSessionFlags {
   readonly follow: boolean;
+  readonly previous?: boolean | undefined;
   readonly stdout: boolean;
   readonly stderr: boolean;
   readonly tail?: number | undefined;
@@ -51,7 +54,8 @@ export function showAppLogs(target: string, flags: AppLogFlags): Promise<number>
     const out = { write, printMessage, interrupt: interrupts.stage(0) };
     try {
       const logs = new AppLogs(session, flags, out, instance);
-      await (flags.follow ? logs.follow(report) : logs.print(report));
+      if (flags.previous === true) await logs.printPrevious(report);
+      else await (flags.follow ? logs.follow(report) : logs.print(report));
       return interrupts.first === undefined ? 0 : 128 + interrupts.first.signal;
     } finally {
       interrupts.close();
@@ -78,7 +82,6 @@ class AppLogs {
   /** Prints the current logs without following them. */
   async print(report: AppReport): Promise<void> {
     const tasks = this.#chosen(listTasksWithLogs(report, this.#instance));
-    const { lastFailure } = report;
     const absent = listHostsNotReregistered(report, this.#instance);
     if (absent.length > 0) {
       const message = `cannot read the logs of ${appDisplayName(report.id)} on ${replaceControlChars(absent.join(', '))}: not connected to the master`;
@@ -87,18 +90,51 @@ class AppLogs {
       this.#out.printMessage(message);
     }
     if (tasks.length === 0) {
-      const ended = this.#chosen(lastEndedTasks(report, this.#instance));
-      // An older scheduler reports the last failure only.
-      if (ended.length === 0 && lastFailure !== undefined && this.#instance === undefined)
-        ended.push({ taskId: this.#siblingTaskId(lastFailure.taskId), label: '' });
-      const subject = [appDisplayName(report.id), this.#instance].filter(Boolean).join('/');
-      if (ended.length > 0) this.#out.printMessage(`${subject} is not running; showing the logs of its last task`);
+      const ended = this.#lastEnded(report);
+      if (ended.length > 0)
+        this.#out.printMessage(`${this.#subject(report)} is not running; showing the logs of its last task`);
       tasks.push(...ended);
     }
     if (tasks.length === 0)
       throw new MesoError('NOT_FOUND', this.#missing(report), {
         suggestions: [sh`mesoctl app show ${appDisplayName(report.id)}`],
       });
+    await this.#readAll(report, tasks);
+  }
+
+  /** Prints the logs of the task that terminated last, even if others are running. */
+  async printPrevious(report: AppReport): Promise<void> {
+    const tasks = this.#lastEnded(report);
+    if (tasks.length === 0)
+      throw new MesoError(
+        'NOT_FOUND',
+        `cannot show previous logs: ${this.#subject(report)} has no recently terminated task`,
+        {
+          suggestions: [
+            sh`mesoctl app logs ${appDisplayName(report.id)}`,
+            sh`mesoctl app show ${appDisplayName(report.id)}`,
+          ],
+        },
+      );
+    const ageOf = (at: number) => formatAgeSince(at / 1000, this.#session.nowMs() / 1000);
+    const endedTasks = listEndedTasks(report);
+    for (const { label, taskId } of tasks) {
+      const end = endedTasks.find((task) => task.taskId === taskId);
+      if (end !== undefined)
+        this.#out.printMessage(
+          `${label} terminated ${ageOf(end.at)} ago: ${replaceControlChars(end.message || end.state)}`,
+        );
+    }
+    const { lastFailure } = report;
+    const isFailureShown = lastEndedTasks(report, undefined).some(({ taskId }) => taskId === lastFailure?.taskId);
+    if (lastFailure !== undefined && !isFailureShown && this.#instance === undefined)
+      this.#out.printMessage(
+        `another task failed ${ageOf(lastFailure.at)} ago: ${sh`mesoctl task logs ${lastFailure.taskId} --stderr`}`,
+      );
+    await this.#readAll(report, tasks);
+  }
+
+  async #readAll(report: AppReport, tasks: readonly LabelledTaskId[]): Promise<void> {
     for (const task of tasks)
       if (!this.#out.interrupt.aborted) await this.#read(task, tasks.length > 1 ? maxLogLabelWidth(report) : undefined);
   }
@@ -135,6 +171,19 @@ class AppLogs {
   #chosen(tasks: readonly LabelledTaskId[]): LabelledTaskId[] {
     const { container } = this.#flags;
     return tasks.filter(({ taskId }) => container === undefined || parseTaskId(taskId)?.container === container);
+  }
+
+  #lastEnded(report: AppReport): LabelledTaskId[] {
+    const ended = lastEndedTasks(report, this.#instance);
+    const chosen = this.#chosen(ended);
+    // The last failure names only one container of a pod.
+    return chosen.length > 0
+      ? chosen
+      : ended.slice(0, 1).map((task) => ({ ...task, taskId: this.#siblingTaskId(task.taskId) }));
+  }
+
+  #subject({ id }: AppReport): string {
+    return [appDisplayName(id), this.#instance].filter(Boolean).join('/');
   }
 
   /** Returns the ID of the task that ran the requested container in the same pod instance as `taskId`. */

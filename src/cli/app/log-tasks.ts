@@ -1,4 +1,6 @@
 /** Selects the tasks of an app whose logs can be read. */
+
+import type { EndedTask } from '../../services/core/instances/ended-tasks.js';
 import { formatContainerTaskId, parseTaskId } from '../../services/core/instances/instance-id.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { instanceUuid } from './app-name.js';
@@ -46,12 +48,25 @@ export function listHostsNotReregistered(
   return [...new Set(absent.flatMap(({ place }) => place?.host ?? []))];
 }
 
+/**
+ * Returns the app's terminated tasks, newest first. The last failure is included even if a large deployment has evicted
+ * it from `endedTasks`, or if the scheduler is of a release that reports nothing else.
+ */
+export function listEndedTasks({
+  endedTasks = [],
+  lastFailure,
+}: Pick<AppReport, 'endedTasks' | 'lastFailure'>): readonly EndedTask[] {
+  if (lastFailure === undefined || endedTasks.some(({ taskId }) => taskId === lastFailure.taskId)) return endedTasks;
+  const { agentId = '', at, message, state, taskId } = lastFailure;
+  return [...endedTasks, { taskId, agentId, state, message, at }];
+}
+
 /** The tasks of the instance that ended last, among those that `instanceRef` matches. */
 export function lastEndedTasks(
-  { endedTasks = [] }: Pick<AppReport, 'endedTasks'>,
+  report: Pick<AppReport, 'endedTasks' | 'lastFailure'>,
   instanceRef: string | undefined,
 ): LabelledTaskId[] {
-  const named = endedTasks.flatMap(({ taskId }) => {
+  const named = listEndedTasks(report).flatMap(({ taskId }) => {
     const name = parseTaskId(taskId);
     return name === undefined
       ? []

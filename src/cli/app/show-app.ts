@@ -18,6 +18,7 @@ import { formatTable } from '../output/table.js';
 import { buildImageDetailFields, effectiveImageSemantics } from '../services/image-fields.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { type DetailField, type DetailSection, formatDetailFields } from '../show/detail-fields.js';
+import { appEventToJson, formatEventTable } from './app-events.js';
 import { appDisplayName, findApp, instanceUuid } from './app-name.js';
 import { appToJson, oldestVersionUnixSeconds } from './app-rows.js';
 import { formatVolumeSizes, formatVolumeTable, reservationsOfInactiveInstances, volumeState } from './app-volumes.js';
@@ -76,6 +77,7 @@ export function appDetailsToJson(report: AppReport): Readonly<Record<string, unk
       obstacle: reservation.obstacle ?? null,
     })),
     versions: versions.map(({ by, version }) => ({ version, by: by?.principal ?? null, message: by?.message ?? null })),
+    events: (report.events ?? []).map(appEventToJson),
     image_semantics: effectiveImageSemantics(spec),
     warnings: collectTaskWarnings(report).map(({ code, message, remedy }) => ({ code, message, remedy })),
     definition: spec,
@@ -98,6 +100,7 @@ export function describeApp(report: AppReport, now: number): string {
         .slice(0, VERSIONS_SHOWN)
         .map(({ by, version }) => [version, by?.principal, by?.message].filter(Boolean).join('  ')),
     });
+  sections.push({ title: 'Events', lines: formatEventTable(report.events ?? [], now) });
   return formatDetailFields(headline, fieldsOf(report, now), sections);
 }
 

@@ -14,6 +14,7 @@ import { runIdFromTaskId } from '../../services/jobs/run.js';
 import { jobIdFromRunId } from '../../services/jobs/run-id.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import type { TaskState } from '../../wire/gen/mesos.js';
+import { listEndedTasks } from '../app/log-tasks.js';
 import { type ResolveReferenceOptions, resolveReference, TASK_REFERENCE_KIND } from '../cluster/resolve-reference.js';
 import type { ClusterSession } from '../cluster/session.js';
 import { searchAgentsForTask } from './search-agents.js';
@@ -96,7 +97,8 @@ async function endedTasksLike(
   signal: AbortSignal,
 ): Promise<readonly EndedTask[]> {
   const name = parseTaskId(taskId);
-  if (name !== undefined) return (await services.app(appIdFromInstanceId(name.instanceId), signal))?.endedTasks ?? [];
+  if (name !== undefined)
+    return listEndedTasks((await services.app(appIdFromInstanceId(name.instanceId), signal)) ?? {});
   const job = await services.job(jobIdFromRunId(runIdFromTaskId(taskId) ?? ''), signal);
   return job?.runs.flatMap(endedTasksOfRun) ?? [];
 }

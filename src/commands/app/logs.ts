@@ -12,16 +12,21 @@ export default class AppLogs extends BaseCommand {
   static override examples = [
     'mesoctl app logs -f web',
     'mesoctl app logs web/7f3a --tail 50',
-    'mesoctl app logs web --stderr',
+    'mesoctl app logs web --previous --stderr',
   ];
   static override helpExtras = {
     next: 'mesoctl app show APP',
-    exits: '3 no such app or instance · 5 no services, or an agent is unreachable · 130 Ctrl-C',
+    exits: '3 no such app, instance or task · 5 no services, or an agent is unreachable · 130 Ctrl-C',
   };
   static override baseFlags = servicesFlags;
   static override args = { app: Args.string({ description: 'APP, or APP/INSTANCE', required: true }) };
   static override flags = {
     follow: Flags.boolean({ char: 'f', summary: 'stream the logs until Ctrl-C' }),
+    previous: Flags.boolean({
+      char: 'p',
+      summary: 'print the logs of the task that terminated last',
+      exclusive: ['follow'],
+    }),
     stdout: Flags.boolean({ summary: 'print only stdout' }),
     stderr: Flags.boolean({ summary: 'print only stderr' }),
     container: Flags.string({ summary: "print only this pod container's logs", helpValue: 'NAME' }),

@@ -4,7 +4,7 @@ import { appArgs, servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Shows the details of an app. */
 export default class AppShow extends BaseCommand {
-  static override summary = 'Show an app: its state, instances, last failure and versions.';
+  static override summary = 'Show an app: its state, instances, versions and recent events.';
   static override examples = ['mesoctl app show web', "mesoctl app show web --json | jq '.instances[].host'"];
   static override helpExtras = {
     next: 'mesoctl app logs APP · mesoctl why app APP',

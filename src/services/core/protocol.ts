@@ -7,6 +7,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { RunSpec } from '../jobs/job-spec.js';
 import type { JobEffect, JobEvent, JobRecord } from '../jobs/protocol.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
+import type { AppEvent } from './events/app-event.js';
 import type { EndedTask } from './instances/ended-tasks.js';
 import type {
   App,
@@ -30,6 +31,7 @@ export type StoredRecord =
       readonly app: App;
       readonly rollout?: Rollout | undefined;
       readonly endedTasks?: readonly EndedTask[] | undefined;
+      readonly events?: readonly AppEvent[] | undefined;
       readonly lastFailure?: TaskFailure | undefined;
     }
   /** An app's previous versions, newest first: at most 50, plus those that tasks still use. */

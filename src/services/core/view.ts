@@ -3,6 +3,7 @@
  * compared with `===`.
  */
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { AppEvent } from './events/app-event.js';
 import type { EndedTask } from './instances/ended-tasks.js';
 import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
 
@@ -39,6 +40,8 @@ export interface ServicesView {
   /** Returns the rollout in progress, or the last one if it did not succeed. */
   rolloutOf(appId: string): Rollout | undefined;
   lastFailureOf(appId: string): TaskFailure | undefined;
+  /** Returns the app's recent events, newest first. */
+  eventsOf(appId: string): readonly AppEvent[];
   /** The most recently ended tasks, newest first. */
   endedTasksOf(appId: string): readonly EndedTask[];
   /** Returns the app's reservations, including those without an instance. */

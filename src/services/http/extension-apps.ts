@@ -67,6 +67,7 @@ export function showApp({ permissions, services }: ApiRequest, id: string): Repl
     instances: buildInstanceReports(view, app, now),
     areHealthKillsHeld: view.areHealthKillsHeld || undefined,
     reservations,
+    events: view.eventsOf(id),
     endedTasks: view.endedTasksOf(id),
   } satisfies AppReport);
 }

@@ -1,4 +1,6 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
+
+import type { AppEvent } from '../core/events/app-event.js';
 import type { EndedTask } from '../core/instances/ended-tasks.js';
 import type { App, ChangeAuthorAndMessage, Instance, Rollout, TaskFailure } from '../core/model.js';
 import type { AppState, ServiceProblem } from '../core/problems.js';
@@ -44,6 +46,8 @@ export interface AppReport {
   /** The secret for which instances or a rollout are waiting. */
   readonly awaitedSecret?: UnavailableSecret | undefined;
   readonly instances?: readonly InstanceReport[] | undefined;
+  /** Recent events, newest first. Present together with `instances`, except from earlier releases. */
+  readonly events?: readonly AppEvent[] | undefined;
   /** The most recently ended tasks, newest first. Present together with `instances`. */
   readonly endedTasks?: readonly EndedTask[] | undefined;
   /**

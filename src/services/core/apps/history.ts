@@ -1,6 +1,7 @@
 /** Version history of apps: the 50 newest previous versions, plus any that tasks still use. */
 
 import type { ServicesContext } from '../context.js';
+import { recordNewVersion } from '../events/record-events.js';
 import type { App } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { findLastHealthyVersion } from './releases.js';
@@ -19,7 +20,10 @@ export function setCurrentAppVersion(context: ServicesContext, app: App): AppEnt
     outbox.put({ kind: 'versions', appId: app.spec.id, versions: before.older });
   }
   context.changed.add(app.spec.id);
-  return state.setApp(app);
+  const replaced = before?.app;
+  const appEntry = state.setApp(app);
+  if (replaced?.version !== app.version) recordNewVersion(context, appEntry, replaced);
+  return appEntry;
 }
 
 /** Records that the current configuration has been healthy, in every version that has it. */
@@ -33,9 +37,8 @@ export function markConfigurationHealthy(context: ServicesContext, appEntry: App
   storeApp(context, context.state.setApp({ ...appEntry.app, isUnproven: false }));
 }
 
-/** Persists the app with all the state that the next scheduler needs after a takeover. */
-export function storeApp(context: ServicesContext, { app, endedTasks, lastFailure, rollout }: AppEntry): void {
-  context.outbox.put({ kind: 'app', app, rollout, endedTasks, lastFailure });
+export function storeApp(context: ServicesContext, appEntry: AppEntry): void {
+  context.outbox.put(appEntry.toStoredRecord());
 }
 
 /** Trims the history, but keeps the last version of each configuration that has tasks or is a rollback target. */

@@ -2,6 +2,7 @@
 
 import { unreachable } from '../../../base/assert.js';
 import type { ServicesContext } from '../context.js';
+import { recordInstanceEvent } from '../events/record-events.js';
 import { stopInstance } from '../instances/instances.js';
 import type { ChangeAuthorAndMessage, Instance, Reservation } from '../model.js';
 import type { AppChange, AppChangeResult, ServicesChange } from '../protocol.js';
@@ -55,6 +56,8 @@ function killInstances(
     answer = changeApps(context, { type: 'apps', apps: scaleDownChanges(context, instances), force: change.force }, by);
     if (answer.type !== 'deployed') return answer;
   }
+  const cause = `${by.principal ?? 'a client'} requested a ${change.wipe ? 'wipe' : 'kill'}`;
+  for (const instance of instances) recordInstanceEvent(context, instance, 'stopped', cause);
   for (const reservation of wiped) releaseReservation(context, reservation);
   for (const { id, appId } of instances) {
     const [appEntry, instance] = [state.appEntry(appId), state.instance(id)];

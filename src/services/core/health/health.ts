@@ -11,6 +11,7 @@ import { isAgentCheck } from '../../spec/app-traits.js';
 import type { ServicesContext } from '../context.js';
 import { publishFailedCheck } from '../events/health-check-events.js';
 import { publishEvent } from '../events/publish.js';
+import { recordInstanceEvent } from '../events/record-events.js';
 import { effectiveHealthChecks, IMAGE_HEALTHCHECK_PLACEHOLDER } from '../instances/image-notices.js';
 import { put, stopInstance } from '../instances/instances.js';
 import { type HealthResult, type Instance, taskIdOf } from '../model.js';
@@ -80,6 +81,8 @@ export function handleHealthCheckReport(
     return;
   }
   if (!report.isGood) publishFailedCheck(context, spec, instance.id, definition);
+  if (!report.isGood && before.consecutiveFailures === 0)
+    recordInstanceEvent(context, instance, 'check-failed', `${describeCheck(definition)}: ${report.cause ?? 'failed'}`);
   const after = resultAfter(before, report, at);
   // An agent runs only the first of an app's agent checks. As in Marathon, the others share its result.
   const sharesResult = (other: HealthCheck) =>
@@ -196,6 +199,7 @@ export function recordUnhealthyKill(
     version,
     at: context.now.unixMs,
   };
+  recordInstanceEvent(context, instance, 'killed', `it failed its health check: ${reason}`, taskId);
 }
 
 /** Describes a check, such as `HTTP check of /health` or `COMMAND check "test -f ok"`. */

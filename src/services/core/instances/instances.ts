@@ -11,6 +11,7 @@ import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
 import type { ServicesContext } from '../context.js';
 import { marathonConditionOf } from '../events/condition.js';
 import { publishEvent, publishInstanceChange, publishStatusUpdate } from '../events/publish.js';
+import { recordInstanceEvent } from '../events/record-events.js';
 import { findCheckDelegatedToAgent } from '../health/check-targets.js';
 import { endProbes } from '../health/probes.js';
 import { type Instance, type InstancePlacement, liveTaskIds, type Reservation, taskIdOf } from '../model.js';
@@ -128,6 +129,7 @@ function abandonLaunch(context: ServicesContext, appEntry: AppEntry, instance: I
     version,
     at: context.now.unixMs,
   };
+  recordInstanceEvent(context, instance, 'killed', appEntry.lastFailure.message);
   stopInstance(context, appEntry, instance, 0);
 }
 

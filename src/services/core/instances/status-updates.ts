@@ -11,6 +11,7 @@ import { isSingleInstance } from '../../spec/app-traits.js';
 import { storeApp } from '../apps/history.js';
 import type { ServicesContext } from '../context.js';
 import { publishEvent, publishInstanceChange, publishStatusUpdate } from '../events/publish.js';
+import { recordInstanceEvent, recordTaskExit } from '../events/record-events.js';
 import { agentCheckIndexOf } from '../health/check-targets.js';
 import { handleHealthCheckReport, recordUnhealthyKill, updateReadiness } from '../health/health.js';
 import { beginProbes, endProbes } from '../health/probes.js';
@@ -118,9 +119,10 @@ function handleNonTerminal(
     if (statusClass === 'unreachable') loseStopping(context, appEntry, after, status);
     else put(context, appEntry, after);
   } else if (statusClass === 'unreachable') becomeUnreachable(context, appEntry, after, status);
-  else if (isDisplaced(appEntry, before))
+  else if (isDisplaced(appEntry, before)) {
+    recordInstanceEvent(context, after, 'stopped', 'it violates a constraint now that its agent has returned');
     stopInstance(context, appEntry, { ...after, phase: 'running', isRetired: true }, 0);
-  else if (statusClass === 'starting') handleStarting(context, appEntry, after);
+  } else if (statusClass === 'starting') handleStarting(context, appEntry, after);
   else handleRunning(context, appEntry, before, after, status);
   if (statusClass !== 'unreachable') appEntry.storedAsUnreachable.delete(before.id);
 }
@@ -283,6 +285,8 @@ function becomeUnreachable(
     return;
   }
   endProbes(context, instance);
+  if (!appEntry.storedAsUnreachable.has(instance.id))
+    recordInstanceEvent(context, instance, 'unreachable', 'the master cannot reach its agent');
   const now = context.now.unixMs;
   const since = status.unreachable_time === undefined ? now : Number(status.unreachable_time.nanoseconds) / 1e6;
   const phaseSince = Math.min(now, since);
@@ -357,6 +361,7 @@ function rememberFailure(
   const isUnhealthy = status.healthy === false || instance.containers?.some(({ isHealthy }) => isHealthy === false);
   if (status.state === 'TASK_KILLED' && isUnhealthy === true)
     recordUnhealthyKill(context, appEntry, instance, status.task_id.value);
+  else recordTaskExit(context, instance, status);
   if (!isFailure(status.state)) return;
   appEntry.lastFailure = {
     appId: instance.appId,

@@ -5,8 +5,9 @@
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
 import { applyTimerSettings } from '../apps/timer-settings.js';
 import type { ServicesContext } from '../context.js';
+import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
-import type { ReconcileDecision } from '../model.js';
+import type { KillReason, ReconcileDecision } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { queueResidentInstances, syncResidentInstances } from '../volumes/residents.js';
 import { advanceDeployment, removeApp } from './deployments.js';
@@ -15,6 +16,13 @@ import { advanceRollout } from './rollouts.js';
 
 /** Maximum number of launches, and of kills, in one reconciliation of an app. */
 const MAX_ACTIONS_PER_APP = 500;
+
+const STOP_MESSAGES: Readonly<Record<KillReason, string>> = {
+  deleted: 'the app is being deleted',
+  surplus: 'the app has more instances than it needs',
+  rollout: 'a deployment replaces it',
+  maintenance: 'its agent is being drained or enters maintenance',
+};
 
 /** Reconciles changed apps within `budget`. Returns whether any remain. */
 export function reconcileChangedApps(context: ServicesContext, budget: number): boolean {
@@ -44,6 +52,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   if (isResident) syncResidentInstances(context, appEntry);
   const { launch, end } = reconcileApp(appEntry, MAX_ACTIONS_PER_APP);
   for (const { instance, why } of end) {
+    recordInstanceEvent(context, instance, 'stopped', STOP_MESSAGES[why]);
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
     else stopInstance(context, appEntry, { ...instance, isRetired: true }, why === 'deleted' ? 0 : drainMsOf(appEntry));
   }

@@ -9,6 +9,7 @@ import { markConfigurationHealthy, setCurrentAppVersion, storeApp } from '../app
 import { withInstanceCount } from '../apps/releases.js';
 import type { ServicesContext } from '../context.js';
 import { publishRolloutChange } from '../events/publish.js';
+import { recordRolloutChange } from '../events/record-events.js';
 import type { App, Rollout, RolloutState } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { countLive, type InstancesByStatus } from '../state/instance-index.js';
@@ -37,6 +38,7 @@ export function isRolloutHalted({ state, reason }: Rollout): boolean {
  * until the next change.
  */
 export function setRollout(context: ServicesContext, appEntry: AppEntry, rollout: Rollout): void {
+  recordRolloutChange(context, appEntry, appEntry.rollout, rollout);
   appEntry.rollout = rollout.state === 'done' ? undefined : rollout;
   appEntry.progress.reset();
   appEntry.revision++;

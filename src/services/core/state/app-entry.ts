@@ -4,10 +4,12 @@
  */
 import type { TimerHandle } from '../../../base/timers.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import type { AppEvent } from '../events/app-event.js';
 import type { EndedTask } from '../instances/ended-tasks.js';
 import { LaunchBackoff } from '../instances/launch-backoff.js';
 import type { App, Instance, Rollout, TaskFailure } from '../model.js';
 import { OfferCounts } from '../offers/offer-counts.js';
+import type { StoredRecord } from '../protocol.js';
 import { ProgressClock } from '../rollouts/progress-clock.js';
 import { InstanceIndex } from './instance-index.js';
 
@@ -34,6 +36,8 @@ export class AppEntry {
   lastFailure: TaskFailure | undefined;
   /** Recently terminated tasks, newest first. */
   endedTasks: readonly EndedTask[] = [];
+  /** Recent events, newest first. */
+  events: readonly AppEvent[] = [];
   /** Number of tasks lost to external causes for which no replacement is queued yet. */
   losses = 0;
   /** Number of times that an instance has entered the `waiting` phase. */
@@ -51,6 +55,12 @@ export class AppEntry {
   appOf(version: string): App | undefined {
     if (this.app.lastConfigChangeAt === version) return this.app;
     return this.older.find(({ lastConfigChangeAt }) => lastConfigChangeAt === version);
+  }
+
+  /** Returns the app with all the state that the next scheduler needs after a takeover. */
+  toStoredRecord(): StoredRecord {
+    const { app, endedTasks, events, lastFailure, rollout } = this;
+    return { kind: 'app', app, rollout, endedTasks, events, lastFailure };
   }
 
   replace(instance: Instance): void {

@@ -1,5 +1,6 @@
 /** The complete in-memory state of the services core. Other modules read it through `ServicesView`. */
 
+import type { AppEvent } from '../events/app-event.js';
 import { ProbedTasks } from '../health/probed-tasks.js';
 import type { EndedTask } from '../instances/ended-tasks.js';
 import { appIdFromInstanceId } from '../instances/instance-id.js';
@@ -135,6 +136,10 @@ export class ServicesState implements ServicesView {
 
   lastFailureOf(appId: string): TaskFailure | undefined {
     return this.#entries.get(appId)?.lastFailure;
+  }
+
+  eventsOf(appId: string): readonly AppEvent[] {
+    return this.#entries.get(appId)?.events ?? [];
   }
 
   endedTasksOf(appId: string): readonly EndedTask[] {

@@ -69,6 +69,7 @@ function loadApp(context: ServicesContext, record: Extract<StoredRecord, { reado
   if (app.isUnproven === undefined && app.version > context.newestLegacyVersion)
     context.newestLegacyVersion = app.version;
   appEntry.endedTasks = endedTasks;
+  appEntry.events = record.events ?? [];
   appEntry.lastFailure = lastFailure;
   if (!app.isDeleting) context.state.servicePorts.add(app.spec);
   context.observeVersion(app.version);

@@ -71,6 +71,7 @@ export class FakeServices implements ActiveScheduler {
       versionsOf: (id) => this.versions.get(id) ?? [],
       rolloutOf: (id) => this.rollouts.get(id),
       lastFailureOf: (id) => this.failures.get(id),
+      eventsOf: () => [],
       endedTasksOf: () => [],
       reservationsOf: (id) => this.reservations.filter(({ appId }) => appId === id),
       waitOf: (id) => this.waits.get(id),

@@ -1,0 +1,62 @@
+/** The bounded list of an app's recent events, which `app show` prints. Pure. */
+
+export type AppEventType =
+  /** A new version was accepted. */
+  | 'changed'
+  /** A rollout completed. */
+  | 'deployed'
+  /** A rollout was paused, resumed, cancelled or rolled back, or it failed. */
+  | 'rollout'
+  /** The scheduler stopped an instance as planned or requested. */
+  | 'stopped'
+  | 'check-failed'
+  /** A task was killed for a fault, or without a request to the scheduler. */
+  | 'killed'
+  | 'exited'
+  | 'unreachable';
+
+export interface AppEvent {
+  readonly type: AppEventType;
+  /** Text for people. Programs select on `type`. */
+  readonly message: string;
+  /** Time of the latest occurrence, in Unix ms. `taskId` and `host` belong to that occurrence. */
+  readonly at: number;
+  readonly taskId?: string | undefined;
+  readonly host?: string | undefined;
+  /** Set if the event has occurred more than once. */
+  readonly repeats?: { readonly count: number; readonly firstAt: number } | undefined;
+}
+
+/** Together, these limits keep the list at a few kilobytes in the store. */
+const MAX_EVENTS = 30;
+const MAX_MESSAGE_CHARS = 240;
+/** Longer than the default maximum launch backoff, so that a crash loop is one event. */
+const REPEAT_WINDOW_MS = 15 * 60_000;
+
+/** Returns the list with `added`, newest first. A repeated task event updates its earlier entry. */
+export function withAppEvent(events: readonly AppEvent[], added: AppEvent): readonly AppEvent[] {
+  const event = { ...added, message: added.message.slice(0, MAX_MESSAGE_CHARS) };
+  const earlier = event.taskId === undefined ? undefined : findEarlierOccurrence(events, event);
+  if (earlier === undefined) return withinLimit([event, ...events]);
+  const { count, firstAt } = earlier.repeats ?? { count: 1, firstAt: earlier.at };
+  return [{ ...event, repeats: { count: count + 1, firstAt } }, ...events.filter((other) => other !== earlier)];
+}
+
+/** Searches back to the latest change only, so that the list shows whether a failure began before or after it. */
+function findEarlierOccurrence(events: readonly AppEvent[], { at, message, type }: AppEvent): AppEvent | undefined {
+  for (const event of events) {
+    if (event.type === 'changed' || at - event.at > REPEAT_WINDOW_MS) return undefined;
+    if (event.type === type && event.message === message) return event;
+  }
+  return undefined;
+}
+
+/** Evicts the oldest event of the most frequent type, so that a day of deployments does not evict the only crash. */
+function withinLimit(events: readonly AppEvent[]): readonly AppEvent[] {
+  if (events.length <= MAX_EVENTS) return events;
+  const counts = new Map<AppEventType, number>();
+  for (const { type } of events) counts.set(type, (counts.get(type) ?? 0) + 1);
+  const maxCount = Math.max(...counts.values());
+  const evicted = events.findLast(({ type }) => counts.get(type) === maxCount);
+  return events.filter((event) => event !== evicted);
+}

@@ -1,0 +1,78 @@
+/** Records what happens to an app in its recent events. They are stored with the app, so they survive a takeover. */
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { isDeepEqual } from '../apps/configuration.js';
+import type { ServicesContext } from '../context.js';
+import { type App, type Instance, type Rollout, taskIdOf } from '../model.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { type AppEvent, type AppEventType, withAppEvent } from './app-event.js';
+
+function record(context: ServicesContext, appEntry: AppEntry, event: Omit<AppEvent, 'at'>): void {
+  appEntry.events = withAppEvent(appEntry.events, { ...event, at: context.now.unixMs });
+  context.outbox.put(appEntry.toStoredRecord());
+}
+
+/** Records an event of an instance's task. Does nothing if the instance has no task yet, or is already stopping. */
+export function recordInstanceEvent(
+  context: ServicesContext,
+  instance: Instance,
+  type: AppEventType,
+  message: string,
+  taskId = taskIdOf(instance),
+): void {
+  const appEntry = context.state.appEntry(instance.appId);
+  if (appEntry === undefined || instance.place === undefined || instance.phase === 'stopping') return;
+  record(context, appEntry, { type, message, taskId, host: instance.place.host });
+}
+
+/** Records a terminal status that the scheduler did not cause. */
+export function recordTaskExit(context: ServicesContext, instance: Instance, status: mesos.TaskStatus): void {
+  const { message, reason, state, task_id } = status;
+  const isKilled = state === 'TASK_KILLED' || reason?.startsWith('REASON_CONTAINER_LIMITATION') === true;
+  const cause = reason === 'REASON_AGENT_DRAINING' ? 'its agent was drained' : message || state;
+  recordInstanceEvent(context, instance, isKilled ? 'killed' : 'exited', cause, task_id.value);
+}
+
+/** Records that the app's current version has replaced `before`. It names the changed keys, but never their values. */
+export function recordNewVersion(context: ServicesContext, appEntry: AppEntry, before: App | undefined): void {
+  const { principal, message } = appEntry.app.by ?? {};
+  const change = `${describeChange(before, appEntry.app)}${principal ? ` by ${principal}` : ''}`;
+  record(context, appEntry, { type: 'changed', message: message ? `${change}: ${message}` : change });
+}
+
+function describeChange(before: App | undefined, after: App): string {
+  if (before === undefined || before.isDeleting) return 'created';
+  const keys = Object.keys({ ...before.spec, ...after.spec }) as (keyof AppSpec)[];
+  const changed = keys.filter((key) => !isDeepEqual(before.spec[key], after.spec[key]));
+  if (changed.length === 0) return before.lastConfigChangeAt === after.lastConfigChangeAt ? 'redeployed' : 'restarted';
+  if (changed.every((key) => key === 'instances'))
+    return `scaled from ${before.spec.instances} to ${after.spec.instances}`;
+  return `${changed.join(', ')} changed`;
+}
+
+export function recordRolloutChange(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  before: Rollout | undefined,
+  after: Rollout,
+): void {
+  if (after.state === 'done') {
+    const ready = appEntry.instanceIndex.of(after.to).ready.size;
+    record(context, appEntry, { type: 'deployed', message: `${ready} ready` });
+    return;
+  }
+  const message = describeTransition(before, after);
+  if (message !== undefined) record(context, appEntry, { type: 'rollout', message });
+}
+
+/** Returns undefined for the start of a rollout or rollback, because the event of its version covers it. */
+function describeTransition(before: Rollout | undefined, { reason, state }: Rollout): string | undefined {
+  const cause = reason === undefined ? '' : `: ${reason}`;
+  if (before?.state === 'paused' && (state === 'rolling' || state === 'awaiting')) return 'resumed';
+  if (before?.state === 'awaiting' && state === 'rolling') return 'the canaries were promoted';
+  if (state === 'awaiting') return 'the canaries are ready for promotion';
+  if (state === 'returned') return `rolled back${cause}`;
+  if (state === 'blocked' && reason !== undefined) return `not started${cause}`;
+  if (state === 'paused' || state === 'failed') return `${state}${cause}`;
+  return state === 'cancelled' ? state : undefined;
+}

@@ -1,0 +1,117 @@
+import { expect, it } from 'vitest';
+import { assertPresent } from '../../../src/base/assert.js';
+import { formatEventTable } from '../../../src/cli/app/app-events.js';
+import { taskIdOf } from '../../../src/services/core/model.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { ServicesSimulation } from './services-simulation.js';
+import { appSpec, httpCheck } from './specs.js';
+
+function startApp(base: Partial<AppSpec> = {}) {
+  const sim = new ServicesSimulation();
+  sim.cluster.addAgent('a1', 100);
+  const instances = () => [...sim.core.view.instancesOf('/w').values()];
+  const first = () => assertPresent(instances()[0], 'the app has an instance');
+  const converge = () => {
+    for (let round = 0; round < 4; round++) {
+      sim.advance(3_000);
+      for (const instance of instances()) {
+        if (instance.phase === 'placed') sim.cluster.update(taskIdOf(instance), 'TASK_RUNNING');
+        if (instance.phase === 'stopping') sim.cluster.update(taskIdOf(instance), 'TASK_KILLED');
+      }
+    }
+  };
+  const deploy = (change: Partial<AppSpec>) => {
+    const basedOn = sim.core.view.apps.get('/w')?.version ?? null;
+    const apps = [{ id: '/w', spec: appSpec('/w', { ...base, ...change }), basedOn }];
+    sim.ask({ type: 'apps', apps, force: true }, { principal: 'ann' });
+    converge();
+  };
+  const terminate = (state: mesos.TaskState, status: Partial<mesos.TaskStatus>) => {
+    sim.cluster.update(taskIdOf(first()), state, status);
+    converge();
+  };
+  const events = () => sim.core.view.eventsOf('/w');
+  const lines = () =>
+    events()
+      .map(({ message, repeats, type }) => `${type}: ${message}${repeats ? ` x${repeats.count}` : ''}`)
+      .reverse();
+  deploy({});
+  return { sim, first, deploy, terminate, events, lines, crash: () => terminate('TASK_FAILED', { message: 'exit 3' }) };
+}
+
+it('records changes, deployments and stops, and has the same events after a takeover', () => {
+  const { deploy, events, lines, sim } = startApp();
+  deploy({ instances: 3 });
+  deploy({ instances: 3, env: { PASSWORD: 'private' } });
+  expect(lines()).toEqual([
+    'changed: created by ann',
+    'deployed: 1 ready',
+    'changed: scaled from 1 to 3 by ann',
+    'deployed: 3 ready',
+    'changed: env changed by ann',
+    'stopped: a deployment replaces it x3',
+    'deployed: 3 ready',
+  ]);
+  const before = events();
+  sim.restart();
+  sim.advance(60_000);
+  expect(events()).toEqual(before);
+});
+
+it('stores the first failure of a health check, and the kill that follows', () => {
+  const { first, lines, sim } = startApp({
+    healthChecks: [httpCheck({ gracePeriodSeconds: 0, maxConsecutiveFailures: 2 })],
+  });
+  const result = { instanceId: first().id, incarnation: 1, check: 0, isGood: false, status: 500, cause: 'status 500' };
+  for (let i = 0; i < 3; i++) sim.step([{ kind: 'probed', results: [result] }]);
+  sim.restart();
+  sim.settle();
+  expect(lines().slice(1)).toEqual([
+    'check-failed: HTTP check of /: status 500',
+    'killed: it failed its health check: status 500',
+  ]);
+});
+
+it.each([
+  ['TASK_FAILED', { reason: 'REASON_CONTAINER_LIMITATION_MEMORY', message: 'out of memory' }, 'killed: out of memory'],
+  ['TASK_KILLED', { reason: 'REASON_AGENT_DRAINING', message: 'signal 15' }, 'killed: its agent was drained'],
+  ['TASK_FINISHED', {}, 'exited: TASK_FINISHED'],
+  ['TASK_UNREACHABLE', {}, 'unreachable: the master cannot reach its agent'],
+] as const)('records the cause of %s', (state, status, expected) => {
+  const { lines, terminate } = startApp();
+  terminate(state, status);
+  expect(lines().slice(2)).toEqual([expected]);
+});
+
+it('names the account that requested a kill', () => {
+  const { first, lines, sim } = startApp();
+  sim.ask({ type: 'kill', instances: [first().id], scale: false, wipe: false, force: false }, { principal: 'bob' });
+  sim.settle();
+  expect(lines().at(-1)).toBe('stopped: bob requested a kill');
+});
+
+it('counts a crash loop as one event until the app changes or runs for a while', () => {
+  const { crash, deploy, events, lines, sim } = startApp();
+  for (let i = 0; i < 3; i++) crash();
+  expect(formatEventTable(events(), sim.unixMs / 1000).at(-1)).toMatch(
+    /^12s +exited +\S+ +\S*a1\S* +exit 3 \(3 times in 24s\)$/,
+  );
+  deploy({ instances: 2 });
+  crash();
+  sim.advance(3_600_000);
+  crash();
+  expect(lines().filter((line) => line.startsWith('exited'))).toEqual([
+    'exited: exit 3 x3',
+    'exited: exit 3',
+    'exited: exit 3',
+  ]);
+});
+
+it('keeps a single crash through many deployments, within 30 events', () => {
+  const { crash, deploy, lines } = startApp();
+  crash();
+  for (let i = 0; i < 20; i++) deploy({ cmd: `version ${i}` });
+  expect(lines()).toHaveLength(30);
+  expect(lines()[0]).toBe('exited: exit 3');
+});
