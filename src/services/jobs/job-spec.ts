@@ -4,7 +4,7 @@
  */
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { AppContainer, AppNetwork, ImageSettings } from '../spec/app-spec.js';
-import type { Constraint, FetchUri, SecretReference } from '../spec/common-spec.js';
+import type { Constraint, FetchUri, FileMap, SecretDeclarations, SecretReference } from '../spec/common-spec.js';
 
 export interface JobSpec {
   /** Job id, such as "report" or "team.report". */
@@ -23,7 +23,10 @@ export interface RunSpec extends ImageSettings {
   readonly disk: number;
   readonly gpus: number;
   readonly env: Readonly<Record<string, string | SecretReference>>;
-  readonly secrets: Readonly<Record<string, { readonly source: string }>>;
+  readonly secrets: SecretDeclarations;
+  readonly files?: FileMap | undefined;
+  /** The secret with the image's registry credentials, named as in `files`. Metronome's responses omit it. */
+  readonly pullSecret?: string | undefined;
   readonly fetch: readonly FetchUri[];
   readonly container?: AppContainer | undefined;
   readonly networks: readonly AppNetwork[];

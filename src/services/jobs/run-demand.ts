@@ -32,7 +32,7 @@ export function buildRunPlacementDemand(
 function appSpecOf(job: JobSpec): AppSpec {
   const known = specs.get(job);
   if (known !== undefined) return known;
-  const { constraints, container, env, networks, role, secrets, user } = job.run;
+  const { constraints, container, env, files, networks, pullSecret, role, secrets, user } = job.run;
   const spec: AppSpec = {
     id: `/${job.id.replaceAll('.', '/')}`,
     cmd: job.run.cmd,
@@ -46,6 +46,7 @@ function appSpecOf(job: JobSpec): AppSpec {
     user,
     env,
     secrets,
+    files,
     labels: job.labels,
     role,
     constraints,
@@ -53,7 +54,10 @@ function appSpecOf(job: JobSpec): AppSpec {
     networks,
     portDefinitions: [],
     requirePorts: false,
-    container,
+    container:
+      pullSecret === undefined || container?.docker === undefined
+        ? container
+        : { ...container, docker: { ...container.docker, pullConfig: { secret: pullSecret } } },
     imageSemantics: job.run.imageSemantics,
     hostUser: job.run.hostUser,
     healthChecks: [],

@@ -18,6 +18,8 @@ export interface PlacementDemand {
   readonly version: string;
   /** True if the app's group enforces its role. Exposed in the task's environment. */
   readonly enforcesRole?: boolean | undefined;
+  /** The secret versions that the configuration runs with, by normalized name. Other secrets resolve to their newest version. */
+  readonly secretVersions?: Readonly<Record<string, number>> | undefined;
   /** The tasks to place, oldest first. */
   readonly waiting: readonly WaitingTask[];
   /** Further waiting tasks that already have persistent volumes and can run only on those. */

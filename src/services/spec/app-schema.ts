@@ -21,6 +21,7 @@ import {
   text,
   typoCheckingSchemaFactory,
 } from './schema.js';
+import { filesSchema } from './secrets/files-schema.js';
 
 export const DEFAULT_CHECK_DELAY_SECONDS = 15;
 const CONSTRAINT_FIELDS = { min: 2, max: 3 };
@@ -172,6 +173,9 @@ export function appSchemas({ fields }: SchemaFactory) {
     deadlineSeconds: nonNegativeNumber.optional(),
     onFailure: caseInsensitiveEnum(['none', 'pause', 'rollback']).default('none'),
     drainSeconds: nonNegativeNumber.default(5),
+    onSecretChange: caseInsensitiveEnum(['restart', 'none'])
+      .transform((policy) => (policy === 'none' ? policy : undefined))
+      .optional(),
   });
 
   const app = {
@@ -188,6 +192,7 @@ export function appSchemas({ fields }: SchemaFactory) {
     user: text.optional(),
     env: env.optional(),
     secrets: secrets.optional(),
+    files: filesSchema.optional(),
     labels: stringMap.optional(),
     acceptedResourceRoles: z.array(text).optional(),
     role: nonEmptyText.optional(),

@@ -5,7 +5,15 @@
  * Durations are in seconds and sizes in MB.
  */
 import type { AccountDefaults } from './account-defaults.js';
-import type { Constraint, FetchUri, PersistentVolume, ResourceLimits, SecretReference } from './common-spec.js';
+import type {
+  Constraint,
+  FetchUri,
+  FileMap,
+  PersistentVolume,
+  ResourceLimits,
+  SecretDeclarations,
+  SecretReference,
+} from './common-spec.js';
 import type { PodSpec } from './pods/pod-spec.js';
 
 /** How the image of an app or job runs (`images/image-semantics.ts`). Marathon's and Metronome's responses have neither key. */
@@ -31,7 +39,8 @@ export interface AppSpec extends ImageSettings {
   readonly executor: string;
   readonly user?: string | undefined;
   readonly env: Readonly<Record<string, string | SecretReference>>;
-  readonly secrets: Readonly<Record<string, { readonly source: string }>>;
+  readonly secrets: SecretDeclarations;
+  readonly files?: FileMap | undefined;
   readonly labels: Readonly<Record<string, string>>;
   readonly acceptedResourceRoles?: readonly string[] | undefined;
   readonly role: string;
@@ -188,4 +197,6 @@ export interface RolloutSpec {
   readonly onFailure: 'none' | 'pause' | 'rollback';
   /** Delay between withdrawing an instance from the API, events and DNS, and sending it SIGTERM. */
   readonly drainSeconds: number;
+  /** `none` keeps the instances running when a secret changes. Undefined means that they are replaced. */
+  readonly onSecretChange?: 'none' | undefined;
 }

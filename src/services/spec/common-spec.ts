@@ -4,6 +4,23 @@ export interface SecretReference {
   readonly secret: string;
 }
 
+/** Marathon's `secrets`: maps the keys that a definition uses to the names of secrets in the cluster. */
+export type SecretDeclarations = Readonly<Record<string, { readonly source: string }>>;
+
+/** A read-only file of a task, with exactly one of `secret` and `content`. List responses and runs omit `content`. */
+export interface FileSpec {
+  /** A key of `secrets`, or otherwise the name of a secret. */
+  readonly secret?: string | undefined;
+  readonly content?: string | undefined;
+  /** The encoding of `content`. Undefined means text, which is written as UTF-8. */
+  readonly encoding?: 'base64' | undefined;
+  /** Permission bits, such as "0440". Undefined means 0400 for a secret and 0444 for other files. */
+  readonly mode?: string | undefined;
+}
+
+/** Files by path. A relative path is in the sandbox. This is a mesoctl extension, which Marathon's and Metronome's responses omit. */
+export type FileMap = Readonly<Record<string, FileSpec>>;
+
 export interface ResourceLimits {
   readonly cpus?: number | 'unlimited' | undefined;
   readonly mem?: number | 'unlimited' | undefined;

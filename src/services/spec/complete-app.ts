@@ -13,6 +13,7 @@ import type {
 } from './app-spec.js';
 import { hasPersistentVolumes, isOnHostNetwork, isSingleInstance } from './app-traits.js';
 import type { Constraint, ConstraintOperator, PersistentVolume } from './common-spec.js';
+import { nonEmptyFiles } from './secrets/file-map.js';
 
 type ContainerJson = NonNullable<AppJson['container']>;
 type VolumeJson = ContainerJson['volumes'][number];
@@ -55,6 +56,7 @@ export function completeApp(app: AppJson, { id, base, role, isPod = false }: Com
     user: app.user || undefined,
     env: app.env ?? {},
     secrets: app.secrets ?? {},
+    files: nonEmptyFiles(app.files),
     labels: app.labels ?? {},
     acceptedResourceRoles: app.acceptedResourceRoles,
     role: app.role ?? role,

@@ -77,14 +77,17 @@ const rollout = strictSchemaFactory.fields({
   onFailure: z.enum(['none', 'pause', 'rollback']).optional(),
   drain: durationSecondsSchema.optional(),
   drainSeconds: nonNegativeNumber.optional(),
+  on_secret_change: z.enum(['restart', 'none']).optional(),
+  onSecretChange: z.enum(['restart', 'none']).optional(),
 });
 
-/** Short forms for placement and rollout, shared by apps and pods. */
+/** Short forms that apps and pods share. */
 const ofAppsAndPods = {
   spread: names.optional(),
   unique: names.optional(),
   where: z.record(z.string(), text).optional(),
   rollout: rollout.optional(),
+  pull_secret: nonEmptyText.optional(),
 };
 
 function appKeys<Ports extends z.ZodType>(ports: Ports) {

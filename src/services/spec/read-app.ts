@@ -21,7 +21,9 @@ import {
 } from './images/image-semantics.js';
 import { validateApp } from './rules/app-rules.js';
 import { validateResidentChange } from './rules/resident-rules.js';
+import { validateAppSecretsAndFiles } from './rules/secret-rules.js';
 import { parseWithSchema } from './schema.js';
+import { withInheritedFiles } from './secrets/inherit-files.js';
 import { type FieldError, SpecErrors } from './spec-errors.js';
 import { withoutStatusKeys } from './status-keys.js';
 import { keepStoredForm } from './stored-form.js';
@@ -67,7 +69,7 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   const keepsUser = isMerged && (app.user !== '' || existing.user === undefined) && !hasDockerSemantics(existing);
   const user = complete.user ?? (keepsUser ? undefined : defaultUserFor(image, defaults));
   const spec: AppSpec = {
-    ...complete,
+    ...withInheritedFiles(complete, json, existing),
     ...image,
     labels: withoutImageLabels(complete.labels),
     ...(listsHostPortsOnly(complete, existing) && { listsHostPortsOnly: true }),
@@ -78,6 +80,7 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   const all = [
     ...errors,
     ...validateApp(spec, roles),
+    ...validateAppSecretsAndFiles(spec),
     ...validateImageLabels(app.labels),
     ...validateImageSettings(app, spec, { at: [], parametersAt: ['container', 'docker', 'parameters'] }),
     ...(existing ? validateResidentChange(spec, existing) : []),
@@ -114,10 +117,10 @@ export function resolveRolloutSpec(
 
 /**
  * Returns the fields that a partial update inherits. A new `cmd` or `args` replaces both, and port definitions survive
- * only on the host network.
+ * only on the host network. `withInheritedFiles` handles the files.
  */
 function inheritedFields(given: AppJson, existing: AppSpec): AppJson {
-  const { args, cmd, portDefinitions, ...others } = existing as unknown as AppJson;
+  const { args, cmd, files: _, portDefinitions, ...others } = existing as unknown as AppJson;
   const isCommandGiven = given.cmd !== undefined || (given.args ?? []).length > 0;
   return {
     ...others,

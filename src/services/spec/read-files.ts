@@ -18,6 +18,7 @@ import { jobFileSchema } from './jobs/job-schema.js';
 import { completeJob } from './jobs/read-job.js';
 import { readAppOrPod } from './pods/read-pod.js';
 import { MISSING_KEY_MESSAGE, parseWithCoercion } from './schema.js';
+import { withDeclaredSecrets } from './secrets/declare-secrets.js';
 import { type ExpandedDefinition, expandApp, expandPod } from './short-forms.js';
 import { type FieldError, type FieldPath, isSpecErrors } from './spec-errors.js';
 import { withoutStatusKeys } from './status-keys.js';
@@ -139,8 +140,9 @@ class DocumentReader implements ParsedDefinitionFile {
   }
 
   #readJob(value: unknown, at: FieldPath): void {
-    const job = this.#parse(jobFileSchema, value, at);
-    if (job === undefined) return;
+    const written = this.#parse(jobFileSchema, value, at);
+    if (written === undefined) return;
+    const job = { ...written, run: withDeclaredSecrets(written.run) };
     const spec = completeJob(job);
     if (isSpecErrors(spec)) this.#fail(spec.errors, at);
     this.definitions.push({ kind: 'job', id: job.id, json: job, at });

@@ -1,5 +1,5 @@
 /**
- * Expands the short forms of definition files to API fields: named ports, sizes, volumes, a health check and placement.
+ * Expands the short forms of definition files to API fields: named ports, sizes, volumes, secrets, a health check and placement.
  * Using both a short form and its long form is an error, because one would be lost. Expansion is idempotent. Pure.
  */
 
@@ -9,9 +9,11 @@ import type { AppInFile, HealthInFile, PodInFile, RolloutInFile } from './file-s
 import {
   definedImageOptionKeys,
   type ImageOptions,
+  NO_IMAGE_MESSAGE,
   validateImageOptions,
   withImageOptions,
 } from './images/image-options.js';
+import { withDeclaredSecrets } from './secrets/declare-secrets.js';
 import type { FieldError } from './spec-errors.js';
 
 type Json = Readonly<Record<string, unknown>>;
@@ -39,7 +41,7 @@ export function withoutShortPortLabels(json: Json): Json | undefined {
 
 export function expandApp(app: AppInFile): ExpandedDefinition {
   const { entrypoint, hostname, shm_size, stop_signal, workdir, ...others } = app;
-  const { grace, health, image, ports, rollout, spread, unique, volumes, where, ...long } = others;
+  const { grace, health, image, ports, pull_secret, rollout, spread, unique, volumes, where, ...long } = others;
   const errors: FieldError[] = [];
   const origins = new Map<string, string>();
   const json: Record<string, unknown> = { ...long };
@@ -55,6 +57,7 @@ export function expandApp(app: AppInFile): ExpandedDefinition {
     json.imageSemantics ??= 'auto';
   }
   errors.push(...addImageOptions({ entrypoint, hostname, shm_size, stop_signal, workdir }, json));
+  if (pull_secret !== undefined) errors.push(...addPullSecret(pull_secret, json));
   if (grace !== undefined) set('taskKillGracePeriodSeconds', grace, 'grace');
   if (Array.isArray(ports)) json.ports = ports;
   else if (ports !== undefined) expandNamedPorts(ports, json, set);
@@ -70,7 +73,18 @@ export function expandApp(app: AppInFile): ExpandedDefinition {
     else set('healthChecks', [check], 'health');
   }
   if (rollout !== undefined) json.rollout = expandRollout(rollout);
-  return { json, errors, origins };
+  return { json: withDeclaredSecrets(json), errors, origins };
+}
+
+/** Sets the `pullConfig` of the image in `json`, and returns the errors that prevent it. */
+function addPullSecret(secret: string, json: Record<string, unknown>): readonly FieldError[] {
+  const at = ['pull_secret'];
+  const container = json.container as { readonly docker?: Partial<DockerImage> } | undefined;
+  if (container?.docker === undefined) return [{ at, why: NO_IMAGE_MESSAGE }];
+  if (container.docker.pullConfig !== undefined)
+    return [{ at, why: 'cannot be combined with its long form "pullConfig"' }];
+  json.container = { ...container, docker: { ...container.docker, pullConfig: { secret } } };
+  return [];
 }
 
 /** Adds the image options to the Docker parameters in `json`, and returns their validation errors. */
@@ -87,18 +101,28 @@ function addImageOptions(options: ImageOptions, json: Record<string, unknown>): 
 
 /** Expands a pod's short forms, and moves its instance count to `instances`, as in apps. */
 export function expandPod(pod: PodInFile): ExpandedDefinition {
-  const { rollout, spread, unique, where, ...long } = pod;
-  const json: Record<string, unknown> = { ...long, ...(rollout && { rollout: expandRollout(rollout) }) };
+  const { pull_secret: secret, rollout, spread, unique, where, ...long } = pod;
+  // The pod's pull secret is the default for each of its images.
+  const containers = long.containers.map((own) =>
+    secret === undefined || own.image === undefined ? own : { ...own, image: { pullConfig: { secret }, ...own.image } },
+  );
+  const lacksImage = secret !== undefined && containers.every(({ image }) => image === undefined);
+  const errors = lacksImage ? [{ at: ['pull_secret'], why: NO_IMAGE_MESSAGE }] : [];
+  const json: Record<string, unknown> = withDeclaredSecrets({
+    ...long,
+    containers,
+    ...(rollout && { rollout: expandRollout(rollout) }),
+  });
   if (long.instances === undefined) Object.assign(json, { instances: long.scaling?.instances, scaling: undefined });
   const { constraints, short } = expandPlacement({ spread, unique, where });
-  if (constraints.length === 0) return { json, errors: [], origins: new Map() };
+  if (constraints.length === 0) return { json, errors, origins: new Map() };
   const { placement } = long.scheduling ?? {};
   const named = constraints.map(([fieldName, operator, value]) => ({ fieldName, operator, value }));
   json.scheduling = { ...long.scheduling, placement: { ...placement, constraints: named } };
   const why = 'cannot be combined with its long form "constraints"';
   return {
     json,
-    errors: placement?.constraints === undefined ? [] : [{ at: [short], why }],
+    errors: placement?.constraints === undefined ? errors : [...errors, { at: [short], why }],
     origins: new Map(long.scheduling === undefined ? [['scheduling', short]] : []),
   };
 }
@@ -192,6 +216,7 @@ function expandRollout(rollout: RolloutInFile): Json {
     deadlineSeconds: rollout.deadline ?? rollout.deadlineSeconds,
     onFailure: rollout.on_failure ?? rollout.onFailure,
     drainSeconds: rollout.drain ?? rollout.drainSeconds,
+    onSecretChange: rollout.on_secret_change ?? rollout.onSecretChange,
   });
 }
 

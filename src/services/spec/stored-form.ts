@@ -17,7 +17,15 @@ const DEFAULTS: ReadonlyMap<string, string> = new Map([
   ['scheme', '"HTTP"'],
 ]);
 /** Objects whose keys the user chooses. */
-const FREE_FORM: ReadonlySet<string> = new Set(['command', 'env', 'environment', 'labels', 'options']);
+const FREE_FORM: ReadonlySet<string> = new Set([
+  'command',
+  'env',
+  'environment',
+  'files',
+  'labels',
+  'options',
+  'secrets',
+]);
 
 export function keepStoredForm(spec: AppSpec, existing: AppSpec | undefined): AppSpec {
   return merge('', spec, existing) as AppSpec;

@@ -28,8 +28,8 @@ export function buildContainerInfo(
 ): mesos.ContainerInfo | undefined {
   const { container, tty } = spec;
   if (container === undefined && isOnHostNetwork(spec) && tty !== true) return undefined;
-  // Persistent volumes are passed as resources instead.
-  const volumes = (container?.volumes ?? []).filter((volume) => !('persistent' in volume)).map(volumeOf);
+  // Persistent volumes are passed as resources instead. `task-secrets.ts` adds the secret volumes.
+  const volumes = (container?.volumes ?? []).flatMap(volumeOf);
   const common: Partial<mesos.ContainerInfo> = {
     ...(volumes.length === 0 ? {} : { volumes }),
     ...(tty === true ? { tty_info: {} } : {}),
@@ -93,7 +93,7 @@ function mappingsOf({ hostPort, ownPort, protocols }: TaskPort): mesos.NetworkIn
   return protocols.map((protocol) => ({ host_port: hostPort, container_port: ownPort, protocol }));
 }
 
-function volumeOf(volume: AppVolume): mesos.Volume {
+function volumeOf(volume: AppVolume): mesos.Volume | [] {
   const { containerPath: container_path } = volume;
   if ('hostPath' in volume) return { container_path, host_path: volume.hostPath, mode: volume.mode };
   if ('external' in volume)
@@ -102,7 +102,7 @@ function volumeOf(volume: AppVolume): mesos.Volume {
       mode: volume.mode,
       source: { type: 'DOCKER_VOLUME', docker_volume: driverVolume(volume.external) },
     };
-  return { container_path, mode: 'RO' };
+  return [];
 }
 
 function driverVolume({ name, options, size }: ExternalVolume): mesos.Volume_Source_DockerVolume {

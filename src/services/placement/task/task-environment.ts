@@ -5,9 +5,11 @@
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { PORT_VARIABLES_LABEL } from '../../spec/app-traits.js';
+import type { PlacementDemand } from '../placement.js';
 import type { TaskPort } from './task-ports.js';
+import { buildSecretReference } from './task-secrets.js';
 
-export interface TaskEnvironmentInput {
+export interface TaskEnvironmentInput extends Pick<PlacementDemand, 'secretVersions'> {
   readonly spec: AppSpec;
   readonly version: string;
   readonly taskId: string;
@@ -22,7 +24,7 @@ export interface TaskEnvironmentInput {
 const MAX_LABEL_CHARS = 512;
 const LABEL_PREFIX = 'MARATHON_APP_LABEL_';
 
-interface Common {
+interface Common extends Pick<PlacementDemand, 'secretVersions'> {
   readonly version: string;
   readonly enforcesRole: boolean;
   readonly variables: readonly mesos.Environment_Variable[];
@@ -47,21 +49,33 @@ export function buildTaskEnvironment(task: TaskEnvironmentInput): mesos.Environm
 
 function commonOf({
   enforcesRole = false,
+  secretVersions,
   spec,
   version,
 }: TaskEnvironmentInput): readonly mesos.Environment_Variable[] {
   const known = commons.get(spec);
-  if (known?.version === version && known.enforcesRole === enforcesRole) return known.variables;
+  if (known?.version === version && known.enforcesRole === enforcesRole && known.secretVersions === secretVersions)
+    return known.variables;
   const about = Object.entries(aboutApp(spec, version, enforcesRole)).filter(
     ([name]) => !Object.hasOwn(spec.env, name),
   );
-  const variables = [...about.map(([name, value]) => variable(name, value)), ...nonSecretEnvVariables(spec.env)];
-  commons.set(spec, { version, enforcesRole, variables });
+  const variables = [
+    ...about.map(([name, value]) => variable(name, value)),
+    ...buildEnvVariables(spec.env, { spec, secretVersions }),
+  ];
+  commons.set(spec, { version, enforcesRole, secretVersions, variables });
   return variables;
 }
 
-export function nonSecretEnvVariables(env: AppSpec['env']): mesos.Environment_Variable[] {
-  return Object.entries(env).flatMap(([name, value]) => (typeof value === 'string' ? [variable(name, value)] : []));
+export function buildEnvVariables(
+  env: AppSpec['env'],
+  { secretVersions, spec }: Pick<PlacementDemand, 'secretVersions' | 'spec'>,
+): mesos.Environment_Variable[] {
+  return Object.entries(env).map(([name, value]) =>
+    typeof value === 'string'
+      ? variable(name, value)
+      : { name, type: 'SECRET', secret: buildSecretReference(spec, value.secret, secretVersions) },
+  );
 }
 
 function variable(name: string, value: string): mesos.Environment_Variable {

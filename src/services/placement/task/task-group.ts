@@ -19,7 +19,7 @@ import type { PlacedTask } from '../placement.js';
 import { isVolume } from '../reserved-resources.js';
 import { buildCheckCommandInfo } from './task-checks.js';
 import { buildContainerInfo, toMesosLabels } from './task-container.js';
-import { formatAsDouble, labelsToEnvVariables, nonSecretEnvVariables } from './task-environment.js';
+import { buildEnvVariables, formatAsDouble, labelsToEnvVariables } from './task-environment.js';
 import { buildTaskInfo, type TaskBuildInput } from './task-info.js';
 import { resolveTaskPorts, type TaskPort } from './task-ports.js';
 
@@ -81,7 +81,7 @@ function memberOf(group: Group, own: PodContainer): mesos.TaskInfo {
     resources: take(remaining, withMinimumCpus(own.resources)),
   });
   const program = own.exec?.overrideEntrypoint === true ? own.exec.command.argv?.[0] : undefined;
-  const environment = { variables: nonSecretEnvVariables(variablesOf(group, own, taskId)) };
+  const environment = { variables: buildEnvVariables(variablesOf(group, own, taskId), order.demand) };
   const command = { ...task.command, ...(program === undefined ? {} : { value: program }), environment };
   const exec = own.healthCheck?.exec;
   return {
@@ -114,7 +114,7 @@ function take(remaining: RemainingOffer, { cpus, disk, gpus, mem }: PodResources
 
 /** Adapts a container to its pod. Networks are removed, because a task that names one would not share the pod's. */
 function inPod({ network_infos: _, ...container }: mesos.ContainerInfo, pod: PodSpec, own: PodContainer) {
-  const volumes = own.volumeMounts.map((mount) => volumeOf(mount, pod));
+  const volumes = [...own.volumeMounts.flatMap((mount) => volumeOf(mount, pod)), ...(container.volumes ?? [])];
   return {
     ...container,
     ...(volumes.length === 0 ? {} : { volumes }),
@@ -122,9 +122,11 @@ function inPod({ network_infos: _, ...container }: mesos.ContainerInfo, pod: Pod
   };
 }
 
-function volumeOf({ mountPath, name, readOnly }: VolumeMount, { volumes }: PodSpec): mesos.Volume {
+function volumeOf({ mountPath, name, readOnly }: VolumeMount, { volumes }: PodSpec): mesos.Volume | [] {
   const mount = { container_path: mountPath, mode: readOnly === true ? 'RO' : 'RW' } as const;
-  const { host, persistent } = volumes.find((volume) => volume.name === name) ?? {};
+  const { host, persistent, secret } = volumes.find((volume) => volume.name === name) ?? {};
+  // `buildTaskInfo` has already added the secret volumes.
+  if (secret !== undefined) return [];
   if (host !== undefined) return { ...mount, host_path: host };
   const path = persistent === undefined ? `volumes/${name}` : name;
   return { ...mount, source: { type: 'SANDBOX_PATH', sandbox_path: { type: 'PARENT', path } } };

@@ -12,9 +12,10 @@ import { buildContainerInfo, toMesosLabels } from './task-container.js';
 import { buildTaskEnvironment } from './task-environment.js';
 import { buildImageLaunchSettings } from './task-image.js';
 import { resolveTaskPorts, type TaskPort } from './task-ports.js';
+import { buildFileModeLabels, withSecretsAndFiles } from './task-secrets.js';
 
 export interface TaskBuildInput extends AgentDockerSupport {
-  readonly demand: Pick<PlacementDemand, 'spec' | 'version' | 'enforcesRole'>;
+  readonly demand: Pick<PlacementDemand, 'spec' | 'version' | 'enforcesRole' | 'secretVersions'>;
   readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv' | 'extraLabels'>;
   readonly place: Pick<InstancePlacement, 'agentId' | 'host' | 'ports'>;
   readonly resources: mesos.Resource[];
@@ -27,12 +28,25 @@ const COMMAND_EXECUTOR = '//cmd';
 
 export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
   const { demand, place, random, resources, waiting } = order;
-  const { enforcesRole, spec, version } = demand;
+  const { enforcesRole, secretVersions, spec, version } = demand;
   const { extraEnv, taskId } = waiting;
   const ports = resolveTaskPorts(spec, place.ports, random);
-  const environment = buildTaskEnvironment({ spec, version, taskId, host: place.host, ports, enforcesRole, extraEnv });
+  const environment = buildTaskEnvironment({
+    spec,
+    version,
+    taskId,
+    host: place.host,
+    ports,
+    enforcesRole,
+    extraEnv,
+    secretVersions,
+  });
   const image = buildImageLaunchSettings(spec, order, extraEnv !== undefined);
-  const container = buildContainerInfo(spec, { taskId, ports, hasEngine: image.usesEngine });
+  const container = withSecretsAndFiles(
+    buildContainerInfo(spec, { taskId, ports, hasEngine: image.usesEngine }),
+    spec,
+    secretVersions,
+  );
   const command = commandOf(spec, environment, image.hostUser);
   const healthCheck = buildMesosHealthCheck(spec, ports);
   const check = buildMesosCheckInfo(spec, ports);
@@ -48,7 +62,12 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     info.command = command;
     if (container !== undefined) info.container = container;
   } else info.executor = executorOf(spec, taskId, command, container);
-  const labels = [...(toMesosLabels(spec.labels).labels ?? []), ...image.labels, ...(waiting.extraLabels ?? [])];
+  const labels = [
+    ...(toMesosLabels(spec.labels).labels ?? []),
+    ...image.labels,
+    ...buildFileModeLabels(spec.files),
+    ...(waiting.extraLabels ?? []),
+  ];
   if (labels.length > 0) info.labels = { labels };
   if (healthCheck !== undefined) info.health_check = healthCheck;
   if (check !== undefined) info.check = check;
@@ -78,17 +97,19 @@ function commandOf(spec: AppSpec, environment: mesos.Environment, user: string |
 
 /** Builds the ExecutorInfo of a custom executor, a program among the task's files. */
 function executorOf(
-  { args = [], cmd = args.join(' '), executor }: AppSpec,
+  { args = [], cmd = args.join(' '), executor, files }: AppSpec,
   taskId: string,
   command: mesos.CommandInfo,
   container: mesos.ContainerInfo | undefined,
 ): mesos.ExecutorInfo {
   const path = `'${executor.replaceAll("'", `'\\''`)}'`;
   const { arguments: _, ...others } = command;
+  const labels = buildFileModeLabels(files);
   return {
     executor_id: { value: `marathon-${taskId}` },
     command: { ...others, shell: true, value: `chmod ug+rx ${path} && exec ${path} ${cmd}` },
     ...(container === undefined ? {} : { container }),
+    ...(labels.length === 0 ? {} : { labels: { labels } }),
   };
 }
 

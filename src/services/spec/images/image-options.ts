@@ -16,6 +16,8 @@ export interface ImageOptions {
   readonly hostname?: string | undefined;
 }
 
+export const NO_IMAGE_MESSAGE = 'applies only to an image, but no image is set';
+
 const KEYS = ['entrypoint', 'workdir', 'stop_signal', 'shm_size', 'hostname'] as const;
 /** Maximum `shm_size`. A larger value was probably meant as bytes, which is Docker's unit. */
 const MAX_SHM_MB = 4 * 1024 * 1024;
@@ -44,9 +46,7 @@ export function withImageOptions(parameters: readonly Parameter[], options: Imag
 
 export function* validateImageOptions(options: ImageOptions, hasImage: boolean): Iterable<FieldError> {
   const { hostname, shm_size = 0, stop_signal, workdir } = options;
-  if (!hasImage)
-    for (const key of definedImageOptionKeys(options))
-      yield { at: [key], why: 'applies only to an image, but no image is set' };
+  if (!hasImage) for (const key of definedImageOptionKeys(options)) yield { at: [key], why: NO_IMAGE_MESSAGE };
   if (workdir && !workdir.startsWith('/'))
     yield { at: ['workdir'], why: `${JSON.stringify(workdir)} is not an absolute path in the image` };
   if (stop_signal && !isSignal(stop_signal))

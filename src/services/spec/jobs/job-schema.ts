@@ -44,6 +44,8 @@ function jobSchema(factory: SchemaFactory) {
     gpus: count.default(0),
     env: shared.env.default({}),
     secrets: shared.secrets.default({}),
+    files: shared.app.files,
+    pull_secret: nonEmptyText.optional(),
     artifacts: z.array(shared.fetch).default([]),
     image: nonEmptyText.optional(),
     imageSemantics: shared.app.imageSemantics,

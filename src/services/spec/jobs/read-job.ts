@@ -11,7 +11,10 @@ import { validateImageOptions, withImageOptions } from '../images/image-options.
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from '../images/image-semantics.js';
 import { validateConstraint } from '../rules/constraint-rules.js';
 import { validateNetworks } from '../rules/network-rules.js';
+import { validateJobSecretsAndFiles } from '../rules/secret-rules.js';
 import { parseWithSchema } from '../schema.js';
+import { nonEmptyFiles } from '../secrets/file-map.js';
+import { withInheritedFiles, withInheritedPullSecret } from '../secrets/inherit-files.js';
 import { type FieldError, SpecErrors } from '../spec-errors.js';
 import { type JobJson, jobRequestSchema } from './job-schema.js';
 
@@ -20,20 +23,27 @@ export function readJob(json: unknown, ofCaller?: CallerDefaults, existing?: Run
   const read = parseWithSchema<JobJson>(jobRequestSchema, json);
   if (Array.isArray(read)) return new SpecErrors('type', read);
   const defaults = effectiveDefaults(ofCaller, existing);
-  const spec = completeJob(read as JobJson, defaults, existing);
+  const spec = completeJob(read as JobJson, defaults, existing, (json as JobJson).run);
   if (spec instanceof SpecErrors) return spec;
   return { ...spec, run: { ...spec.run, ...buildAccountDefaultsField(spec.run, defaults, existing) } };
 }
 
-export function completeJob(job: JobJson, defaults: CallerDefaults = {}, existing?: RunSpec): JobSpec | SpecErrors {
+/** Completes and validates a parsed job. `sentRun` is its `run` before parsing, which removes null values. */
+export function completeJob(
+  job: JobJson,
+  defaults: CallerDefaults = {},
+  existing?: RunSpec,
+  sentRun: unknown = job.run,
+): JobSpec | SpecErrors {
   const { schedule, schedules = [] } = job;
   const all = schedule === undefined ? schedules : [schedule];
   const requested = { ...job.run, ...requestedImageSettings(job.run, job.labels) };
+  const run = withJobImage(runOf(job.run, defaults), requested, existing, defaults);
   const spec: JobSpec = {
     id: job.id,
     description: job.description,
     labels: withoutImageLabels(job.labels),
-    run: withJobImage(runOf(job.run, defaults), requested, existing, defaults),
+    run: withInheritedPullSecret(withInheritedFiles(run, sentRun, existing), sentRun, existing),
     schedules: all.map(scheduleOf),
   };
   const errors = [
@@ -54,6 +64,8 @@ function runOf(run: JobJson['run'], defaults: CallerDefaults): RunSpec {
     gpus: run.gpus,
     env: run.env,
     secrets: run.secrets,
+    files: nonEmptyFiles(run.files),
+    pullSecret: run.pull_secret,
     fetch: run.artifacts,
     container: containerOf(run),
     networks: run.networks.length === 0 ? [{ mode: 'host' }] : run.networks,
@@ -126,10 +138,12 @@ function* validateJob({ run, schedule, schedules }: JobJson, spec: JobSpec): Ite
   if (run.cmd === undefined && run.args === undefined && images.length === 0)
     yield { at: ['run'], why: 'a job needs "cmd" or "args", or an image that has a command' };
   for (const [i, volume] of (spec.run.container?.volumes ?? []).entries())
-    if (!('hostPath' in volume) || volume.hostPath === '')
-      yield { at: ['run', 'volumes', i], why: '"hostPath" is required: jobs support only host volumes' };
-  const hasSecrets = Object.values(run.env).some((value) => typeof value !== 'string');
-  if (hasSecrets || Object.keys(run.secrets).length > 0) yield { at: ['run'], why: 'secrets are not supported' };
+    if ('hostPath' in volume ? volume.hostPath === '' : !('secret' in volume))
+      yield {
+        at: ['run', 'volumes', i],
+        why: '"hostPath" or "secret" is required: jobs support only host and secret volumes',
+      };
+  for (const { at, why } of validateJobSecretsAndFiles(spec.run)) yield { at: ['run', ...at], why };
 }
 
 type RunJson = JobJson['run'];

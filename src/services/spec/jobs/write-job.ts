@@ -5,7 +5,7 @@
 import type { JobSpec, RunSpec } from '../../jobs/job-spec.js';
 import { withImageLabels } from '../images/image-labels.js';
 
-/** Serializes a job for mesoctl's own API, which supports `timeout`. */
+/** Serializes a job for mesoctl's own API, which supports `timeout`, `files` and `pull_secret`. */
 export function writeJob({ description, id, labels, run }: JobSpec): Record<string, unknown> {
   return { id, ...(description === undefined ? {} : { description }), labels, run: writeRun(run) };
 }
@@ -16,7 +16,13 @@ export function writeJob({ description, id, labels, run }: JobSpec): Record<stri
  */
 export function writeMetronomeJob(spec: JobSpec): Record<string, unknown> {
   const { retryDeadlineSeconds, timeoutSeconds } = spec.run;
-  const run = { ...spec.run, timeoutSeconds: undefined, retryDeadlineSeconds: retryDeadlineSeconds ?? timeoutSeconds };
+  const run = {
+    ...spec.run,
+    files: undefined,
+    pullSecret: undefined,
+    timeoutSeconds: undefined,
+    retryDeadlineSeconds: retryDeadlineSeconds ?? timeoutSeconds,
+  };
   return { ...writeJob({ ...spec, run }), labels: withImageLabels(spec.labels, run), dependencies: [] };
 }
 
@@ -47,6 +53,8 @@ function writeRun(run: RunSpec): object {
     timeout: timeoutSeconds,
     taskKillGracePeriodSeconds: run.taskKillGracePeriodSeconds,
     secrets: run.secrets,
+    files: run.files,
+    pull_secret: run.pullSecret,
     networks: run.networks,
   };
 }

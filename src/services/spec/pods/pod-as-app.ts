@@ -34,8 +34,8 @@ export function podAsApp(app: AppSpec, pod: PodSpec): AppSpec {
   };
 }
 
-/** Returns one container as an app, without the pod-level environment, labels and volumes. */
-export function containerAsApp({ pod: _, ...whole }: AppSpec, own: PodContainer): AppSpec {
+/** Returns one container as an app, with its files and secret volumes, but without the pod's environment, labels and other volumes. */
+export function containerAsApp({ pod, ...whole }: AppSpec, own: PodContainer): AppSpec {
   const { check, endpoints, exec, healthCheck, image, linuxInfo } = own;
   const { container, ...ports } = portsOf(whole, endpoints);
   const docker = image && {
@@ -43,7 +43,12 @@ export function containerAsApp({ pod: _, ...whole }: AppSpec, own: PodContainer)
     forcePullImage: image.forcePull ?? false,
     privileged: false,
     parameters: [],
+    pullConfig: image.pullConfig,
   };
+  const volumes = own.volumeMounts.flatMap(({ mountPath, name }) => {
+    const secret = pod?.volumes.find((volume) => volume.name === name)?.secret;
+    return secret === undefined ? [] : { containerPath: mountPath, secret };
+  });
   return {
     ...whole,
     ...own.resources,
@@ -53,9 +58,10 @@ export function containerAsApp({ pod: _, ...whole }: AppSpec, own: PodContainer)
     resourceLimits: own.resourceLimits,
     user: own.user ?? whole.user,
     env: own.environment,
+    files: own.files === undefined ? whole.files : { ...whole.files, ...own.files },
     labels: own.labels,
     fetch: own.artifacts,
-    container: { ...container, type: 'MESOS', volumes: [], docker, linuxInfo },
+    container: { ...container, type: 'MESOS', volumes, docker, linuxInfo },
     healthChecks: healthCheck === undefined ? [] : [healthCheckOf(healthCheck, endpoints)],
     check: check && checkOf(check, endpoints),
     taskKillGracePeriodSeconds:

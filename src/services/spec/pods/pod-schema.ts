@@ -71,6 +71,7 @@ export function podSchemas(factory: SchemaFactory, size: z.ZodType<number> = non
       labels: stringMap.optional(),
     }).optional(),
     environment: env.default({}),
+    files: app.files,
     user,
     healthCheck: fields({
       ...check,
@@ -91,7 +92,7 @@ export function podSchemas(factory: SchemaFactory, size: z.ZodType<number> = non
     name,
     host: nonEmptyText.optional(),
     persistent: fields({ ...persistent, size: wholeSize, maxSize: wholeSize.optional() }).optional(),
-    secret: text.optional(),
+    secret: nonEmptyText.optional(),
   });
 
   const scheduling = fields({
@@ -136,6 +137,7 @@ export function podSchemas(factory: SchemaFactory, size: z.ZodType<number> = non
     instances: app.instances,
     dependencies: app.dependencies,
     rollout: app.rollout,
+    files: app.files,
   };
 }
 

@@ -2,7 +2,7 @@
  * The pod-specific part of a definition (`AppSpec.pod`): containers and shared resources. It uses Marathon's field
  * names and units, with all defaults filled in.
  */
-import type { FetchUri, PersistentVolume, ResourceLimits, SecretReference } from '../common-spec.js';
+import type { FetchUri, FileMap, PersistentVolume, ResourceLimits, SecretReference } from '../common-spec.js';
 
 export interface PodSpec {
   readonly containers: readonly PodContainer[];
@@ -27,6 +27,8 @@ export interface PodContainer {
   readonly endpoints: readonly PodEndpoint[];
   readonly image?: PodImage | undefined;
   readonly environment: Readonly<Record<string, string | SecretReference>>;
+  /** Files in addition to those of the pod. They replace pod files with the same path. */
+  readonly files?: FileMap | undefined;
   readonly user?: string | undefined;
   readonly healthCheck?: PodHealthCheck | undefined;
   readonly check?: PodCheck | undefined;
@@ -81,11 +83,13 @@ export interface PodHealthCheck extends PodCheck {
 export interface PodVolume {
   readonly name: string;
   /**
-   * A path on the agent. Without `host` or `persistent`, the volume is ephemeral and lasts as long as the instance's
-   * tasks.
+   * A path on the agent. Without `host`, `persistent` or `secret`, the volume is ephemeral and lasts as long as the
+   * instance's tasks.
    */
   readonly host?: string | undefined;
   readonly persistent?: PersistentVolume | undefined;
+  /** A key of the pod's `secrets`. The volume is one read-only file. */
+  readonly secret?: string | undefined;
 }
 
 export interface VolumeMount {

@@ -10,6 +10,8 @@ import { podWarnings } from '../definition-warnings.js';
 import { type ReadAppOptions, readApp, resolveRolloutSpec } from '../read-app.js';
 import { validatePod, validateResidentPodChange } from '../rules/pod-rules.js';
 import { parseWithSchema } from '../schema.js';
+import { nonEmptyFiles } from '../secrets/file-map.js';
+import { withInheritedFiles } from '../secrets/inherit-files.js';
 import { type FieldError, SpecErrors } from '../spec-errors.js';
 import { keepStoredForm } from '../stored-form.js';
 import { unknownKeyWarnings } from '../warnings.js';
@@ -42,10 +44,12 @@ export function readPod(
   const volumes = pod.volumes.map(({ persistent, ...volume }) =>
     persistent === undefined ? volume : { ...volume, persistent: completePersistentVolume(persistent) },
   );
-  const containers = pod.containers.map((container) => withHostPorts(container, app.networks));
+  const containers = pod.containers.map((container) =>
+    withHostPorts({ ...container, files: nonEmptyFiles(container.files) }, app.networks),
+  );
   const whole = podAsApp(app, { containers, volumes, executorResources, legacySharedCgroups });
   const spec = {
-    ...whole,
+    ...withInheritedFiles(whole, json, existing),
     ...buildAccountDefaultsField(whole, defaults, existing),
     rollout: resolveRolloutSpec(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }),
   };
@@ -102,6 +106,7 @@ function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
     labels: pod.labels,
     env: pod.environment,
     secrets: pod.secrets,
+    files: pod.files,
     networks: pod.networks,
     role: pod.role,
     instances: pod.scaling?.instances ?? pod.instances,

@@ -10,9 +10,10 @@ export function writePod(app: AppSpec): Record<string, unknown> {
     labels: app.labels,
     user: app.user,
     environment: app.env,
-    containers: containers.map((container) =>
+    containers: containers.map(({ files: _, ...container }) =>
       filled({ ...container, volumeMounts: container.volumeMounts.map((mount) => ({ readOnly: false, ...mount })) }),
     ),
+    secrets: app.secrets,
     ...shared,
     networks: app.networks.map(filled),
     scaling: { kind: 'fixed', instances: app.instances },

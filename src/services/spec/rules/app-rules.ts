@@ -80,14 +80,12 @@ function* validateRoles(app: AppSpec, roles: readonly string[]): Iterable<FieldE
     yield { at, why: 'must be ["*"] with persistent volumes' };
 }
 
-function* validateEnvironment({ env, secrets }: AppSpec): Iterable<FieldError> {
+function* validateEnvironment({ env }: AppSpec): Iterable<FieldError> {
   for (const [name, value] of Object.entries(env)) {
     if (name === '' || /^=|\0/.test(name)) yield { at: ['env', name], why: 'invalid environment variable name' };
-    if (typeof value !== 'string') yield { at: ['env', name], why: 'secrets are not supported' };
-    else if (value.includes('\0'))
+    if (typeof value === 'string' && value.includes('\0'))
       yield { at: ['env', name], why: 'an environment variable cannot contain a NUL byte' };
   }
-  if (Object.keys(secrets).length > 0) yield { at: ['secrets'], why: 'secrets are not supported' };
 }
 
 function* validateStrategies(app: AppSpec): Iterable<FieldError> {

@@ -14,11 +14,6 @@ export function* validateContainer({ container, gpus }: AppSpec): Iterable<Field
     yield { at: ['gpus'], why: 'containers of type DOCKER do not support GPUs: use type MESOS' };
   if (type === 'MESOS' && docker?.privileged === true)
     yield { at: [...at, 'docker', 'privileged'], why: 'containers of type MESOS cannot be privileged' };
-  if (docker?.pullConfig !== undefined)
-    yield {
-      at: [...at, 'docker', 'pullConfig'],
-      why: 'secrets are not supported: configure registry credentials on the agent',
-    };
   yield* validateLinuxInfo(container);
   for (const [i, volume] of volumes.entries()) yield* validateVolume(volume, [...at, 'volumes', i]);
   const names = volumes.flatMap((volume) => ('external' in volume ? volume.external.name : []));
@@ -31,9 +26,7 @@ function* validateVolume(volume: AppVolume, at: FieldPath): Iterable<FieldError>
     yield* validatePersistentVolume(volume.persistent, [...at, 'persistent']);
   } else if ('external' in volume) {
     yield* validateExternalVolume(volume.external, [...at, 'external']);
-  } else if ('secret' in volume) {
-    yield { at, why: 'secrets are not supported' };
-  } else if (volume.hostPath === '') {
+  } else if ('hostPath' in volume && volume.hostPath === '') {
     yield { at, why: 'a host volume needs "hostPath", a path on the agent' };
   }
 }

@@ -7,13 +7,13 @@ import type { PodCheck, PodCommand, PodContainer, PodEndpoint } from '../pods/po
 import type { FieldError, FieldPath } from '../spec-errors.js';
 import { validateApp } from './app-rules.js';
 import { validateResidentChange } from './resident-rules.js';
+import { validateAppSecretsAndFiles } from './secret-rules.js';
 
 /** Maps an app field to the path of the equivalent pod field. */
 const IN_POD: Readonly<Record<string, FieldPath>> = {
   id: ['id'],
   role: ['role'],
   env: ['environment'],
-  secrets: ['secrets'],
   networks: ['networks'],
   dependencies: ['dependencies'],
   instances: ['scaling', 'instances'],
@@ -47,6 +47,7 @@ export function validatePod(pod: PodJson, app: AppSpec, roles: readonly string[]
     ...ofContainers,
     ...validatePodFields(pod),
     ...validateVolumes(pod),
+    ...validateAppSecretsAndFiles(app),
     ...ofPersistent(ofApp, pod),
   ];
 }
@@ -112,7 +113,8 @@ function* validateVolumes({ containers, volumes }: PodJson): Iterable<FieldError
   for (const [i, { host, name, persistent, secret }] of volumes.entries()) {
     const at = ['volumes', i];
     if (!mounted.has(name)) yield { at, why: 'volume must be referenced by at least one container' };
-    if (secret !== undefined) yield { at, why: 'secrets are not supported' };
+    if (secret !== undefined && (host ?? persistent) !== undefined)
+      yield { at, why: 'a secret volume cannot have "host" or "persistent"' };
     if (persistent !== undefined && host !== undefined)
       yield { at, why: 'a volume cannot have both "host" and "persistent"' };
     if (persistent !== undefined && IN_SANDBOX.has(name))
@@ -138,11 +140,6 @@ function* validatePodContainer(
   if (exec === undefined && image === undefined)
     yield { at: [], why: 'a container needs "exec", or an "image" with a command' };
   yield* validateCommand(exec?.command, ['exec', 'command']);
-  if (image?.pullConfig !== undefined)
-    yield {
-      at: ['image', 'pullConfig'],
-      why: 'secrets are not supported: configure registry credentials on the agent',
-    };
   if (resourceLimits !== undefined && pod.legacySharedCgroups === true)
     yield { at: ['resourceLimits'], why: 'resourceLimits cannot be defined if legacySharedCgroups is enabled' };
   if (linuxInfo?.ipcInfo?.mode === 'SHARE_PARENT')

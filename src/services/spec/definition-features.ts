@@ -1,0 +1,35 @@
+/**
+ * The features of definitions that earlier releases would ignore or misread. A change that uses one is refused while such a master could take over,
+ * and `upgrade check` reports the definitions that use one before a downgrade. Pure.
+ */
+import type { RunSpec } from '../jobs/job-spec.js';
+import type { AppSpec } from './app-spec.js';
+import { hasFiles } from './secrets/file-map.js';
+import { secretReferencesOf } from './secrets/secret-references.js';
+
+interface DefinitionFeature {
+  /** The feature's name in messages, which completes "/shop/web uses ...". */
+  readonly name: string;
+  /** Whether an app or pod uses the feature. `before` is the definition that a change replaces. */
+  isUsedBy(spec: AppSpec, before: AppSpec | undefined): boolean;
+  isUsedByJob?(run: RunSpec): boolean;
+}
+
+const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
+  { name: 'secrets', isUsedBy: hasSecrets, isUsedByJob: hasSecrets },
+  { name: 'files', isUsedBy: hasFiles, isUsedByJob: hasFiles },
+  { name: 'rollout.on_secret_change', isUsedBy: ({ rollout }) => rollout?.onSecretChange !== undefined },
+];
+
+export function newFeaturesOfApp(spec: AppSpec, before?: AppSpec): readonly string[] {
+  return DEFINITION_FEATURES.filter((feature) => feature.isUsedBy(spec, before)).map(({ name }) => name);
+}
+
+export function newFeaturesOfJob(run: RunSpec): readonly string[] {
+  return DEFINITION_FEATURES.filter((feature) => feature.isUsedByJob?.(run)).map(({ name }) => name);
+}
+
+/** Includes unused declarations, because an earlier release would refuse every later update of the definition. */
+function hasSecrets(spec: AppSpec | RunSpec): boolean {
+  return Object.keys(spec.secrets).length > 0 || secretReferencesOf(spec).length > 0;
+}
