@@ -76,6 +76,7 @@ export class Membership {
   #configuration: Configuration = EMPTY_CONFIGURATION;
   /** Log index of `#configuration`. */
   #configurationIndex = 0;
+  #requiredFeatures = 0;
 
   constructor(options: MembershipOptions) {
     this.#options = options;
@@ -89,6 +90,16 @@ export class Membership {
   /** The last announcement of each member, including disconnected ones. */
   get announced(): ReadonlyMap<MemberId, AnnouncedMemberInfo> {
     return this.#announced;
+  }
+
+  /** The feature level that the committed state is known to need. */
+  get requiredFeatures(): number {
+    return this.#requiredFeatures;
+  }
+
+  requireFeatures(features: number): void {
+    this.#requiredFeatures = features;
+    this.#admission?.post({ kind: 'required-features', features });
   }
 
   begin({ bootstrapState }: StoredMemberIdentity, stored: StoredState, member: Member): void {
@@ -245,6 +256,7 @@ export class Membership {
       onFatal: (error) => onFailed(error),
     });
     admission.tick();
+    admission.post({ kind: 'required-features', features: this.#requiredFeatures });
     for (const announcement of this.#connectedPeers.values()) admission.post({ kind: 'announcement', announcement });
     return admission;
   }

@@ -36,6 +36,8 @@ export type RaftWorkerRequest =
   | { readonly kind: 'transfer'; readonly requestId: number; readonly name: string }
   /** Saves a snapshot to a new file at an absolute local path. */
   | { readonly kind: 'save-snapshot'; readonly requestId: number; readonly path: string }
+  /** Reports that the committed state needs the feature level `features`. It has no reply. */
+  | { readonly kind: 'require-features'; readonly features: number }
   /** Response to `ping`. */
   | { readonly kind: 'pong'; readonly ping: number }
   /** Hands over leadership if possible, commits the open transaction and replies with `ended`. */

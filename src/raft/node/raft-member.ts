@@ -153,6 +153,14 @@ export class RaftMember {
     return expect(await this.#request('save-snapshot', { path }, SNAPSHOT_TIMEOUT_MS), 'snapshot-saved');
   }
 
+  /**
+   * Declares that the committed state needs this feature level. As the leader, this member then admits no older member,
+   * and no longer needs the members' announcements to accept proposals up to that level.
+   */
+  requireFeatures(features: number): void {
+    this.#post({ kind: 'require-features', features });
+  }
+
   /** Replaces the TLS identity for new connections. Existing connections stay open. */
   renewKeys(identity: NodeIdentity): void {
     const renewal: TlsIdentityUpdate = { kind: 'keys', identity };

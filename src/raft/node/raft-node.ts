@@ -140,6 +140,9 @@ export class RaftNode {
       case 'transfer':
         this.#transfer(request.requestId, request.name);
         return;
+      case 'require-features':
+        this.#membership.requireFeatures(request.features);
+        return;
       case 'pong':
         this.#actAll(this.#watchdog.onPong(this.#nowMs));
         return;
@@ -155,7 +158,7 @@ export class RaftNode {
     const behind = this.#membership.configuration.members.find(
       ({ id }) => id !== this.#self?.id && (this.#membership.announced.get(id)?.features ?? FIRST_FEATURES) < features,
     );
-    if (behind !== undefined) {
+    if (behind !== undefined && features > this.#membership.requiredFeatures) {
       const what = `master ${behind.name} runs a version that does not support this operation: upgrade it first`;
       this.#refuse(requestId, new MesoError('REFUSED', what));
       return;

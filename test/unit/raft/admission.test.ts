@@ -101,6 +101,24 @@ describe('adding a member', () => {
     ]);
   });
 
+  it('refuses a new or replacing master that lacks the required feature level', () => {
+    const leader = new Leader(clusterOf(['m1.1', 'm2.1', 'm3.1']));
+    const effects = leader.step(
+      { kind: 'required-features', features: 5 },
+      add('m4'),
+      announce('m4.1'),
+      announce('m3.2'),
+    );
+    expect(changes(effects)).toEqual([]);
+    expect(answers(effects)).toEqual([expect.stringMatching(/master m4 runs a release .* upgrade it first/)]);
+    leader.nowMs += DEFAULT_ADMISSION_TIMING.electionMaxMs;
+    expect(refusals(leader.step({ kind: 'tick' }))).toEqual(['m4.1 not-expected', 'm3.2 not-expected']);
+    expect(changes(leader.step(announce('m3.2', { features: 5 })))).toContainEqual({
+      kind: 'add-learner',
+      member: member('m3.2'),
+    });
+  });
+
   it('fails pending requests when leadership is lost', () => {
     const leader = new Leader(clusterOf(['m1.1']));
     leader.step(add('m2'));

@@ -90,6 +90,7 @@ class AdmissionMachine implements MemberAdmissionCore {
   /** Time of each learner's last promotion attempt, for round-robin order. */
   readonly #promotedMs = new Map<MemberId, number>();
   #expected = '';
+  #requiredFeatures = 0;
   #isDeposed = false;
   #nowMs = 0;
   #effects: AdmissionEffect[] = [];
@@ -132,6 +133,9 @@ class AdmissionMachine implements MemberAdmissionCore {
       case 'followers':
         this.#commit = event.commit;
         this.#updateFollowers(event.followers);
+        return;
+      case 'required-features':
+        this.#requiredFeatures = event.features;
         return;
       case 'add':
       case 'remove':
@@ -310,7 +314,20 @@ class AdmissionMachine implements MemberAdmissionCore {
       if (!hasBegun) this.#sendThrottled(peer, { kind: 'admit', clusterId: this.#options.clusterId });
     } else if (isMember(this.#configuration, member.id)) return;
     else if (hasBegun) this.#refuse(peer, 'removed', `${member.name} was removed from this cluster`);
+    else if (peer.announcement.features < this.#requiredFeatures) this.#refuseOlderRelease(peer);
     else this.#checkNonMember(peer);
+  }
+
+  /** Refuses a peer that would stop on the first entry it cannot apply. As a voter, it could cost the quorum. */
+  #refuseOlderRelease(peer: KnownPeer): void {
+    const { name } = peer.announcement.member;
+    const message = `master ${name} runs a release that cannot read this cluster's registry: upgrade it first`;
+    // An older release could not decode a more specific code.
+    this.#refuse(peer, 'not-expected', message);
+    const request = this.#requestFor(name);
+    if (request === undefined) return;
+    this.#requests = this.#requests.filter((other) => other !== request);
+    this.#answer(request.requestId, reject('conflict', message));
   }
 
   /** Refuses an unknown non-member if its name is unexpected or belongs to a live member. */
@@ -354,6 +371,7 @@ class AdmissionMachine implements MemberAdmissionCore {
     for (const { announcement } of this.#peers.all()) {
       const { member, bootstrapState } = announcement;
       if (bootstrapState === 'member' || isMember(this.#configuration, member.id)) continue;
+      if (announcement.features < this.#requiredFeatures) continue;
       const sameName = this.#configuration.members.find(({ name }) => name === member.name);
       if (sameName !== undefined) {
         if (!this.#mayBeAlive(sameName.id))

@@ -161,6 +161,8 @@ export type AdmissionEvent =
   | { readonly kind: 'configured'; readonly configuration: Configuration; readonly index: number }
   /** Follower progress and the commit index, posted before each `tick`. */
   | { readonly kind: 'followers'; readonly followers: FollowerProgressById; readonly commit: number }
+  /** The committed state needs this feature level, so a new member must support it. */
+  | { readonly kind: 'required-features'; readonly features: number }
   /** Operator requests. Each gets exactly one `answer` effect. */
   | { readonly kind: 'add'; readonly requestId: RequestId; readonly peer: ConfiguredPeer }
   | { readonly kind: 'remove'; readonly requestId: RequestId; readonly name: string }
