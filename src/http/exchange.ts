@@ -152,6 +152,11 @@ export class Exchange {
     if (this.#options.auditor !== undefined) this.#auditLine = describe();
   }
 
+  /** Adds details that only the handler knows to the audit entry, if there is one. */
+  extendAuditLine(details: Partial<AuditLine>): void {
+    this.#auditLine &&= { ...this.#auditLine, ...details };
+  }
+
   /** The server's decoder for request messages. */
   get calls(): CallDecoder {
     return this.#options.calls;

@@ -17,6 +17,11 @@ export interface AuditLine {
   /** The call type, or the HTTP method and path. */
   readonly action: string;
   readonly object?: string | undefined;
+  /** The version of the secret that was set, revealed or deleted. */
+  readonly version?: number | undefined;
+  /** The roles of a secret after it was set. */
+  readonly roles?: readonly string[] | undefined;
+  readonly dry_run?: true | undefined;
   /** The X-Forwarded-For header of a request to the services port. A client can forge it. */
   readonly forwarded_for?: string | undefined;
 }

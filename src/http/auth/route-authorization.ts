@@ -1,8 +1,16 @@
 /** Route-level authorization: the checks that depend only on the caller and run before the handler. Pure. */
 import { type Rejection, reject } from '../../base/rejection.js';
-import type { Caller } from '../../security/caller.js';
+import type { AccessLevel, Caller } from '../../security/caller.js';
+import type { Action } from '../../security/rules/actions.js';
 import { type Approver, FORBIDDEN } from '../../security/rules/approver.js';
 import type { RequiredPermission } from './access.js';
+
+/** The levels that rejections name. Mesos lacks these actions, so no client depends on the generic message. */
+const REQUIRED_LEVELS: Partial<Record<Action, AccessLevel>> = {
+  administer: 'admin',
+  reveal_secrets: 'operate',
+  change_secrets: 'operate',
+};
 
 /** Returns a rejection if the caller lacks the permission. `operation` names the call or path for the message. */
 export function authorizeRoute(
@@ -14,9 +22,9 @@ export function authorizeRoute(
     return permission.allOf.every((action) => approver.approvesAll(caller, action)) ? undefined : FORBIDDEN;
   const { action, path } = permission;
   if (approver.approves(caller, action, path === undefined ? undefined : { value: path })) return undefined;
-  // Mesos has no `administer` action, so no client depends on the generic message.
-  return action === 'administer'
-    ? reject('forbidden', `${nameOf(caller)} may not call ${operation}: requires level admin`)
+  const level = REQUIRED_LEVELS[action];
+  return level !== undefined
+    ? reject('forbidden', `${nameOf(caller)} may not call ${operation}: requires level ${level}`)
     : FORBIDDEN;
 }
 

@@ -90,12 +90,17 @@ export const MESOS_ACTIONS: Readonly<Record<MesosActionName, MesosAction>> = TAB
  * - `view_apps`, `change_apps`: use the services API. Each app or job is also checked against the Mesos actions that it
  *   needs.
  * - `view_secrets`, `reveal_secrets`, `change_secrets`: list secrets, read their values, and set or delete them.
+ *   The object has the roles of the secret. Without an object, only the caller's level is checked.
  */
 export type MesoctlActionName = 'view_masters' | 'administer' | 'view_apps' | 'change_apps' | SecretAction;
 
 export type SecretAction = 'view_secrets' | 'reveal_secrets' | 'change_secrets';
 
 export type Action = MesosActionName | MesoctlActionName;
+
+export function isSecretAction(action: Action): action is SecretAction {
+  return action === 'view_secrets' || action === 'reveal_secrets' || action === 'change_secrets';
+}
 
 export function isMesosAction(name: string): name is MesosActionName {
   return Object.hasOwn(MESOS_ACTIONS, name);

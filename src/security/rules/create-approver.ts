@@ -4,10 +4,10 @@
  */
 import { type Caller, type ExecutorClaims, isServicesCaller } from '../caller.js';
 import type { Acls } from './acls.js';
-import { type Action, isMesosAction, type MesosActionName } from './actions.js';
+import { type Action, isMesosAction, isSecretAction, type MesosActionName, type SecretAction } from './actions.js';
 import { type ActionObject, ALLOW_ALL_APPROVER, type Approver } from './approver.js';
 import { type AccountCaller, levelAllows, levelAllowsAll } from './levels.js';
-import { type AclRule, evaluateAcl, evaluateAclForAllObjects } from './matching.js';
+import { type AclRule, evaluateAcl, evaluateAclForAllObjects, listAclObjects, matchesRolePattern } from './matching.js';
 import { isRootUser } from './root-user.js';
 
 export interface ApproverOptions {
@@ -34,16 +34,27 @@ const EXECUTOR_ACTIONS: ReadonlySet<Action> = new Set<Action>([
   'attach_containers_output',
 ]);
 
+/**
+ * The Mesos actions on a role of which a caller needs one to access that role's secrets. A framework can read the
+ * secrets of its roles through a task, so separate ACLs for secrets would protect nothing.
+ */
+const ROLE_ACTIONS: Readonly<Record<SecretAction, readonly MesosActionName[]>> = {
+  view_secrets: ['view_roles', 'register_frameworks'],
+  reveal_secrets: ['register_frameworks'],
+  change_secrets: ['register_frameworks'],
+};
+
 export function createApprover({ acls, forbidsRoot = false, hasAccounts }: ApproverOptions): Approver {
   if (acls === undefined && !hasAccounts && !forbidsRoot) return ALLOW_ALL_APPROVER;
   // --acls cannot grant `administer`, so in a cluster without accounts it follows `permissive`.
   const allowsOwn = (action: Action) => action !== 'administer' || (!hasAccounts && acls?.permissive !== false);
 
-  return {
+  const approver: Approver = {
     approves: (caller, action, object = {}) => {
       if (isExecutor(caller)) return executorMay(caller.claims, action, object);
       if (forbidsRoot && action === 'run_tasks' && isRootUser(object.value)) return false;
       if (isAccount(caller) && !levelAllows(caller, action, object)) return false;
+      if (isSecretAction(action)) return approvesSecret({ acls, approver, caller }, action, object.roles);
       if (!isMesosAction(action)) return isAccount(caller) || allowsOwn(action);
       const { permissive, rules } = rulesFor(acls, caller, action);
       return rules.length === 0
@@ -53,11 +64,38 @@ export function createApprover({ acls, forbidsRoot = false, hasAccounts }: Appro
     approvesAll: (caller, action) => {
       if (isExecutor(caller) || (isAccount(caller) && !levelAllowsAll(caller, action))) return false;
       if (forbidsRoot && action === 'run_tasks') return false;
+      if (isSecretAction(action)) return ROLE_ACTIONS[action].some((needed) => approver.approvesAll(caller, needed));
       if (!isMesosAction(action)) return isAccount(caller) || allowsOwn(action);
       const { permissive, rules } = rulesFor(acls, caller, action);
       return evaluateAclForAllObjects(rules, caller.principal, permissive);
     },
   };
+  return approver;
+}
+
+/**
+ * Authorizes an action on a secret by its roles. A change needs all of them, and the other actions need one. The
+ * caller's level must have been checked.
+ */
+function approvesSecret(
+  { acls, approver, caller }: { readonly acls: Acls | undefined; readonly approver: Approver; readonly caller: Caller },
+  action: SecretAction,
+  roles: readonly string[] | undefined,
+): boolean {
+  if (roles === undefined) return true;
+  // Snapshots show the metadata to admins anyway, and a standalone services process runs with an admin's login.
+  if (action === 'view_secrets' && caller.level === 'admin') return true;
+  const needed = ROLE_ACTIONS[action];
+  // The roles below a pattern are all treated like the pattern itself, except those that the account or an ACL names.
+  const namedRoles = () => [
+    ...(caller.roles ?? []),
+    ...needed.flatMap((one) => listAclObjects(rulesFor(acls, caller, one).rules)),
+  ];
+  const cases = roles.flatMap((role) =>
+    role.endsWith('/%') ? [role, ...namedRoles().filter((named) => matchesRolePattern(role, named))] : role,
+  );
+  const isAllowed = (value: string) => needed.some((one) => approver.approves(caller, one, { value }));
+  return action === 'change_secrets' ? cases.length > 0 && cases.every(isAllowed) : cases.some(isAllowed);
 }
 
 interface ActionRules {

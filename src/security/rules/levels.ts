@@ -27,6 +27,7 @@ const FRAMEWORK_ACTIONS: ReadonlySet<Action> = new Set<Action>([
   'view_roles',
   'get_quotas',
   'view_resource_providers',
+  'view_secrets',
 ]);
 
 /** Actions that the `framework` level may perform only on its own frameworks, tasks and containers. */

@@ -28,6 +28,11 @@ export function matchesRolePattern(written: string, role: string): boolean {
   return written === role || (written.endsWith('/%') && role.startsWith(written.slice(0, -1)));
 }
 
+/** Returns the names and patterns that the rules have as objects. */
+export function listAclObjects(rules: readonly AclRule[]): readonly string[] {
+  return rules.flatMap(({ objects }) => (typeof objects === 'string' ? [] : [...objects.names, ...objects.patterns]));
+}
+
 /** Applies the first matching rule, or returns `otherwise`. An undefined principal or object means unknown. */
 export function evaluateAcl(
   rules: readonly AclRule[],
