@@ -7,6 +7,7 @@
 import { resolve } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
+import { formatCountWithNoun } from '../../base/text/format.js';
 import { defaultMemberName } from '../../daemon/config/master-flags.js';
 import { registryDirectory, registryFile } from '../../daemon/master/registry/registry-location.js';
 import {
@@ -42,6 +43,8 @@ interface RestoreResult {
   readonly cluster_id: string | null;
   /** The old cluster ID and members, which are not restored. Changes after `index` are lost too. */
   readonly dropped: { readonly cluster_id: string; readonly members: readonly string[] };
+  /** Number of secrets in the snapshot. */
+  readonly secrets: number;
   /** Command that starts the restored master. */
   readonly start: string;
   readonly dry_run: boolean;
@@ -119,9 +122,14 @@ function dropTexts({ snapshot, name }: Plan): readonly string[] {
       ? 'a new cluster ID is generated: agents re-register with their tasks if the master has the CA from "mesoctl security export"'
       : 'a new cluster ID is generated: agents re-register with their tasks once no master of the old cluster is reachable',
     ...(snapshot.hasServices ? [LATER_APPS] : []),
+    ...(snapshot.isSecured && snapshot.secretCount > 0 ? [secretsWarning(snapshot.secretCount)] : []),
     `${others} dropped: stop them; to rejoin, each needs an empty work directory, --join and "mesoctl master add"`,
     `${name} is the only master until then, so the cluster tolerates no master failure`,
   ];
+}
+
+function secretsWarning(count: number): string {
+  return `the values of ${formatCountWithNoun(count, 'secret')} are lost unless the master first starts with --security-file and the file from "mesoctl security export"`;
 }
 
 function memberNames({ info }: RegistrySnapshot): readonly string[] {
@@ -138,6 +146,7 @@ function resultOf(plan: Plan, restored: { readonly clusterId: string } | undefin
     index: snapshot.info.index,
     cluster_id: restored?.clusterId ?? null,
     dropped: { cluster_id: snapshot.info.clusterId, members: memberNames(snapshot) },
+    secrets: snapshot.secretCount,
     start: startCommand(plan),
     dry_run: restored === undefined,
   };

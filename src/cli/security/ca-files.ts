@@ -34,6 +34,6 @@ export async function exportCaFile(given: string | undefined, out: string, conso
   await console.print(`Exported the cluster CA to ${out}\n`);
   console.printMessage(SECRET_FILE_WARNING);
   console.hint(
-    `To keep the trust of agents and clients after a restore: master start --security-file ${shellQuote(out)}`,
+    `To keep secrets and the trust of agents and clients after a restore: master start --security-file ${shellQuote(out)}`,
   );
 }

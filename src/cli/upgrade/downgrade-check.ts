@@ -35,6 +35,7 @@ const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = 
   CERTIFICATES: 'certificates',
   DRIVERS: 'driver addresses',
   STORE: 'the store',
+  SECRETS: 'secrets',
 };
 const SAME_FORMAT = 'the storage format is unchanged';
 const TOO_NEW = 'this client is older than the cluster';

@@ -10,7 +10,7 @@ export interface StorageFormatVersions {
   readonly checkpoint: number;
 }
 
-export const CURRENT_STORAGE_FORMATS: StorageFormatVersions = { registry: 4, checkpoint: 3 };
+export const CURRENT_STORAGE_FORMATS: StorageFormatVersions = { registry: 5, checkpoint: 3 };
 
 /**
  * The last release with each earlier set of formats, oldest first. When you change a format, add the previous release.

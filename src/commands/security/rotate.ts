@@ -9,7 +9,7 @@ export default class SecurityRotate extends BaseCommand {
     'Both CAs are trusted until --finish. Nodes still offline by then must rejoin with a new token; join tokens',
     'expire with their CA. Logins and other clients keep working, because the old CA cross-signs the new one until',
     'its own certificate expires. If the old key may be compromised, use --distrust: clients that trust only the',
-    'old CA can then no longer connect.',
+    'old CA can then no longer connect. Secrets are re-encrypted with a new key; --finish waits for that.',
   ].join('\n');
   static override examples = [
     'mesoctl security rotate --wait',

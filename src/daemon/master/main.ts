@@ -127,6 +127,7 @@ async function openComponents(master: MasterComponents, allocatorOptions: Alloca
   // Closed before the registry, so that disconnecting clients no longer generate core events.
   lifecycle.defer('clients', () => {
     shell.handlerContext.store.onLeadership(false);
+    shell.handlerContext.secrets.onLeadership(false);
     shell.close();
   });
   lifecycle.defer('zookeeper', () => master.announcer?.close());

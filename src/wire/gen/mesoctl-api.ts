@@ -289,8 +289,8 @@ export const Response_Releases: MessageType<Response_Releases> = messageType('me
   { no: 5, name: "unreachable_agents", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
-export type Response_Releases_Content = 'UNKNOWN' | 'ACCOUNTS' | 'CERTIFICATES' | 'DRIVERS' | 'STORE';
-export const Response_Releases_Content: EnumType<Response_Releases_Content> = enumType('mesoctl.api.v1.Response.Releases.Content', { UNKNOWN: 0, ACCOUNTS: 1, CERTIFICATES: 2, DRIVERS: 3, STORE: 4 }, 'UNKNOWN');
+export type Response_Releases_Content = 'UNKNOWN' | 'ACCOUNTS' | 'CERTIFICATES' | 'DRIVERS' | 'STORE' | 'SECRETS';
+export const Response_Releases_Content: EnumType<Response_Releases_Content> = enumType('mesoctl.api.v1.Response.Releases.Content', { UNKNOWN: 0, ACCOUNTS: 1, CERTIFICATES: 2, DRIVERS: 3, STORE: 4, SECRETS: 5 }, 'UNKNOWN');
 
 export interface Response_AgentRelease {
   version: string;

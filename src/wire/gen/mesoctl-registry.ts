@@ -61,6 +61,8 @@ export interface Operation {
   write_store?: WriteStore | undefined;
   take_lease?: TakeLease | undefined;
   end_lease?: EndLease | undefined;
+  /** changes records of the secret store; since feature level 5 */
+  change_secrets?: ChangeRecords | undefined;
 }
 export const Operation: MessageType<Operation> = messageType('mesoctl.registry.v1.Operation', () => [
   { no: 1, name: "set_master", label: 'optional', kind: 'message', message: SetMaster, oneof: "body" },
@@ -88,8 +90,10 @@ export const Operation: MessageType<Operation> = messageType('mesoctl.registry.v
   { no: 24, name: "write_store", label: 'optional', kind: 'message', message: WriteStore, oneof: "body" },
   { no: 25, name: "take_lease", label: 'optional', kind: 'message', message: TakeLease, oneof: "body" },
   { no: 26, name: "end_lease", label: 'optional', kind: 'message', message: EndLease, oneof: "body" },
+  { no: 27, name: "change_secrets", label: 'optional', kind: 'message', message: ChangeRecords, oneof: "body" },
 ], {
   write(w, m, f) {
+    if (m.change_secrets !== undefined) f[27](w, m.change_secrets);
     if (m.end_lease !== undefined) f[26](w, m.end_lease);
     if (m.take_lease !== undefined) f[25](w, m.take_lease);
     if (m.write_store !== undefined) f[24](w, m.write_store);
@@ -146,6 +150,7 @@ export const Operation: MessageType<Operation> = messageType('mesoctl.registry.v
         case 194: if (has_body) other(r, m, tag); else m.write_store = f[24](r, m.write_store); has_body = true; break;
         case 202: if (has_body) other(r, m, tag); else m.take_lease = f[25](r, m.take_lease); has_body = true; break;
         case 210: if (has_body) other(r, m, tag); else m.end_lease = f[26](r, m.end_lease); has_body = true; break;
+        case 218: if (has_body) other(r, m, tag); else m.change_secrets = f[27](r, m.change_secrets); has_body = true; break;
         default: other(r, m, tag);
       }
     }

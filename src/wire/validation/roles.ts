@@ -16,6 +16,11 @@ export function validateRole(role: string): Rejection | undefined {
   return invalidReason === undefined ? undefined : reject('invalid', invalidReason);
 }
 
+/** Like `validateRole`, but also accepts a pattern such as `eng/%`. */
+export function validateRolePattern(pattern: string): Rejection | undefined {
+  return validateRole(pattern.replace(/\/%$/, ''));
+}
+
 function roleError(role: string): string | undefined {
   if (role === DEFAULT_ROLE) return undefined;
   if (role === '') return 'A role name must not be empty';

@@ -4,7 +4,7 @@ import { quotedExcerpt } from '../decode-error.js';
 import type * as api from '../gen/mesoctl-api.js';
 import type * as security from '../gen/mesoctl-security.js';
 import { missingFieldError } from './call-shape.js';
-import { validateRole } from './roles.js';
+import { validateRolePattern } from './roles.js';
 
 /** Account names are principals. Basic authentication rules out colons, and Mesos frameworks need slashes. */
 const USER_NAME = /^[A-Za-z0-9][A-Za-z0-9._@+/-]{0,127}$/;
@@ -42,7 +42,7 @@ function validateUser({ create, level, name, password, roles, run_as }: security
 /** Validates an account's allowed roles and users. A role may be a pattern such as `eng/%`. */
 function validateRestrictions(roles: readonly string[], runAs: readonly string[]): Rejection | undefined {
   for (const role of roles) {
-    const invalidReason = validateRole(role.replace(/\/%$/, ''));
+    const invalidReason = validateRolePattern(role);
     if (invalidReason !== undefined) return invalidReason;
   }
   const user = runAs.find((name) => !SYSTEM_USER.test(name));

@@ -69,6 +69,7 @@ describe('the Prometheus exposition of a master', () => {
       ensembleSize: 1,
       members,
       namespaces,
+      secrets: () => ({ secrets: 3, lost: 1, bytes: 40 }),
     };
     const names = Array.from(metrics.collect(sources), ([name]) => name);
     expect(names.includes('master/elected')).toBe(true);
@@ -80,6 +81,7 @@ describe('the Prometheus exposition of a master', () => {
     expect(text).not.toContain('mesoctl_master_voters_connected');
     expect(text).toContain('mesoctl_master_store_bytes{namespace="chronos"} 700\n');
     expect(text).toContain('mesoctl_master_store_limit_bytes 1024\n');
+    expect(text).toContain('mesoctl_master_secrets_lost 1\n');
     expect(text.includes('framework="shop"')).toBe(publishes);
   });
 

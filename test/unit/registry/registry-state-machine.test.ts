@@ -24,6 +24,8 @@ import { ReplicatedRecords } from '../../../src/daemon/master/registry/replicate
 import { MIGRATIONS } from '../../../src/daemon/master/registry/sqlite/registry-schema.js';
 import { timestampRowCrc } from '../../../src/daemon/master/registry/sqlite/row-checksums.js';
 import { AGENTS_PER_CHUNK } from '../../../src/daemon/master/registry/stored-agents.js';
+import { DataKeys } from '../../../src/daemon/master/secrets/data-keys.js';
+import { SecretReader } from '../../../src/daemon/master/secrets/secret-reader.js';
 import { storeLimits } from '../../../src/daemon/master/store/limits.js';
 import { computeSchemaCrc } from '../../../src/raft/sqlite/log-database.js';
 import { LogStore } from '../../../src/raft/sqlite/log-store.js';
@@ -288,6 +290,13 @@ describe('registry directory formats', () => {
     return workDir;
   }
 
+  const schemaOf = (directory: string) => {
+    const database = new Sqlite(registryFile(directory), { readonly: true });
+    const found = [database.pragma('user_version', { simple: true }), computeSchemaCrc(database, 'main')];
+    database.close();
+    return found;
+  };
+
   test('format 3 opens with its full state', () => {
     const { store, machine } = openStore(copyOf(3));
     const { identity, stored } = store.load();
@@ -333,12 +342,6 @@ describe('registry directory formats', () => {
     ['documents of frameworks', writeStore('web')],
   ])('a new registry keeps the released schema until it has %s', (_what, first) => {
     const workDir = temporary();
-    const schemaOf = (directory: string) => {
-      const database = new Sqlite(registryFile(directory), { readonly: true });
-      const found = [database.pragma('user_version', { simple: true }), computeSchemaCrc(database, 'main')];
-      database.close();
-      return found;
-    };
     const { store, machine } = openStore(workDir);
     const removed = { change_records: { changes: [{ kind: 'user', id: 'ann' }] } };
     apply(machine, admit('a1'), removed);
@@ -348,6 +351,25 @@ describe('registry directory formats', () => {
     apply(machine, first);
     store.commit();
     expect(schemaOf(workDir)).toEqual(schemaOf(copyOf(4)));
+  });
+
+  test.each([3, 4])('the first secret raises format %i to format 5', (format) => {
+    const workDir = copyOf(format);
+    const { store, machine } = openStore(workDir);
+    apply(machine, { change_secrets: { changes: [{ kind: 'secret', id: 'db', value: Buffer.from('x') }] } });
+    store.commit();
+    expect(schemaOf(workDir)).toEqual(schemaOf(copyOf(5)));
+  });
+
+  test('format 5 has a secret that its data key decrypts', () => {
+    const records = new ReplicatedRecords(() => Promise.reject(new Error('unexpected write')));
+    records.onShared(openStore(copyOf(5)).store.shared ?? new Uint8Array(0));
+    const reader = new SecretReader(records, new DataKeys(records, undefined));
+    expect(reader.resolve({ name: 'shop/db' }, '*')).toEqual({
+      name: 'shop/db',
+      version: 1,
+      value: Buffer.from('test'),
+    });
   });
 
   test.each([1, 2])('the pre-release format %i is rejected', (format) => {

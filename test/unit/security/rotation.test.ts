@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { isRejection } from '../../../src/base/rejection.js';
+import { isRejection, reject } from '../../../src/base/rejection.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { fingerprintOfPem } from '../../../src/daemon/auth/ca/ca-chain.js';
 import { CaManager } from '../../../src/daemon/auth/ca/ca-manager.js';
@@ -146,6 +146,14 @@ it('only one CA rotation runs at a time, and it cannot finish while a master is 
   expect(await caManager.rotate()).toMatchObject({ code: 'conflict' });
   absent = ['m2'];
   expect(await caManager.finish()).toMatchObject({ message: expect.stringContaining('disconnected (m2)') });
+});
+
+it('a CA rotation cannot finish until the secrets are re-encrypted', async () => {
+  const { caManager, keys } = await master('m1');
+  await caManager.rotate();
+  caManager.beforeRetiring(async () => reject('unavailable', 'no quorum'));
+  expect(await caManager.finish()).toMatchObject({ message: expect.stringContaining('re-encrypt secrets: no quorum') });
+  expect(caManager.active).toEqual([keys.agentCa, keys.authority]);
 });
 
 it('a CA rotation cannot finish while a connected agent has a certificate from the old CA', async () => {

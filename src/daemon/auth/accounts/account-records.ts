@@ -1,5 +1,4 @@
 /** Encodes and decodes the account and token records of the registry, and derives a `Caller` from them. */
-import { isRejection } from '../../../base/rejection.js';
 import { formatAge } from '../../../base/text/format.js';
 import {
   type AccessLevel,
@@ -7,11 +6,9 @@ import {
   type Caller,
   SERVICES_PRINCIPAL,
 } from '../../../security/caller.js';
-import { encodeProtobuf } from '../../../wire/codec.js';
 import * as security from '../../../wire/gen/mesoctl-security.js';
-import type { MessageType } from '../../../wire/schema.js';
-import { DecodedRecordCache } from '../../master/registry/decoded-records.js';
-import type { RecordKind, RecordStore, RecordValue } from '../../master/registry/record-store.js';
+import { TypedRecords } from '../../master/registry/decoded-records.js';
+import type { RecordStore } from '../../master/registry/record-store.js';
 
 const LEVEL_OF: Readonly<Record<security.Level, AccessLevel | undefined>> = {
   UNKNOWN_LEVEL: undefined,
@@ -32,43 +29,8 @@ export function toWireAccessLevel(level: AccessLevel | undefined): security.Leve
   return level && WIRE_LEVEL_OF[level];
 }
 
-class RecordTable<T extends object> {
-  readonly #decoded: DecodedRecordCache<T>;
-
-  constructor(
-    readonly kind: RecordKind,
-    private readonly type: MessageType<T>,
-  ) {
-    this.#decoded = new DecodedRecordCache(type);
-  }
-
-  find(records: Pick<RecordStore, 'get'>, id: string): T | undefined {
-    const value = records.get(this.kind, id);
-    return value && this.#decode(value);
-  }
-
-  all(records: Pick<RecordStore, 'all'>): readonly T[] {
-    return [...records.all(this.kind).values()].flatMap((value) => this.#decode(value) ?? []);
-  }
-
-  /** Returns the record's current bytes, for use as the precondition of a change. */
-  now(records: Pick<RecordStore, 'get'>, id: string): RecordValue {
-    return { kind: this.kind, id, value: records.get(this.kind, id) };
-  }
-
-  record(id: string, value: T | undefined): RecordValue {
-    return { kind: this.kind, id, value: value && encodeProtobuf(this.type, value) };
-  }
-
-  /** Treats a record that this version cannot decode (written by a later version) as missing. */
-  #decode(value: Uint8Array): T | undefined {
-    const found = this.#decoded.decode(value);
-    return isRejection(found) ? undefined : found;
-  }
-}
-
-export const USER_RECORD_TABLE = new RecordTable('user', security.StoredUser);
-export const TOKEN_RECORD_TABLE = new RecordTable('token', security.StoredToken);
+export const USER_RECORD_TABLE = new TypedRecords('user', security.StoredUser);
+export const TOKEN_RECORD_TABLE = new TypedRecords('token', security.StoredToken);
 
 /** Returns whether the account for which the token was issued has been deleted. */
 export function isOrphanedToken(records: Pick<RecordStore, 'get'>, { account, token }: security.StoredToken): boolean {

@@ -24,6 +24,7 @@ export async function commitRecordsWithRetry<T>(
     const decision = decide();
     if (isRejection(decision)) return decision;
     const { changes, expected, answer } = decision;
+    if (changes.length === 0 && expected.length === 0) return answer;
     const result = await records.change(changes, expected);
     if (result.ok) return answer;
     const isAsExpected = expected.every(({ kind, id, value }) => areBytesEqual(records.get(kind, id), value));

@@ -11,7 +11,11 @@ import type { Clock } from '../../../base/clock.js';
 import { getErrorMessage } from '../../../base/error.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
-import { createCertificateAuthority, crossSign } from '../../../security/certificates/certificate.js';
+import {
+  type CertificateAuthority,
+  createCertificateAuthority,
+  crossSign,
+} from '../../../security/certificates/certificate.js';
 import { sealKey } from '../../../security/certificates/seal.js';
 import type { AuthorityRecord } from '../../../wire/gen/mesoctl-security.js';
 import type { RecordKey, RecordStore, RecordValue } from '../../master/registry/record-store.js';
@@ -36,6 +40,7 @@ export class CaManager {
   #syncing: Promise<void> = Promise.resolve();
   /** Ids of revoked nodes as of the last sync. Undefined if the sync failed or has not run yet. */
   #revoked: ReadonlySet<string> | undefined;
+  #reencrypt: (() => Promise<Rejection | undefined>) | undefined;
 
   constructor(options: CaManagerOptions) {
     this.#options = options;
@@ -53,6 +58,21 @@ export class CaManager {
   /** Resolves when all changes received so far have been applied. */
   get settled(): Promise<void> {
     return this.#syncing;
+  }
+
+  /**
+   * The CAs that are not retired, with their keys, newest first. Unlike `MasterKeys`, which first writes to disk, this
+   * follows the records without delay.
+   */
+  get active(): readonly CertificateAuthority[] {
+    const { keys, records } = this.#options;
+    const chain = resolveCaChain(readCaRecords(records), keys.authority);
+    return chain === undefined ? [keys.authority] : [...new Set([chain.agentCa, chain.masterCa])];
+  }
+
+  /** Registers the step that moves secrets to the new CA. It must succeed before the masters discard the old CA key. */
+  beforeRetiring(reencrypt: () => Promise<Rejection | undefined>): void {
+    this.#reencrypt = reencrypt;
   }
 
   /** Certificates of retired CAs by which clients may still identify this cluster. */
@@ -149,6 +169,9 @@ export class CaManager {
     const { absentMasters, records } = this.#options;
     const live = activeCas(readCaRecords(records));
     if (live.length < 2) return reject('conflict', 'No CA rotation is in progress');
+    const failure = await this.#reencrypt?.();
+    if (failure !== undefined)
+      return reject(failure.code, `Cannot finish the CA rotation: failed to re-encrypt secrets: ${failure.message}`);
     const absent = await absentMasters();
     if (absent.length > 0)
       return reject(

@@ -12,7 +12,7 @@ import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { RaftTlsSettings } from '../../../raft/node/settings.js';
-import { computeCaPin, publicKeyOf } from '../../../security/certificates/certificate.js';
+import { type CertificateAuthority, computeCaPin, publicKeyOf } from '../../../security/certificates/certificate.js';
 import { isHostnameOrIp } from '../../../security/certificates/names.js';
 import type { KeysNotice } from '../../../wire/gen/mesoctl-link.js';
 import type { JoinRequest } from '../../../wire/gen/mesoctl-security.js';
@@ -131,6 +131,17 @@ export class MasterSecurityComponents {
   /** Initial TLS settings for the Raft member. */
   get raft(): RaftTlsSettings {
     return { identity: this.keys.ring.identity, plainToo: this.#mode === 'optional' };
+  }
+
+  activeCas(): readonly CertificateAuthority[] {
+    return this.caManager.active;
+  }
+
+  /** Returns whether every master is known to have the CA key. In optional mode, a TLS connection is the proof. */
+  async areAllMastersSecured(): Promise<boolean> {
+    if (this.#mode === 'required') return true;
+    const { members } = await this.#options.registry.members();
+    return members.every(({ isConnected, isPlaintext, isSelf }) => isSelf || (isConnected && !isPlaintext));
   }
 
   /** Returns a renewal notice if the agent's certificate is from an older CA or the agent still trusts a retired CA. */

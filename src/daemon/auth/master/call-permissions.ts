@@ -119,8 +119,9 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
   LEASE_RELEASE: 'own',
   // Used for service discovery, so any master answers it for any caller.
   LEASE_GET: 'nothing',
-  SET_SECRET: authorizedPerObject('change_secrets'),
+  // The route checks the caller's level, and the secret store then checks the roles of the secret.
+  SET_SECRET: requiresAction('change_secrets'),
   LIST_SECRETS: 'filtered',
-  READ_SECRET: authorizedPerObject('reveal_secrets'),
-  DELETE_SECRET: authorizedPerObject('change_secrets'),
+  READ_SECRET: requiresAction('reveal_secrets'),
+  DELETE_SECRET: requiresAction('change_secrets'),
 };

@@ -10,6 +10,7 @@ import { handleLinkClosed } from './agents/connection.js';
 import { completeDrains } from './agents/drain.js';
 import { handleAgentFrame } from './agents/frames.js';
 import { flushBatch } from './events/broadcast.js';
+import { publishSecretChanges } from './events/secrets.js';
 import { DEFAULT_WORK_UNITS_PER_STEP } from './limits.js';
 import type { MasterView } from './model/view.js';
 import { allocateSlice } from './offers/allocate.js';
@@ -141,6 +142,9 @@ class MasterSteps implements MasterCore {
         break;
       case 'registry-applied':
         context.registry.applied(event.changeId, event.results);
+        break;
+      case 'secrets-changed':
+        publishSecretChanges(context, event.changes);
         break;
       case 'whitelist':
         context.allocator.updateWhitelist(event.hostnames);

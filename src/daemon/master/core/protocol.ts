@@ -3,6 +3,7 @@
  * The shell owns sockets, encoding and registry storage. Effects of the same kind must not be reordered; see
  * base/core.ts.
  */
+
 import type { Rejection } from '../../../base/rejection.js';
 import type { Caller } from '../../../security/caller.js';
 import type * as maintenance from '../../../wire/gen/maintenance.js';
@@ -13,6 +14,7 @@ import type * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as quota from '../../../wire/gen/quota.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
+import type { SecretChange } from './secrets.js';
 
 /** Identifies an HTTP request that awaits `respond` or `accept-stream`. The shell assigns it and never reuses it. */
 export type RequestId = number;
@@ -120,6 +122,8 @@ export type MasterEvent =
   | { readonly kind: 'registry-applied'; readonly changeId: number; readonly results: readonly RegistryResult[] }
   /** The agent whitelist changed. Hostnames are lowercase, and null means no whitelist. */
   | { readonly kind: 'whitelist'; readonly hostnames: ReadonlySet<string> | null }
+  /** The secret store has committed these changes. */
+  | { readonly kind: 'secrets-changed'; readonly changes: readonly SecretChange[] }
   /** Runs due timers, and resumes work after a `continue` effect. */
   | { readonly kind: 'tick' };
 

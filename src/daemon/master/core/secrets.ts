@@ -11,6 +11,13 @@ export interface ResolvedSecret {
   readonly value: Uint8Array;
 }
 
+/** A secret that was created, changed or deleted. */
+export interface SecretChange {
+  readonly name: string;
+  /** Its roles before the change. Empty for a new secret. */
+  readonly previousRoles: readonly string[];
+}
+
 /** All methods are synchronous and read from memory. */
 export interface Secrets {
   /**
@@ -18,6 +25,7 @@ export interface Secrets {
    * of a rejection is meant for the task's status update, and never contains a part of a value.
    */
   resolve(reference: mesos.Secret_Reference, role: string): ResolvedSecret | Rejection;
+  find(name: string): SecretInfo | undefined;
   /** Iterates over the metadata of all secrets. Each step reads the current state, so the iteration may be paused. */
   list(): Iterable<SecretInfo>;
 }
@@ -29,5 +37,6 @@ export function noSecretForRole(name: string, role: string): Rejection {
 
 export const NO_SECRETS: Secrets = {
   resolve: ({ name }, role) => noSecretForRole(name, role),
+  find: () => undefined,
   list: () => [],
 };

@@ -19,6 +19,7 @@ import type { Metric } from '../../metrics/snapshot.js';
 import type { MasterView } from '../core/model/view.js';
 import type { ConnectionId, MasterEvent } from '../core/protocol.js';
 import type { Registry } from '../registry/registry.js';
+import type { SecretStore } from '../secrets/secret-store.js';
 import type { ResponseCache } from '../state-cache/response-cache.js';
 import type { StoreService } from '../store/store-service.js';
 import type { PendingExchanges } from '../term/pending-exchanges.js';
@@ -38,6 +39,7 @@ export interface MasterHandlerContext {
   readonly masterInfo: mesos.MasterInfo;
   readonly registry: Omit<Registry, 'propose' | 'proposeToStore' | 'queryStore' | 'close'>;
   readonly store: StoreService;
+  readonly secrets: SecretStore;
   /** Account management. Undefined in an open cluster. */
   readonly accountServices?: AccountServices | undefined;
   readonly productVersion: string;

@@ -6,6 +6,7 @@ import { statSync } from 'node:fs';
 import type { Clock } from '../../../base/clock.js';
 import type { Allocator, AllocatorOptions } from '../../../offers/allocator/allocator.js';
 import type { RaftMembersView } from '../../../raft/node/protocol.js';
+import { SECRET_LIMITS } from '../../../security/secrets/secret-rules.js';
 import type { StoreNamespace } from '../../../wire/gen/mesoctl-registry.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import type { Exposition } from '../../metrics/exposition.js';
@@ -17,6 +18,7 @@ import { TimingWindow } from '../../metrics/timing-window.js';
 import type { MasterView } from '../core/model/view.js';
 import type { Registry, RegistryLeadership } from '../registry/registry.js';
 import { registryFile } from '../registry/registry-location.js';
+import type { SecretUsage } from '../secrets/secret-reader.js';
 import { exposeCluster } from './expose-cluster.js';
 import { exposeFrameworks } from './expose-frameworks.js';
 import { CLUSTER_FAMILIES, MASTER_FAMILIES } from './families.js';
@@ -34,6 +36,7 @@ export interface MetricSources {
   members(): Promise<RaftMembersView>;
   /** Returns the usage of each store namespace. */
   namespaces(): Promise<readonly StoreNamespace[]>;
+  secrets(): SecretUsage;
 }
 
 /** In Mesos, the registrar's timers have a one-day window and the others one hour. */
@@ -128,6 +131,7 @@ export class MasterMetrics {
       'Unix time when this master last served a registry snapshot, or 0 if never.',
       this.snapshotSavedAt ?? 0,
     );
+    exposeSecrets(into, sources.secrets());
     await exposeMembers(into, sources);
     await exposeStore(into, sources, this.config.storeLimitBytes);
   }
@@ -197,6 +201,13 @@ async function exposeStore(into: Exposition, { namespaces }: MetricSources, limi
   add('bytes', 'Bytes in the replicated store, by namespace.', ({ bytes }) => Number(bytes));
   add('keys', 'Keys in the replicated store, by namespace.', ({ keys }) => keys);
   into.add('mesoctl_master_store_limit_bytes', 'Total size limit of the replicated store (--store-limit).', limitBytes);
+}
+
+function exposeSecrets(into: Exposition, { bytes, lost, secrets }: SecretUsage): void {
+  into.add('mesoctl_master_secrets', 'Secrets in the secret store.', secrets);
+  into.add('mesoctl_master_secrets_lost', 'Secrets whose newest version the masters cannot decrypt.', lost);
+  into.add('mesoctl_master_secrets_bytes', 'Total size of all retained versions of secrets.', bytes);
+  into.add('mesoctl_master_secrets_limit_bytes', 'Total size limit of the secret store.', SECRET_LIMITS.totalBytes);
 }
 
 function fileSize(path: string): number {

@@ -7,6 +7,13 @@
  */
 import type { RegistryResult } from '../core/protocol.js';
 
+/** The kinds of the secret store (mesoctl/secrets.proto). They have their own table and log operation. */
+const SECRET_KINDS = ['secret', 'secret-key', 'secret-state', 'secret-tombstone'] as const;
+
+export function isSecretKind(kind: string): boolean {
+  return (SECRET_KINDS as readonly string[]).includes(kind);
+}
+
 /** The kinds of record. Each has its own key space. */
 export type RecordKind =
   /** User accounts, by name. */
@@ -22,7 +29,8 @@ export type RecordKind =
   /** The connected legacy driver of each framework, by framework id. */
   | 'driver'
   /** The ids of this cluster and of those that it was restored from. */
-  | 'cluster';
+  | 'cluster'
+  | (typeof SECRET_KINDS)[number];
 
 export interface RecordKey {
   readonly kind: RecordKind;
@@ -32,6 +40,11 @@ export interface RecordKey {
 /** A record's key and value. An undefined `value` means that the record is absent or is to be deleted. */
 export interface RecordValue extends RecordKey {
   readonly value: Uint8Array | undefined;
+}
+
+/** A changed record. `previous` is its value before the change, or undefined if it is new. */
+export interface ChangedRecord extends RecordKey {
+  readonly previous: Uint8Array | undefined;
 }
 
 export interface RecordStore {
@@ -44,7 +57,7 @@ export interface RecordStore {
   /** Returns a live view of all records of a kind. */
   all(kind: RecordKind): ReadonlyMap<string, Uint8Array>;
   /** Subscribes to changes. Returns a function that unsubscribes. */
-  onChange(listener: (changed: readonly RecordKey[]) => void): () => void;
+  onChange(listener: (changed: readonly ChangedRecord[]) => void): () => void;
   /**
    * Applies `changes` atomically if every record in `expected` has the given value. Also fails while any master runs a
    * version without records. Leader only; rejects like `Registry.propose`.
@@ -55,7 +68,7 @@ export interface RecordStore {
 /** The in-memory copy of the records behind a `RecordStore`. */
 export class RecordCache implements Pick<RecordStore, 'isUnread' | 'get' | 'all' | 'onChange'> {
   readonly #kinds = new Map<string, Map<string, Uint8Array>>();
-  readonly #listeners = new Set<(changed: readonly RecordKey[]) => void>();
+  readonly #listeners = new Set<(changed: readonly ChangedRecord[]) => void>();
   #hasRead = false;
 
   get isUnread(): boolean {
@@ -70,7 +83,7 @@ export class RecordCache implements Pick<RecordStore, 'isUnread' | 'get' | 'all'
     return this.#of(kind);
   }
 
-  onChange(listener: (changed: readonly RecordKey[]) => void): () => void {
+  onChange(listener: (changed: readonly ChangedRecord[]) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
@@ -84,21 +97,21 @@ export class RecordCache implements Pick<RecordStore, 'isUnread' | 'get' | 'all'
       const before = stored.get(id);
       if (value === undefined) stored.delete(id);
       else stored.set(id, value);
-      if (!areBytesEqual(before, value)) changed.push({ kind, id });
+      if (!areBytesEqual(before, value)) changed.push({ kind, id, previous: before });
     }
     if (changed.length > 0) for (const listener of [...this.#listeners]) listener(changed);
   }
 
-  /** Deletes the stored records that are not in `records`, and returns their keys. */
-  #without(records: readonly RecordValue[]): RecordKey[] {
+  /** Deletes the stored records that are not in `records`, and returns them. */
+  #without(records: readonly RecordValue[]): ChangedRecord[] {
     const staying = new Map<string, Set<string>>();
     for (const { kind, id } of records) staying.set(kind, (staying.get(kind) ?? new Set()).add(id));
-    const gone: RecordKey[] = [];
+    const gone: ChangedRecord[] = [];
     for (const [kind, stored] of this.#kinds)
-      for (const id of stored.keys()) {
+      for (const [id, previous] of stored) {
         if (staying.get(kind)?.has(id) === true) continue;
         stored.delete(id);
-        gone.push({ kind: kind as RecordKind, id });
+        gone.push({ kind: kind as RecordKind, id, previous });
       }
     return gone;
   }

@@ -16,7 +16,9 @@ import { type EncodedAgents, packAgentColumns, StoredAgents } from './stored-age
 /** The entry format version, written to `Entry.version`. */
 export const ENTRY_VERSION = 1;
 /** The highest operation feature level that this build can apply; see `FEATURES`. */
-export const REGISTRY_FEATURE_LEVEL = 4;
+export const REGISTRY_FEATURE_LEVEL = 5;
+/** The feature level that added secrets. */
+export const SECRETS_FEATURE_LEVEL = 5;
 /**
  * Maximum number of operations per entry. Even with large operations, an entry stays far below the log's 4 MiB limit.
  */
@@ -40,6 +42,7 @@ const FEATURES: Partial<Record<keyof registry.Operation, number>> = {
   write_store: 4,
   take_lease: 4,
   end_lease: 4,
+  change_secrets: SECRETS_FEATURE_LEVEL,
 };
 
 export function requiredFeatureLevel(operations: readonly registry.Operation[]): number {

@@ -46,6 +46,7 @@ const KINDS: ReadonlySet<string> = new Set<keyof registry.Operation>([
   'update_weights',
   'update_quota',
   'change_records',
+  'change_secrets',
   'write_store',
   'take_lease',
   'end_lease',
@@ -78,6 +79,7 @@ export function applyOperation(tables: RegistryTables, operation: registry.Opera
   if (operation.update_weights !== undefined) return updateWeights(tables, operation.update_weights);
   if (operation.update_quota !== undefined) return updateQuota(tables, operation.update_quota);
   if (operation.change_records !== undefined) return changeRecords(tables.records, operation.change_records);
+  if (operation.change_secrets !== undefined) return changeRecords(tables.records, operation.change_secrets);
   if (operation.write_store !== undefined) return writeStore(tables.store, operation.write_store);
   if (operation.take_lease !== undefined) return takeLease(tables.store, operation.take_lease);
   if (operation.end_lease !== undefined) return endLease(tables.store, operation.end_lease);

@@ -8,7 +8,7 @@ import { restoreSnapshot, type SnapshotRestoreResult } from '../../../raft/sqlit
 import type { SnapshotFileInfo } from '../../../raft/sqlite/snapshot-file.js';
 import { SERVICES_NAMESPACE } from '../../../wire/validation/store-call.js';
 import { registryDirectory, registryFile } from './registry-location.js';
-import { FORMAT_WITH_RECORDS_AND_STORE, MIGRATIONS } from './sqlite/registry-schema.js';
+import { FORMAT_WITH_RECORDS_AND_STORE, FORMAT_WITH_SECRETS, MIGRATIONS } from './sqlite/registry-schema.js';
 import { verifySnapshot } from './sqlite/verify-snapshot.js';
 
 export interface RestoreTarget {
@@ -25,6 +25,7 @@ export interface RegistrySnapshot {
   readonly isSecured: boolean;
   /** Whether the built-in scheduler for apps and jobs has stored data in the cluster. */
   readonly hasServices: boolean;
+  readonly secretCount: number;
   /** Restores the snapshot as the registry of a new cluster. Throws REFUSED, WORK_DIR_CORRUPT, NOT_ALLOWED or DISK. */
   restore(target: RestoreTarget): SnapshotRestoreResult;
 }
@@ -40,17 +41,18 @@ export function readSnapshot(file: string, migrations: readonly Migration[] = MI
       details: { format: info.format, known: migrations.length },
       suggestions: ['restore it with that version'],
     });
-  const has = (rows: string) => info.format >= FORMAT_WITH_RECORDS_AND_STORE && hasRows(file, rows);
+  const has = (rows: string) => info.format >= FORMAT_WITH_RECORDS_AND_STORE && countRows(file, rows) > 0;
   const isSecured = has("records WHERE kind != 'driver'");
   const hasServices = has(`store_entries WHERE namespace = '${SERVICES_NAMESPACE}'`);
-  return { info, isSecured, hasServices, restore: (target) => restore(file, info, target, migrations) };
+  const secretCount = info.format >= FORMAT_WITH_SECRETS ? countRows(file, "secrets WHERE kind = 'secret'") : 0;
+  return { info, isSecured, hasServices, secretCount, restore: (target) => restore(file, info, target, migrations) };
 }
 
-/** Returns whether a query has rows. A verified snapshot is a plain database with no writer. */
-function hasRows(file: string, rows: string): boolean {
+/** Counts the rows of a query. A verified snapshot is a plain database with no writer. */
+function countRows(file: string, rows: string): number {
   const database = new Sqlite(file, { readonly: true });
   try {
-    return database.prepare(`SELECT 1 FROM ${rows}`).get() !== undefined;
+    return database.prepare<[], number>(`SELECT count(*) FROM ${rows}`).pluck().get() ?? 0;
   } finally {
     database.close();
   }

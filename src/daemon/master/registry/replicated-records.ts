@@ -7,7 +7,7 @@ import { isRejection } from '../../../base/rejection.js';
 import { decodeProtobuf } from '../../../wire/codec.js';
 import * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type { RegistryResult } from '../core/protocol.js';
-import { RecordCache, type RecordKind, type RecordStore, type RecordValue } from './record-store.js';
+import { isSecretKind, RecordCache, type RecordKind, type RecordStore, type RecordValue } from './record-store.js';
 import type { Registry } from './registry.js';
 
 export class ReplicatedRecords extends RecordCache implements RecordStore {
@@ -31,7 +31,9 @@ export class ReplicatedRecords extends RecordCache implements RecordStore {
   }
 
   async change(changes: readonly RecordValue[], expected: readonly RecordValue[] = []): Promise<RegistryResult> {
-    const [result] = await this.#propose([{ change_records: { changes: [...changes], expected: [...expected] } }]);
+    const body = { changes: [...changes], expected: [...expected] };
+    const hasSecrets = changes.some(({ kind }) => isSecretKind(kind));
+    const [result] = await this.#propose([hasSecrets ? { change_secrets: body } : { change_records: body }]);
     if (result === undefined) throw new MesoError('INTERNAL', 'the registry returned no result for an operation');
     return result;
   }

@@ -14,6 +14,7 @@ import type { VisibilityFilterCache } from '../../auth/master/visibility-filters
 import type { MasterConfig } from '../../config/master-config.js';
 import { advertisedAddress } from '../../lifecycle/own-address.js';
 import { createMasterCore, type MasterCore } from '../core/master-core.js';
+import type { Secrets } from '../core/secrets.js';
 import { DriverAuthentication } from '../drivers/authentication.js';
 import type { DriverDeps } from '../drivers/drivers.js';
 import type { MasterStartOptions } from '../master-handle.js';
@@ -34,6 +35,7 @@ export interface TermDeps {
   readonly bound: Endpoint;
   readonly allocatorOptions: AllocatorOptions;
   readonly approver: Approver;
+  readonly secrets: Secrets;
   readonly masterAuthenticator: MasterAuthenticator;
   readonly responseCache: ResponseCache;
   readonly visibilityFilters: VisibilityFilterCache;
@@ -63,6 +65,7 @@ export function createTerm(owner: MasterShell, deps: TermDeps): MasterTerm {
     masterInfo,
     allocator,
     approver: deps.approver,
+    secrets: deps.secrets,
     random: createBufferedRandom(),
     startedAt: deps.startedAt,
     ownerOf: owners && ((agentId) => owners.ownerOf(agentId)),

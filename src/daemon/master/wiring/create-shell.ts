@@ -10,6 +10,7 @@ import type { MasterView } from '../core/model/view.js';
 import type { MetricSources } from '../metrics/master-metrics.js';
 import { MasterMetrics } from '../metrics/master-metrics.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
+import { SecretStore } from '../secrets/secret-store.js';
 import { storeLimits } from '../store/limits.js';
 import { StoreService } from '../store/store-service.js';
 import { addRelayMetrics } from '../term/agent-relay.js';
@@ -32,6 +33,15 @@ export function createShell(
   const { secured } = given;
   const metrics = new MasterMetrics(systemClock, config);
   const store = new StoreService({ clock: systemClock, registry, limits: storeLimits(config.storeLimitBytes) });
+  const secrets: SecretStore = new SecretStore({
+    clock: systemClock,
+    logger,
+    registry,
+    approver: master.approver,
+    cas: secured,
+    onChange: (changes) => shell.handlerContext.post({ kind: 'secrets-changed', changes }),
+  });
+  secured?.caManager.beforeRetiring(() => secrets.rotation.complete());
   const onInvalidCall = () => metrics.countInvalidSchedulerCall();
   const parts: TermDeps = {
     ...given,
@@ -56,6 +66,7 @@ export function createShell(
       hasOtherMasters: () => registry.ensembleSize > 1,
     },
     approver: master.approver,
+    secrets: secrets.reader,
     responseCache: master.responseCache,
     visibilityFilters: master.visibilityFilters,
     startedAt: master.startedAt,
@@ -68,6 +79,7 @@ export function createShell(
       clock: systemClock,
       registry,
       store,
+      secrets,
       accountServices: secured?.accountServices,
       nodes: secured && {
         keys: secured.keys,
@@ -84,11 +96,11 @@ export function createShell(
       snapshotSavedAt: () => metrics.snapshotSavedAt,
       onSnapshotSaved: () => metrics.onSnapshotSaved(),
     },
-    metrics: (term, visible) => metrics.collect(metricSourcesOf(term, registry, visible)),
+    metrics: (term, visible) => metrics.collect(metricSourcesOf(term, registry, secrets, visible)),
     expose: (term, into, visible) => {
       master.announcer?.expose(into);
       if (master.relay !== undefined) addRelayMetrics(into, master.relay.counts());
-      return metrics.expose(metricSourcesOf(term, registry, visible), into);
+      return metrics.expose(metricSourcesOf(term, registry, secrets, visible), into);
     },
     electionEvents: () => [{ kind: 'whitelist', hostnames: master.whitelist }],
     onLeadership: (leadership) => {
@@ -97,6 +109,7 @@ export function createShell(
       master.context.masterAuthenticator.freshness.onLeadership(leadership.kind !== 'none');
       metrics.onLeadership(leadership.kind);
       store.onLeadership(leadership.kind === 'leading');
+      secrets.onLeadership(leadership.kind === 'leading');
       master.onLeadership(leadership);
       if (leadership.kind === 'leading') {
         void given.secured?.clusterIds.add(leadership.clusterId);
@@ -112,6 +125,7 @@ export function createShell(
 function metricSourcesOf(
   { core, loop, pending }: MasterTerm,
   registry: RaftRegistry,
+  secrets: SecretStore,
   visible?: MasterView,
 ): MetricSources {
   return {
@@ -120,6 +134,7 @@ function metricSourcesOf(
     pendingRequests: pending.size,
     ensembleSize: registry.ensembleSize,
     members: () => registry.members(),
+    secrets: () => secrets.reader.usage(),
     // Hide namespaces from restricted callers: they have no role to filter by, and their names reveal which frameworks
     // exist.
     namespaces: async () => (visible ? [] : ((await registry.queryStore({ all_namespaces: true })).namespaces ?? [])),

@@ -12,10 +12,11 @@ import type { ViewAuthorizer } from '../validation/view-authorizer.js';
 import type { WorkIterator } from './incremental-work.js';
 
 export type WatchedKind = Exclude<api.Kind, 'UNKNOWN_KIND'>;
-/** A category of events. COUNTED events go to subscribers that watch every kind. */
+/** A category of events. COUNTED events go to subscribers that watch all default kinds. */
 export type WatchInterest = WatchedKind | 'COUNTS';
 
-export const WATCHED_KINDS: readonly WatchedKind[] = ['AGENTS', 'FRAMEWORKS', 'TASKS', 'OFFERS', 'ROLES'];
+/** The kinds of a subscription that names none. */
+export const DEFAULT_WATCHED_KINDS: readonly WatchedKind[] = ['AGENTS', 'FRAMEWORKS', 'TASKS', 'OFFERS', 'ROLES'];
 
 export interface Watcher {
   readonly connectionId: ConnectionId;

@@ -116,6 +116,10 @@ export class ViewAuthorizer {
     return this.#seesAllRoles || this.#approver.approves(this.#caller, 'view_roles', { value: role });
   }
 
+  seesSecret(roles: readonly string[]): boolean {
+    return this.#approver.approves(this.#caller, 'view_secrets', { roles });
+  }
+
   seesQuota(role: string): boolean {
     return this.#approver.approves(this.#caller, 'get_quotas', { value: role });
   }

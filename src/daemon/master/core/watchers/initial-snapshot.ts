@@ -5,7 +5,9 @@
  * so the master never buffers all of it for a slow reader.
  */
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
+import type { SecretInfo } from '../../../../wire/gen/mesoctl-secrets.js';
 import { addToBatch, type EventBatchTopic, publishEvent } from '../events/broadcast.js';
+import { groupSeesSecret } from '../events/secrets.js';
 import { buildCountsForGroup, publishChangedRoles } from '../events/usage.js';
 import { MAX_ITEMS_PER_EVENT } from '../limits.js';
 import type { FrameworkView, MasterView, TaskView } from '../model/view.js';
@@ -39,6 +41,7 @@ export function* generateSnapshot(context: Context, watcher: Watcher, onEnd: () 
   if (interests.has('FRAMEWORKS')) yield* frameworks(cluster, (framework) => add({ framework }));
   if (interests.has('OFFERS')) yield* offers(cluster, (offer) => add({ offer }));
   if (interests.has('TASKS')) yield* tasks(cluster, (task) => add({ task }));
+  if (interests.has('SECRETS')) yield* secrets(context, watcher, (secret) => add({ secret }));
   publishEvent(context, group, watcher, { type: 'SNAPSHOT_END' });
   onEnd();
 }
@@ -84,6 +87,13 @@ function* offers(cluster: MasterView, add: (offer: api.Offer) => void): Generato
   }
 }
 
+function* secrets(context: Context, { group }: Watcher, add: (secret: SecretInfo) => void): Generator<void, void> {
+  for (const secret of context.secrets.list()) {
+    if (groupSeesSecret(group, secret.roles)) add(secret);
+    yield;
+  }
+}
+
 function* allFrameworks(cluster: MasterView): Generator<FrameworkView, void> {
   yield* cluster.frameworks.values();
   yield* cluster.completedFrameworks.values();
@@ -114,6 +124,7 @@ type Part =
   | { readonly agent: api.Agent }
   | { readonly framework: api.Framework }
   | { readonly offer: api.Offer }
+  | { readonly secret: SecretInfo }
   | { readonly task: api.Task };
 
 function partsFor(watcher: Watcher): EventBatchTopic<Part> {
@@ -127,6 +138,7 @@ function partsFor(watcher: Watcher): EventBatchTopic<Part> {
         frameworks: listed(parts, (part) => ('framework' in part ? part.framework : undefined)),
         offers: listed(parts, (part) => ('offer' in part ? part.offer : undefined)),
         tasks: listed(parts, (part) => ('task' in part ? part.task : undefined)),
+        secrets: listed(parts, (part) => ('secret' in part ? part.secret : undefined)),
       },
     }),
   };

@@ -11,7 +11,7 @@ import type { MasterView } from '../model/view.js';
 import type { ConnectionId, MasterEvent } from '../protocol.js';
 import { filterCluster } from '../read/filtered-cluster.js';
 import type { Context } from '../step/context.js';
-import { SubscriberGroup, WATCHED_KINDS, type Watcher, type WatchInterest } from '../step/watchers.js';
+import { DEFAULT_WATCHED_KINDS, SubscriberGroup, type Watcher, type WatchInterest } from '../step/watchers.js';
 import { callerVisibilityKey } from '../validation/authorization.js';
 import { ViewAuthorizer } from '../validation/view-authorizer.js';
 import { continueSnapshot, generateSnapshot } from './initial-snapshot.js';
@@ -65,10 +65,12 @@ function begin(context: Context, watcher: Watcher, info: api.Response_Info): voi
   if (!isInProgress) continueSnapshot(context, watcher);
 }
 
-/** Returns the requested kinds. A subscription to all kinds also includes the counts. */
+/** Returns the requested kinds. A subscription to all default kinds also includes the counts. */
 function interestsOf({ kinds = [] }: api.Call_Subscribe): ReadonlySet<WatchInterest> {
-  const wanted = WATCHED_KINDS.filter((kind) => kinds.length === 0 || kinds.includes(kind));
-  return new Set<WatchInterest>(wanted.length === WATCHED_KINDS.length ? [...wanted, 'COUNTS'] : wanted);
+  const wanted = new Set<WatchInterest>(
+    kinds.length === 0 ? DEFAULT_WATCHED_KINDS : kinds.filter((kind) => kind !== 'UNKNOWN_KIND'),
+  );
+  return DEFAULT_WATCHED_KINDS.every((kind) => wanted.has(kind)) ? wanted.add('COUNTS') : wanted;
 }
 
 function evictOldest(context: Context): void {

@@ -16,11 +16,12 @@ import { filterContextForCaller, type MasterHandlerContext } from '../handler-co
 import { requireLeader } from '../leader-only.js';
 import { changeMembers, isMembershipCall, listMembers } from './members.js';
 import { describeClusterVersions } from './releases.js';
+import { handleSecretCall, isSecretCall } from './secret-calls.js';
 import { getLeaseHolder, handleStoreCall, isStoreCall } from './store-calls.js';
 import { createWhyHandler, type WhyHandler } from './why.js';
 
 /** Version of the extension API. Increment it with every addition. */
-const API_VERSION = 11;
+const API_VERSION = 12;
 
 export function createExtensionApi(context: MasterHandlerContext): CallApiDefinition<api.Call, api.Response> {
   const why = createWhyHandler();
@@ -50,6 +51,7 @@ async function answer(
   if (isNodeCall(call)) return handleNodeCall(context, call);
   if (isAccountCall(call)) return handleAccountCall(context, call, caller);
   if (isStoreCall(call)) return handleStoreCall(context, { exchange, call, format });
+  if (isSecretCall(call)) return handleSecretCall(context.secrets, call, exchange);
   if (call.type === 'WHY') {
     // The explanation names competing frameworks and roles.
     if (context.visibilityFilters.of(caller) !== undefined)

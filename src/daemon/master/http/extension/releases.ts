@@ -17,6 +17,10 @@ const CONTENT_OF_RECORD: Readonly<Record<RecordKind, api.Response_Releases_Conte
   'agent-owner': 'CERTIFICATES',
   cluster: 'CERTIFICATES',
   driver: 'DRIVERS',
+  secret: 'SECRETS',
+  'secret-key': 'SECRETS',
+  'secret-state': 'SECRETS',
+  'secret-tombstone': 'SECRETS',
 };
 
 export async function describeClusterVersions(context: MasterHandlerContext): Promise<api.Response | Rejection> {

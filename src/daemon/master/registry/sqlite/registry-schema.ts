@@ -117,6 +117,19 @@ function createDocuments(database: Database): void {
   `);
 }
 
+/** Creates the table for the records of the secret store. */
+function createSecrets(database: Database): void {
+  database.exec(`
+    CREATE TABLE secrets (
+      kind  TEXT NOT NULL,
+      id    TEXT NOT NULL,
+      value BLOB NOT NULL,
+      crc   INTEGER NOT NULL,
+      PRIMARY KEY (kind, id)
+    ) STRICT;
+  `);
+}
+
 /** Schema migrations. Step `i` upgrades format `i` to `i + 1`. Format 0 is an empty file. */
 export const MIGRATIONS: readonly Migration[] = [
   (database) => {
@@ -127,9 +140,12 @@ export const MIGRATIONS: readonly Migration[] = [
   refuseUnreleased,
   refuseUnreleased,
   Object.assign(createDocuments, { isOnDemand: true }),
+  Object.assign(createSecrets, { isOnDemand: true }),
 ];
 /**
  * The format adopted on the first record or store write. Until then the registry stays at format 3, which the first
  * release can read.
  */
-export const FORMAT_WITH_RECORDS_AND_STORE = MIGRATIONS.length;
+export const FORMAT_WITH_RECORDS_AND_STORE = 4;
+/** The format adopted with the first secret. */
+export const FORMAT_WITH_SECRETS = 5;

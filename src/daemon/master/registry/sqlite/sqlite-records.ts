@@ -1,6 +1,6 @@
 /**
- * Stores records in SQLite and tracks the changes not yet sent to the main thread. The table is created with the first
- * record, so a registry without records stays readable by older masters.
+ * Stores records in SQLite and tracks the changes not yet sent to the main thread. Each table is created with its first
+ * record, so a registry without such records stays readable by older masters.
  */
 import type { Database } from 'better-sqlite3';
 import { corruptFileError } from '../../../../raft/sqlite/log-error.js';
@@ -8,8 +8,13 @@ import type { StateMachineOptions } from '../../../../raft/sqlite/protocol.js';
 import { encodeProtobuf } from '../../../../wire/codec.js';
 import * as registry from '../../../../wire/gen/mesoctl-registry.js';
 import type { RecordTable } from '../record-operations.js';
-import { FORMAT_WITH_RECORDS_AND_STORE } from './registry-schema.js';
+import { isSecretKind } from '../record-store.js';
+import { FORMAT_WITH_RECORDS_AND_STORE, FORMAT_WITH_SECRETS } from './registry-schema.js';
 import { recordCrc } from './row-checksums.js';
+
+const TABLES = ['records', 'secrets'] as const;
+type TableName = (typeof TABLES)[number];
+type Statements = ReturnType<typeof prepare>;
 
 interface RecordRow {
   readonly kind: string;
@@ -22,28 +27,29 @@ interface RecordRow {
 export class SqliteRecords implements RecordTable {
   readonly #options: StateMachineOptions;
   readonly #changed = new Map<string, registry.StoredRecord>();
-  #statements: ReturnType<typeof prepare> | undefined;
+  readonly #statements: Partial<Record<TableName, Statements>> = {};
 
   constructor(options: StateMachineOptions) {
     this.#options = options;
-    const table = options.database.prepare("SELECT 1 FROM sqlite_schema WHERE name = 'records'").get();
-    if (table !== undefined) this.#statements = prepare(options.database);
+    const findTable = options.database.prepare('SELECT 1 FROM sqlite_schema WHERE name = ?');
+    for (const table of TABLES)
+      if (findTable.get(table) !== undefined) this.#statements[table] = prepare(options.database, table);
   }
 
   get(kind: string, id: string): Uint8Array | undefined {
-    const row = this.#statements?.find.get(kind, id);
+    const row = this.#statements[tableOf(kind)]?.find.get(kind, id);
     return row === undefined ? undefined : this.#verified(row).value;
   }
 
   put(kind: string, id: string, value: Uint8Array | undefined): void {
-    if (value === undefined) this.#statements?.delete.run(kind, id);
-    else this.#writable().put.run(kind, id, value, recordCrc(kind, id, value));
+    if (value === undefined) this.#statements[tableOf(kind)]?.delete.run(kind, id);
+    else this.#writable(tableOf(kind)).put.run(kind, id, value, recordCrc(kind, id, value));
     this.#changed.set(`${kind}/${id}`, { kind, id, value });
   }
 
-  /** Returns all records sorted by kind and id, verifying their checksums. */
+  /** Returns all records sorted by table, kind and id, verifying their checksums. */
   all(): readonly registry.StoredRecord[] {
-    return (this.#statements?.all.all() ?? []).map((row) => this.#verified(row));
+    return TABLES.flatMap((table) => this.#statements[table]?.all.all() ?? []).map((row) => this.#verified(row));
   }
 
   encodeAll(): Uint8Array {
@@ -58,13 +64,14 @@ export class SqliteRecords implements RecordTable {
     return encodeProtobuf(registry.Records, { records });
   }
 
-  #writable(): ReturnType<typeof prepare> {
-    if (this.#statements === undefined) {
-      const { database, raiseFormat } = this.#options;
-      raiseFormat(FORMAT_WITH_RECORDS_AND_STORE);
-      this.#statements = prepare(database);
-    }
-    return this.#statements;
+  #writable(table: TableName): Statements {
+    const known = this.#statements[table];
+    if (known !== undefined) return known;
+    const { database, raiseFormat } = this.#options;
+    raiseFormat(table === 'secrets' ? FORMAT_WITH_SECRETS : FORMAT_WITH_RECORDS_AND_STORE);
+    const statements = prepare(database, table);
+    this.#statements[table] = statements;
+    return statements;
   }
 
   #verified({ kind, id, value, crc }: RecordRow): {
@@ -73,18 +80,22 @@ export class SqliteRecords implements RecordTable {
     readonly value: Buffer;
   } {
     if (recordCrc(kind, id, value) !== crc)
-      throw corruptFileError(this.#options.file, `the ${kind} ${id} in records has a wrong checksum`);
+      throw corruptFileError(this.#options.file, `the ${kind} ${id} in ${tableOf(kind)} has a wrong checksum`);
     return { kind, id, value };
   }
 }
 
-function prepare(database: Database) {
+function tableOf(kind: string): TableName {
+  return isSecretKind(kind) ? 'secrets' : 'records';
+}
+
+function prepare(database: Database, table: TableName) {
   return {
-    find: database.prepare<[string, string], RecordRow>('SELECT * FROM records WHERE kind = ? AND id = ?'),
-    all: database.prepare<[], RecordRow>('SELECT * FROM records ORDER BY kind, id'),
+    find: database.prepare<[string, string], RecordRow>(`SELECT * FROM ${table} WHERE kind = ? AND id = ?`),
+    all: database.prepare<[], RecordRow>(`SELECT * FROM ${table} ORDER BY kind, id`),
     put: database.prepare<[string, string, Uint8Array, number]>(
-      'INSERT INTO records VALUES (?, ?, ?, ?) ON CONFLICT (kind, id) DO UPDATE SET value = excluded.value, crc = excluded.crc',
+      `INSERT INTO ${table} VALUES (?, ?, ?, ?) ON CONFLICT (kind, id) DO UPDATE SET value = excluded.value, crc = excluded.crc`,
     ),
-    delete: database.prepare<[string, string]>('DELETE FROM records WHERE kind = ? AND id = ?'),
+    delete: database.prepare<[string, string]>(`DELETE FROM ${table} WHERE kind = ? AND id = ?`),
   };
 }

@@ -1,0 +1,226 @@
+/**
+ * The leader's operations on secrets; see DESIGN.md. Requests must be valid (secret-requests.ts). The asynchronous
+ * methods reject like `Registry.propose` and `Registry.readBarrier`.
+ */
+import type { Clock } from '../../../base/clock.js';
+import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
+import type { Logger } from '../../../base/system/logger.js';
+import type { Caller } from '../../../security/caller.js';
+import type { Approver } from '../../../security/rules/approver.js';
+import { DEFAULT_SECRET_ROLES, SECRET_LIMITS } from '../../../security/secrets/secret-rules.js';
+import type * as secrets from '../../../wire/gen/mesoctl-secrets.js';
+import type { SecretChange } from '../core/secrets.js';
+import { areBytesEqual, type RecordStore } from '../registry/record-store.js';
+import type { Registry } from '../registry/registry.js';
+import { SECRETS_FEATURE_LEVEL } from '../registry/registry-codec.js';
+import { DataKeys, type EncryptionKey, encryptValue, type SealingCas } from './data-keys.js';
+import { KeyRotation } from './key-rotation.js';
+import { SecretReader } from './secret-reader.js';
+import {
+  hasStoredSecrets,
+  newestVersion,
+  readStoreState,
+  SECRET_RECORDS,
+  TOMBSTONE_RECORDS,
+  totalValueBytes,
+} from './secret-records.js';
+import { type SecretTransaction, SecretTransactions } from './secret-transactions.js';
+
+/** Beyond this number of tombstones, a deletion raises the first version of all new names instead. */
+const MAX_TOMBSTONES = 10_000;
+
+export interface SecretStoreOptions {
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly approver: Approver;
+  readonly registry: Pick<Registry, 'members' | 'readBarrier' | 'records'>;
+  /** Undefined in an open cluster. */
+  readonly cas: SealingCas | undefined;
+  /** Called on the leader after the metadata of secrets has changed. */
+  onChange(changes: readonly SecretChange[]): void;
+}
+
+export class SecretStore {
+  readonly reader: SecretReader;
+  readonly rotation: KeyRotation;
+  readonly #options: SecretStoreOptions;
+  readonly #records: RecordStore;
+  readonly #transactions: SecretTransactions;
+  #unsubscribe: (() => void) | undefined;
+
+  constructor(options: SecretStoreOptions) {
+    const { records } = options.registry;
+    const keys = new DataKeys(records, options.cas);
+    this.#options = options;
+    this.#records = records;
+    this.#transactions = new SecretTransactions(records, keys);
+    this.reader = new SecretReader(records, keys);
+    this.rotation = new KeyRotation({ records, keys, transactions: this.#transactions, logger: options.logger });
+  }
+
+  onLeadership(isLeading: boolean): void {
+    this.#unsubscribe?.();
+    this.rotation.stop();
+    if (!isLeading) return;
+    this.#unsubscribe = this.#records.onChange((changed) => {
+      if (changed.some(({ kind }) => kind === 'authority' || kind === 'secret-key')) this.rotation.start();
+      const changes = this.reader.metadataChanges(changed);
+      if (changes.length > 0) this.#options.onChange(changes);
+    });
+    this.rotation.start();
+  }
+
+  async list({ names = [], prefix = '' }: secrets.ListSecrets, caller: Caller): Promise<secrets.SecretInfo[]> {
+    await this.#options.registry.readBarrier();
+    const candidates = names.length > 0 ? new Set(names) : this.#records.all('secret').keys();
+    return [...candidates]
+      .filter((name) => name.startsWith(prefix))
+      .sort()
+      .flatMap((name) => {
+        const stored = this.#findVisible(name, caller);
+        return isRejection(stored) ? [] : [this.reader.describe(name, stored)];
+      });
+  }
+
+  async read({ name, version }: secrets.ReadSecret, caller: Caller): Promise<secrets.SecretValue | Rejection> {
+    await this.#options.registry.readBarrier();
+    const stored = this.#findVisible(name, caller);
+    if (isRejection(stored)) return stored;
+    if (!this.#options.approver.approves(caller, 'reveal_secrets', { roles: stored.roles ?? [] }))
+      return reject('forbidden', `cannot reveal secret ${name}: this requires permission to use one of its roles`);
+    return this.reader.decrypt(name, stored, version);
+  }
+
+  async set(request: secrets.SetSecret, caller: Caller): Promise<secrets.SetSecretResult | Rejection> {
+    // Without the barrier, a deposed leader could report a value as unchanged that its successor has replaced.
+    await this.#options.registry.readBarrier();
+    const unsupported = await this.#checkMasters(request.name);
+    return unsupported ?? this.#transactions.run((key) => this.#planSet(request, caller, key));
+  }
+
+  /** Deletes a secret, and returns its last metadata. */
+  async delete({ dry_run, name }: secrets.DeleteSecret, caller: Caller): Promise<secrets.SecretInfo | Rejection> {
+    await this.#options.registry.readBarrier();
+    return this.#transactions.run(() => {
+      const stored = this.#findVisible(name, caller);
+      if (isRejection(stored)) return stored;
+      if (!this.#mayChange(caller, stored.roles))
+        return reject('forbidden', `cannot delete secret ${name}: this requires permission to use all of its roles`);
+      const result = this.reader.describe(name, stored);
+      if (dry_run === true) return { changes: [], result };
+      const deletion = SECRET_RECORDS.record(name, undefined);
+      const { version } = result;
+      return this.#records.all('secret-tombstone').size < MAX_TOMBSTONES
+        ? { changes: [deletion, TOMBSTONE_RECORDS.record(name, { version })], result }
+        : { changes: [deletion], versionFloor: version, result };
+    });
+  }
+
+  #planSet(
+    request: secrets.SetSecret,
+    caller: Caller,
+    key: EncryptionKey,
+  ): SecretTransaction<secrets.SetSecretResult> | Rejection {
+    const { name, from_version } = request;
+    const before =
+      request.value === undefined ? this.#findVisible(name, caller) : SECRET_RECORDS.find(this.#records, name);
+    if (isRejection(before)) return before;
+    // Authorization comes before any comparison of values. A caller who may change a secret may also reveal it.
+    const roles = this.#authorizeRoles(request, before, caller);
+    if (isRejection(roles)) return roles;
+    const value = before === undefined ? request.value : this.#changedValue(request, before);
+    if (isRejection(value)) return value;
+    const versions = [...(before?.versions ?? [])];
+    if (value !== undefined) {
+      const version = this.#lastVersionNumber(name, before) + 1;
+      const created = { created_at: this.#options.clock.now().unixMs / 1000, created_by: caller.principal };
+      versions.unshift({ version, ...created, from_version, ...encryptValue(key, name, version, value) });
+    }
+    const after = { roles, versions: versions.slice(0, SECRET_LIMITS.versions) };
+    const full = this.#checkCapacity(name, before, after);
+    if (full !== undefined) return full;
+    const result = {
+      secret: this.reader.describe(name, after, key),
+      previous: before && this.reader.describe(name, before),
+      unsealed: key.sealedBy === undefined,
+    };
+    const record = SECRET_RECORDS.record(name, after);
+    if (request.dry_run === true || areBytesEqual(record.value, this.#records.get('secret', name)))
+      return { changes: [], result };
+    return { changes: [...key.changes, record, TOMBSTONE_RECORDS.record(name, undefined)], result };
+  }
+
+  /** Returns the roles that the secret will have, if the caller may use all the old and all the new ones. */
+  #authorizeRoles(
+    { name, roles = [] }: secrets.SetSecret,
+    before: secrets.StoredSecret | undefined,
+    caller: Caller,
+  ): string[] | Rejection {
+    if (before !== undefined && !this.#mayChange(caller, before.roles))
+      return reject('forbidden', `cannot set secret ${name}: this requires permission to use all of its roles`);
+    const wanted = roles.length > 0 ? roles : (before?.roles ?? caller.roles ?? DEFAULT_SECRET_ROLES);
+    const denied = wanted.find((role) => !this.#mayChange(caller, [role]));
+    return denied === undefined
+      ? [...new Set(wanted)].sort()
+      : reject(
+          'forbidden',
+          `cannot set secret ${name}: you may not use role ${denied}. Choose other roles with --role`,
+        );
+  }
+
+  /** Returns the value of the version that the request adds to an existing secret, or undefined if it adds none. */
+  #changedValue(request: secrets.SetSecret, stored: secrets.StoredSecret): Uint8Array | Rejection | undefined {
+    const { name, from_version, if_absent } = request;
+    const source = from_version === undefined ? request : this.reader.decrypt(name, stored, from_version);
+    if (isRejection(source)) return source;
+    const current = this.reader.decrypt(name, stored);
+    const keepsValue = !isRejection(current) && (if_absent === true || areBytesEqual(current.value, source.value));
+    return keepsValue ? undefined : source.value;
+  }
+
+  /** Returns a number that is at least as high as every version that the name has ever had. */
+  #lastVersionNumber(name: string, stored: secrets.StoredSecret | undefined): number {
+    const last = stored === undefined ? TOMBSTONE_RECORDS.find(this.#records, name) : newestVersion(stored);
+    return last?.version ?? readStoreState(this.#records).version_floor ?? 0;
+  }
+
+  #checkCapacity(
+    name: string,
+    before: secrets.StoredSecret | undefined,
+    after: secrets.StoredSecret,
+  ): Rejection | undefined {
+    const full = (limit: string) =>
+      reject('conflict', `cannot set secret ${name}: the cluster is limited to ${limit}. Delete unused secrets first`);
+    const usage = this.reader.usage();
+    if (before === undefined && usage.secrets >= SECRET_LIMITS.secrets) return full(`${SECRET_LIMITS.secrets} secrets`);
+    return usage.bytes + totalValueBytes(after) - totalValueBytes(before ?? {}) > SECRET_LIMITS.totalBytes
+      ? full(`${SECRET_LIMITS.totalBytes / 2 ** 20} MiB of secret values, including their earlier versions`)
+      : undefined;
+  }
+
+  /** Rejects the first secret unless all masters support secrets. The log enforces this too, but not for a dry run. */
+  async #checkMasters(name: string): Promise<Rejection | undefined> {
+    if (hasStoredSecrets(this.#records)) return undefined;
+    const { members } = await this.#options.registry.members();
+    const older = members.find(({ features = 0 }) => features < SECRETS_FEATURE_LEVEL);
+    if (older === undefined) return undefined;
+    const cause =
+      older.features === undefined
+        ? 'is not connected, and may run a release without secrets. Start or remove it first'
+        : 'runs a release without secrets. Upgrade it first';
+    return reject('conflict', `cannot set secret ${name}: master ${older.name} ${cause}`);
+  }
+
+  /** Returns the same rejection for a missing secret and for one that the caller may not see. */
+  #findVisible(name: string, caller: Caller): secrets.StoredSecret | Rejection {
+    const stored = SECRET_RECORDS.find(this.#records, name);
+    return stored !== undefined &&
+      this.#options.approver.approves(caller, 'view_secrets', { roles: stored.roles ?? [] })
+      ? stored
+      : reject('not-found', `secret ${name} not found`);
+  }
+
+  #mayChange(caller: Caller, roles: readonly string[] = []): boolean {
+    return this.#options.approver.approves(caller, 'change_secrets', { roles });
+  }
+}
