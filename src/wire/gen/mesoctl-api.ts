@@ -764,6 +764,10 @@ export interface Agent {
   docker_semantics?: boolean | undefined;
   /** it runs tasks with secret references and honours the task label mesoctl.file_modes */
   supports_secrets?: boolean | undefined;
+  /** resources whose reservation has labels, whether used or not */
+  labeled_reservations?: mesos.Resource[] | undefined;
+  /** the resources include the effect of operations that the agent has not confirmed */
+  has_pending_operations?: boolean | undefined;
 }
 export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
@@ -785,6 +789,8 @@ export const Agent: MessageType<Agent> = messageType('mesoctl.api.v1.Agent', () 
   { no: 17, name: "containerizers", label: 'repeated', kind: 'scalar', scalar: 'string' },
   { no: 18, name: "docker_semantics", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 19, name: "supports_secrets", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 20, name: "labeled_reservations", label: 'repeated', kind: 'message', message: mesos.Resource },
+  { no: 21, name: "has_pending_operations", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 export type Agent_State = 'UNKNOWN' | 'ACTIVE' | 'DISCONNECTED' | 'UNREACHABLE' | 'RECOVERED' | 'DRAINING' | 'DRAINED' | 'DEACTIVATED';

@@ -2,8 +2,9 @@
  * An offer operation that was sent to an agent. It is PENDING until the agent reports the outcome, and is then retained
  * until the outcome is acknowledged. Its agent tracks it, and so does its framework if it has an id.
  */
+
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import type { OperationView } from './view.js';
+import type { AgentView, OperationView } from './view.js';
 
 const TERMINAL: ReadonlySet<mesos.OperationState> = new Set<mesos.OperationState>([
   'OPERATION_FINISHED',
@@ -69,4 +70,9 @@ export class OperationRecord implements OperationView {
     const statuses = [...(this.#message.statuses ?? []), status];
     this.#message = { ...this.#message, latest_status: status, statuses };
   }
+}
+
+export function hasPendingOperations({ operations }: Pick<AgentView, 'operations'>): boolean {
+  for (const { message } of operations.values()) if (!isTerminalOperation(message.latest_status.state)) return true;
+  return false;
 }

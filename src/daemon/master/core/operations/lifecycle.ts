@@ -3,6 +3,7 @@
  * framework if it has an id, and deleted once the outcome is acknowledged. The master acknowledges outcomes that no
  * framework waits for. See docs/protocol.md#operation-feedback.
  */
+
 import { randomUuidBytes } from '../../../../base/random.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { validateResources } from '../../../../offers/resources/validation.js';
@@ -10,11 +11,12 @@ import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { sendToAgent } from '../events/agent.js';
 import { sendOperationUpdate } from '../events/framework.js';
+import { publishChange } from '../events/publish.js';
 import { MAX_OPERATIONS_PER_RECONCILE, ORPHAN_OPERATION_TIMEOUT_MS } from '../limits.js';
 import { countOperation } from '../metrics/framework-counts.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
-import { isTerminalOperation, OperationRecord, operationKey } from '../model/operation.js';
+import { hasPendingOperations, isTerminalOperation, OperationRecord, operationKey } from '../model/operation.js';
 import type { Context } from '../step/context.js';
 import { applySpeculativeOperations, updateAgentTotal } from './totals.js';
 
@@ -80,6 +82,8 @@ export function handleOperationUpdate(context: Context, agent: AgentRecord, upda
   const wasPending = !record.isTerminal;
   record.take({ ...status, operation_id: record.id, agent_id: { value: agent.id } });
   if (wasPending) applyOutcome(context, agent, record, total_resources ?? []);
+  if (wasPending && !hasPendingOperations(agent))
+    publishChange(context, { type: 'agent-changed', agentId: agent.id, reason: 'CHANGED' });
   deliver(context, agent, record);
 }
 

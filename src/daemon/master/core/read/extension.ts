@@ -2,6 +2,7 @@
  * Converts the view to extension API messages, for the event stream, FIND and KILL_TASK. Read-only, and uses no clock.
  * Zero amounts are omitted, and times are Unix seconds. Source: mesoctl/api.proto.
  */
+
 import { FIRST_RELEASE } from '../../../../base/release.js';
 import type { RoleUsage } from '../../../../offers/allocator/allocator.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
@@ -9,6 +10,7 @@ import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
 import { isDetachedCliLaunch } from '../../../../wire/launch-label.js';
+import { hasPendingOperations } from '../model/operation.js';
 import { ResourceTally } from '../model/tally.js';
 import type {
   AgentView,
@@ -54,6 +56,7 @@ export function toApiAgent(view: AgentTables, agentId: string): api.Agent | unde
 
 function registeredAgent(agent: AgentView): api.Agent {
   const { info, total } = agent;
+  const reserved = total.reserved();
   return {
     agent_id: { value: agent.id },
     state: toApiAgentState(agent),
@@ -70,11 +73,19 @@ function registeredAgent(agent: AgentView): api.Agent {
     docker_semantics: agent.hasDockerSemantics || undefined,
     supports_secrets: agent.supportsSecrets || undefined,
     total: toApiAmounts(total),
-    reserved: someAmounts(total.reserved()),
+    reserved: someAmounts(reserved),
+    labeled_reservations: labeledReservationsOf(reserved),
+    has_pending_operations: hasPendingOperations(agent) || undefined,
     revocable: someAmounts(total.revocable()),
     usage: toApiAgentUsage(agent),
     full: agent.deactivation === undefined ? agent.full : undefined,
   };
+}
+
+function labeledReservationsOf(reserved: Resources): mesos.Resource[] | undefined {
+  if (reserved.isEmpty) return undefined;
+  const labeled = reserved.filter(({ kind }) => kind.reservations.at(-1)?.labels !== undefined);
+  return labeled.isEmpty ? undefined : labeled.toWire();
 }
 
 export function agentMesoctlVersion({ mesoctlVersion }: AgentView): string {
