@@ -53,6 +53,7 @@ export function jobIdInChange(change: JobChange): string {
 /** Returns the ids of the apps that the change names. */
 export function appIdsInChange(view: ServicesView, change: ServicesChange): readonly string[] {
   if (change.type === 'apps') return change.apps.map(({ id }) => id);
+  if (change.type === 'delete-orphan') return [appIdFromInstanceId(change.instanceId)];
   if (change.type === 'kill') return [...new Set(change.instances.map(appIdFromInstanceId))];
   return change.type === 'cancel' ? (view.deployments.get(change.deploymentId)?.affectedApps ?? []) : [change.appId];
 }
@@ -83,6 +84,16 @@ class AppChecks {
         return change.wipe ? ids.map((id) => this.#destroyVolumes(id)) : [];
       case 'cancel':
         return change.force ? [] : this.#revert(view.deployments.get(change.deploymentId));
+      case 'delete-orphan':
+        return view
+          .orphans()
+          .filter(({ instanceId }) => instanceId === change.instanceId)
+          .map(({ role }) => permissions.whyNotDestroyVolumes(role));
+      case 'create-reservation':
+      case 'import': {
+        const app = view.apps.get(change.appId);
+        return [app && permissions.whyNotRun(app.spec)];
+      }
       case 'reset-delay':
         return [];
       case 'rollout': {

@@ -16,7 +16,7 @@ import type { AppSpec } from '../spec/app-spec.js';
 import { KillTracker } from './instances/kills.js';
 import { DEFAULT_LAUNCH_TIMEOUT_MS } from './instances/launch-timeout.js';
 import type { JobSchedulerContext, JobSchedulerHooks } from './job-hooks.js';
-import type { Rollout } from './model.js';
+import type { Reservation, Rollout } from './model.js';
 import { PortCooldown } from './offers/port-cooldown.js';
 import type { ServicesEvent } from './protocol.js';
 import type { AppEntry } from './state/app-entry.js';
@@ -61,12 +61,21 @@ export interface OfferHandler {
 
 /** Keeps reservations and their records consistent. `ReservationReconciler` implements and documents the methods. */
 export interface ReservationHandler {
+  readonly resizer: ResizeHandler;
   connected(context: ServicesContext): void;
   invalidateDemand(): void;
   run(context: ServicesContext): void;
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): readonly mesos.Offer[];
   agentsChanged(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'agents' }>): void;
   scheduleReconciliation(context: ServicesContext, delayMs?: number): void;
+}
+
+/** Adjusts reservations to changed apps. `ReservationResizer` implements and documents the methods. */
+export interface ResizeHandler {
+  review(context: ServicesContext, appEntry: AppEntry): void;
+  isSettled(context: ServicesContext, reservation: Reservation): boolean;
+  forget(context: ServicesContext, instanceId: string): void;
+  operationUpdated(context: ServicesContext, status: mesos.OperationStatus): void;
 }
 
 export class ServicesContext {

@@ -160,7 +160,7 @@ export interface Reservation {
   readonly state: ReservationState;
   /** True if the reservation is unused after a scale-down and retained for a later scale-up. */
   readonly isSpare?: boolean | undefined;
-  /** When a scale-down last made the reservation spare, in Unix ms. */
+  /** When the reservation last became spare or received an import, in Unix ms. Spares are used in descending order. */
   readonly usedUntil?: number | undefined;
   readonly createdAt: number;
   /**
@@ -168,6 +168,12 @@ export interface Reservation {
    * executor exit separately.
    */
   readonly cpus?: number | undefined;
+  /** True while an import is unfinished. No task starts on the reservation meanwhile. */
+  readonly isImporting?: true | undefined;
+  /** True if the reservation may differ from the resources of its last task, so that no offer shows whether it is complete. */
+  readonly mayBeSplit?: true | undefined;
+  /** The container paths of orphaned volumes that an operator has deleted, until they are destroyed. */
+  readonly releasedVolumes?: readonly string[] | undefined;
   /** Incarnation and placement of the last task that used the reservation. */
   readonly incarnation: number;
   readonly place: InstancePlacement;

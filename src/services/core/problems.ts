@@ -2,15 +2,18 @@
  * Computes app states and the problems of apps and jobs. Shared by `app list`, `app show`, `why`, `top`, the web UI and
  * the metrics, so that they agree. Pure; times are Unix ms.
  */
+
 import { formatCountWithNoun } from '../../base/text/format.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import { isRunFinished } from '../jobs/run.js';
 import { describeOfferRejections } from '../jobs/why-waiting.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from './agents/absent-agents.js';
 import { findFailedCheck } from './health/failed-check.js';
+import { uuidOf } from './instances/instance-id.js';
 import type { App, Instance, Rollout } from './model.js';
 import { hasRolloutEnded } from './rollouts/rollouts.js';
-import type { LaunchQueueStatus, ReservationStatus, ServicesView } from './view.js';
+import type { LaunchQueueStatus, OrphanedReservation, ServicesView } from './view.js';
+import { AGENT_OBSTACLES, describeResize } from './volumes/reservation-messages.js';
 
 /**
  * App states, in order of precedence. `outdated` means that instances run an earlier definition and no deployment is
@@ -49,12 +52,14 @@ const SEVERITIES = {
   'rolled-back': 'waiting',
   /** A job skips its scheduled runs because an earlier run has not ended. */
   'run-skipped': 'waiting',
+  /** A reservation or a volume belongs to no app, and is retained until an operator deletes it. */
+  orphaned: 'waiting',
 } as const;
 
 type ProblemCode = keyof typeof SEVERITIES;
 
 export interface ServiceProblem {
-  readonly kind: 'app' | 'job';
+  readonly kind: 'app' | 'job' | 'volume';
   readonly id: string;
   readonly code: ProblemCode;
   readonly severity: 'bad' | 'waiting';
@@ -63,6 +68,8 @@ export interface ServiceProblem {
   /** The cause, such as `its volumes are on node-3, which is drained or deactivated`. Undefined if unknown. */
   readonly cause?: string | undefined;
   readonly since: number;
+  /** The agent of an orphaned volume. */
+  readonly agentId?: string | undefined;
 }
 
 export interface AppStatus {
@@ -85,6 +92,7 @@ const RECENT_FAILURE_MS = 60_000;
 /** How long an outcome stays listed if no later event is going to clear it. */
 const RECENT_OUTCOME_MS = 60 * 60_000;
 const MAX_CAUSE_LENGTH = 300;
+const SHORT_UUID_LENGTH = 8;
 const URGENCY = Object.keys(SEVERITIES);
 
 type Diagnosis = Pick<ServiceProblem, 'code' | 'summary' | 'cause' | 'since'>;
@@ -178,19 +186,25 @@ function isShortageExpected({ app, live, now, ready, rollout, view, wait }: AppS
   return failure === undefined || failure.at < rollout.progressAt;
 }
 
-const OBSTACLES: Readonly<Record<NonNullable<ReservationStatus['obstacle']>, string>> = {
-  absent: 'is not in the cluster',
-  away: 'is unreachable',
-  draining: 'is drained or deactivated',
-  maintenance: 'is in maintenance, or about to be',
-};
+function volumeWaitText({ app, live, view }: AppSnapshot): string | undefined {
+  const idle = new Set(live.filter(({ phase }) => phase !== 'running').map(({ id }) => id));
+  for (const { instanceId, isImporting, obstacle, place } of view.reservationsOf(app.spec.id)) {
+    if (!idle.has(instanceId)) continue;
+    if (obstacle !== undefined) return `its volumes are on ${place.host}, which ${AGENT_OBSTACLES[obstacle]}`;
+    if (isImporting === true) return `an import into its volumes on ${place.host} has not finished`;
+  }
+  return undefined;
+}
+
+function resizeText({ app, view }: AppSnapshot): string | undefined {
+  const reservation = view.reservationsOf(app.spec.id).find(({ resize }) => resize !== undefined);
+  return reservation?.resize && describeResize(reservation, reservation.resize);
+}
 
 function causeOfShortage(snapshot: AppSnapshot): string | undefined {
-  const { app, live, rollout, view, wait } = snapshot;
-  const idle = new Set(live.filter(({ phase }) => phase !== 'running').map(({ id }) => id));
-  for (const { instanceId, obstacle, place } of view.reservationsOf(app.spec.id))
-    if (obstacle !== undefined && idle.has(instanceId))
-      return `its volumes are on ${place.host}, which ${OBSTACLES[obstacle]}`;
+  const { live, rollout, view, wait } = snapshot;
+  const ofVolumes = volumeWaitText(snapshot) ?? (wait?.delayLeftMs === 0 ? resizeText(snapshot) : undefined);
+  if (ofVolumes !== undefined) return ofVolumes;
   const unreachable = live.find(({ phase }) => phase === 'unreachable')?.place;
   if (unreachable !== undefined) return `${unreachable.host} is unreachable`;
   const away = missingOf(snapshot).find((instance) => isAgentDisconnected(view, instance))?.place;
@@ -242,7 +256,7 @@ function diagnoseDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
   }
   const isMoving = rollout?.state === 'rolling' || rollout?.state === 'returning';
   if (rollout === undefined || !isMoving || now - rollout.progressAt < STALLED_MS) return undefined;
-  const cause = failedCheckText(live) ?? causeOfShortage(snapshot);
+  const cause = resizeText(snapshot) ?? failedCheckText(live) ?? causeOfShortage(snapshot);
   return { code: 'stalled', summary: 'has a stalled deployment', cause, since: rollout.progressAt };
 }
 
@@ -293,6 +307,21 @@ export function findJobProblem({ spec }: Job, runs: readonly Run[], now: number)
 
 function startOfWait({ dueAt, notBefore }: Run): number {
   return notBefore ?? dueAt;
+}
+
+export function toOrphanProblem({
+  agentId,
+  appId,
+  host,
+  instanceId,
+  isPartial,
+  since,
+  volumes,
+}: OrphanedReservation): ServiceProblem {
+  const paths = volumes.map(({ containerPath }) => containerPath).join(', ');
+  const cause = isPartial ? `the definition of ${appId} no longer names ${paths}` : 'no app knows its reservation';
+  const id = `${appId}/${uuidOf(instanceId).slice(0, SHORT_UUID_LENGTH)}${isPartial ? `:${paths}` : ''}`;
+  return { ...toProblem('volume', id, { code: 'orphaned', summary: `on ${host} is orphaned`, cause, since }), agentId };
 }
 
 function toProblem(kind: ServiceProblem['kind'], id: string, diagnosis: Diagnosis): ServiceProblem {

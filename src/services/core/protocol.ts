@@ -113,6 +113,10 @@ export interface SchedulerAgent {
   readonly hasEngine?: boolean | undefined;
   /** True for an agent of an earlier release, which runs every image with Mesos semantics. */
   readonly lacksDockerSemantics?: boolean | undefined;
+  /** The agent's resources whose reservation has labels. Masters of earlier releases do not report them. */
+  readonly reserved?: readonly mesos.Resource[] | undefined;
+  /** True if `reserved` includes the effect of operations that the agent has not confirmed. */
+  readonly hasPendingOperations?: boolean | undefined;
   readonly region?: string | undefined;
   readonly zone?: string | undefined;
 }
@@ -147,6 +151,8 @@ export interface AppChange {
    * `spec`.
    */
   readonly restores?: string | undefined;
+  /** True if `spec` comes from the app's history. It may then name smaller or fewer volumes than exist. `restores` implies it. */
+  readonly isRollback?: boolean | undefined;
 }
 
 export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readonly isGone: true };
@@ -177,12 +183,39 @@ export type ServicesChange =
     }
   /** Rolls a deployment back. With `force`, only stops it. */
   | { readonly type: 'cancel'; readonly deploymentId: string; readonly force: boolean }
+  /** Deletes an orphaned reservation, or the orphaned volumes of a known one. `volumeIds` selects among the latter. */
+  | {
+      readonly type: 'delete-orphan';
+      readonly instanceId: string;
+      readonly agentId: string;
+      readonly volumeIds?: readonly string[] | undefined;
+    }
+  /** Creates empty volumes for an import, without a task. Constraints do not count the reservation `insteadOf`. */
+  | {
+      readonly type: 'create-reservation';
+      readonly appId: string;
+      readonly agentId: string;
+      readonly insteadOf?: string | undefined;
+    }
+  /**
+   * `begin` keeps tasks off a reservation, and `cancel` admits them again. `finish` also makes it the first spare to be
+   * used, and the reservation `insteadOf` the last.
+   */
+  | {
+      readonly type: 'import';
+      readonly appId: string;
+      readonly instanceId: string;
+      readonly action: 'begin' | 'finish' | 'cancel';
+      readonly insteadOf?: string | undefined;
+    }
   | { readonly type: 'reset-delay'; readonly appId: string }
   | { readonly type: 'rollout'; readonly appId: string; readonly action: 'promote' | 'pause' | 'resume' | 'abort' };
 
 export type AppChangeResult =
   | { readonly type: 'deployed'; readonly deploymentId: string; readonly version: string }
   | { readonly type: 'done' }
+  /** The result of `create-reservation`. The reservation's state shows when its volumes exist. */
+  | { readonly type: 'reserved'; readonly instanceId: string }
   /** The result of a dry run. */
   | { readonly type: 'planned'; readonly steps: Deployment['steps'] }
   | { readonly type: 'stale' }

@@ -46,6 +46,9 @@ export interface ServicesView {
   endedTasksOf(appId: string): readonly EndedTask[];
   /** Returns the app's reservations, including those without an instance. */
   reservationsOf(appId: string): readonly ReservationStatus[];
+  /** Returns the reservations of all apps, including the released ones of deleted apps. */
+  allReservations(): readonly ReservationStatus[];
+  orphans(): readonly OrphanedReservation[];
   /** Returns the app's launch queue status, or undefined if no instance is waiting. */
   waitOf(appId: string): LaunchQueueStatus | undefined;
   /** Returns a sample of the offers that did not match in the last placement pass. */
@@ -57,6 +60,58 @@ export interface ServicesView {
 export interface ReservationStatus extends Reservation {
   /** Why no task can currently start on the reservation's agent. */
   readonly obstacle?: 'absent' | 'away' | 'draining' | 'maintenance' | undefined;
+  /** The volumes that exist. After a rollback they can exceed the definition. Undefined if the master does not report them. */
+  readonly volumes?: readonly ReservedVolume[] | undefined;
+  /** Set while the reservation is too small for its app. */
+  readonly resize?: ResizeStatus | undefined;
+}
+
+export interface ReservedVolume {
+  readonly id: string;
+  readonly containerPath: string;
+  /** The size in MB. */
+  readonly size: number;
+}
+
+export interface ResizeStatus {
+  /** The resources to add. Undefined once they are reserved. */
+  readonly needed?: ResourceShortage | undefined;
+  /** The part of `needed` that the agent's last offer lacked. Undefined if there was no such offer. */
+  readonly missing?: ResourceShortage | undefined;
+  readonly obstacle?: ResizeObstacle | undefined;
+  /** The error message of the last failed operation. */
+  readonly failure?: string | undefined;
+}
+
+/** Amounts of resources. `mem` and `disk` are in MB, and a port of 0 stands for any port. */
+export interface ResourceShortage {
+  readonly cpus: number;
+  readonly mem: number;
+  readonly disk: number;
+  readonly gpus: number;
+  readonly ports: readonly number[];
+}
+
+/** A reason why a resize cannot finish, however much capacity the agent has. */
+export interface ResizeObstacle {
+  readonly kind: 'mount-disk' | 'other-principal' | 'volume-missing' | 'unlisted' | 'growth-failed';
+  /** The container path of the affected volume. */
+  readonly volume?: string | undefined;
+}
+
+/** A reservation, or some of its volumes, that no app knows. */
+export interface OrphanedReservation {
+  readonly instanceId: string;
+  /** The app for which it was made, which may no longer exist. */
+  readonly appId: string;
+  readonly role: string;
+  readonly agentId: string;
+  readonly host: string;
+  /** When this scheduler first saw the reservation as it is now, in Unix ms. */
+  readonly since: number;
+  /** True if the reservation belongs to an app whose definition does not name `volumes`. */
+  readonly isPartial: boolean;
+  readonly volumes: readonly ReservedVolume[];
 }
 
 export interface LaunchQueueStatus {

@@ -5,7 +5,13 @@ import { appFilter, compareApps } from '../client/app-order.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from '../core/agents/absent-agents.js';
 import { findReachableEndpoint } from '../core/instances/task-addresses.js';
 import { type App, type Instance, taskIdOf } from '../core/model.js';
-import { appStatusOf, compareProblems, findJobProblem, type ServiceProblem } from '../core/problems.js';
+import {
+  appStatusOf,
+  compareProblems,
+  findJobProblem,
+  type ServiceProblem,
+  toOrphanProblem,
+} from '../core/problems.js';
 import type { ServicesView } from '../core/view.js';
 import type { ApiRequest } from './api-request.js';
 import { forEachInTimeSlices, toJsonArrayInTimeSlices } from './in-slices.js';
@@ -132,7 +138,10 @@ function addressOf(view: ServicesView, app: App, instance: Instance): string | u
 
 export async function listProblems({ permissions, services: { jobs, view } }: ApiRequest): Promise<Reply> {
   const now = Date.now();
-  const found: ServiceProblem[] = [];
+  const found: ServiceProblem[] = view
+    .orphans()
+    .filter((orphan) => permissions.maySee(orphan))
+    .map(toOrphanProblem);
   await forEachInTimeSlices(view.apps.values(), (app) => {
     const problem = permissions.maySee(app.spec) ? appStatusOf(view, app, now).problem : undefined;
     if (problem !== undefined) found.push(problem);

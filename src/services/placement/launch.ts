@@ -1,16 +1,18 @@
 /** Allocates an instance's resources from an offer and builds its task. */
 
 import { assertPresent } from '../../base/assert.js';
-import type * as mesos from '../../wire/gen/mesos.js';
-import { uuidOf } from '../core/instances/instance-id.js';
 import type { InstancePlacement } from '../core/model.js';
 import { persistentVolumesOf } from '../spec/app-traits.js';
-import { formatPersistenceId } from '../spec/rules/resident-rules.js';
 import { hostPortRequirements } from './host-ports.js';
 import type { OpenOffer } from './open-offer.js';
 import type { PendingApp } from './pending-app.js';
 import type { PlacedTask, PlacementInput } from './placement.js';
-import { buildReserveOperations, type ReservingFramework } from './reserved-resources.js';
+import {
+  buildReserveOperations,
+  placedVolumesOf,
+  type ReservingFramework,
+  toVolumeResources,
+} from './reserved-resources.js';
 import { resourceProfileOf } from './resource-profile.js';
 import type { ConstraintValues } from './spread.js';
 import { buildTaskOrTaskGroup } from './task/task-group.js';
@@ -62,11 +64,11 @@ export function placeOnOffer(
   const placed = { demandId: demand.id, instanceId, taskId, offerId, place };
   if (volumes.length === 0) return { ...placed, ...buildTaskOrTaskGroup(buildInput) };
   const reserver = assertPresent(input.reserver, 'the reserver must be set when placing persistent volumes');
-  const { created, operations, resources } = newVolumes(buildInput, offer, { ...reserver, instanceId });
+  const { operations, resources } = newVolumes(buildInput, offer, { ...reserver, instanceId });
   return {
     ...placed,
     operations,
-    place: { ...place, volumes: created },
+    place: { ...place, volumes: placedVolumesOf(resources) },
     ...buildTaskOrTaskGroup({ ...buildInput, resources }),
   };
 }
@@ -83,17 +85,6 @@ function newVolumes(
   const { spec } = buildInput.demand;
   const wanted = persistentVolumesOf(spec);
   const disks = offer.disks.take(wanted.map(({ persistent }) => persistent));
-  const created = wanted.map(({ containerPath }) => ({
-    containerPath,
-    id: formatPersistenceId(spec.id, containerPath, uuidOf(reserver.instanceId)),
-  }));
-  const volumes = created.map(({ containerPath, id }, i): mesos.Resource => {
-    const resource = assertPresent(disks[i], 'each volume must have a disk');
-    const volume = { container_path: containerPath, mode: 'RW' } as const;
-    return { ...resource, disk: { ...resource.disk, persistence: { id }, volume } };
-  });
-  return {
-    created,
-    ...buildReserveOperations([...buildInput.resources, ...volumes], { ...reserver, role: spec.role }),
-  };
+  const volumes = toVolumeResources(disks, wanted, reserver.instanceId);
+  return buildReserveOperations([...buildInput.resources, ...volumes], { ...reserver, role: spec.role });
 }

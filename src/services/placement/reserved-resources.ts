@@ -2,9 +2,15 @@
  * Per-instance reservations with Marathon's labels, and the operations that create and free them. Operation ids derive
  * from the instance id, so the next scheduler can reconcile them.
  */
-import type * as mesos from '../../wire/gen/mesos.js';
-import { uuidOf } from '../core/instances/instance-id.js';
 
+import { assertPresent } from '../../base/assert.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { appIdFromInstanceId, uuidOf } from '../core/instances/instance-id.js';
+import type { InstancePlacement } from '../core/model.js';
+import { formatPersistenceId } from '../spec/rules/resident-rules.js';
+
+/** The start of every framework id that the services generate. */
+export const FRAMEWORK_ID_PREFIX = 'services-';
 const FRAMEWORK_LABEL = 'marathon_framework_id';
 const INSTANCE_LABEL = 'marathon_task_id';
 const STEPS = ['reserve', 'create', 'unreserve'] as const;
@@ -31,7 +37,7 @@ export function isReservedForInstance(resource: mesos.Resource): boolean {
 /** Groups an offer's reserved resources by instance id. */
 export function reservedResourcesByInstance({
   resources = [],
-}: mesos.Offer): ReadonlyMap<string, InstanceReservedResources> {
+}: Pick<mesos.Offer, 'resources'>): ReadonlyMap<string, InstanceReservedResources> {
   const found = new Map<string, InstanceReservedResources>();
   for (const resource of resources) {
     const instanceId = labelOf(resource, INSTANCE_LABEL);
@@ -64,8 +70,29 @@ export function parseOperationId(
   return step && { step, uuid: id.slice(step.length + 1) };
 }
 
+/** Turns each of `disks` into the instance's volume with the same index. */
+export function toVolumeResources(
+  disks: readonly mesos.Resource[],
+  volumes: readonly { readonly containerPath: string }[],
+  instanceId: string,
+): readonly mesos.Resource[] {
+  return volumes.map(({ containerPath }, i) => {
+    const resource = assertPresent(disks[i], 'each volume must have a disk');
+    const id = formatPersistenceId(appIdFromInstanceId(instanceId), containerPath, uuidOf(instanceId));
+    const volume = { container_path: containerPath, mode: 'RW' } as const;
+    return { ...resource, disk: { ...resource.disk, persistence: { id }, volume } };
+  });
+}
+
+/** Returns the volumes among `resources`, as an instance's placement records them. */
+export function placedVolumesOf(resources: readonly mesos.Resource[]): InstancePlacement['volumes'] {
+  return resources
+    .filter(isVolume)
+    .map(({ disk }) => ({ containerPath: disk?.volume?.container_path ?? '', id: disk?.persistence?.id ?? '' }));
+}
+
 /**
- * Builds RESERVE and CREATE for a task's resources, including its volumes. Also returns the resources in their reserved
+ * Builds RESERVE for the resources, and CREATE for any volumes among them. Also returns the resources in their reserved
  * form.
  */
 export function buildReserveOperations(
@@ -87,12 +114,13 @@ export function buildReserveOperations(
     if (disk?.persistence === undefined) return reserved;
     return { ...reserved, disk: { ...disk, persistence: { ...disk.persistence, principal } } };
   });
+  const volumes = resources.filter(isVolume);
   const idOf = (step: ReservationOperationKind) => ({ value: formatOperationId(step, instanceId) });
   return {
     resources,
     operations: [
       { type: 'RESERVE', id: idOf('reserve'), reserve: { resources: resources.map(withoutVolume) } },
-      { type: 'CREATE', id: idOf('create'), create: { volumes: resources.filter(isVolume) } },
+      ...(volumes.length === 0 ? [] : [{ type: 'CREATE', id: idOf('create'), create: { volumes } } as const]),
     ],
   };
 }
@@ -115,6 +143,6 @@ export function buildUnreserveOperations(
 }
 
 /** Returns the plain disk resource underneath a volume. */
-function withoutVolume({ disk, ...resource }: mesos.Resource): mesos.Resource {
+export function withoutVolume({ disk, ...resource }: mesos.Resource): mesos.Resource {
   return disk?.source === undefined ? resource : { ...resource, disk: { source: disk.source } };
 }

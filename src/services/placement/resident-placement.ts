@@ -2,14 +2,17 @@
  * Places resident instances on the agents that offer their existing volumes. This runs first in a pass, because no
  * other instance can use those reservations. Constraints are ignored, because data cannot move.
  */
+import type { Random } from '../../base/random.js';
 import { RemainingOffer } from '../../client/remaining-offer.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { InstancePlacement } from '../core/model.js';
 import type { OfferRejectionCount } from '../core/view.js';
+import { persistentVolumesOf } from '../spec/app-traits.js';
 import { constraintValuesOf } from './field-value.js';
 import { markOfferUsed, type OpenOffer } from './open-offer.js';
 import type { PlacedTask, PlacementDemand, PlacementInput, WaitingResidentTask } from './placement.js';
-import { isVolume, reservedResourcesByInstance } from './reserved-resources.js';
+import { assignReservedPorts, fitsReservation, reservationContentsOf } from './reservation-sizing.js';
+import { placedVolumesOf, reservedResourcesByInstance } from './reserved-resources.js';
 import { resourceProfileOf } from './resource-profile.js';
 import { buildTaskOrTaskGroup } from './task/task-group.js';
 
@@ -37,12 +40,14 @@ export class ResidentPlacement {
     const { at, offers, random } = this.#input;
     const { instanceId, taskId, home: before } = returning;
     const home = this.#reservations.get(`${before.agentId} ${instanceId}`);
-    if (home === undefined || home.offer.isLeaving || !isFullyOffered(home, demand, before)) {
+    const taken = home && takeTaskResources(home, demand, before, random);
+    if (home === undefined || home.offer.isLeaving || taken === undefined) {
       const reason = home?.offer.isLeaving === true ? 'AgentMaintenance' : 'NoCorrespondingReservationFound';
       this.rejects.set(demand.id, [{ reason, declined: offers.length, processed: offers.length }]);
       return undefined;
     }
-    const { offer, resources } = home;
+    const { offer } = home;
+    const { ports, resources } = taken;
     const { hasEngine, lacksDockerSemantics, id: offerId, agentProperties } = offer;
     const { host, region, zone } = agentProperties;
     const fields = demand.spec.constraints.map(([field]) => field);
@@ -53,6 +58,8 @@ export class ResidentPlacement {
       region,
       zone,
       values: constraintValuesOf(agentProperties, fields),
+      ports,
+      volumes: placedVolumesOf(resources),
       launchedAt: at,
       containers,
     };
@@ -71,19 +78,26 @@ export class ResidentPlacement {
 }
 
 /**
- * Whether the offer holds the entire reservation. A task that started without a volume would mistake the empty
- * directory for its data.
+ * Takes the task's resources from its reservation, which may hold more during an update. Returns undefined unless all
+ * of them are offered. A task that started without a volume would mistake the empty directory for its data.
  */
-function isFullyOffered(
+function takeTaskResources(
   { resources }: OfferedReservation,
   { spec }: PlacementDemand,
-  { ports, volumes = [] }: InstancePlacement,
-): boolean {
-  const ids = new Set(resources.filter(isVolume).map(({ disk }) => disk?.persistence?.id));
+  last: InstancePlacement,
+  random: Random,
+) {
+  const sizing = { contents: reservationContentsOf(resources), lastPorts: last.ports, specs: [] };
+  if (!fitsReservation(spec, sizing)) return undefined;
   const remaining = new RemainingOffer(resources);
-  return (
-    volumes.every(({ id }) => ids.has(id)) &&
-    ports.every((port) => port === null || remaining.hasPort(port)) &&
-    remaining.takeScalars(resourceProfileOf(spec).amounts) !== undefined
+  const ports = assignReservedPorts(spec, sizing).map((port) => port ?? null);
+  const scalars = remaining.takeScalars(resourceProfileOf(spec).amounts);
+  const hostPorts = remaining.takePorts(
+    ports.filter((port) => port !== null),
+    { random },
   );
+  const volumes = persistentVolumesOf(spec).flatMap(
+    ({ containerPath }) => sizing.contents.volumes.get(containerPath) ?? [],
+  );
+  return scalars && hostPorts && { ports, resources: [...scalars, ...hostPorts.resources, ...volumes] };
 }

@@ -133,6 +133,8 @@ export class AgentWatcher {
       attributes,
       hasEngine: containerizers.includes('docker'),
       lacksDockerSemantics: agent.docker_semantics !== true,
+      reserved: agent.labeled_reservations,
+      hasPendingOperations: agent.has_pending_operations,
       region: domain?.fault_domain?.region.name,
       zone: domain?.fault_domain?.zone.name,
     };

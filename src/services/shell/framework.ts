@@ -6,6 +6,7 @@
  * call whose response was lost is not retried here; the core is notified where that matters. DECLINE and REVIVE are
  * retried, because nothing else would repeat them.
  */
+
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { pause } from '../../base/system/pause.js';
@@ -16,6 +17,7 @@ import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import { sameList } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ServicesEvent } from '../core/protocol.js';
+import { FRAMEWORK_ID_PREFIX } from '../placement/reserved-resources.js';
 import type { ShellEffect } from './event-loop.js';
 import { fetchRoleWhitelist } from './role-whitelist.js';
 
@@ -167,7 +169,7 @@ export class FrameworkConnection {
    * failover timeout.
    */
   async #newId(): Promise<string> {
-    const id = `services-${randomUuid().slice(-ID_DIGITS)}`;
+    const id = `${FRAMEWORK_ID_PREFIX}${randomUuid().slice(-ID_DIGITS)}`;
     await this.#options.storeId(id);
     return id;
   }

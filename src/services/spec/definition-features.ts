@@ -2,8 +2,10 @@
  * The features of definitions that earlier releases would ignore or misread. A change that uses one is refused while such a master could take over,
  * and `upgrade check` reports the definitions that use one before a downgrade. Pure.
  */
+
 import type { RunSpec } from '../jobs/job-spec.js';
 import type { AppSpec } from './app-spec.js';
+import { changesReservation } from './rules/resident-rules.js';
 import { hasFiles } from './secrets/file-map.js';
 import { secretReferencesOf } from './secrets/secret-references.js';
 
@@ -19,6 +21,10 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   { name: 'secrets', isUsedBy: hasSecrets, isUsedByJob: hasSecrets },
   { name: 'files', isUsedBy: hasFiles, isUsedByJob: hasFiles },
   { name: 'rollout.on_secret_change', isUsedBy: ({ rollout }) => rollout?.onSecretChange !== undefined },
+  {
+    name: 'resizing with persistent volumes',
+    isUsedBy: (spec, before) => before !== undefined && changesReservation(spec, before),
+  },
 ];
 
 export function newFeaturesOfApp(spec: AppSpec, before?: AppSpec): readonly string[] {

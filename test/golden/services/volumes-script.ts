@@ -15,19 +15,30 @@
  *   drain a1   leaves a1 20m   stays a1
  *   crash   forget i1                              fails over; `forget` first deletes the instance's records
  *   foreign a1                                     adds a volume that belongs to another Marathon
- *   wait 30s   show /db   disks
+ *   app /db data=200 log=50 ports=0,31050          sets volume sizes (0 removes one) and ports; "auto" enables rollbacks
+ *   app /db log=50 on=path                         puts the volume "log" on that type of disk
+ *   abort /db   pause /db   add a1 mem:1024        `add` gives the agent more resources
+ *   hold   confirm                                 delays the agents' confirmation of resizes, and ends the delay
+ *   snapshot   restore   purge i1                  saves and restores the store; `purge` deletes an orphan
+ *   prepare /db a2   import i2 finish i1           creates volumes for an import; begins, cancels or finishes it
+ *   wait 30s   show /db   disks   sizes   orphans
  *
  * Instances are numbered in order of creation. A volume is named after its instance.
  */
+
 import { assertPresent } from '../../../src/base/assert.js';
 import { isRejection } from '../../../src/base/rejection.js';
 import { parseDuration } from '../../../src/base/text/duration.js';
 import { applyOperation } from '../../../src/offers/resources/operations.js';
-import { parseTaskId } from '../../../src/services/core/instances/instance-id.js';
+import { Resources } from '../../../src/offers/resources/resources.js';
+import { appIdFromInstanceId, parseTaskId } from '../../../src/services/core/instances/instance-id.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
-import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
+import type { ServicesChange, ServicesEffect, StoredRecord } from '../../../src/services/core/protocol.js';
+import { describeResize } from '../../../src/services/core/volumes/reservation-messages.js';
 import { buildReserveOperations } from '../../../src/services/placement/reserved-resources.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
+import type { PersistentVolume } from '../../../src/services/spec/common-spec.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { ROLE, resourcesOf } from '../../sim/services/reserving-cluster.js';
 import { ResidentSimulation, residentSpec } from '../../sim/services/resident-simulation.js';
@@ -44,6 +55,7 @@ export class VolumesScript implements GoldenScript {
   readonly #instances: string[] = [];
   #trace: string[] = [];
   #loses = false;
+  #snapshot: ReadonlyMap<string, StoredRecord> = new Map();
 
   run(line: string): readonly string[] {
     this.#trace = [];
@@ -68,6 +80,13 @@ export class VolumesScript implements GoldenScript {
     if (verb === 'app') return change(words.reduce(withWord, app?.spec ?? residentSpec(id)));
     if (verb === 'delete') return change(null);
     if (verb === 'undo') return { type: 'cancel', deploymentId: [...deployments.keys()][0] ?? '', force: false };
+    if (verb === 'abort' || verb === 'pause') return { type: 'rollout', appId: id, action: verb };
+    if (verb === 'prepare') return { type: 'create-reservation', appId: id, agentId: words[0] ?? '' };
+    if (verb === 'purge') return { type: 'delete-orphan', instanceId: this.#idOf(id), agentId: 'a1' };
+    if (verb === 'import') {
+      const [instanceId, action, insteadOf] = [this.#idOf(id), words[0] as 'begin', words[1] && this.#idOf(words[1])];
+      return { type: 'import', appId: appIdFromInstanceId(instanceId), instanceId, action, insteadOf };
+    }
     if (verb !== 'stop' && verb !== 'wipe') return undefined;
     return { type: 'kill', instances: [this.#idOf(id)], scale: false, wipe: verb === 'wipe', force: false };
   }
@@ -102,9 +121,36 @@ export class VolumesScript implements GoldenScript {
       foreign: () => this.#addForeign(first),
       wait: () => world.advance(msOf(first)),
       show: () => this.#show(first),
+      add: () => this.#addResources(first, second),
+      hold: () => Object.assign(cluster, { delaysResizes: true }),
+      confirm: () => Object.assign(cluster, { delaysResizes: false }),
+      snapshot: () => this.#takeSnapshot(),
+      restore: () => this.#restore(),
+      sizes: () => this.#showSizes(),
+      orphans: () => this.#showOrphans(),
       disks: () => this.#showDisks(),
     };
     assertPresent(happenings[verb], `unknown command: ${verb}`)();
+  }
+
+  /** Adds resources to an agent. "path:100" and "mount:100" are disks. */
+  #addResources(agentId: string, text: string): void {
+    const { totals } = this.#world.cluster;
+    const [name = '', size] = text.split(':');
+    const source = { type: name.toUpperCase() as 'PATH', [name]: { root: `/${name}` } };
+    const disk: mesos.Resource = { name: 'disk', type: 'SCALAR', scalar: { value: Number(size) }, disk: { source } };
+    const added = name === 'path' || name === 'mount' ? Resources.of([disk]) : resourcesOf(text);
+    totals.set(agentId, assertPresent(totals.get(agentId), agentId).add(added));
+  }
+
+  #takeSnapshot(): void {
+    this.#snapshot = new Map(this.#world.stored);
+  }
+
+  #restore(): void {
+    this.#world.stored.clear();
+    for (const [key, record] of this.#snapshot) this.#world.stored.set(key, record);
+    this.#world.restart();
   }
 
   #loseNext(): void {
@@ -176,11 +222,34 @@ export class VolumesScript implements GoldenScript {
 
   #show(appId: string): void {
     const { view } = this.#world.core;
-    for (const { instanceId, isSpare, obstacle, place, state } of view.reservationsOf(appId)) {
+    for (const reservation of view.reservationsOf(appId)) {
+      const { instanceId, isImporting, isSpare, obstacle, place, reason, resize, state } = reservation;
       const phase = view.instancesOf(appId).get(instanceId)?.phase ?? (isSpare === true ? 'spare' : undefined);
       const words = [`${state} on ${place.host}`, phase, obstacle && `its agent: ${obstacle}`];
+      words.push(isImporting && (reason ?? 'importing'), resize && describeResize(reservation, resize));
       this.#trace.push(`${this.#nameOf(instanceId)}: ${words.filter(Boolean).join(', ')}`);
     }
+  }
+
+  #showOrphans(): void {
+    for (const { host, instanceId, isPartial, volumes } of this.#world.core.view.orphans())
+      this.#trace.push(
+        `orphaned on ${host}: ${isPartial ? 'part' : 'all'} of ${this.#nameOf(instanceId)}, with ${volumes.map(({ containerPath }) => containerPath)}`,
+      );
+  }
+
+  #showSizes(): void {
+    const reserved = this.#world.cluster.reserved().toWire();
+    const format = ({ disk, name, ranges, scalar }: mesos.Resource) =>
+      `${disk?.volume?.container_path ?? name}=${scalar?.value ?? ranges?.range?.map(({ begin, end }) => (begin === end ? begin : `${begin}-${end}`))}`;
+    for (const owner of [...new Set(reserved.map((one) => this.#ownerOf(one)))].sort())
+      this.#trace.push(
+        `${owner} has ${reserved
+          .filter((one) => this.#ownerOf(one) === owner)
+          .map(format)
+          .sort()
+          .join(' ')}`,
+      );
   }
 
   #showDisks(): void {
@@ -201,11 +270,22 @@ export class VolumesScript implements GoldenScript {
     else if (effect.kind === 'publish' && effect.event.type === 'deployment_success') this.#trace.push('deployed');
   }
 
-  #describe({ create, destroy, launch, reserve: reserving, type, unreserve }: mesos.Offer_Operation): string {
+  #describe({
+    create,
+    destroy,
+    grow_volume,
+    launch,
+    reserve: reserving,
+    type,
+    unreserve,
+  }: mesos.Offer_Operation): string {
     const tasks = launch?.task_infos ?? [];
     if (tasks[0] !== undefined)
       return `launch ${tasks.map(({ task_id }) => this.#taskName(task_id.value)).join(' ')} on ${tasks[0].agent_id.value}`;
-    const [first] = reserving?.resources ?? unreserve?.resources ?? create?.volumes ?? destroy?.volumes ?? [];
+    const [first] = reserving?.resources ??
+      unreserve?.resources ??
+      create?.volumes ??
+      destroy?.volumes ?? [grow_volume?.volume];
     return `${type?.toLowerCase()} ${this.#ownerOf(assertPresent(first, 'an operation has resources'))}`;
   }
 }
@@ -219,6 +299,31 @@ function msOf(text: string): number {
 function withWord(spec: AppSpec, word: string): AppSpec {
   const [key = '', value] = word.split('=');
   if (key === 'unique') return { ...spec, constraints: [['hostname', 'UNIQUE']] };
+  if (key === 'auto')
+    return {
+      ...spec,
+      rollout: { onFailure: 'rollback', canary: 0, autoPromote: false, minHealthySeconds: 0, deadlineSeconds: 60 },
+    };
+  if (key === 'ports') {
+    const { portDefinitions, requirePorts } = residentSpec(spec.id, {}, { ports: value?.split(',').map(Number) ?? [] });
+    return { ...spec, portDefinitions, requirePorts };
+  }
+  if (key === 'data' || key === 'log') return withVolume(spec, key, { size: Number(value) });
+  if (key === 'on') return withVolume(spec, 'log', { type: value as 'path' });
   if (key === 'version') return { ...spec, env: { VERSION: value ?? '' } };
   return value === undefined ? spec : { ...spec, [key]: Number(value) };
+}
+
+function withVolume(spec: AppSpec, containerPath: string, change: Partial<PersistentVolume>): AppSpec {
+  const volumes = new Map(persistentVolumesOf(spec).map((volume) => [volume.containerPath, volume]));
+  const persistent: PersistentVolume = {
+    size: 0,
+    type: 'root',
+    constraints: [],
+    ...volumes.get(containerPath)?.persistent,
+    ...change,
+  };
+  if (persistent.size === 0) volumes.delete(containerPath);
+  else volumes.set(containerPath, { containerPath, mode: 'RW', persistent });
+  return { ...spec, container: { type: 'MESOS', volumes: [...volumes.values()] } };
 }

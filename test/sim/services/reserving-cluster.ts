@@ -36,12 +36,22 @@ interface Executor {
 export class ReservingCluster extends FakeCluster {
   /** Total resources, by agent id. */
   readonly totals = new Map<string, Resources>();
-  /** Agents on which creating or destroying a volume fails. */
+  /** Agents on which creating, growing or destroying a volume fails. */
   readonly broken = new Set<string>();
   /** The ids of the tasks that were launched with each volume, by volume id. */
   readonly users = new Map<string, string[]>();
   /** The framework's roles. */
   roles: readonly string[] = [];
+  /** While true, agents do not confirm the operations of a resize, which the master has already applied. */
+  delaysResizes = false;
+  /** Selects the free resources that the next offer contains. */
+  selectOffered: (free: Resources) => Resources = (free) => free;
+  /** Decides whether an operation that enlarges a reservation arrives twice. */
+  duplicates: () => boolean = () => false;
+  /** Called after each allocation run. */
+  onAllocated: () => void = () => {};
+  /** Unconfirmed operations, by agent id. */
+  readonly #pending = new Map<string, readonly mesos.Offer_Operation[]>();
   #isSuppressed = false;
   #serial = 0;
   readonly #used = new Map<string, Resources>();
@@ -90,13 +100,46 @@ export class ReservingCluster extends FakeCluster {
 
   override offer(): void {
     this.#endExecutors();
+    if (!this.delaysResizes) for (const agentId of [...this.#pending.keys()]) this.#confirm(agentId);
+    this.#allocate();
+    this.onAllocated();
+  }
+
+  /** Returns the agent's resources as the master sees them, including the effect of unconfirmed operations. */
+  speculativeTotal(agentId: string): Resources {
+    return (this.#pending.get(agentId) ?? []).reduce(
+      (total, operation) => {
+        const next = applyOperation(total, operation);
+        return isRejection(next) ? total : next;
+      },
+      assertPresent(this.totals.get(agentId), agentId),
+    );
+  }
+
+  hasPendingOperations(agentId: string): boolean {
+    return this.#pending.has(agentId);
+  }
+
+  /** Loses the unconfirmed operations without any status, as a failover of the master does. */
+  losePendingOperations(): void {
+    this.#pending.clear();
+  }
+
+  #confirm(agentId: string): void {
+    const operations = this.#pending.get(agentId) ?? [];
+    this.#pending.delete(agentId);
+    for (const operation of operations) this.#convert(agentId, operation);
+  }
+
+  #allocate(): void {
     if (this.scheduler === undefined || this.#isSuppressed || !this.roles.includes(ROLE)) return;
     const offers = [...this.agents.values()].flatMap(({ attributes, id: agentId, standing }): mesos.Offer[] => {
       if (standing !== 'registered' || [...this.#offered.values()].some((out) => out.agentId === agentId)) return [];
-      const resources = this.#freeOn(agentId);
+      const free = this.#freeOn(agentId);
       const filter = this.#filters.get(agentId);
-      const isRefused = filter !== undefined && filter.until > this.unixMs && filter.resources.contains(resources);
-      if (resources.isEmpty || isRefused) return [];
+      const isRefused = filter !== undefined && filter.until > this.unixMs && filter.resources.contains(free);
+      if (free.isEmpty || isRefused) return [];
+      const resources = this.selectOffered(free);
       const id = `o${++this.#serial}`;
       this.#offered.set(id, { agentId, resources });
       const ids = { id: { value: id }, framework_id: { value: 'services' }, agent_id: { value: agentId } };
@@ -116,6 +159,12 @@ export class ReservingCluster extends FakeCluster {
   override accept([offerId = '']: readonly string[], operations: readonly mesos.Offer_Operation[]): void {
     const agentId = this.#offered.get(offerId)?.agentId;
     this.#offered.delete(offerId);
+    if (agentId !== undefined) this.#confirm(agentId);
+    if (agentId !== undefined && operations.every(({ id }) => id?.value.startsWith('resize.'))) {
+      const repeated = operations.filter(({ type }) => type !== 'UNRESERVE' && this.duplicates());
+      this.#pending.set(agentId, [...operations, ...repeated]);
+      return;
+    }
     for (const operation of operations) {
       const { launch, launch_group: group } = operation;
       if (group !== undefined) this.#launch(agentId, group.task_group.tasks ?? [], group.executor);
@@ -149,7 +198,7 @@ export class ReservingCluster extends FakeCluster {
     const live = [...this.tasks.values()].filter((task) => task.agentId === agentId && !isTerminal(task.state));
     const used = Resources.sum(live.map(({ id }) => assertPresent(this.#used.get(id), id)));
     const held = [...this.#executors].filter((one) => one.agentId === agentId).map(({ resources }) => resources);
-    return assertPresent(this.totals.get(agentId), agentId).subtract(used).subtract(Resources.sum(held));
+    return this.speculativeTotal(agentId).subtract(used).subtract(Resources.sum(held));
   }
 
   #endExecutors(): void {
@@ -169,7 +218,7 @@ export class ReservingCluster extends FakeCluster {
     }
     // An operation cannot convert resources that tasks are using.
     const isPossible = !isRejection(applyOperation(this.#freeOn(agentId), operation));
-    const isDone = isPossible && !(this.broken.has(agentId) && (type === 'CREATE' || type === 'DESTROY'));
+    const isDone = isPossible && !(this.broken.has(agentId) && type !== 'RESERVE' && type !== 'UNRESERVE');
     const total = applyOperation(assertPresent(this.totals.get(agentId), agentId), operation);
     if (isDone && !isRejection(total)) this.totals.set(agentId, total);
     if (operation_id === undefined) return;

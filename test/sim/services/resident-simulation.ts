@@ -2,7 +2,9 @@
  * A simulation for apps with persistent volumes. It uses the real placement, and agents with disks that are reported to
  * the core.
  */
+
 import { assertPresent } from '../../../src/base/assert.js';
+import type { Resources } from '../../../src/offers/resources/resources.js';
 import type { SchedulerAgent } from '../../../src/services/core/protocol.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/match-offers.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
@@ -12,13 +14,29 @@ import { ReservingCluster, ROLE } from './reserving-cluster.js';
 import { ServicesSimulation, type ServicesSimulationOptions } from './services-simulation.js';
 import { appSpec } from './specs.js';
 
-/** Returns an app with a 100 MB persistent volume at "data" and one port. */
-export function residentSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {
-  const persistent = { size: 100, type: 'root', constraints: [] } as const;
+/** What an instance reserves, apart from its CPUs. */
+export interface Footprint {
+  readonly mem?: number;
+  /** Host ports; 0 is any port. */
+  readonly ports?: readonly number[];
+  /** Volume sizes in MB, by name. */
+  readonly volumes?: Readonly<Record<string, number>>;
+}
+
+/** Returns an app that by default has a 100 MB persistent volume at "data" and one port. */
+export function residentSpec(
+  id: string,
+  given: Partial<AppSpec> = {},
+  { mem, ports = [0], volumes = { data: 100 } }: Footprint = {},
+): AppSpec {
+  const volumeOf = ([containerPath, size]: [string, number]) =>
+    ({ containerPath, mode: 'RW', persistent: { size, type: 'root', constraints: [] } }) as const;
   return appSpec(id, {
     role: ROLE,
-    container: { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', persistent }] },
-    portDefinitions: [{ port: 0, protocol: 'tcp' }],
+    ...(mem && { mem }),
+    container: { type: 'MESOS', volumes: Object.entries(volumes).map(volumeOf) },
+    portDefinitions: ports.map((port) => ({ port, protocol: 'tcp' })),
+    requirePorts: ports.some((port) => port > 0),
     upgradeStrategy: { minimumHealthCapacity: 0.5, maximumOverCapacity: 0 },
     unreachableStrategy: 'disabled',
     ...given,
@@ -26,17 +44,23 @@ export function residentSpec(id: string, given: Partial<AppSpec> = {}): AppSpec 
 }
 
 /** Returns the equivalent pod with two containers, whose names differ in each version. */
-export function residentPodSpec(id: string, given: Partial<AppSpec> = {}): AppSpec {
+export function residentPodSpec(
+  id: string,
+  given: Partial<AppSpec> = {},
+  { mem = 64, ports = [0], volumes = { data: 100 } }: Footprint = {},
+): AppSpec {
   const container = (name: string) => ({
     name: `${name}${String(given.env?.VERSION ?? '')
       .slice(-3)
       .replace('.', '')}`,
     exec: { command: { shell: 'sleep 1000' } },
-    resources: { cpus: 0.2, mem: 32 },
-    volumeMounts: [{ name: 'data', mountPath: 'data' }],
+    resources: { cpus: 0.2, mem: mem / 2 },
+    volumeMounts: Object.keys(volumes).map((volume) => ({ name: volume, mountPath: volume })),
   });
-  const containers = [{ ...container('main'), endpoints: [{ name: 'http' }] }, container('side')];
-  const spec = readPod({ id, role: ROLE, containers, volumes: [{ name: 'data', persistent: { size: 100 } }] });
+  const endpoints = ports.map((hostPort, i) => ({ name: i === 0 ? 'http' : `port${i}`, hostPort }));
+  const persistent = Object.entries(volumes).map(([name, size]) => ({ name, persistent: { size } }));
+  const containers = [{ ...container('main'), endpoints }, container('side')];
+  const spec = readPod({ id, role: ROLE, containers, volumes: persistent });
   if (isSpecErrors(spec)) throw new Error(JSON.stringify(spec.details));
   return { ...spec, ...given };
 }
@@ -44,14 +68,46 @@ export function residentPodSpec(id: string, given: Partial<AppSpec> = {}): AppSp
 export class ResidentSimulation extends ServicesSimulation {
   declare readonly cluster: ReservingCluster;
   readonly #facts = new Map<string, SchedulerAgent>();
+  /** What the event stream last reported about each agent's reservations. */
+  readonly #reported = new Map<string, { readonly total: Resources; readonly hasPendingOperations: boolean }>();
+  /** False for a master of an earlier release, whose event stream omits reservations. */
+  reportsReservations = true;
+  /** While true, changes of reservations are not reported, although offers and operation statuses arrive. */
+  isStreamStalled = false;
 
   constructor(options: ServicesSimulationOptions = {}) {
     super({ ...options, cluster: new ReservingCluster(), core: { match: matchOffersInTimeSlices } });
+    this.cluster.onAllocated = () => this.#reportChangedReservations();
+  }
+
+  #reportChangedReservations(): void {
+    if (this.isStreamStalled || !this.reportsReservations) return;
+    const changed = [...this.#facts.values()].filter(({ id }) => {
+      const last = this.#reported.get(id);
+      return (
+        last?.hasPendingOperations !== this.cluster.hasPendingOperations(id) ||
+        !last.total.equals(this.cluster.speculativeTotal(id))
+      );
+    });
+    if (changed.length > 0) this.#report(changed, false);
+  }
+
+  #report(agents: readonly SchedulerAgent[], isWhole: boolean): void {
+    const changed = agents.map((agent) => {
+      if (!this.reportsReservations) return agent;
+      const [total, hasPendingOperations] = [
+        this.cluster.speculativeTotal(agent.id),
+        this.cluster.hasPendingOperations(agent.id),
+      ];
+      this.#reported.set(agent.id, { total, hasPendingOperations });
+      return { ...agent, reserved: total.reserved().toWire(), hasPendingOperations };
+    });
+    this.post({ kind: 'agents', changed, gone: [], isWhole });
   }
 
   override restart(): void {
     super.restart();
-    this.post({ kind: 'agents', changed: [...this.#facts.values()], gone: [], isWhole: true });
+    this.#report([...this.#facts.values()], true);
   }
 
   addAgent(id: string, cpus = 4): void {
@@ -62,7 +118,7 @@ export class ResidentSimulation extends ServicesSimulation {
   tellOf(id: string, changes: Partial<SchedulerAgent> = {}): void {
     const facts = { id, host: id, isDraining: false, attributes: [], ...changes };
     this.#facts.set(id, facts);
-    this.post({ kind: 'agents', changed: [facts], gone: [], isWhole: false });
+    this.#report([facts], false);
   }
 
   markGone(id: string): void {

@@ -11,7 +11,7 @@ import type { App, ChangeAuthorAndMessage, Deployment, Group, GroupBeforeDeploym
 import type { AppChange, AppChangeResult, ServicesChange } from '../protocol.js';
 import { beginDeployment, cancelDeployment, planDeploymentSteps } from '../rollouts/deployments.js';
 import { ServicePorts } from '../state/service-ports.js';
-import { validateResidentAppChange } from '../volumes/residents.js';
+import { validateResidentAppChange } from '../volumes/resident-changes.js';
 import { archiveGroup, trimArchive } from './archive.js';
 import { type AppChangeOutcome, changeApp, predictOutcome } from './change-app.js';
 import { isDeepEqual } from './configuration.js';
@@ -64,10 +64,10 @@ function tryChange(
   const { state } = context;
   if (request.apps.some(({ id, basedOn }) => (state.apps.get(id)?.version ?? null) !== basedOn))
     return { type: 'stale' };
-  const clash = request.apps
-    .map((app) => clashOf(context, app) ?? validateResidentAppChange(state, app))
-    .find((why) => why !== undefined);
+  const clash = request.apps.map((app) => clashOf(context, app)).find((why) => why !== undefined);
   if (clash !== undefined) return refuse(409, clash);
+  const [refusal] = request.apps.flatMap((app) => validateResidentAppChange(state, app) ?? []);
+  if (refusal !== undefined) return refusal;
   const locks = conflictsOf(context, request);
   if (cancels !== undefined) locks.add(cancels);
   const passesLocks = request.force || (request.isDryRun === true && request.ignoresLocks === true);

@@ -11,6 +11,7 @@ import { beginRollback, isRolloutHalted, setRollout } from '../rollouts/rollouts
 import type { AppEntry } from '../state/app-entry.js';
 import { isReservationRetained } from '../state/reservation-index.js';
 import { releaseReservation } from '../volumes/reservations.js';
+import { controlImport, createReservation, deleteOrphan } from '../volumes/volume-requests.js';
 import { changeApps } from './changes.js';
 import { findLastHealthyVersion, withInstanceCount } from './releases.js';
 import { buildAppRevertChanges, buildGroupRevertChanges } from './revert.js';
@@ -27,6 +28,12 @@ export function handleChangeRequest(
       return killInstances(context, change, by);
     case 'cancel':
       return cancel(context, change.deploymentId, change.force, by);
+    case 'delete-orphan':
+      return deleteOrphan(context, change);
+    case 'create-reservation':
+      return createReservation(context, change);
+    case 'import':
+      return controlImport(context, change);
     case 'reset-delay':
       return resetDelay(context, change.appId);
     case 'rollout':

@@ -69,7 +69,7 @@ function residentDemandOf(
     waiting: tasks.filter(({ instanceId }) => state.reservations.get(instanceId) === undefined),
     returning: tasks.flatMap((task) => {
       const reservation = state.reservations.get(task.instanceId);
-      return reservation !== undefined && isReservationRetained(reservation)
+      return reservation !== undefined && isReservationRetained(reservation) && reservation.isImporting !== true
         ? [{ ...task, home: reservation.place }]
         : [];
     }),

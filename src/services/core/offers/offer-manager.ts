@@ -118,7 +118,7 @@ export class OfferManager implements OfferHandler {
     this.#changed(JOBS, { roles: [...roles], key: String(++this.#demandSequence) });
   }
 
-  /** Requests offers for the roles of reservations that must be freed or located. */
+  /** Requests offers for the roles of reservations that must be freed, resized or located. */
   volumesChanged(roles: readonly string[]): void {
     this.#changed(VOLUMES, { roles, key: String(++this.#demandSequence) });
   }
@@ -315,6 +315,7 @@ function countLaunching({ state, options }: ServicesContext): number {
 
 function isStillWanted({ state, options }: ServicesContext, { instanceId, taskId, version }: PlacedTask): boolean {
   if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;
+  if (version !== undefined && state.reservations.get(instanceId)?.isImporting === true) return false;
   const instance = state.instance(instanceId);
   return (
     instance?.phase === 'waiting' && taskIdOf(instance) === taskId && (version ?? instance.version) === instance.version

@@ -17,15 +17,15 @@ export interface ReconcileInput {
   readonly app: App;
   readonly rollout?: Rollout | undefined;
   readonly instanceIndex: InstanceIndex;
+  /** Ids of outdated instances that must not be replaced yet. */
+  readonly awaitingResize?: ReadonlySet<string> | undefined;
 }
 
 /** Returns at most `limit` launches and `limit` kills. The next call returns the remainder. */
-export function reconcileApp(
-  { app, rollout, instanceIndex }: ReconcileInput,
-  limit = Number.POSITIVE_INFINITY,
-): ReconcileDecision {
+export function reconcileApp(input: ReconcileInput, limit = Number.POSITIVE_INFINITY): ReconcileDecision {
+  const { app, instanceIndex } = input;
   if (app.isDeleting) return endAll(instanceIndex, 'deleted', limit);
-  const { launch, end } = stopBeforeStart(app, instanceIndex, decide(app, rollout, instanceIndex, limit));
+  const { launch, end } = stopBeforeStart(app, instanceIndex, decide(input, limit));
   let left = limit;
   const within = launch.map(({ version, count }) => {
     const now = Math.min(left, count);
@@ -35,12 +35,8 @@ export function reconcileApp(
   return { launch: within, end: end.slice(0, limit) };
 }
 
-function decide(
-  app: App,
-  rollout: Rollout | undefined,
-  instanceIndex: InstanceIndex,
-  limit: number,
-): ReconcileDecision {
+function decide(input: ReconcileInput, limit: number): ReconcileDecision {
+  const { app, rollout, instanceIndex } = input;
   const abandoned = abandonedVersions(app, rollout, instanceIndex);
   const tally = tallyOf(app, instanceIndex, abandoned);
   const withdrawn = abandoned.flatMap((version) => unprovenOf(instanceIndex.of(version)));
@@ -58,7 +54,7 @@ function decide(
   // Exclude old instances that are unreachable and already replaced.
   const oldTasks = tally.oldLive + count(tally.old, 'stopping') + count(tally.old, 'leaving');
   const isOnlyScaling = oldTasks === 0 && restoreOld(app.spec, rollout, tally, 1).length === 0;
-  const { launch, end } = isOnlyScaling ? scale(app, tally, limit) : replace(app, rollout, tally, limit);
+  const { launch, end } = isOnlyScaling ? scale(app, tally, limit) : replace(input, tally, limit);
   return { launch, end: [...ended, ...end] };
 }
 
@@ -173,6 +169,13 @@ function endAll(instanceIndex: InstanceIndex, why: KillReason, limit: number): R
   return { launch: [], end };
 }
 
+function withoutIds(
+  instances: ReadonlyMap<string, Instance>,
+  ids: ReadonlySet<string> | undefined,
+): ReadonlyMap<string, Instance> {
+  return ids === undefined || ids.size === 0 ? instances : new Map([...instances].filter(([id]) => !ids.has(id)));
+}
+
 function launches(version: string, wanted: number): ReconcileDecision['launch'] {
   return wanted > 0 ? [{ version, count: wanted }] : [];
 }
@@ -191,15 +194,14 @@ function scale({ spec, lastConfigChangeAt }: App, { latest, latestLive }: Tally,
  * ready.
  */
 function replace(
-  { spec, lastConfigChangeAt }: App,
-  rollout: Rollout | undefined,
+  { app: { spec, lastConfigChangeAt }, awaitingResize, rollout }: ReconcileInput,
   tally: Tally,
   limit: number,
 ): ReconcileDecision {
   const { latest, latestLive, ready, stopping } = tally;
   const minReady = minReadyInstances(spec);
   const old = (status: InstanceStatus, wanted: number): readonly Instance[] => {
-    const groups = tally.old.map((byStatus) => byStatus[status]);
+    const groups = tally.old.map((byStatus) => withoutIds(byStatus[status], awaitingResize));
     return firstInstancesBy(groups, Math.min(limit, wanted), createAgeComparator('OLDEST_FIRST'));
   };
 

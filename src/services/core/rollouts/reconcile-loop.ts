@@ -2,6 +2,7 @@
  * Reconciles every changed app and applies the decisions, then advances rollouts and deployments. Stops when nothing is
  * left or the step's budget is used up.
  */
+
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
 import { applyTimerSettings } from '../apps/timer-settings.js';
 import type { ServicesContext } from '../context.js';
@@ -10,6 +11,7 @@ import { drainMsOf, queueInstance, removeInstance, stopInstance } from '../insta
 import type { KillReason, ReconcileDecision } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { queueResidentInstances, syncResidentInstances } from '../volumes/residents.js';
+import { instancesAwaitingResize } from '../volumes/resize-rollout.js';
 import { advanceDeployment, removeApp } from './deployments.js';
 import { reconcileApp } from './reconcile-app.js';
 import { advanceRollout } from './rollouts.js';
@@ -50,6 +52,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   applyTimerSettings(context, appEntry);
   const isResident = hasPersistentVolumes(appEntry.app.spec);
   if (isResident) syncResidentInstances(context, appEntry);
+  appEntry.awaitingResize = isResident ? instancesAwaitingResize(context, appEntry) : undefined;
   const { launch, end } = reconcileApp(appEntry, MAX_ACTIONS_PER_APP);
   for (const { instance, why } of end) {
     recordInstanceEvent(context, instance, 'stopped', STOP_MESSAGES[why]);
@@ -59,6 +62,7 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   const added = isResident ? queueResidentInstances(context, appEntry, launch) : addAll(context, appEntry, launch);
   if (appEntry.app.isDeleting && appEntry.instances.size === 0) removeApp(context, appId);
   else advanceRollout(context, appEntry);
+  if (isResident) context.volumes.resizer.review(context, appEntry);
   const done = end.length + added;
   if (done === 0) appEntry.losses = 0;
   context.offerManager.appChanged(context, appId);

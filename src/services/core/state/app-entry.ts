@@ -33,6 +33,8 @@ export class AppEntry {
   /** Previous versions of the app, newest first. */
   older: readonly App[] = [];
   rollout: Rollout | undefined;
+  /** Ids of outdated instances whose reservation does not hold the current configuration yet. */
+  awaitingResize: ReadonlySet<string> | undefined;
   lastFailure: TaskFailure | undefined;
   /** Recently terminated tasks, newest first. */
   endedTasks: readonly EndedTask[] = [];

@@ -17,6 +17,11 @@ export function needsUnreserve({ state }: Reservation): boolean {
   return state === 'failed' || state === 'released';
 }
 
+/** Orders reservations in use before spares, and the most recently used spares first, so that a resumed app gets its latest data. */
+export function compareByPreference(a: Reservation, b: Reservation): number {
+  return Number(a.isSpare === true) - Number(b.isSpare === true) || (b.usedUntil ?? 0) - (a.usedUntil ?? 0);
+}
+
 /** Returns why the agent cannot run tasks now, if anything. `agent` is undefined if the master does not list it. */
 export function agentBlockingReason(agent: SchedulerAgent | undefined, unixMs: number): ReservationStatus['obstacle'] {
   if (agent === undefined) return 'absent';

@@ -1,14 +1,24 @@
 /** The complete in-memory state of the services core. Other modules read it through `ServicesView`. */
 
+import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import type { AppEvent } from '../events/app-event.js';
 import { ProbedTasks } from '../health/probed-tasks.js';
 import type { EndedTask } from '../instances/ended-tasks.js';
 import { appIdFromInstanceId } from '../instances/instance-id.js';
-import type { App, ArchiveEntry, Deployment, Group, Instance, Rollout, TaskFailure } from '../model.js';
+import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from '../model.js';
 import type { SchedulerAgent } from '../protocol.js';
-import type { LaunchQueueStatus, ReservationStatus, ServicesView, UnusedOffer } from '../view.js';
+import type {
+  LaunchQueueStatus,
+  OrphanedReservation,
+  ReservationStatus,
+  ResizeStatus,
+  ServicesView,
+  UnusedOffer,
+} from '../view.js';
+import { findOrphans } from '../volumes/orphans.js';
 import { AppEntry } from './app-entry.js';
 import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
+import { ReservationInventory } from './reservation-inventory.js';
 import { ServicePorts } from './service-ports.js';
 
 const NO_INSTANCES: ReadonlyMap<string, Instance> = new Map();
@@ -23,6 +33,9 @@ export class ServicesState implements ServicesView {
   readonly deployments = new Map<string, Deployment>();
   readonly servicePorts = new ServicePorts();
   readonly reservations = new ReservationIndex();
+  readonly inventory = new ReservationInventory();
+  /** The status of each reservation that is too small for its app, by instance id. */
+  readonly resizes = new Map<string, ResizeStatus>();
   readonly probed = new ProbedTasks();
   readonly agents = new Map<string, SchedulerAgent & { readonly awaySince?: number | undefined }>();
   /** Fault-domain region of the leading master. */
@@ -147,9 +160,25 @@ export class ServicesState implements ServicesView {
   }
 
   reservationsOf(appId: string): readonly ReservationStatus[] {
-    return this.reservations
-      .of(appId)
-      .map((one) => ({ ...one, obstacle: agentBlockingReason(this.agents.get(one.place.agentId), this.unixMs) }));
+    return this.reservations.of(appId).map((one) => this.#statusOf(one));
+  }
+
+  allReservations(): readonly ReservationStatus[] {
+    return Array.from(this.reservations.all(), (one) => this.#statusOf(one));
+  }
+
+  #statusOf(reservation: Reservation): ReservationStatus {
+    const entry = this.inventory.of(reservation);
+    return {
+      ...reservation,
+      obstacle: agentBlockingReason(this.agents.get(reservation.place.agentId), this.unixMs),
+      volumes: entry && listReservedVolumes(entry.contents),
+      resize: this.resizes.get(reservation.instanceId),
+    };
+  }
+
+  orphans(): readonly OrphanedReservation[] {
+    return findOrphans(this);
   }
 
   waitOf(appId: string): LaunchQueueStatus | undefined {

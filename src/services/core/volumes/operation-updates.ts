@@ -2,6 +2,7 @@
  * Handles status updates for RESERVE, CREATE and UNRESERVE. An update is acknowledged only after its effects are
  * stored. A CREATE that has no stored outcome and is unknown to its agent therefore never arrived.
  */
+
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { parseOperationId, type ReservationOperationKind } from '../../placement/reserved-resources.js';
 import type { ServicesContext } from '../context.js';
@@ -9,23 +10,23 @@ import { type Reservation, taskIdOf } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { needsUnreserve } from '../state/reservation-index.js';
 import { abandonReservation, deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
+import { IMPORT_RESERVATION_TIMEOUT_MS } from './volume-requests.js';
 
 /** How long a failed reservation is tracked, so that leftovers of its RESERVE can be unreserved. */
 const FAILED_MS = 600_000;
 /** How long an app avoids an agent that failed to create one of its volumes. */
 const AVOID_AGENT_MS = 60_000;
 
-const FAILURES: ReadonlySet<mesos.OperationState> = new Set<mesos.OperationState>([
-  'OPERATION_FAILED',
-  'OPERATION_ERROR',
-  'OPERATION_DROPPED',
-]);
+export function isOperationFailure(state: mesos.OperationState): boolean {
+  return state === 'OPERATION_FAILED' || state === 'OPERATION_ERROR' || state === 'OPERATION_DROPPED';
+}
 
 export function handleOperationStatus(context: ServicesContext, status: mesos.OperationStatus): void {
   const name = parseOperationId(status.operation_id?.value ?? '');
   const reservation = name && context.state.reservations.byUuid(name.uuid);
   if (name !== undefined && reservation !== undefined)
     handleReservationOperation(context, reservation, name.step, status);
+  else context.volumes.resizer.operationUpdated(context, status);
   if (status.uuid !== undefined) context.outbox.push({ type: 'afterPersist', kind: 'acknowledge-operation', status });
 }
 
@@ -40,7 +41,7 @@ function handleReservationOperation(
     if (agent_id?.value === reservation.place.agentId) handleGone(context, reservation);
   } else if (step === 'unreserve') handleFreeing(context, reservation, status);
   else if (reservation.state !== 'creating') return;
-  else if (FAILURES.has(state)) handleFailure(context, reservation, status);
+  else if (isOperationFailure(state)) handleFailure(context, reservation, status);
   else if (state === 'OPERATION_UNKNOWN') handleUnknown(context, reservation);
   else if (state === 'OPERATION_FINISHED' && step === 'create')
     putReservation(context, { ...reservation, state: 'created' });
@@ -68,7 +69,7 @@ function handleFreeing(
 ): void {
   if (reservation.state !== 'released') return;
   if (state === 'OPERATION_FINISHED') deleteReservationRecord(context, reservation);
-  else if (FAILURES.has(state))
+  else if (isOperationFailure(state))
     context.outbox.log('warn', 'failed to unreserve resources', { instance: reservation.instanceId, reason: message });
 }
 
@@ -76,10 +77,26 @@ function handleFreeing(
 function handleUnknown(context: ServicesContext, reservation: Reservation): void {
   const { state, now } = context;
   const instance = state.instance(reservation.instanceId);
-  if (instance?.task?.state === 'TASK_RUNNING') putReservation(context, { ...reservation, state: 'created' });
+  if (reservation.isImporting === true) expireImportReservation(context, reservation);
+  else if (instance?.task?.state === 'TASK_RUNNING') putReservation(context, { ...reservation, state: 'created' });
   else if (instance?.place !== undefined) return;
   else if (!state.agents.has(reservation.place.agentId)) markLost(context, reservation);
   else abandonReservation(context, { ...reservation, state: 'failed', until: now.unixMs + FAILED_MS });
+}
+
+function expireImportReservation(context: ServicesContext, reservation: Reservation): void {
+  const { unixMs } = context.now;
+  if (unixMs < reservation.createdAt + IMPORT_RESERVATION_TIMEOUT_MS) return;
+  const fallback =
+    reservation.place.volumes === undefined
+      ? 'the agent has offered no resources'
+      : 'the request did not reach the agent';
+  abandonReservation(context, {
+    ...reservation,
+    state: 'failed',
+    reason: reservation.reason ?? fallback,
+    until: unixMs + FAILED_MS,
+  });
 }
 
 function handleFailure(context: ServicesContext, reservation: Reservation, status: mesos.OperationStatus): void {
@@ -87,7 +104,7 @@ function handleFailure(context: ServicesContext, reservation: Reservation, statu
   const { appId, instanceId, place } = reservation;
   const reason = status.message ?? status.state;
   outbox.log('warn', 'failed to create persistent volumes', { instance: instanceId, host: place.host, reason });
-  const appEntry = state.appEntry(appId);
+  const appEntry = reservation.isImporting === true ? undefined : state.appEntry(appId);
   if (appEntry !== undefined) recordVolumeFailure(context, appEntry, reservation, reason);
   if (appEntry !== undefined && status.state === 'OPERATION_FAILED') avoidAgent(context, appEntry, place.agentId);
   abandonReservation(context, { ...reservation, state: 'failed', reason, until: now.unixMs + FAILED_MS });

@@ -2,9 +2,10 @@
  * Reconciles offered reservations with their records: frees unwanted ones, and queries the master about those in an
  * uncertain state.
  *
- * Invariant: a volume is destroyed only if its record says "released", or if it belongs to this framework and has no
- * record ten minutes after a takeover. A failed or lost volume that reappears is retained.
+ * Invariant: a volume is destroyed only if its record says "released". A volume without a record is retained, and so
+ * is a failed or lost volume that reappears.
  */
+
 import type { TimerHandle } from '../../../base/timers.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
@@ -20,10 +21,12 @@ import { requeueInstance } from '../instances/instances.js';
 import type { Reservation } from '../model.js';
 import type { ServicesEvent } from '../protocol.js';
 import { isReservationRetained, needsUnreserve } from '../state/reservation-index.js';
-import { deleteReservationRecord, putReservation } from './reservations.js';
+import { isInventoryConfirmed } from '../state/reservation-inventory.js';
+import { ReservationResizer } from './reservation-resizer.js';
+import { deleteReservationRecord, putReservation, requestNewOffers } from './reservations.js';
+import { awaitsImportOffer, reserveForImport } from './volume-requests.js';
 
-const ORPHANS_AFTER_MS = 600_000;
-/** How long idle roles are revived to search offers for orphaned and lost reservations. */
+/** How long idle roles are revived to search offers for lost reservations. */
 const SEARCH_MS = 60_000;
 /** Minimum interval between attempts to free a reservation, which is offered again immediately if freeing fails. */
 const RETRY_MS = 60_000;
@@ -33,8 +36,9 @@ const OPERATIONS_PER_CALL = 1_000;
 const MILLI = 1000;
 
 export class ReservationReconciler implements ReservationHandler {
-  #takeover: TimerHandle | undefined;
-  #mayFreeOrphans = false;
+  readonly resizer = new ReservationResizer();
+  /** Instance ids of the reservations for imports that wait for an offer. */
+  #imports: readonly string[] = [];
   #search: TimerHandle | undefined;
   /** Keys of the reservations that had a free attempt within `RETRY_MS`. */
   readonly #tried = new Set<string>();
@@ -43,10 +47,6 @@ export class ReservationReconciler implements ReservationHandler {
 
   connected(context: ServicesContext): void {
     if (context.state.reservations.size > 0) this.scheduleReconciliation(context);
-    this.#takeover ??= context.after(ORPHANS_AFTER_MS, () => {
-      this.#mayFreeOrphans = true;
-      this.#beginSearch(context);
-    });
   }
 
   #beginSearch(context: ServicesContext): void {
@@ -68,20 +68,25 @@ export class ReservationReconciler implements ReservationHandler {
     if (!this.#isDemandStale) return;
     this.#isDemandStale = false;
     const { state, offerManager } = context;
-    const sought = [...state.reservations.all()].filter((one) => needsUnreserve(one) || isOutOfReach(context, one));
-    const roles = new Set(sought.map(({ role }) => role));
+    const all = [...state.reservations.all()];
+    const imports = all.filter((one) => awaitsImportOffer(one, context.now.unixMs));
+    this.#imports = imports.map(({ instanceId }) => instanceId);
+    const sought = [...imports, ...all.filter((one) => needsUnreserve(one) || isOutOfReach(context, one))];
+    const roles = new Set([...sought.map(({ role }) => role), ...this.resizer.roles]);
     if (this.#search !== undefined) for (const role of state.roles) if (role !== DEFAULT_ROLE) roles.add(role);
     offerManager.volumesChanged([...roles]);
   }
 
   /* -------------------------------------------------------------- offers */
 
-  /** Accepts the offers that contain reservations to free, and returns the others. */
+  /** Accepts the offers that are needed to free, resize or create a reservation, and returns the others. */
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): readonly mesos.Offer[] {
     return offers.filter((offer) => {
-      const operations = [...reservedResourcesByInstance(offer)].flatMap(([id, reserved]) =>
-        this.#operationsFor(context, offer, id, reserved),
+      let operations: readonly mesos.Offer_Operation[] = [...reservedResourcesByInstance(offer)].flatMap(
+        ([id, reserved]) => this.#operationsFor(context, offer, id, reserved),
       );
+      if (operations.length === 0) operations = this.resizer.operationsFor(context, offer);
+      for (const id of this.#imports) if (operations.length === 0) operations = reserveForImport(context, id, offer);
       if (operations.length === 0) return true;
       context.outbox.push({
         type: 'afterPersist',
@@ -101,15 +106,10 @@ export class ReservationReconciler implements ReservationHandler {
     reserved: InstanceReservedResources,
   ): readonly mesos.Offer_Operation[] {
     const reservation = context.state.reservations.get(id);
-    const { frameworkId, resources } = reserved;
-    if (reservation === undefined) {
-      const isOrphan = this.#mayFreeOrphans && frameworkId === context.state.framework.id;
-      if (!isOrphan || !this.#claimAttempt(context, id, resources)) return [];
-      context.outbox.log('warn', 'releasing an orphaned reservation', { instance: id, host: offer.hostname });
-      return buildUnreserveOperations(resources);
-    }
+    const { resources } = reserved;
+    if (reservation === undefined) return [];
     if (reservation.state !== 'released' && resources.some(isVolume)) {
-      handleOfferedVolumes(context, reservation, offer);
+      if (resources.some((one) => isUsedVolume(reservation, one))) handleOfferedVolumes(context, reservation, offer);
       return [];
     }
     if (
@@ -118,6 +118,8 @@ export class ReservationReconciler implements ReservationHandler {
       !this.#claimAttempt(context, id, resources)
     )
       return [];
+    // The inventory shows when the last part is gone (`isFreed`).
+    if (reservation.mayBeSplit === true) return buildUnreserveOperations(resources);
     // While a task that got no volumes is exiting, the disk is offered alone. The offer with the CPUs holds all the
     // rest.
     const isLast = reservation.state === 'released' && resources.some(({ name }) => name === 'cpus');
@@ -134,12 +136,11 @@ export class ReservationReconciler implements ReservationHandler {
 
   /* -------------------------------------------------------------- what is in doubt */
 
-  /** Reacts to added and removed agents. Must run before the event is applied to `state.agents`. */
-  agentsChanged(
-    context: ServicesContext,
-    { changed, gone }: Extract<ServicesEvent, { readonly kind: 'agents' }>,
-  ): void {
+  /** Reacts to added, changed and removed agents. Must run before the event is applied to `state.agents`. */
+  agentsChanged(context: ServicesContext, event: Extract<ServicesEvent, { readonly kind: 'agents' }>): void {
     const { state } = context;
+    const { changed, gone } = event;
+    if (updateInventory(context, event)) this.scheduleReconciliation(context, 0);
     if (gone.length > 0) this.scheduleReconciliation(context, 0);
     const hasNew = changed.some(({ id }) => !state.agents.has(id));
     if (hasNew && [...state.reservations.all()].some((one) => one.state === 'lost')) this.#beginSearch(context);
@@ -162,12 +163,11 @@ export class ReservationReconciler implements ReservationHandler {
    * whether it was marked gone.
    */
   #reconcile(context: ServicesContext): void {
-    const { state, now, outbox } = context;
+    const { state, outbox } = context;
     this.#nextReconciliation = undefined;
     this.invalidateDemand();
     const all = [...state.reservations.all()];
-    for (const one of all)
-      if (one.until !== undefined && one.until <= now.unixMs) deleteReservationRecord(context, one);
+    for (const one of all) if (hasExpired(context, one) || isFreed(context, one)) deleteReservationRecord(context, one);
     const toReconcile = all
       .filter((one) => one.state === 'creating' || (one.state !== 'lost' && !state.agents.has(one.place.agentId)))
       .map(({ instanceId, place }) => ({ id: formatOperationId('create', instanceId), agentId: place.agentId }));
@@ -184,11 +184,58 @@ export class ReservationReconciler implements ReservationHandler {
   }
 }
 
+/** Updates the inventory and schedules the affected apps. Returns whether a released reservation may have been freed. */
+function updateInventory(
+  context: ServicesContext,
+  { changed, gone, isWhole }: Extract<ServicesEvent, { readonly kind: 'agents' }>,
+): boolean {
+  const { agents, inventory, reservations } = context.state;
+  const unlisted = new Set(isWhole ? inventory.agentIds : gone);
+  let mayBeFreed = false;
+  for (const agent of changed) {
+    unlisted.delete(agent.id);
+    mayBeFreed ||= agents.get(agent.id)?.hasPendingOperations === true || inventory.onAgent(agent.id).length > 0;
+    inventory.update(agent, context.now.unixMs);
+    for (const { instanceId } of inventory.onAgent(agent.id)) {
+      const reservation = reservations.get(instanceId);
+      if (reservation?.mayBeSplit === true) requestNewOffers(context, reservation.appId);
+      else if (reservation !== undefined) context.changed.add(reservation.appId);
+    }
+  }
+  for (const id of unlisted) inventory.delete(id);
+  return (
+    mayBeFreed &&
+    [...reservations.all()].some(
+      (one) => one.state === 'released' && one.mayBeSplit === true && inventory.of(one) === undefined,
+    )
+  );
+}
+
+/** Whether the record of a failed or released reservation can be dropped without leaving an orphan on a listed agent. */
+function hasExpired({ now, state }: ServicesContext, reservation: Reservation): boolean {
+  const { place, until = Number.POSITIVE_INFINITY } = reservation;
+  const agent = state.agents.get(place.agentId);
+  return (
+    until <= now.unixMs &&
+    state.inventory.of(reservation) === undefined &&
+    (agent === undefined || isInventoryConfirmed(agent))
+  );
+}
+
+/** Whether the agent has confirmed that nothing is left of a released reservation that is freed in parts. */
+function isFreed({ state }: ServicesContext, reservation: Reservation): boolean {
+  if (reservation.state !== 'released' || reservation.mayBeSplit !== true) return false;
+  return (
+    isInventoryConfirmed(state.agents.get(reservation.place.agentId)) && state.inventory.of(reservation) === undefined
+  );
+}
+
 /**
  * Whether only part of a pod's reservation is offered, because some tasks or the executor still run. Partial frees are
- * not tracked, so the caller waits for the whole.
+ * not tracked, so the caller waits for the whole. This needs no inventory, so it also works with earlier masters.
  */
-function isPartlyOffered({ cpus = 0 }: Reservation, resources: readonly mesos.Resource[]): boolean {
+function isPartlyOffered({ cpus = 0, mayBeSplit }: Reservation, resources: readonly mesos.Resource[]): boolean {
+  if (mayBeSplit === true) return false;
   const offered = resources.reduce((sum, { name, scalar }) => sum + (name === 'cpus' ? (scalar?.value ?? 0) : 0), 0);
   return offered > 0 && Math.round(offered * MILLI) < Math.round(cpus * MILLI);
 }
@@ -199,6 +246,11 @@ function isPartlyOffered({ cpus = 0 }: Reservation, resources: readonly mesos.Re
  */
 function isOutOfReach({ state }: ServicesContext, { instanceId }: Reservation): boolean {
   return state.instance(instanceId)?.phase === 'unreachable';
+}
+
+/** Whether the reservation's last task used the volume. An added or orphaned volume is also offered while a task runs. */
+function isUsedVolume({ place }: Reservation, { disk }: mesos.Resource): boolean {
+  return place.volumes?.some(({ id }) => id === disk?.persistence?.id) === true;
 }
 
 /**

@@ -2,8 +2,8 @@
  * Lifecycle of a reservation: it is created with its instance's first task, survives task restarts, and is released
  * only at a user's request.
  *
- * Invariants: it is stored before its RESERVE is sent, and stored as "released" before its DESTROY. Only `wipe` or the
- * deletion of its app releases it.
+ * Invariants: it is stored before its RESERVE is sent, and stored as "released" before its DESTROY. Only `wipe`, the
+ * deletion of its app or the deletion of an orphan releases it.
  */
 import { assertPresent } from '../../../base/assert.js';
 import type { ServicesContext } from '../context.js';
@@ -11,14 +11,14 @@ import { stopInstance } from '../instances/instances.js';
 import type { Instance, InstancePlacement, Reservation } from '../model.js';
 import { needsUnreserve } from '../state/reservation-index.js';
 
-/** How long a released reservation waits for its agent. If it is offered later, it is treated as an orphan. */
+/** How long a released reservation waits for an agent that has left the cluster. If the agent returns later, it is an orphan. */
 const RELEASED_MS = 7 * 24 * 3_600_000;
 
 export function loadReservation(context: ServicesContext, reservation: Reservation): void {
   const { state, volumes } = context;
   state.reservations.set(reservation);
   state.countRole(reservation.role, 1);
-  if (needsUnreserve(reservation)) volumes.invalidateDemand();
+  if (needsUnreserve(reservation) || reservation.isImporting === true) volumes.invalidateDemand();
   // The app was removed in a multi-write step that was only partly stored.
   if (!state.apps.has(reservation.appId)) releaseReservation(context, reservation);
 }
@@ -28,6 +28,7 @@ export function putReservation(context: ServicesContext, reservation: Reservatio
   if (state.reservations.get(reservation.instanceId) === undefined) state.countRole(reservation.role, 1);
   state.reservations.set(reservation);
   outbox.put({ kind: 'reservation', reservation });
+  if (reservation.state !== 'created') volumes.resizer.forget(context, reservation.instanceId);
   if (needsUnreserve(reservation)) volumes.invalidateDemand();
   touch(context, reservation);
 }
@@ -59,10 +60,11 @@ export function requestNewOffers({ state, changed }: ServicesContext, appId: str
 /** Creates or updates the reservation of a newly placed instance with persistent volumes. */
 export function recordReservation(
   context: ServicesContext,
-  { appId, id, incarnation }: Instance,
+  { appId, id, incarnation, version }: Instance,
   place: InstancePlacement,
 ): void {
-  const { cpus, pod, role } = assertPresent(context.state.apps.get(appId), 'an instance must have an app').spec;
+  const app = context.state.appEntry(appId)?.appOf(version);
+  const { cpus, pod, role } = assertPresent(app, 'a placed instance must have a definition').spec;
   const known = context.state.reservations.get(id);
   const first = { instanceId: id, appId, role, state: 'creating', createdAt: context.now.unixMs } as const;
   putReservation(context, { ...(known ?? first), cpus: pod && cpus, incarnation, place });

@@ -6,28 +6,14 @@
  * a stopping instance waits for that instance's reservation.
  */
 import { constraintValuesOf } from '../../placement/field-value.js';
-import { validateResidentChange } from '../../spec/rules/resident-rules.js';
 import type { ServicesContext } from '../context.js';
 import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { Instance, InstancePlacement, ReconcileDecision, Reservation } from '../model.js';
-import type { AppChange } from '../protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { isReservationRetained } from '../state/reservation-index.js';
+import { compareByPreference, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { putReservation } from './reservations.js';
-
-/**
- * Returns an error if the change is incompatible with existing reservations. Request validation skips apps that are
- * being deleted, although their volumes still exist.
- */
-export function validateResidentAppChange({ apps }: ServicesState, { id, spec }: AppChange): string | undefined {
-  const before = apps.get(id);
-  const [error] = before === undefined || spec === null ? [] : validateResidentChange(spec, before.spec);
-  if (error === undefined) return undefined;
-  return before?.isDeleting === true
-    ? `${id} is still being deleted, and its reservations do not match the new definition: wait until the deletion has finished`
-    : `${id}: ${error.at.join('.')}: ${error.why}`;
-}
+import { reassignWaitingInstances } from './resize-rollout.js';
 
 /** Brings an app's instances in line with its reservations. Runs before the reconciler. */
 export function syncResidentInstances(context: ServicesContext, appEntry: AppEntry): void {
@@ -44,6 +30,7 @@ export function syncResidentInstances(context: ServicesContext, appEntry: AppEnt
   );
   const waiting = instancesWithoutReservation(state, appEntry).filter(({ phase }) => phase === 'waiting');
   for (const instance of waiting.slice(0, vacant.length)) removeInstance(context, appEntry, instance, 'Killed');
+  reassignWaitingInstances(context, appEntry);
 }
 
 /**
@@ -59,8 +46,7 @@ export function queueResidentInstances(
   const retained = retainedReservationsOf(state, appEntry);
   const isVacant = ({ instanceId }: Reservation): boolean => !appEntry.instances.has(instanceId);
   const needed = retained.filter(({ isSpare }) => isSpare !== true);
-  // Reuse the most recently used spares first, so that a resumed app gets its latest data.
-  const spares = retained.filter(({ isSpare }) => isSpare).sort((a, b) => (b.usedUntil ?? 0) - (a.usedUntil ?? 0));
+  const spares = retained.filter(({ isSpare }) => isSpare).sort(compareByPreference);
   const missing = Math.max(
     0,
     appEntry.app.spec.instances - needed.length - instancesWithoutReservation(state, appEntry).length,

@@ -165,7 +165,7 @@ function updateOf(
   if (older === undefined) return appNotFoundReply(id, wanted);
   // Marathon restores the instance count, too. `keepInstances` is our extension for `app rollback`.
   const spec = request.flag('keepInstances') ? withInstanceCount(older.spec, app.spec.instances) : older.spec;
-  return { id, spec, basedOn };
+  return { id, spec, basedOn, isRollback: true };
 }
 
 /** Returns the complete, validated definition. */

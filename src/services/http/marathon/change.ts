@@ -54,6 +54,8 @@ export function replyToChangeResult(answer: FinalChangeResult): Reply {
     case 'done':
     case 'planned':
       return jsonReply({});
+    case 'reserved':
+      return jsonReply({ instanceId: answer.instanceId });
     case 'locked':
       return new ErrorReply(409, LOCKED_MESSAGE, { deployments: answer.deployments.map((id) => ({ id })) });
     case 'unknown':

@@ -172,7 +172,7 @@ function changeOf(request: ApiRequest, view: ServicesView, tree: Tree): AppsChan
   const changes: AppChange[] = [];
   for (const [id, spec] of apps) {
     const before = view.apps.get(id);
-    changes.push({ id, spec, basedOn: before?.version ?? null });
+    changes.push({ id, spec, basedOn: before?.version ?? null, isRollback: tree.restored && true });
   }
   const notes = Array.from(groups, ([id, note]): Omit<Group, 'version'> | { id: string; isGone: true } =>
     note === null

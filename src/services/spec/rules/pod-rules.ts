@@ -52,18 +52,9 @@ export function validatePod(pod: PodJson, app: AppSpec, roles: readonly string[]
   ];
 }
 
-/**
- * Validates an update of a pod with persistent volumes. Only the total is reserved, so containers may change as long as
- * it stays the same.
- */
+/** Validates an update of a pod with persistent volumes. A pod has `role` and `volumes` at its top level. */
 export function validateResidentPodChange(app: AppSpec, before: AppSpec): readonly FieldError[] {
-  return validateResidentChange(app, before).map(({ at: [key, below], why }) => {
-    if (key === 'role') return { at: [key], why };
-    if (below === 'volumes') return { at: [below], why };
-    if (key === 'requirePorts') return { at: ['networks'], why };
-    const what = key === 'container' || key === 'portDefinitions' ? 'the list of host ports' : `the total "${key}"`;
-    return { at: ['containers'], why: `${what} is reserved and ${why}` };
-  });
+  return validateResidentChange(app, before).map(({ at, why }) => ({ at: at.slice(-1), why }));
 }
 
 /** Maps errors in the app's `container.volumes`, which has only persistent volumes, to the pod's `volumes`. */

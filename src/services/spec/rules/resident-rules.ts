@@ -54,20 +54,32 @@ function validateVolumePath(appId: string, path: string): string | undefined {
 }
 
 /**
- * Validates an update against existing reservations, whose size and role are fixed. Persistent volumes cannot be added
- * to or removed from an existing app.
+ * Validates an update of an existing app. It can neither gain its first persistent volume nor lose its last, and
+ * reservations cannot change their role. The core checks changes of single volumes against their actual sizes.
  */
 export function validateResidentChange(spec: AppSpec, before: AppSpec): readonly FieldError[] {
+  const at = ['container', 'volumes'];
   if (!hasPersistentVolumes(before)) {
-    const why = 'persistent volumes cannot be added to an existing app: delete it first, or choose another id';
-    return hasPersistentVolumes(spec) ? [{ at: ['container', 'volumes'], why }] : [];
+    const why =
+      'persistent volumes cannot be added to an existing app that has none: delete it first, or choose another id';
+    return hasPersistentVolumes(spec) ? [{ at, why }] : [];
   }
-  const immutable = ['cpus', 'mem', 'disk', 'gpus', 'requirePorts', 'role'] as const;
-  const changed: FieldError['at'][] = immutable.filter((key) => spec[key] !== before[key]).map((key) => [key]);
-  if (volumesText(spec) !== volumesText(before)) changed.push(['container', 'volumes']);
-  if (!hasSamePorts(spec, before))
-    changed.push(isOnHostNetwork(spec) ? ['portDefinitions'] : ['container', 'portMappings']);
-  return changed.map((at) => ({ at, why: 'cannot change while the app has persistent volumes' }));
+  if (!hasPersistentVolumes(spec))
+    return [
+      { at, why: 'persistent volumes cannot be removed: keep them in the definition, or delete the app with its data' },
+    ];
+  return spec.role === before.role ? [] : [{ at: ['role'], why: 'cannot change while the app has persistent volumes' }];
+}
+
+/** Whether the update changes what is reserved for each instance. */
+export function changesReservation(spec: AppSpec, before: AppSpec): boolean {
+  if (!hasPersistentVolumes(before)) return false;
+  const keys = ['cpus', 'mem', 'disk', 'gpus', 'requirePorts'] as const;
+  return (
+    keys.some((key) => spec[key] !== before[key]) ||
+    volumesText(spec) !== volumesText(before) ||
+    !hasSamePorts(spec, before)
+  );
 }
 
 function volumesText(spec: AppSpec): string {

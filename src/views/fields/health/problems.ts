@@ -6,6 +6,8 @@ import type { Problem, ProblemList } from '../rows.js';
 
 type ServiceProblem = ProblemsReport['problems'][number];
 
+const TABLES = { app: 'apps', job: 'jobs', volume: 'agents' } as const;
+
 export const NO_PROBLEMS: ProblemList = { total: 0, first: [] };
 
 export function serviceProblemList({ problems, total }: ProblemsReport): ProblemList {
@@ -13,21 +15,22 @@ export function serviceProblemList({ problems, total }: ProblemsReport): Problem
 }
 
 function entryOf(problem: ServiceProblem): Problem {
-  const { cause, id, kind, severity, since, summary } = problem;
+  const { agentId, cause, id, kind, severity, since, summary } = problem;
   const headline = replaceControlChars(`${kind} ${id} ${summary}`);
   const explanation = cause === undefined ? [] : [`Cause: ${replaceControlChars(cause)}`];
   return {
     severity,
     text: headline,
     since: since / 1000,
-    table: kind === 'app' ? 'apps' : 'jobs',
-    key: id,
+    table: TABLES[kind],
+    key: agentId ?? id,
     details: [...explanation, `Next: ${suggestCommandForProblem(problem)}`],
   };
 }
 
 /** Returns the command that fixes the problem if there is a single fix, otherwise the command that explains it. */
 export function suggestCommandForProblem({ code, id, kind }: Pick<ServiceProblem, 'code' | 'id' | 'kind'>): string {
+  if (kind === 'volume') return 'mesoctl volume list --orphaned';
   if (kind === 'job') return sh`mesoctl why job ${id}`;
   const name = id.slice(1);
   return code === 'outdated' ? sh`mesoctl app resume ${name}` : sh`mesoctl why app ${name}`;

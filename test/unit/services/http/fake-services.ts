@@ -12,7 +12,12 @@ import type {
   TaskFailure,
 } from '../../../../src/services/core/model.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange } from '../../../../src/services/core/protocol.js';
-import type { LaunchQueueStatus, ReservationStatus, ServicesView } from '../../../../src/services/core/view.js';
+import type {
+  LaunchQueueStatus,
+  OrphanedReservation,
+  ReservationStatus,
+  ServicesView,
+} from '../../../../src/services/core/view.js';
 import type { Job, JobChange, JobChangeResult, Run } from '../../../../src/services/jobs/protocol.js';
 import type { ActiveScheduler } from '../../../../src/services/shell/services.js';
 import { readApp } from '../../../../src/services/spec/read-app.js';
@@ -29,6 +34,7 @@ export class FakeServices implements ActiveScheduler {
   readonly versions = new Map<string, App[]>();
   readonly failures = new Map<string, TaskFailure>();
   readonly waits = new Map<string, LaunchQueueStatus>();
+  readonly orphans: OrphanedReservation[] = [];
   readonly reservations: ReservationStatus[] = [];
   readonly rollouts = new Map<string, Rollout>();
   readonly revisions = new Map<string, number>();
@@ -73,6 +79,8 @@ export class FakeServices implements ActiveScheduler {
       lastFailureOf: (id) => this.failures.get(id),
       eventsOf: () => [],
       endedTasksOf: () => [],
+      allReservations: () => this.reservations,
+      orphans: () => this.orphans,
       reservationsOf: (id) => this.reservations.filter(({ appId }) => appId === id),
       waitOf: (id) => this.waits.get(id),
       unusedOffersOf: () => [],

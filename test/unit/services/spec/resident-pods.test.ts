@@ -45,12 +45,15 @@ test.each([
 });
 
 test.each([
-  ['/volumes: cannot change', { volumes: volumesOf({ size: 11 }) }],
-  ['/volumes: cannot change', { volumes: volumesOf(undefined) }],
-  ['/containers: the total "cpus" is reserved', { containers: [{ ...main, resources: { cpus: 2 } }] }],
-  ['/containers: the list of host ports', { containers: [{ ...main, endpoints: [{ name: 'http' }] }] }],
+  ['/volumes: persistent volumes cannot be removed', { volumes: volumesOf(undefined) }],
+  ['/role: cannot change', { role: 'other' }],
 ])('rejects an update of a resident pod with the error %s', (why, given) => {
   expect(() => specOf({ ...DB, ...given }, specOf(DB))).toThrow(why);
+});
+
+test('a resident pod may change its resources, ports and volume sizes', () => {
+  const containers = [{ ...main, resources: { cpus: 2 }, endpoints: [{ name: 'http' }] }];
+  expect(specOf({ ...DB, containers, volumes: volumesOf({ size: 11 }) }, specOf(DB)).cpus).toBeGreaterThan(2);
 });
 
 test('a pod may split its reservation among other containers, but cannot gain a persistent volume', () => {

@@ -2,6 +2,7 @@ import { describe, expect, it, test } from 'vitest';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { appWithNamedPortsSchema } from '../../../../src/services/spec/file-schemas.js';
 import { type ReadAppOptions, readApp } from '../../../../src/services/spec/read-app.js';
+import { changesReservation } from '../../../../src/services/spec/rules/resident-rules.js';
 import { expandApp } from '../../../../src/services/spec/short-forms.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
 
@@ -56,15 +57,21 @@ describe('an app with persistent volumes', () => {
   });
 
   test.each<[object, string]>([
-    [{ mem: 256 }, 'mem'],
-    [{ role: 'shop' }, 'role'],
-    [{ portDefinitions: [{}, {}] }, 'portDefinitions'],
-    [withVolumes({ ...data, persistent: { size: 20 } }), 'container.volumes'],
-    [withVolumes(), 'container.volumes'],
-  ])('cannot change to %j', (change, at) => {
-    expect(validationErrors(change, { existing: read(db), isPartial: true })).toEqual([
-      `${at}: cannot change while the app has persistent volumes`,
-    ]);
+    [{ role: 'shop' }, 'role: cannot change while the app has persistent volumes'],
+    [withVolumes(), 'container.volumes: persistent volumes cannot be removed'],
+  ])('cannot change to %j', (change, error) => {
+    expect(validationErrors(change, { existing: read(db), isPartial: true })).toEqual([expect.stringContaining(error)]);
+  });
+
+  test.each<object>([
+    { mem: 256 },
+    { portDefinitions: [{}, {}] },
+    withVolumes({ ...data, persistent: { size: 20 } }),
+    withVolumes(data, { ...data, containerPath: 'log' }),
+  ])('changes its reservation with %j', (change) => {
+    const existing = read(db);
+    expect(changesReservation(read(change, { existing, isPartial: true }), existing)).toBe(true);
+    expect(changesReservation(read({ cmd: 'other' }, { existing, isPartial: true }), existing)).toBe(false);
   });
 
   it('can change its command, instance count and host volumes', () => {

@@ -1,0 +1,80 @@
+/**
+ * The reservations that exist on the agents, according to the master's event stream. Unlike an offer, the inventory
+ * includes resources that are in use and roles to which the framework is not subscribed. Masters of earlier releases
+ * report nothing, so a missing entry never justifies deleting data.
+ */
+import { type ReservationContents, reservationContentsOf } from '../../placement/reservation-sizing.js';
+import { type InstanceReservedResources, reservedResourcesByInstance } from '../../placement/reserved-resources.js';
+import { isDeepEqual } from '../apps/configuration.js';
+import type { Reservation } from '../model.js';
+import type { SchedulerAgent } from '../protocol.js';
+
+/** The resources of one instance on one agent. The entry is replaced only when they change. */
+export interface InventoryEntry extends InstanceReservedResources {
+  readonly instanceId: string;
+  readonly agentId: string;
+  readonly host: string;
+  readonly role: string;
+  readonly contents: ReservationContents;
+  /** When this scheduler first saw these contents, in Unix ms. */
+  readonly since: number;
+}
+
+export class ReservationInventory {
+  /** Entries by agent id, then by role and instance id. Agents without reservations are omitted. */
+  readonly #byAgent = new Map<string, ReadonlyMap<string, InventoryEntry>>();
+
+  get agentIds(): Iterable<string> {
+    return this.#byAgent.keys();
+  }
+
+  of({ instanceId, place, role }: Reservation): InventoryEntry | undefined {
+    return this.#byAgent.get(place.agentId)?.get(keyOf(role, instanceId));
+  }
+
+  onAgent(agentId: string): readonly InventoryEntry[] {
+    return [...(this.#byAgent.get(agentId)?.values() ?? [])];
+  }
+
+  /** Replaces the agent's entries. The master does not know the resources of an unreachable agent, so those are retained. */
+  update({ host, id: agentId, isAway, reserved = [] }: SchedulerAgent, unixMs: number): void {
+    if (reserved.length === 0) {
+      if (isAway !== true) this.delete(agentId);
+      return;
+    }
+    const entries = new Map<string, InventoryEntry>();
+    const roles = reserved.map(({ reservations }) => reservations?.at(-1)?.role ?? '');
+    for (const role of new Set(roles)) {
+      const resources = reserved.filter((_, i) => roles[i] === role);
+      for (const [instanceId, own] of reservedResourcesByInstance({ resources })) {
+        const key = keyOf(role, instanceId);
+        const before = this.#byAgent.get(agentId)?.get(key);
+        if (before !== undefined && isDeepEqual(before.resources, own.resources)) entries.set(key, before);
+        else
+          entries.set(key, {
+            ...own,
+            instanceId,
+            agentId,
+            host,
+            role,
+            contents: reservationContentsOf(own.resources),
+            since: unixMs,
+          });
+      }
+    }
+    this.#byAgent.set(agentId, entries);
+  }
+
+  delete(agentId: string): void {
+    this.#byAgent.delete(agentId);
+  }
+}
+
+/** Whether the agent has confirmed its inventory. The master applies operations before the agent does, and they may still fail. */
+export function isInventoryConfirmed(agent: SchedulerAgent | undefined): boolean {
+  return agent !== undefined && agent.isAway !== true && agent.hasPendingOperations !== true;
+}
+
+function keyOf(role: string, instanceId: string): string {
+  return `${role} ${instanceId}`;
+}

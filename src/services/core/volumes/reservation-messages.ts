@@ -1,0 +1,51 @@
+/** Describes why a reservation cannot be used or resized. The problem list and `why app` share these texts. Pure. */
+import { formatCountWithNoun, formatMegabytes } from '../../../base/text/format.js';
+import type { ReservationStatus, ResizeStatus, ResourceShortage } from '../view.js';
+
+export const AGENT_OBSTACLES: Readonly<Record<NonNullable<ReservationStatus['obstacle']>, string>> = {
+  absent: 'is not in the cluster',
+  away: 'is unreachable',
+  draining: 'is drained or deactivated',
+  maintenance: 'is in maintenance, or about to be',
+};
+
+/** Formats resources as a list, such as `2 cpus, 1G mem, port 5432`. */
+export function formatShortage({ cpus, disk, gpus, mem, ports }: ResourceShortage): string {
+  const dynamic = ports.filter((port) => port === 0).length;
+  return [
+    cpus > 0 && `${cpus} cpus`,
+    mem > 0 && `${formatMegabytes(mem)} mem`,
+    disk > 0 && `${formatMegabytes(disk)} disk`,
+    gpus > 0 && `${gpus} gpus`,
+    ...ports.map((port) => port > 0 && `port ${port}`),
+    dynamic > 0 && formatCountWithNoun(dynamic, 'port'),
+  ]
+    .filter(Boolean)
+    .join(', ');
+}
+
+/** Returns a clause that says what a resize is waiting for, and on which agent. */
+export function describeResize(
+  reservation: ReservationStatus,
+  { failure, missing, needed, obstacle }: ResizeStatus,
+): string {
+  const { host } = reservation.place;
+  if (reservation.obstacle !== undefined)
+    return `its reservation must grow on ${host}, which ${AGENT_OBSTACLES[reservation.obstacle]}`;
+  switch (obstacle?.kind) {
+    case 'mount-disk':
+      return `its volume ${obstacle.volume} on ${host} is a whole MOUNT disk and cannot grow`;
+    case 'other-principal':
+      return `its volume ${obstacle.volume} on ${host} was reserved under another principal and cannot grow`;
+    case 'volume-missing':
+      return `its volume ${obstacle.volume} no longer exists on ${host}`;
+    case 'unlisted':
+      return `the master does not report its reservation on ${host}`;
+    default:
+  }
+  if (failure !== undefined && missing === undefined)
+    return `its reservation on ${host} could not be resized: ${failure}`;
+  if (needed === undefined) return `its volumes on ${host} are being enlarged`;
+  const offered = missing === undefined ? 'has offered nothing' : `lacks ${formatShortage(missing)}`;
+  return `its reservation must grow by ${formatShortage(needed)} on ${host}, which ${offered}`;
+}

@@ -1,0 +1,83 @@
+/**
+ * Coordinates rollouts with resizing. A resident instance stops before its replacement starts, so it keeps its old
+ * configuration until its reservation is known to hold the new one.
+ */
+import { contentsUsedBy, fitsReservation, shortfallOf } from '../../placement/reservation-sizing.js';
+import type { ServicesContext } from '../context.js';
+import { put } from '../instances/instances.js';
+import type { Instance, Reservation } from '../model.js';
+import { createAgeComparator } from '../rollouts/victims.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { sizingOf } from './resize-plan.js';
+
+/** Returns the ids of the outdated instances that the rollout must not replace yet. */
+export function instancesAwaitingResize(context: ServicesContext, appEntry: AppEntry): ReadonlySet<string> {
+  const { lastConfigChangeAt, spec } = appEntry.app;
+  const awaiting: Instance[] = [];
+  let wanted = spec.instances;
+  for (const instance of appEntry.instances.values()) {
+    const reservation = context.state.reservations.get(instance.id);
+    if (reservation === undefined || instance.phase === 'stopping') continue;
+    if (instance.version === lastConfigChangeAt) wanted--;
+    else if (!mayReplace(context, appEntry, instance, reservation)) awaiting.push(instance);
+  }
+  // Instances above the desired count get no replacement, so a scale-down does not wait.
+  const staying = awaiting.sort(createAgeComparator(spec.killSelection)).reverse().slice(0, Math.max(0, wanted));
+  return new Set(staying.map(({ id }) => id));
+}
+
+function mayReplace(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  instance: Instance,
+  reservation: Reservation,
+): boolean {
+  const { state, volumes } = context;
+  const own = appEntry.appOf(instance.version)?.spec;
+  if (own === undefined) return true;
+  const { spec } = appEntry.app;
+  const used = sizingOf(appEntry, reservation, contentsUsedBy(own, reservation.place.ports));
+  if (shortfallOf(spec, used) === undefined) return true;
+  const entry = state.inventory.of(reservation);
+  if (entry === undefined) return false;
+  const sizing = { ...used, contents: entry.contents };
+  if (instance.phase === 'waiting' && !fitsReservation(own, sizing)) return true;
+  if (state.resizes.get(instance.id)?.obstacle !== undefined) return false;
+  return volumes.resizer.isSettled(context, reservation) && shortfallOf(spec, sizing) === undefined;
+}
+
+/**
+ * Changes the configuration of waiting instances that cannot start on their reservation. An instance that was killed
+ * while its resize is blocked returns to the previous configuration. An instance of a superseded configuration takes the
+ * current one, so that no volume grows for a change that was withdrawn.
+ */
+export function reassignWaitingInstances(context: ServicesContext, appEntry: AppEntry): void {
+  for (const version of [...appEntry.instanceIndex.versions()])
+    for (const instance of [...appEntry.instanceIndex.of(version).waiting.values()]) {
+      const next = startableVersionOf(context, appEntry, instance);
+      if (next === version) continue;
+      appEntry.waits++;
+      put(context, appEntry, { ...instance, version: next });
+    }
+}
+
+function startableVersionOf({ state }: ServicesContext, appEntry: AppEntry, { id, version }: Instance): string {
+  const { app, rollout } = appEntry;
+  const reservation = state.reservations.get(id);
+  const entry = reservation && state.inventory.of(reservation);
+  if (reservation === undefined || entry === undefined) return version;
+  const sizing = sizingOf(appEntry, reservation, entry.contents);
+  const fits = (candidate: string): boolean => {
+    const spec = appEntry.appOf(candidate)?.spec;
+    return spec !== undefined && fitsReservation(spec, sizing);
+  };
+  if (fits(version)) return version;
+  const isHeld = rollout?.state === 'blocked' || rollout?.state === 'paused';
+  if (version !== app.lastConfigChangeAt) return isHeld ? (rollout.from ?? version) : app.lastConfigChangeAt;
+  const { failure, missing, obstacle } = state.resizes.get(id) ?? {};
+  const isBlocked =
+    obstacle !== undefined || ((missing ?? failure) !== undefined && shortfallOf(app.spec, sizing) !== undefined);
+  return isBlocked && rollout?.from !== undefined && rollout.instancesBefore > 0 && fits(rollout.from)
+    ? rollout.from
+    : version;
+}

@@ -1,0 +1,226 @@
+/**
+ * Handles the requests behind `mesoctl volume`: deleting an orphan, and preparing a reservation for an import.
+ *
+ * Invariant: no task starts on a reservation whose import has begun and not ended.
+ */
+import { assertPresent } from '../../../base/assert.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import { constraintValuesOf } from '../../placement/field-value.js';
+import { assignReservedPorts, reservationContentsOf, shortfallOf } from '../../placement/reservation-sizing.js';
+import { buildReserveOperations, placedVolumesOf } from '../../placement/reserved-resources.js';
+import { takeShortfall } from '../../placement/resize-operations.js';
+import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
+import type { AppSpec } from '../../spec/app-spec.js';
+import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import type { ServicesContext } from '../context.js';
+import { formatInstanceId, uuidOf } from '../instances/instance-id.js';
+import { removeInstance } from '../instances/instances.js';
+import type { Reservation } from '../model.js';
+import type { AppChangeResult, SchedulerAgent, ServicesChange } from '../protocol.js';
+import { agentBlockingReason, isReservationRetained } from '../state/reservation-index.js';
+import type { ServicesState } from '../state/services-state.js';
+import { AGENT_OBSTACLES, formatShortage } from './reservation-messages.js';
+import { putReservation, releaseReservation, requestNewOffers } from './reservations.js';
+
+type Request<Type> = Extract<ServicesChange, { readonly type: Type }>;
+
+/** How long a reservation for an import waits for a sufficient offer. */
+const OFFER_TIMEOUT_MS = 20_000;
+/** How long it may stay unconfirmed. The margin lets an ACCEPT for the last offer arrive. */
+export const IMPORT_RESERVATION_TIMEOUT_MS = OFFER_TIMEOUT_MS + 10_000;
+/** Values of `usedUntil` that rank a spare behind all others. */
+const SUPERSEDED = -1;
+const NEVER_USED = -2;
+/** Maximum number of unfinished imports of one app, each of which holds a reservation. */
+const MAX_IMPORTS = 100;
+const DONE = { type: 'done' } as const;
+
+export function deleteOrphan(
+  context: ServicesContext,
+  { agentId, instanceId, volumeIds }: Request<'delete-orphan'>,
+): AppChangeResult {
+  const { now, outbox, state } = context;
+  const orphan = state.orphans().find((one) => one.instanceId === instanceId && one.agentId === agentId);
+  if (orphan === undefined)
+    return { type: 'unknown', what: `${instanceId} is not an orphaned reservation on agent ${agentId}` };
+  const { appId, host, role } = orphan;
+  const stray = volumeIds?.find((id) => !orphan.volumes.some((volume) => volume.id === id));
+  if (stray !== undefined) return { type: 'unknown', what: `${stray} is not an orphaned volume of ${instanceId}` };
+  const volumes = orphan.volumes.filter(({ id }) => volumeIds?.includes(id) ?? true);
+  const known = state.reservations.byUuid(uuidOf(instanceId));
+  if (known === undefined) {
+    if (volumes.length < orphan.volumes.length)
+      return refuse(
+        `cannot delete single volumes of ${instanceId}: the whole reservation is orphaned. Export the volumes that you need, and delete all of it`,
+      );
+    const place = { agentId, host, values: {}, ports: [], launchedAt: now.unixMs, volumes };
+    releaseReservation(context, {
+      instanceId,
+      appId,
+      role,
+      state: 'created',
+      createdAt: now.unixMs,
+      incarnation: 0,
+      place,
+      mayBeSplit: true,
+    });
+  } else if (known.instanceId === instanceId) {
+    const releasedVolumes = [...(known.releasedVolumes ?? []), ...volumes.map(({ containerPath }) => containerPath)];
+    const remaining = known.place.volumes?.filter(({ containerPath }) => !releasedVolumes.includes(containerPath));
+    putReservation(context, { ...known, releasedVolumes, place: { ...known.place, volumes: remaining } });
+  } else
+    return refuse(
+      `cannot delete ${instanceId}: another reservation has the same UUID. Use DESTROY_VOLUMES of the operator API`,
+    );
+  outbox.log('info', 'deleting orphaned volumes on request', {
+    instance: instanceId,
+    host,
+    volumes: volumes.map(({ id }) => id),
+  });
+  return DONE;
+}
+
+/** Stores a spare reservation on the chosen agent. `reserveForImport` creates its volumes when the agent is offered. */
+export function createReservation(
+  context: ServicesContext,
+  { agentId, appId, insteadOf }: Request<'create-reservation'>,
+): AppChangeResult {
+  const { now, options, state, volumes } = context;
+  const [app, agent] = [state.apps.get(appId), state.agents.get(agentId)];
+  if (app === undefined || app.isDeleting) return { type: 'unknown', what: appId };
+  if (agent === undefined) return { type: 'unknown', what: `agent ${agentId} is not in the cluster` };
+  const { constraints, role } = app.spec;
+  const error = validateNewReservation(state, app.spec, agent, insteadOf);
+  if (error !== undefined) return refuse(`cannot create volumes for ${appId} on ${agent.host}: ${error}`);
+  const { host, region, zone } = agent;
+  const instanceId = formatInstanceId(appId, options.uuid());
+  const values = constraintValuesOf(
+    agent,
+    constraints.map(([field]) => field),
+  );
+  putReservation(context, {
+    instanceId,
+    appId,
+    role,
+    state: 'creating',
+    isSpare: true,
+    isImporting: true,
+    usedUntil: NEVER_USED,
+    createdAt: now.unixMs,
+    incarnation: 0,
+    place: { agentId, host, region, zone, values, ports: [], launchedAt: now.unixMs },
+  });
+  volumes.invalidateDemand();
+  volumes.scheduleReconciliation(context);
+  return { type: 'reserved', instanceId };
+}
+
+function validateNewReservation(
+  state: ServicesState,
+  spec: AppSpec,
+  agent: SchedulerAgent,
+  insteadOf: string | undefined,
+): string | undefined {
+  if (!hasPersistentVolumes(spec)) return 'the app has no persistent volumes';
+  const obstacle = agentBlockingReason(agent, state.unixMs);
+  if (obstacle !== undefined) return `the agent ${AGENT_OBSTACLES[obstacle]}. Choose another agent`;
+  if (!agentSuitsProfile(resourceProfileOf(spec), agent, agent, state.region))
+    return 'the agent does not meet the constraints of the app. Choose another agent, or change the constraints first';
+  const all = state.reservations.of(spec.id);
+  if (all.filter(({ isImporting }) => isImporting).length >= MAX_IMPORTS)
+    return `the app has ${MAX_IMPORTS} unfinished imports. Delete their volumes first`;
+  const others = all.filter((one) => isReservationRetained(one) && one.instanceId !== insteadOf);
+  const violated = spec.constraints.find(([field, operator, limit]) => {
+    if (operator !== 'UNIQUE' && operator !== 'MAX_PER') return false;
+    const value = constraintValuesOf(agent, [field])[field];
+    return (
+      others.filter(({ place }) => place.values[field] === value).length >= (operator === 'UNIQUE' ? 1 : Number(limit))
+    );
+  });
+  return (
+    violated &&
+    `together with its other volumes, they would violate the constraint ${violated.join(' ')}. Choose another agent`
+  );
+}
+
+/** Whether the reservation was requested for an import, and its RESERVE and CREATE are yet to be sent. */
+export function awaitsImportOffer({ createdAt, isImporting, place, state }: Reservation, unixMs: number): boolean {
+  return (
+    isImporting === true && state === 'creating' && place.volumes === undefined && unixMs < createdAt + OFFER_TIMEOUT_MS
+  );
+}
+
+/** Returns RESERVE and CREATE for an import's reservation, or nothing if the offer does not suit it. */
+export function reserveForImport(
+  context: ServicesContext,
+  instanceId: string,
+  offer: mesos.Offer,
+): readonly mesos.Offer_Operation[] {
+  const { now, options, state } = context;
+  const reservation = state.reservations.get(instanceId);
+  const spec = reservation && state.apps.get(reservation.appId)?.spec;
+  if (reservation === undefined || spec === undefined || !awaitsImportOffer(reservation, now.unixMs)) return [];
+  const { place, role } = reservation;
+  if (offer.agent_id.value !== place.agentId || offer.allocation_info?.role !== role) return [];
+  const everything = shortfallOf(spec, { contents: reservationContentsOf([]), lastPorts: [], specs: [] });
+  const taken = takeShortfall(offer, assertPresent(everything, 'every app needs resources'), {
+    instanceId,
+    random: options.random,
+  });
+  if ('missing' in taken) {
+    const reason = `the agent, or the quota of role ${role}, lacks ${formatShortage(taken.missing)}`;
+    if (reason !== reservation.reason) putReservation(context, { ...reservation, reason });
+    return [];
+  }
+  const contents = reservationContentsOf(taken.resources);
+  const ports = assignReservedPorts(spec, { contents, lastPorts: [] }).map((port) => port ?? null);
+  const volumes = placedVolumesOf(taken.resources);
+  putReservation(context, { ...reservation, reason: undefined, place: { ...place, ports, volumes } });
+  context.volumes.invalidateDemand();
+  return buildReserveOperations(taken.resources, {
+    frameworkId: state.framework.id ?? '',
+    instanceId,
+    principal: state.principal,
+    role,
+  }).operations;
+}
+
+export function controlImport(
+  context: ServicesContext,
+  { action, appId, insteadOf, instanceId }: Request<'import'>,
+): AppChangeResult {
+  const { state } = context;
+  const reservation = state.reservations.get(instanceId);
+  const replaced = insteadOf === undefined || insteadOf === instanceId ? undefined : state.reservations.get(insteadOf);
+  if (reservation?.appId !== appId || (replaced !== undefined && replaced.appId !== appId))
+    return { type: 'unknown', what: `${appId} has no such volumes` };
+  if (reservation.state !== 'created')
+    return refuse(`cannot import into the volumes of ${instanceId}: their state is ${reservation.state}`);
+  const idle = { begin: reservation, finish: replaced, cancel: undefined }[action];
+  if (idle !== undefined && (state.instance(idle.instanceId)?.phase ?? 'waiting') !== 'waiting')
+    return refuse(
+      `cannot ${action} the import: a task of ${idle.instanceId} may be using its volumes. Scale ${appId} to 0 first`,
+    );
+  if (action === 'finish') finishImport(context, reservation, replaced);
+  else putReservation(context, { ...reservation, isImporting: action === 'begin' || undefined });
+  requestNewOffers(context, appId);
+  return DONE;
+}
+
+/** Makes `reservation` the first spare to be used, and `replaced` the last. */
+function finishImport(context: ServicesContext, reservation: Reservation, replaced: Reservation | undefined): void {
+  const { now, state } = context;
+  const usedUntil = Math.max(
+    now.unixMs,
+    ...state.reservations.of(reservation.appId).map((one) => (one.usedUntil ?? 0) + 1),
+  );
+  putReservation(context, { ...reservation, isImporting: undefined, usedUntil });
+  if (replaced === undefined) return;
+  const [appEntry, waiting] = [state.appEntry(replaced.appId), state.instance(replaced.instanceId)];
+  if (appEntry !== undefined && waiting !== undefined) removeInstance(context, appEntry, waiting, 'Killed');
+  putReservation(context, { ...replaced, isSpare: true, usedUntil: SUPERSEDED });
+}
+
+function refuse(message: string): AppChangeResult {
+  return { type: 'refused', status: 409, message };
+}
