@@ -13,6 +13,7 @@ import {
   toOrphanProblem,
 } from '../core/problems.js';
 import type { ServicesView } from '../core/view.js';
+import { mapFiles, withoutContent } from '../spec/secrets/file-map.js';
 import type { ApiRequest } from './api-request.js';
 import { forEachInTimeSlices, toJsonArrayInTimeSlices } from './in-slices.js';
 import { deploymentsByApp } from './marathon/app-list.js';
@@ -70,6 +71,7 @@ export function showApp({ permissions, services }: ApiRequest, id: string): Repl
   const reservations = view.reservationsOf(id).filter((reservation) => permissions.maySee(reservation));
   return jsonReply({
     ...buildAppReport(view, app, deploymentsByApp(view).get(id), now),
+    spec: app.spec,
     instances: buildInstanceReports(view, app, now),
     areHealthKillsHeld: view.areHealthKillsHeld || undefined,
     reservations,
@@ -100,7 +102,7 @@ export function showHistory({ permissions, services: { view } }: ApiRequest, id:
   } satisfies AppHistory);
 }
 
-/** Builds an app's report. Apps that are being deleted have one too, so users can follow the deletion. */
+/** Builds an app's report, without file contents. Apps that are being deleted have one too, so users can follow the deletion. */
 export function buildAppReport(
   view: ServicesView,
   app: App,
@@ -112,7 +114,7 @@ export function buildAppReport(
   return {
     id,
     state,
-    spec: app.spec,
+    spec: mapFiles(app.spec, withoutContent),
     version: app.version,
     versions: view.versionsOf(id).map(({ by, version }) => ({ version, by })),
     wanted: app.isDeleting ? 0 : app.spec.instances,

@@ -8,9 +8,11 @@ import type { ChangeAuthorAndMessage } from '../core/model.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange, ServicesEvent } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobChange, JobChangeResult, JobsView } from '../jobs/protocol.js';
+import { mapFiles, mapJobFiles } from '../spec/secrets/file-map.js';
 import { costOfChange, costOfJobChange } from '../store/change-cost.js';
+import { toStoredFile } from '../store/file-contents.js';
 import type { IdempotencyReceipt } from '../store/receipts.js';
-import { fitsInOneStoreValue } from '../store/record-codec.js';
+import { fitsInOneStoreValue, type RecordCodec } from '../store/record-codec.js';
 import type { StoreCost } from '../store/store-space.js';
 import type { KeyChanges } from '../store/value-parts.js';
 import type { RequestResultEffect } from './event-loop.js';
@@ -22,6 +24,7 @@ export interface RequestDispatcherOptions {
   readonly machine: { readonly view: ServicesView; readonly jobs: JobsView };
   /** The term's store. Undefined if the core's records are not persisted. */
   readonly store?: Pick<TermStore, 'addReceipt' | 'findReceipt' | 'space' | 'whenDurable'> | undefined;
+  readonly records?: Pick<RecordCodec, 'hasFileContent'> | undefined;
   /** Returns the masters' `--roles`, or undefined if any role is allowed. */
   listedRoles(): ReadonlySet<string> | undefined;
   post(event: ServicesEvent): void;
@@ -49,6 +52,7 @@ export class RequestDispatcher implements ActiveScheduler {
   readonly #options: RequestDispatcherOptions;
   readonly #waiting = new Map<number, Waiting>();
   readonly #listeners = new Set<(event: PublishedEvent) => void>();
+  readonly #isContentStored = (digest: string) => this.#options.records?.hasFileContent(digest) ?? false;
   #lastId = 0;
   #isClosed = false;
 
@@ -70,26 +74,28 @@ export class RequestDispatcher implements ActiveScheduler {
     onAccepted?: OnAccepted,
   ): Promise<AppChangeResult> {
     const tooLarge =
-      change.type === 'apps' ? change.apps.find(({ spec }) => !fitsInOneStoreValue({ spec, by })) : undefined;
+      change.type === 'apps'
+        ? change.apps.find(({ spec }) => !fitsInOneStoreValue({ spec: spec && mapFiles(spec, toStoredFile), by }))
+        : undefined;
     if (tooLarge !== undefined) return { type: 'refused', status: 422, message: `${tooLarge.id} ${TOO_LARGE}` };
     const listed = this.#options.listedRoles();
     for (const { id, spec } of change.type === 'apps' ? change.apps : []) {
       const message = validateWhitelistedRole(listed, id, spec?.role, this.view.apps.get(id)?.spec.role);
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
-    const cost = costOfChange(change, this.view);
+    const cost = costOfChange(change, this.view, this.#isContentStored);
     return (await this.#submit(cost, (id) => ({ kind: 'request', id, change, by }), onAccepted)) as AppChangeResult;
   }
 
   async submitJobChange(change: JobChange, onAccepted?: OnAccepted): Promise<JobChangeResult> {
     if (change.type === 'put-job') {
       const { id, run } = change.spec;
-      const message = fitsInOneStoreValue(change.spec)
+      const message = fitsInOneStoreValue(mapJobFiles(change, toStoredFile).spec)
         ? validateWhitelistedRole(this.#options.listedRoles(), id, run.role, this.jobs.jobs.get(id)?.spec.run.role)
         : `${id} ${TOO_LARGE}`;
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
-    const cost = costOfJobChange(change, this.jobs);
+    const cost = costOfJobChange(change, this.jobs, this.#isContentStored);
     return (await this.#submit(cost, (id) => ({ kind: 'job-request', id, change }), onAccepted)) as JobChangeResult;
   }
 

@@ -97,6 +97,7 @@ export async function runSchedulingTerm(
   const dispatcher = new RequestDispatcher({
     machine,
     store: termStore,
+    records,
     listedRoles: () => framework.listedRoles,
     post,
   });

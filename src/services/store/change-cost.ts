@@ -2,11 +2,15 @@
 import { isDeepEqual } from '../core/apps/configuration.js';
 import type { ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
-import type { JobChange, JobsView } from '../jobs/protocol.js';
+import type { Job, JobChange, JobsView } from '../jobs/protocol.js';
 import { assignServicePorts } from '../placement/service-ports.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { listFiles, mapFiles, mapJobFiles, type SpecWithFiles } from '../spec/secrets/file-map.js';
 import { encodeValue } from './codec.js';
+import { toStoredFile } from './file-contents.js';
 import type { StoreCost } from './store-space.js';
+
+type IsContentStored = (digest: string) => boolean;
 
 const FREE: StoreCost = { bytes: 0, keys: 0 };
 /** Estimated record overhead beyond the definition: the key, versions, the rollout and its share of a deployment. */
@@ -18,33 +22,66 @@ const KEYS_PER_APP = 3;
 /** Store keys of a new job: the job and its history. */
 const KEYS_PER_JOB = 2;
 
-export function costOfChange(change: ServicesChange, view: Pick<ServicesView, 'apps' | 'groups'>): StoreCost {
+export function costOfChange(
+  change: ServicesChange,
+  view: Pick<ServicesView, 'apps' | 'groups'>,
+  isStored: IsContentStored,
+): StoreCost {
   if (change.type !== 'apps') return FREE;
   const newGroups = (change.groups ?? []).filter((group) => !('isGone' in group) && !view.groups.has(group.id));
   return [
+    ...costsOfContents(
+      change.apps.flatMap(({ spec }) => spec ?? []),
+      isStored,
+    ),
     ...change.apps.map(({ id, spec }) => (spec === null ? FREE : costOfApp(spec, view.apps.get(id)?.spec))),
     ...newGroups.map((group) => ({ bytes: sizeOf(group), keys: 1 })),
-  ].reduce((sum, cost) => ({ bytes: sum.bytes + cost.bytes, keys: sum.keys + cost.keys }), FREE);
+  ].reduce(add, FREE);
 }
 
-export function costOfJobChange(change: JobChange, { jobs }: Pick<JobsView, 'jobs'>): StoreCost {
+export function costOfJobChange(
+  change: JobChange,
+  { jobs }: Pick<JobsView, 'jobs'>,
+  isStored: IsContentStored,
+): StoreCost {
   if (change.type === 'put-job') {
-    const before = jobs.get(change.spec.id)?.spec;
-    if (before === undefined) return { bytes: sizeOf(change.spec), keys: KEYS_PER_JOB };
-    return { bytes: Math.max(0, sizeOf(change.spec) - sizeOf(before)), keys: 0 };
+    const before = jobs.get(change.spec.id);
+    const bytes = Math.max(0, sizeOfJob(change) - sizeOfJob(before));
+    return costsOfContents([change.spec.run], isStored).reduce(add, { bytes, keys: before ? 0 : KEYS_PER_JOB });
   }
   if (change.type !== 'run-job' && change.type !== 'retry-run') return FREE;
   // A run has its own copy of the definition.
-  return { bytes: sizeOf([change, jobs.get(change.jobId)?.spec]), keys: 1 };
+  const job = jobs.get(change.jobId);
+  return { bytes: sizeOf([change, job && mapJobFiles(job, toStoredFile).spec]), keys: 1 };
 }
 
 function costOfApp(spec: AppSpec, before: AppSpec | undefined): StoreCost {
   const instanceBytes = Math.max(0, spec.instances - (before?.instances ?? 0)) * INSTANCE_BYTES;
-  if (before === undefined) return { bytes: sizeOf(spec) + instanceBytes, keys: KEYS_PER_APP };
+  if (before === undefined) return { bytes: sizeOfApp(spec) + instanceBytes, keys: KEYS_PER_APP };
   const withPorts = assignServicePorts({ ...spec, instances: before.instances }, before, new Set(), { next: () => 0 });
   if (isDeepEqual(withPorts, before)) return { bytes: instanceBytes, keys: 0 };
   // The old definition moves to the history, and the deployment keeps a second copy until it ends.
-  return { bytes: sizeOf(spec) + sizeOf(before) + instanceBytes, keys: 0 };
+  return { bytes: sizeOfApp(spec) + sizeOfApp(before) + instanceBytes, keys: 0 };
+}
+
+/** Returns the cost of each distinct file content that the store does not have yet. */
+function costsOfContents(specs: readonly SpecWithFiles[], isStored: IsContentStored): readonly StoreCost[] {
+  const contents = new Map(specs.flatMap(listFiles).map((file) => [toStoredFile(file).sha256, file.content]));
+  return [...contents].flatMap(([digest, content]) =>
+    digest === undefined || isStored(digest) ? [] : { bytes: sizeOf(content), keys: 1 },
+  );
+}
+
+function add(a: StoreCost, b: StoreCost): StoreCost {
+  return { bytes: a.bytes + b.bytes, keys: a.keys + b.keys };
+}
+
+function sizeOfApp(spec: AppSpec): number {
+  return sizeOf(mapFiles(spec, toStoredFile));
+}
+
+function sizeOfJob(job: Pick<Job, 'spec'> | undefined): number {
+  return job === undefined ? 0 : sizeOf(mapJobFiles(job, toStoredFile).spec);
 }
 
 function sizeOf(definition: unknown): number {

@@ -8,6 +8,8 @@ import { MesoError } from '../../base/error.js';
 const PLAIN = 1;
 const DEFLATED = 2;
 const IN_PARTS = 3;
+/** Like DEFLATED. Its own number stops a scheduler of an earlier release, which would start tasks without their files. */
+const FILE_CONTENT = 4;
 /** Maximum size of one value in the store. */
 export const MAX_VALUE_BYTES = 256 * 1024;
 /** Compression threshold. Below it, creating a compressor costs more than writing the bytes. */
@@ -23,12 +25,17 @@ export function encodeValue(value: unknown): Uint8Array {
   return Buffer.concat([Buffer.of(DEFLATED), deflateRawSync(text, { level: LEVEL })]);
 }
 
+export function encodeFileContent(content: string): Uint8Array {
+  return Buffer.concat([Buffer.of(FILE_CONTENT), deflateRawSync(JSON.stringify(content), { level: LEVEL })]);
+}
+
 /** Decodes a stored value. Throws WORK_DIR_NEWER if a newer release wrote it. */
 export function decodeValue(key: string, bytes: Uint8Array): unknown {
   const [form] = bytes;
   const rest = bytes.subarray(1);
   if (form === PLAIN) return JSON.parse(Buffer.from(rest).toString('utf8'));
-  if (form === DEFLATED) return JSON.parse(inflateRawSync(rest, { maxOutputLength: MAX_TEXT_BYTES }).toString('utf8'));
+  if (form === DEFLATED || form === FILE_CONTENT)
+    return JSON.parse(inflateRawSync(rest, { maxOutputLength: MAX_TEXT_BYTES }).toString('utf8'));
   throw new MesoError(
     'WORK_DIR_NEWER',
     `cannot read ${key} from the services store: it was written by a newer version of mesoctl`,

@@ -10,13 +10,21 @@ import type { Deployment, Instance } from '../core/model.js';
 import type { ServicesEffect, StoredRecord, StoredRecordId } from '../core/protocol.js';
 import { storedRecordIdOf } from '../core/state/record-name.js';
 import { decodeValue, encodeValue, MAX_VALUE_BYTES } from './codec.js';
+import { FileContents } from './file-contents.js';
 import { type InstancePage, InstancePages, type StoredInstance } from './instance-pages.js';
-import { deploymentOriginalsPageKey, FRAMEWORK_KEY, instancePageKey, recordStoreKey } from './record-keys.js';
+import {
+  deploymentOriginalsPageKey,
+  FILE_CONTENT_PREFIX,
+  FRAMEWORK_KEY,
+  instancePageKey,
+  recordStoreKey,
+} from './record-keys.js';
 import { fromStoredRuns, type StoredRuns, toStoredRuns } from './stored-runs.js';
 import { type KeyChanges, type KeyValueEntry, LargeValueSplitter } from './value-parts.js';
 
 export type RecordChange = Extract<ServicesEffect, { readonly type: 'persist' }>;
 
+type KeyedRecord = Exclude<StoredRecord, { readonly kind: 'framework' | 'instance' }>;
 type Originals = Deployment['original'];
 type DeploymentHead = Omit<Deployment, 'original'>;
 
@@ -56,6 +64,7 @@ export interface DecodedRecords {
 export class RecordCodec {
   readonly #pages = new InstancePages();
   readonly #parts = new LargeValueSplitter();
+  readonly #files = new FileContents();
   /** The stored original apps, by deployment id. */
   readonly #originals = new Map<string, Originals>();
   readonly #isOverCapacity: () => boolean;
@@ -78,7 +87,11 @@ export class RecordCodec {
       out.set(instancePageKey(appId, number), instances.size === 0 ? undefined : encodeValue(value));
       this.#pages.forget(page);
     }
-    return this.#parts.split(out);
+    return this.#parts.split(this.#files.withContentChanges(out));
+  }
+
+  hasFileContent(digest: string): boolean {
+    return this.#files.has(digest);
   }
 
   /**
@@ -92,6 +105,12 @@ export class RecordCodec {
     const originals = new Map<string, { readonly keys: string[]; readonly apps: Record<string, Originals[string]> }>();
     let count = 0;
     for (const { key, value } of entries) {
+      if (!key.startsWith(FILE_CONTENT_PREFIX)) continue;
+      if (++count % VALUES_PER_SLICE === 0) yield;
+      this.#files.load(key, decodeValue(key, value) as string);
+    }
+    for (const { key, value } of entries) {
+      if (key.startsWith(FILE_CONTENT_PREFIX)) continue;
       if (++count % VALUES_PER_SLICE === 0) yield;
       const read = decodeValue(key, value);
       if (key.startsWith('instances/')) records.push(...this.#readInstances(read as StoredInstancePage));
@@ -102,14 +121,16 @@ export class RecordCodec {
         known.keys.push(key);
         Object.assign(known.apps, original);
         originals.set(deploymentId, known);
-      } else if (key.startsWith('runs/')) records.push(fromStoredRuns(read as StoredRuns));
-      else records.push(read as StoredRecord);
+      } else if (key.startsWith('runs/')) records.push(this.#files.attach(key, fromStoredRuns(read as StoredRuns)));
+      else records.push(this.#files.attach(key, read as StoredRecord));
     }
     for (const head of heads) {
       const original = originals.get(head.id)?.apps ?? {};
       originals.delete(head.id);
-      this.#originals.set(head.id, original);
-      records.push({ kind: 'deployment', deployment: { ...head, original } });
+      const key = recordStoreKey({ kind: 'deployment', id: head.id });
+      const record = this.#files.attach(key, { kind: 'deployment', deployment: { ...head, original } });
+      this.#originals.set(head.id, record.deployment.original);
+      records.push(record);
     }
     return { records, leftovers: [...leftovers, ...[...originals.values()].flatMap(({ keys }) => keys)] };
   }
@@ -124,7 +145,7 @@ export class RecordCodec {
       case 'reservation':
       case 'job':
       case 'run':
-        out.set(recordStoreKey(storedRecordIdOf(record)), encodeValue(record));
+        out.set(recordStoreKey(storedRecordIdOf(record)), encodeValue(this.#detachFiles(record)));
         return;
       case 'versions':
         out.set(recordStoreKey(storedRecordIdOf(record)), this.#encodeVersions(record));
@@ -132,7 +153,7 @@ export class RecordCodec {
       case 'runs':
         out.set(
           recordStoreKey(storedRecordIdOf(record)),
-          encodeWhatFits(record.runs, (runs) => toStoredRuns({ ...record, runs })),
+          encodeWhatFits(record.runs, (runs) => toStoredRuns(this.#detachFiles({ ...record, runs }))),
         );
         return;
       case 'instance':
@@ -150,20 +171,29 @@ export class RecordCodec {
   #encodeVersions(record: Extract<StoredRecord, { readonly kind: 'versions' }>): Uint8Array {
     const maxBytes = record.archived === undefined && this.#isOverCapacity() ? SHORT_HISTORY_BYTES : MAX_VALUE_BYTES;
     const needed = findLastHealthyVersion(record.versions);
-    return encodeWhatFits(record.versions, (versions) => ({ ...record, versions }), { needed, maxBytes });
+    return encodeWhatFits(record.versions, (versions) => this.#detachFiles({ ...record, versions }), {
+      needed,
+      maxBytes,
+    });
   }
 
   #putDeployment({ original, ...head }: Deployment, out: Map<string, Uint8Array | undefined>): void {
     if (this.#originals.get(head.id) !== original) {
       this.#dropOriginals(head.id, out);
       this.#originals.set(head.id, original);
-      for (const [page, apps] of inPages(original).entries()) {
+      const { deployment } = this.#detachFiles({ kind: 'deployment', deployment: { ...head, original } });
+      for (const [page, apps] of inPages(deployment.original).entries()) {
         const value: StoredOriginals = { deploymentId: head.id, original: apps };
         out.set(deploymentOriginalsPageKey(head.id, page), encodeValue(value));
       }
     }
     const value: DeploymentHead = head;
     out.set(recordStoreKey({ kind: 'deployment', id: head.id }), encodeValue(value));
+  }
+
+  /** The last call for a record decides which contents it retains, so a shortened history frees those of its dropped versions. */
+  #detachFiles<Kind extends KeyedRecord>(record: Kind): Kind {
+    return this.#files.detach(recordStoreKey(storedRecordIdOf(record)), record);
   }
 
   #dropOriginals(id: string, out: Map<string, Uint8Array | undefined>): void {
@@ -179,6 +209,7 @@ export class RecordCodec {
       return;
     }
     out.set(recordStoreKey(name), undefined);
+    this.#files.release(recordStoreKey(name));
     if (name.kind === 'deployment') this.#dropOriginals(name.id, out);
   }
 

@@ -10,6 +10,8 @@ export const FRAMEWORK_KEY = 'framework';
 export const STAGED_VALUE_PREFIX = 'part/-1/';
 export const STAGED_DELETIONS_PREFIX = 'part/-2/';
 export const RECEIPT_PREFIX = 'part/-3/';
+/** Prefix of file contents, followed by their SHA-256. It is not under `part/`, so that no earlier release deletes them. */
+export const FILE_CONTENT_PREFIX = 'file/';
 /** Maximum size of an id within a key. Keys are limited to 512 bytes, including prefix and suffix. */
 const MAX_ID_BYTES = 400;
 const ID_PREFIX_CHARS = 200;

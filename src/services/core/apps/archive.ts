@@ -4,6 +4,7 @@
  * restoring partial state.
  */
 import { parentGroupId } from '../../spec/app-id.js';
+import { listFiles, mapFiles, withoutContent } from '../../spec/secrets/file-map.js';
 import type { ServicesContext } from '../context.js';
 import type { App, ArchiveEntry, Group } from '../model.js';
 import { ancestorGroupIds } from './dependencies.js';
@@ -103,7 +104,16 @@ function put({ state, outbox }: ServicesContext, key: string, entry: ArchiveEntr
 }
 
 function sizeOf(entry: ArchiveEntry): number {
-  const size = sizes.get(entry) ?? JSON.stringify(entry).length;
+  const size = sizes.get(entry) ?? measure(entry);
   sizes.set(entry, size);
   return size;
+}
+
+/** Counts a file content once, as the store does, even if several versions have it. */
+function measure(entry: ArchiveEntry): number {
+  const versions = entry.versions.map((app) => ({ ...app, spec: mapFiles(app.spec, withoutContent) }));
+  const contents = new Set(
+    entry.versions.flatMap(({ spec }) => listFiles(spec).flatMap(({ content }) => content ?? [])),
+  );
+  return [...contents].reduce((sum, { length }) => sum + length, JSON.stringify({ ...entry, versions }).length);
 }

@@ -357,9 +357,23 @@ function groupBy<T>(items: readonly T[], keyOf: (item: T) => string): ReadonlyMa
 function fitIntoAccept(tasks: readonly PlacedTask[]): readonly PlacedTask[] {
   if (tasks.length <= 1) return tasks;
   let chars = 0;
-  const end = tasks.findIndex(({ group, operations, task }) => {
-    chars += JSON.stringify([group ?? task, operations]).length;
+  const end = tasks.findIndex((task) => {
+    chars += launchChars(task);
     return chars > MAX_ACCEPT_CHARS;
   });
   return end === -1 ? tasks : tasks.slice(0, Math.max(1, end));
+}
+
+/** Returns the size of a launch in JSON. File contents count as base64, whereas `JSON.stringify` would write one property for each byte. */
+function launchChars({ group, operations, task }: PlacedTask): number {
+  const containers = (group?.task_group.tasks ?? [task]).map(
+    ({ container, executor }) => container ?? executor?.container,
+  );
+  const bytes = containers
+    .flatMap((container) => container?.volumes ?? [])
+    .reduce((sum, { source }) => sum + (source?.secret?.value?.data.length ?? 0), 0);
+  const omitBytes = (_key: string, value: unknown) => (value instanceof Uint8Array ? '' : value);
+  return (
+    JSON.stringify([group ?? task, operations], bytes > 0 ? omitBytes : undefined).length + Math.ceil(bytes / 3) * 4
+  );
 }

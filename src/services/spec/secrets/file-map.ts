@@ -1,4 +1,6 @@
 /** Limits, contents and traversal of the `files` of apps, pods and jobs. Pure. */
+
+import type { JobSpec } from '../../jobs/job-spec.js';
 import type { AppSpec } from '../app-spec.js';
 import type { FileMap, FileSpec } from '../common-spec.js';
 
@@ -38,6 +40,20 @@ export function mapFiles<Spec extends SpecWithFiles>(spec: Spec, convert: (file:
     ...(files && { files: Object.fromEntries(Object.entries(files).map(([path, file]) => [path, convert(file)])) }),
     ...(pod && { pod: { ...pod, containers: pod.containers.map((container) => mapFiles(container, convert)) } }),
   };
+}
+
+/** Converts the files of a job or a run. Returns the same object if it has none. */
+export function mapJobFiles<Owner extends { readonly spec: JobSpec }>(
+  owner: Owner,
+  convert: (file: FileSpec) => FileSpec,
+): Owner {
+  const { spec } = owner;
+  return hasFiles(spec.run) ? { ...owner, spec: { ...spec, run: mapFiles(spec.run, convert) } } : owner;
+}
+
+/** Removes a file's content, for responses that contain many definitions. */
+export function withoutContent({ content: _, ...file }: FileSpec): FileSpec {
+  return file;
 }
 
 /** Returns undefined for an empty map, because a definition without files must keep the form that earlier releases store. */
