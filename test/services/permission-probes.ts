@@ -368,6 +368,8 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['GET /mesoctl/v1/histories/APP'],
   ['GET /mesoctl/v1/problems'],
   ['GET /mesoctl/v1/defaults'],
+  ['GET /mesoctl/v1/features'],
+  ['GET /mesoctl/v1/features/used'],
   ['POST /mesoctl/v1/rollouts/APP', () => ({ action: 'promote' })],
   ['GET /mesoctl/v1/jobs', 'JOB'],
   ['GET /mesoctl/v1/jobs/JOB'],

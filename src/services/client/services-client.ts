@@ -3,7 +3,15 @@
  * responses become errors with a suggested fix.
  */
 import { MesoError } from '../../base/error.js';
-import type { AppHistory, AppListPage, AppReport, JobReport, ProblemsReport, SecretUse } from '../http/reports.js';
+import type {
+  AppHistory,
+  AppListPage,
+  AppReport,
+  JobReport,
+  ProblemsReport,
+  SecretUse,
+  UsedFeaturesReport,
+} from '../http/reports.js';
 import type { Run } from '../jobs/protocol.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { GroupSettings } from '../spec/read-group.js';
@@ -87,6 +95,12 @@ export class ServicesClient {
     const query = name === undefined ? '' : `?${new URLSearchParams({ name })}`;
     const response = await this.#requestOptional(`/mesoctl/v1/secret-uses${query}`, signal);
     return (response as { readonly uses: readonly SecretUse[] } | undefined)?.uses ?? [];
+  }
+
+  /** Fetches the features that prevent a downgrade. A scheduler that predates this route has none. */
+  async usedFeatures(signal: AbortSignal): Promise<UsedFeaturesReport> {
+    const report = await this.#requestOptional('/mesoctl/v1/features/used', signal);
+    return (report as UsedFeaturesReport | undefined) ?? { features: [], examples: [] };
   }
 
   async history(id: string, signal: AbortSignal): Promise<AppHistory> {
@@ -280,9 +294,35 @@ export class ServicesClient {
     }
   }
 
-  #request(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
+  async #request(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
+    const key = findNewDefinitionKey(request.json);
+    if (key !== undefined && (await this.#requestOptional('/mesoctl/v1/features', signal)) === undefined)
+      throw new MesoError(
+        'REFUSED',
+        `the definition uses ${key}, but the scheduler at ${this.address} runs an earlier release: upgrade the masters first`,
+        { suggestions: ['mesoctl upgrade check'] },
+      );
     return this.#connection.request(request, signal);
   }
+}
+
+interface DefinitionJson {
+  readonly files?: object | null;
+  readonly secrets?: object | null;
+  readonly pull_secret?: string | null;
+  readonly rollout?: { readonly onSecretChange?: string } | null;
+  readonly run?: unknown;
+  readonly containers?: unknown;
+}
+
+/** Finds a key in a request body that an earlier release does not support. It would drop most of them and run the app anyway. */
+function findNewDefinitionKey(json: unknown): string | undefined {
+  if (typeof json !== 'object' || json === null) return undefined;
+  if (Array.isArray(json)) return json.map(findNewDefinitionKey).find((key) => key !== undefined);
+  const { containers, files, pull_secret, rollout, run, secrets }: DefinitionJson = json;
+  if (Object.keys(files ?? {}).length > 0) return 'files';
+  if (Object.keys(secrets ?? {}).length > 0 || pull_secret) return 'secrets';
+  return rollout?.onSecretChange === 'none' ? 'rollout.on_secret_change' : findNewDefinitionKey(run ?? containers);
 }
 
 interface GroupJson extends Omit<GroupSettings, 'enforceRole'> {

@@ -53,6 +53,7 @@ export interface OfferHandler {
   rescinded(offerId: string): void;
   restart(): void;
   appChanged(context: ServicesContext, appId: string): void;
+  reconsiderOffersForSecrets(): void;
   reconsiderOffers(roles?: Iterable<string>): void;
   jobsChanged(context: ServicesContext): void;
   volumesChanged(roles: readonly string[]): void;

@@ -211,12 +211,14 @@ function causeOfShortage(snapshot: AppSnapshot): string | undefined {
   if (away !== undefined) return `its agent ${away.host} is not connected to the master`;
   if (rollout?.state === 'blocked') return rollout.reason ?? 'it is waiting for its dependencies';
   if (wait !== undefined)
-    return wait.delayLeftMs > 0 ? lastFailureText(snapshot) : (recentFailureText(snapshot) ?? placementText(wait));
+    return wait.delayLeftMs > 0
+      ? lastFailureText(snapshot)
+      : (recentFailureText(snapshot) ?? placementText(wait, snapshot.app));
   return failedCheckText(live) ?? recentFailureText(snapshot);
 }
 
-function placementText({ offers }: LaunchQueueStatus): string {
-  return describeOfferRejections(offers.rejects) ?? 'no agent has offered resources for it';
+function placementText({ offers }: LaunchQueueStatus, { spec }: App): string {
+  return describeOfferRejections(offers.rejects, spec) ?? 'no agent has offered resources for it';
 }
 
 function failedCheckText(live: readonly Instance[]): string | undefined {

@@ -117,6 +117,8 @@ export interface SchedulerAgent {
   readonly reserved?: readonly mesos.Resource[] | undefined;
   /** True if `reserved` includes the effect of operations that the agent has not confirmed. */
   readonly hasPendingOperations?: boolean | undefined;
+  /** True for an agent of an earlier release, which cannot give a task its secrets and files. */
+  readonly lacksSecretSupport?: boolean | undefined;
   readonly region?: string | undefined;
   readonly zone?: string | undefined;
 }

@@ -1,7 +1,9 @@
 /** Route table of `/mesoctl/v1`, the extension API for everything that Marathon's lacks. The CLI and the UIs use it. */
 import { absoluteId } from '../spec/app-id.js';
+import { supportedDefinitionFeatures } from '../spec/definition-features.js';
 import type { ApiRequest } from './api-request.js';
 import { listApps, listProblems, showApp, showHistory } from './extension-apps.js';
+import { listUsedFeatures } from './extension-features.js';
 import { listJobs, putJob, retryRun, setJobSchedulesEnabled, showJob, startRun } from './extension-jobs.js';
 import { updateApps } from './marathon/app-changes.js';
 import { change } from './marathon/change.js';
@@ -19,6 +21,8 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^rollouts\/(.+)$/, { post: (request, id) => controlRollout(request, absoluteId(id)) }],
   [/^problems$/, { get: listProblems }],
   [/^defaults$/, { get: ({ permissions: { defaults } }) => jsonReply({ role: defaults.role, user: defaults.user }) }],
+  [/^features$/, { get: () => jsonReply({ features: supportedDefinitionFeatures() }) }],
+  [/^features\/used$/, { get: listUsedFeatures }],
   [/^jobs$/, { get: listJobs }],
   [/^jobs\/([^/]+)$/, { get: showJob, put: (request, id) => putJob(request, id) }],
   [/^jobs\/([^/]+)\/runs$/, { post: startRun }],

@@ -6,6 +6,7 @@
 import { forbiddenIdMessage } from '../auth/permissions.js';
 import type { Job, JobChangeResult } from '../jobs/protocol.js';
 import { jobWarnings } from '../spec/jobs/job-warnings.js';
+import { mapJobFiles, withoutContent } from '../spec/secrets/file-map.js';
 import { type ApiRequest, isJsonFields } from './api-request.js';
 import { toJsonArrayInTimeSlices } from './in-slices.js';
 import { jobSpecFromRequest, submitJobChange, visibleRuns } from './metronome/metronome-api.js';
@@ -16,7 +17,9 @@ import { withWarnings } from './warning-header.js';
 export async function listJobs(request: ApiRequest): Promise<Reply> {
   const { permissions, services } = request;
   const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => permissions.maySee(spec.run));
-  const write = (job: Job): JobReport[] => [{ ...job, runs: visibleRuns(request, job.spec.id).slice(0, 1) }];
+  const write = (job: Job): JobReport[] => [
+    { ...withoutFileContents(job), runs: visibleRuns(request, job.spec.id).slice(0, 1).map(withoutFileContents) },
+  ];
   return { status: 200, body: await toJsonArrayInTimeSlices(jobs, write, { before: '{"jobs":[', after: ']}' }) };
 }
 
@@ -24,7 +27,11 @@ export function showJob(request: ApiRequest, id: string): Reply {
   const { permissions, services } = request;
   const job = services.jobs.jobs.get(id);
   if (job === undefined || !permissions.maySee(job.spec.run)) return unknownJob(id);
-  return jsonReply({ ...job, runs: visibleRuns(request, id) } satisfies JobReport);
+  return jsonReply({ ...job, runs: visibleRuns(request, id).map(withoutFileContents) } satisfies JobReport);
+}
+
+function withoutFileContents<Owner extends Pick<Job, 'spec'>>(jobOrRun: Owner): Owner {
+  return mapJobFiles(jobOrRun, withoutContent);
 }
 
 function unknownJob(id: string): ErrorReply {
@@ -78,7 +85,7 @@ function refusalIfUnknown(request: ApiRequest, id: string): ErrorReply | undefin
 }
 
 function writeNewRun(answer: JobChangeResult): Reply {
-  return jsonReply(answer.type === 'run' ? answer.run : {}, { status: 201 });
+  return jsonReply(answer.type === 'run' ? withoutFileContents(answer.run) : {}, { status: 201 });
 }
 
 function isTexts(value: unknown): value is Readonly<Record<string, string>> {

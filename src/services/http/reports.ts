@@ -75,6 +75,13 @@ export interface ProblemsReport {
   readonly problems: readonly ServiceProblem[];
 }
 
+/** Response of GET /mesoctl/v1/features/used: the features of stored definitions that earlier releases lack. */
+export interface UsedFeaturesReport {
+  readonly features: readonly string[];
+  /** Ids of a few apps and jobs that use them and that the caller may see. */
+  readonly examples: readonly string[];
+}
+
 /** Response of GET /mesoctl/v1/histories/ID: the app's versions, newest first. */
 export interface AppHistory {
   readonly versions: readonly App[];

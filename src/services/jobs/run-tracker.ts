@@ -169,7 +169,11 @@ export class RunTracker {
       this.#stalled.set(run.id, launchTimeoutMessage(host.launchTimeoutMs, run.message));
       this.#kill(run, host);
     }
-    const later = applyRunDeadlines(run, now, describeOfferRejections(this.#rejections.get(run.id) ?? []));
+    const later = applyRunDeadlines(
+      run,
+      now,
+      describeOfferRejections(this.#rejections.get(run.id) ?? [], run.spec.run),
+    );
     if (later === run) this.follow(run, host);
     else this.put(later, host);
     if (later.ending !== undefined && run.ending === undefined) this.#kill(run, host);

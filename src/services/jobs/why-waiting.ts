@@ -1,5 +1,8 @@
 /** Formats the reason why no offer matched a run or instance. */
 import type { OfferRejectionCount, OfferRejectionReason } from '../core/view.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
+import type { RunSpec } from './job-spec.js';
 
 const REASON_TEXTS: Readonly<Record<OfferRejectionReason, string>> = {
   UnfulfilledRole: 'were for another role',
@@ -15,12 +18,22 @@ const REASON_TEXTS: Readonly<Record<OfferRejectionReason, string>> = {
 };
 
 /** Describes the most frequent rejection reason, such as "3 of 4 offers had too few cpus". */
-export function describeOfferRejections(rejects: readonly OfferRejectionCount[]): string | undefined {
+export function describeOfferRejections(
+  rejects: readonly OfferRejectionCount[],
+  spec: AppSpec | RunSpec,
+): string | undefined {
   const [first] = rejects;
   const worst = rejects.reduce<OfferRejectionCount | undefined>(
     (largest, reject) => (reject.declined > (largest?.declined ?? 0) ? reject : largest),
     undefined,
   );
   if (first === undefined || worst === undefined) return undefined;
-  return `${worst.declined} of ${first.processed} offers ${REASON_TEXTS[worst.reason]}`;
+  return `${worst.declined} of ${first.processed} offers ${reasonText(worst.reason, spec)}`;
+}
+
+/** Marathon has no reason for a missing capability, so such an agent counts as an unfulfilled constraint. */
+function reasonText(reason: OfferRejectionReason, spec: AppSpec | RunSpec): string {
+  const text = REASON_TEXTS[reason];
+  if (reason !== 'UnfulfilledConstraint' || !usesSecretsOrFiles(spec)) return text;
+  return `${text}, or came from agents of a release without secrets and files`;
 }

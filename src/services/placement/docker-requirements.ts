@@ -7,6 +7,8 @@ export interface AgentDockerSupport {
   readonly hasEngine?: boolean | undefined;
   /** True for an agent of an earlier release, which runs every image with Mesos semantics. */
   readonly lacksDockerSemantics?: boolean | undefined;
+  /** True for an agent of an earlier release, which cannot give a task its secrets and files. */
+  readonly lacksSecretSupport?: boolean | undefined;
 }
 
 /** Returns the keys of the definition that only a Docker Engine can honour. */

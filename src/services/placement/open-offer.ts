@@ -28,6 +28,8 @@ export interface OpenOffer {
   /** True if the agent has Docker Engine in addition to the built-in containerizer. */
   readonly hasEngine: boolean;
   readonly lacksDockerSemantics: boolean;
+  /** Also true if the offer arrived before the agent's details. */
+  readonly lacksSecretSupport: boolean;
   /** Number of instances placed on this offer in this pass. */
   taken: number;
 }
@@ -59,6 +61,7 @@ export function openOffer(offer: mesos.Offer, { agents, at, isPortCoolingDown }:
     ...content,
     hasEngine: agent?.hasEngine === true,
     lacksDockerSemantics: agent?.lacksDockerSemantics === true,
+    lacksSecretSupport: agent === undefined || agent.lacksSecretSupport === true,
     isLeaving: agent?.isDraining === true || leavesAt <= at + LEAVING_MS,
     isLastChoice: leavesAt <= at + LEAVING_SOON_MS || hasOnly(remaining, (port) => isPortCoolingDown(agentId, port)),
     taken: 0,

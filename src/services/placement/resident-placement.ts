@@ -48,6 +48,10 @@ export class ResidentPlacement {
     }
     const { offer } = home;
     const { ports, resources } = taken;
+    if (offer.lacksSecretSupport && resourceProfileOf(demand.spec).needsSecretSupport) {
+      this.rejects.set(demand.id, [{ reason: 'UnfulfilledConstraint', declined: 1, processed: 1 }]);
+      return undefined;
+    }
     const { hasEngine, lacksDockerSemantics, id: offerId, agentProperties } = offer;
     const { host, region, zone } = agentProperties;
     const fields = demand.spec.constraints.map(([field]) => field);

@@ -8,6 +8,7 @@ import type { OfferRejectionReason } from '../core/view.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
 import type { Constraint, PersistentVolume } from '../spec/common-spec.js';
+import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 import {
   type AgentDockerSupport,
   dockerEngineOnlyFields,
@@ -43,6 +44,7 @@ export interface ResourceProfile {
   readonly mayWasteGpus: boolean;
   /** True if the app requires Docker Engine. */
   readonly needsEngine: boolean;
+  readonly needsSecretSupport: boolean;
   /** What an agent that lacks Docker semantics needs to run the app. Undefined if it can run the app as it is. */
   readonly olderAgentNeeds: 'engine' | 'upgrade' | undefined;
 }
@@ -82,6 +84,7 @@ function buildProfile(spec: AppSpec): ResourceProfile {
     fixed: spec.constraints.filter(isAgentOnlyConstraint),
     namesRegion: spec.constraints.some(([field]) => field === '@region' || field === '@zone'),
     needsEngine: dockerEngineOnlyFields(spec).length > 0,
+    needsSecretSupport: usesSecretsOrFiles(spec),
     olderAgentNeeds: olderAgentNeedsOf(spec),
     mayWasteGpus: spec.gpus > 0 || spec.labels[GPU_LABEL]?.toLowerCase() === 'unrestricted',
   };
@@ -112,7 +115,7 @@ export function fitsOffer(profile: ResourceProfile, offer: OpenOffer, region: st
   );
 }
 
-/** Whether the agent's region, attributes and Docker support match the profile. `region` is the master's region. */
+/** Whether the agent's region, attributes and capabilities match the profile. `region` is the master's region. */
 export function agentSuitsProfile(
   profile: ResourceProfile,
   agentProperties: AgentProperties,
@@ -126,6 +129,7 @@ export function agentSuitsProfile(
     agentProperties.region !== region
   )
     return false;
+  if (profile.needsSecretSupport && agent.lacksSecretSupport === true) return false;
   const need = agent.lacksDockerSemantics === true ? profile.olderAgentNeeds : undefined;
   if (need === 'upgrade' || ((profile.needsEngine || need === 'engine') && agent.hasEngine !== true)) return false;
   return (

@@ -51,6 +51,12 @@ export class AgentWatcher {
     return this.#known.get(agentId)?.agent.ip;
   }
 
+  /** Whether the agent is known to run a release without secrets. The master does not know this for an agent that has not re-registered. */
+  lacksSecretSupport(agentId: string): boolean {
+    const agent = this.#known.get(agentId)?.schedulerAgent;
+    return agent?.lacksSecretSupport === true && agent.isAway !== true;
+  }
+
   async #follow(): Promise<void> {
     const { logger, operator, signal } = this.#options;
     for await (const events of operator.watchInBatches({ kinds: ['AGENTS'] }, signal, { waitForMaster: true }))
@@ -135,6 +141,7 @@ export class AgentWatcher {
       lacksDockerSemantics: agent.docker_semantics !== true,
       reserved: agent.labeled_reservations,
       hasPendingOperations: agent.has_pending_operations,
+      lacksSecretSupport: agent.supports_secrets !== true,
       region: domain?.fault_domain?.region.name,
       zone: domain?.fault_domain?.zone.name,
     };

@@ -16,6 +16,7 @@ import { fitsInOneStoreValue, type RecordCodec } from '../store/record-codec.js'
 import type { StoreCost } from '../store/store-space.js';
 import type { KeyChanges } from '../store/value-parts.js';
 import type { RequestResultEffect } from './event-loop.js';
+import type { FeatureGate } from './feature-gate.js';
 import { validateWhitelistedRole } from './role-whitelist.js';
 import type { ActiveScheduler, OnAccepted } from './services.js';
 import type { TermStore } from './term-store.js';
@@ -25,6 +26,8 @@ export interface RequestDispatcherOptions {
   /** The term's store. Undefined if the core's records are not persisted. */
   readonly store?: Pick<TermStore, 'addReceipt' | 'findReceipt' | 'space' | 'whenDurable'> | undefined;
   readonly records?: Pick<RecordCodec, 'hasFileContent'> | undefined;
+  /** Undefined if no other scheduler can take over. */
+  readonly gate?: FeatureGate | undefined;
   /** Returns the masters' `--roles`, or undefined if any role is allowed. */
   listedRoles(): ReadonlySet<string> | undefined;
   post(event: ServicesEvent): void;
@@ -83,6 +86,9 @@ export class RequestDispatcher implements ActiveScheduler {
       const message = validateWhitelistedRole(listed, id, spec?.role, this.view.apps.get(id)?.spec.role);
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
+    const check = change.type === 'apps' ? this.#options.gate?.checkApps(change.apps) : undefined;
+    const conflict = check === undefined ? undefined : await check;
+    if (conflict !== undefined) return { type: 'refused', status: 409, message: conflict };
     const cost = costOfChange(change, this.view, this.#isContentStored);
     return (await this.#submit(cost, (id) => ({ kind: 'request', id, change, by }), onAccepted)) as AppChangeResult;
   }
@@ -94,6 +100,13 @@ export class RequestDispatcher implements ActiveScheduler {
         ? validateWhitelistedRole(this.#options.listedRoles(), id, run.role, this.jobs.jobs.get(id)?.spec.run.role)
         : `${id} ${TOO_LARGE}`;
       if (message !== undefined) return { type: 'refused', status: 422, message };
+      const before = this.jobs.jobs.get(id)?.spec;
+      const check = this.#options.gate?.checkJob(change.spec);
+      const conflict = check === undefined ? undefined : await check;
+      if (conflict !== undefined) return { type: 'refused', status: 409, message: conflict };
+      // The request was authorized against `before`. Unlike for an app, the core does not detect a stale change.
+      if (this.jobs.jobs.get(id)?.spec !== before)
+        throw new MesoError('OVERLOADED', `another request changed job ${id} at the same time: try again`);
     }
     const cost = costOfJobChange(change, this.jobs, this.#isContentStored);
     return (await this.#submit(cost, (id) => ({ kind: 'job-request', id, change }), onAccepted)) as JobChangeResult;

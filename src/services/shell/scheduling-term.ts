@@ -18,6 +18,7 @@ import type { JobsView } from '../jobs/protocol.js';
 import { RecordCodec } from '../store/record-codec.js';
 import { AgentWatcher } from './agent-watcher.js';
 import { EventLoop, type ShellEffect } from './event-loop.js';
+import { FeatureGate } from './feature-gate.js';
 import { FrameworkConnection } from './framework.js';
 import { Prober } from './prober.js';
 import { RequestDispatcher } from './request-dispatcher.js';
@@ -97,6 +98,11 @@ export async function runSchedulingTerm(
   const dispatcher = new RequestDispatcher({
     machine,
     store: termStore,
+    gate: new FeatureGate({
+      machine,
+      listMasters: async (deadline) => (await operator.members({ signal: deadline })).members.members ?? [],
+      agentLacksSecretSupport: (id) => agents.lacksSecretSupport(id),
+    }),
     records,
     listedRoles: () => framework.listedRoles,
     post,

@@ -17,6 +17,9 @@ interface DefinitionFeature {
   isUsedByJob?(run: RunSpec): boolean;
 }
 
+/** The feature level (`Member.features`) from which a master's scheduler supports all features of the table. */
+export const DEFINITION_FEATURE_LEVEL = 5;
+
 const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   { name: 'secrets', isUsedBy: hasSecrets, isUsedByJob: hasSecrets },
   { name: 'files', isUsedBy: hasFiles, isUsedByJob: hasFiles },
@@ -26,6 +29,10 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
     isUsedBy: (spec, before) => before !== undefined && changesReservation(spec, before),
   },
 ];
+
+export function supportedDefinitionFeatures(): readonly string[] {
+  return DEFINITION_FEATURES.map(({ name }) => name);
+}
 
 export function newFeaturesOfApp(spec: AppSpec, before?: AppSpec): readonly string[] {
   return DEFINITION_FEATURES.filter((feature) => feature.isUsedBy(spec, before)).map(({ name }) => name);

@@ -13,6 +13,7 @@ import {
 } from '../../../services/placement/docker-requirements.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
+import { usesSecretsOrFiles } from '../../../services/spec/secrets/secret-references.js';
 import { offerRejectionText } from '../../../views/fields/services/app.js';
 import type * as extension from '../../../wire/gen/mesoctl-api.js';
 import { summarizeWhyResponse } from '../../launch/no-fit.js';
@@ -72,6 +73,15 @@ export function withSchedulerReasons(
       summary: `${ownRules} Agents of an earlier release cannot apply its user or the options of its image.`,
       first_step: 'Upgrade an agent.',
       commands: ['mesoctl upgrade check'],
+    };
+  if (isUnsuitable && usesSecretsOrFiles(spec))
+    return {
+      summary: `${ownRules} Its secrets and files also rule out agents of an earlier release.`,
+      first_step:
+        spec.constraints.length === 0
+          ? 'Upgrade an agent.'
+          : 'Add or upgrade an agent that meets its constraints, or loosen them.',
+      commands: ['mesoctl upgrade check', 'mesoctl agent list'],
     };
   const { available = 0, reasons = [] } = explanation;
   const [remedy] = rejects.flatMap(({ reason }) => REMEDIES[reason] ?? []);

@@ -33,6 +33,8 @@ export function applyAgentUpdates(
     agents.set(agent.id, { ...agent, awaySince });
     if (before?.unavailableAt !== agent.unavailableAt) scheduleDrain(context, agent);
     if (mayHaveBecomeUsable(before, agent)) context.offerManager.reconsiderOffers();
+    else if (agent.lacksSecretSupport === false && before?.lacksSecretSupport !== false)
+      context.offerManager.reconsiderOffersForSecrets();
   }
   for (const id of event.gone) agents.delete(id);
 }

@@ -7,6 +7,7 @@
 
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
+import { resourceProfileOf } from '../../placement/resource-profile.js';
 import type { OfferHandler, ServicesContext } from '../context.js';
 import { appIdFromInstanceId, parseTaskId } from '../instances/instance-id.js';
 import { markInstancePlaced } from '../instances/instances.js';
@@ -75,6 +76,8 @@ export class OfferManager implements OfferHandler {
   #demandSequence = 0;
   /** True if all held offers must be matched again. */
   #hasNewDemand = false;
+  /** The roles in which a pass has tried to place secrets or files since `reconsiderOffersForSecrets` was last called. */
+  readonly #rolesWithSecrets = new Set<string>();
 
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): void {
     for (const offer of offers) {
@@ -109,6 +112,12 @@ export class OfferManager implements OfferHandler {
   reconsiderOffers(roles: Iterable<string> = this.#demand.roles): void {
     this.#hasNewDemand = true;
     this.#demand.requestRevive(roles);
+  }
+
+  /** Like `reconsiderOffers`, for an agent that has announced support for secrets. It does nothing in a cluster that uses none. */
+  reconsiderOffersForSecrets(): void {
+    if (this.#rolesWithSecrets.size > 0) this.reconsiderOffers([...this.#rolesWithSecrets]);
+    this.#rolesWithSecrets.clear();
   }
 
   jobsChanged(context: ServicesContext): void {
@@ -167,6 +176,8 @@ export class OfferManager implements OfferHandler {
   #begin(context: ServicesContext): Pass {
     const { state, options, now, portCooldown } = context;
     const demands = this.#demands(context);
+    for (const { spec } of demands)
+      if (resourceProfileOf(spec).needsSecretSupport) this.#rolesWithSecrets.add(spec.role);
     const offers = Array.from(this.#fresh).flatMap((id) => this.#held.get(id)?.offer ?? []);
     this.#fresh = new Set();
     const work = options.match({

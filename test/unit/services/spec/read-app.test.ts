@@ -228,7 +228,7 @@ describe('app validation', () => {
     ['a limit below the request', { resourceLimits: { cpus: 0.5 } }, '/resourceLimits/cpus: '],
     ['GPUs for Docker', { gpus: 1, container: image }, '/gpus: '],
     ['a name that begins with =', { env: { '=B': 'x' } }, '/env/=B: '],
-    ['a secret', { env: { A: { secret: 's' } } }, '/env/A: secrets are not supported'],
+    ['an undeclared secret', { env: { A: { secret: 's' } } }, '/env/A/secret: references an undefined secret'],
     ['foreign offers', { role: 'shop', acceptedResourceRoles: ['other'] }, '/acceptedResourceRoles: '],
     ['no offers', { acceptedResourceRoles: [] }, '/acceptedResourceRoles: '],
     ['an unterminated pattern', { constraints: [['rack', 'LIKE', '(']] }, '/constraints(0): '],

@@ -128,7 +128,11 @@ describe('a pod', () => {
       {},
       { exec: { command: { shell: 'a', argv: ['a'] } } },
     ],
-    ['/containers(0)/environment/A: secrets are not supported', {}, { environment: { A: { secret: 's' } } }],
+    [
+      '/containers(0)/environment/A/secret: references an undefined secret',
+      {},
+      { environment: { A: { secret: 's' } } },
+    ],
     ['/containers(0)/artifacts(0)/uri: ', {}, { artifacts: [{ uri: 'a b' }] }],
     ['/containers(0)/resourceLimits/mem: the limit must not be less', {}, { resourceLimits: { mem: 8 } }],
     ['/containers(0)/resourceLimits: resourceLimits cannot', { legacySharedCgroups: true }, { resourceLimits: {} }],

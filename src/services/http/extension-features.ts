@@ -1,0 +1,31 @@
+/** Reports which features of definitions (`spec/definition-features.ts`) are stored, for `upgrade check`. */
+import type { RunSpec } from '../jobs/job-spec.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { newFeaturesOfApp, newFeaturesOfJob } from '../spec/definition-features.js';
+import type { ApiRequest } from './api-request.js';
+import { forEachInTimeSlices } from './in-slices.js';
+import { jsonReply, type Reply } from './reply.js';
+import type { UsedFeaturesReport } from './reports.js';
+
+const MAX_EXAMPLES = 5;
+
+/** Includes earlier versions, deleted apps and runs, because an earlier release would load them too, and could roll back to them. */
+export async function listUsedFeatures({ permissions, services: { jobs, view } }: ApiRequest): Promise<Reply> {
+  const features = new Set<string>();
+  const examples = new Set<string>();
+  const add = (id: string, spec: AppSpec | RunSpec, names: readonly string[]) => {
+    for (const name of names) features.add(name);
+    if (names.length > 0 && examples.size < MAX_EXAMPLES && permissions.maySee(spec)) examples.add(id);
+  };
+  const histories = [
+    ...Array.from(view.apps.keys(), (id) => view.versionsOf(id)),
+    ...Array.from(view.archive.values(), ({ versions }) => versions),
+  ];
+  await forEachInTimeSlices(histories, (versions) => {
+    for (const { spec } of versions) add(spec.id, spec, newFeaturesOfApp(spec));
+  });
+  await forEachInTimeSlices(jobs.jobs.values(), (job) => {
+    for (const { spec } of [job, ...jobs.runsOf(job.spec.id)]) add(spec.id, spec.run, newFeaturesOfJob(spec.run));
+  });
+  return jsonReply({ features: [...features], examples: [...examples] } satisfies UsedFeaturesReport);
+}

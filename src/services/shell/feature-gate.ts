@@ -1,0 +1,103 @@
+/**
+ * Refuses a change that starts to use a feature (`spec/definition-features.ts`) while a master of an earlier release could become the scheduler.
+ * It uses the feature levels that the masters announce to each other, which also guard the operations of the registry.
+ */
+import { getErrorMessage, MesoError } from '../../base/error.js';
+import type * as extension from '../../wire/gen/mesoctl-api.js';
+import type { AppChange } from '../core/protocol.js';
+import type { ServicesView } from '../core/view.js';
+import type { JobSpec } from '../jobs/job-spec.js';
+import type { JobsView } from '../jobs/protocol.js';
+import { DEFINITION_FEATURE_LEVEL, newFeaturesOfApp, newFeaturesOfJob } from '../spec/definition-features.js';
+import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
+
+type Master = Pick<extension.Response_Member, 'features' | 'name'>;
+
+export interface FeatureGateOptions {
+  readonly machine: { readonly view: ServicesView; readonly jobs: JobsView };
+  listMasters(signal: AbortSignal): Promise<readonly Master[]>;
+  agentLacksSecretSupport(agentId: string): boolean;
+}
+
+/** Resolves to the reason for a 409, or to undefined if the change may proceed. Rejects if the masters do not respond. */
+type PendingCheck = Promise<string | undefined>;
+
+const TIMEOUT_MS = 10_000;
+
+export class FeatureGate {
+  readonly #options: FeatureGateOptions;
+  /** The request in flight, which concurrent changes share. */
+  #masters: Promise<readonly Master[]> | undefined;
+
+  constructor(options: FeatureGateOptions) {
+    this.#options = options;
+  }
+
+  /** Returns undefined at once if no app starts to use a feature. An app that already uses one can therefore always be scaled or restarted. */
+  checkApps(changes: readonly AppChange[]): PendingCheck | undefined {
+    const [stranded] = changes.flatMap((change) => this.#checkVolumeAgents(change) ?? []);
+    if (stranded !== undefined) return Promise.resolve(stranded);
+    for (const { id, spec } of changes) {
+      const before = this.#options.machine.view.apps.get(id)?.spec;
+      const used = spec === null ? [] : newFeaturesOfApp(spec, before);
+      const added = used.filter((name) => before === undefined || !newFeaturesOfApp(before).includes(name));
+      if (added.length > 0) return this.#checkMasters(id, added);
+    }
+    return undefined;
+  }
+
+  checkJob({ id, run }: JobSpec): PendingCheck | undefined {
+    const before = this.#options.machine.jobs.jobs.get(id)?.spec.run;
+    const added = newFeaturesOfJob(run).filter(
+      (name) => before === undefined || !newFeaturesOfJob(before).includes(name),
+    );
+    return added.length === 0 ? undefined : this.#checkMasters(id, added);
+  }
+
+  /** An instance with volumes is stopped before its replacement starts, and cannot move to an agent that supports secrets. */
+  #checkVolumeAgents({ id, spec }: AppChange): string | undefined {
+    const { view } = this.#options.machine;
+    const before = view.apps.get(id)?.spec;
+    if (spec === null || before === undefined || !usesSecretsOrFiles(spec) || usesSecretsOrFiles(before))
+      return undefined;
+    const found = view
+      .reservationsOf(id)
+      .find(
+        ({ place, state }) =>
+          (state === 'created' || state === 'creating') && this.#options.agentLacksSecretSupport(place.agentId),
+      );
+    return (
+      found &&
+      `${id} uses secrets or files, but its volumes are on agent ${found.place.host}, which runs an earlier release: upgrade that agent first`
+    );
+  }
+
+  async #checkMasters(id: string, features: readonly string[]): PendingCheck {
+    this.#masters ??= this.#options.listMasters(AbortSignal.timeout(TIMEOUT_MS)).finally(() => {
+      this.#masters = undefined;
+    });
+    const masters = await this.#masters.catch((cause: unknown) => {
+      throw new MesoError(
+        'NO_LEADER',
+        `cannot check the releases of the masters, so nothing was changed: ${getErrorMessage(cause)}`,
+        { cause },
+      );
+    });
+    const subject = `${id} uses ${features.join(' and ')}`;
+    const older = masters.find(({ features: level }) => level !== undefined && level < DEFINITION_FEATURE_LEVEL);
+    if (older !== undefined)
+      return `${subject}, but master ${older.name} runs an earlier release and could take over: upgrade it first`;
+    const unknown = masters.find(({ features: level }) => level === undefined);
+    if (unknown === undefined || this.#hasPassedBefore()) return undefined;
+    return `${subject}, but the release of master ${unknown.name} is unknown because it is not connected: start it or remove it first`;
+  }
+
+  /** Whether a stored definition proves that all masters have been upgraded. A master that is down then blocks nothing. */
+  #hasPassedBefore(): boolean {
+    const { jobs, view } = this.#options.machine;
+    return (
+      [...view.apps.values()].some(({ spec }) => newFeaturesOfApp(spec).length > 0) ||
+      [...jobs.jobs.values()].some(({ spec }) => newFeaturesOfJob(spec.run).length > 0)
+    );
+  }
+}
