@@ -61,14 +61,14 @@ async function importAll(...args: readonly string[]): Promise<ReadonlyMap<string
 const idsOf = (items: ReadonlyMap<string, Item>, fate: string) =>
   [...items].flatMap(([id, item]) => (item.fate === fate ? [id] : [])).sort();
 
-const IMPOSSIBLE = ['app /team/secret', 'app /volumes/csi', 'app /volumes/secret'];
+const IMPOSSIBLE = ['app /volumes/csi'];
 
 describe('app import', () => {
   test('reports importable apps, unsupported apps and requirements with --dry-run, and changes nothing', async () => {
     const items = await importAll('--dry-run');
     expect(idsOf(items, 'impossible')).toEqual(IMPOSSIBLE);
     expect(items.get('app /volumes/kept')?.notes).toEqual([expect.stringContaining('its data is not migrated')]);
-    expect(items.get('app /team/secret')?.text).toContain('secrets');
+    expect(items.get('app /team/secret')?.notes.join()).toContain('secret values are not imported');
     expect(items.get('app /old')?.notes).toEqual(['ignored keys: storeUrls']);
     expect(items.get('app /net/own')?.notes).toEqual([
       'needs agents with the network dcos',
@@ -85,7 +85,7 @@ describe('app import', () => {
     const { stderr, stdout } = await mesoctl(['app', 'import', login()], env);
     expect(stdout).toContain('app host: new, 1 instance.\n');
     expect(stdout).toContain('app volumes/csi: cannot run here: ');
-    expect(stderr).toMatch(/^\d+ definitions imported, 3 cannot run here\. See: mesoctl app list\./);
+    expect(stderr).toMatch(/^\d+ definitions imported, 1 cannot run here\. See: mesoctl app list\./);
     expect(stderr).toContain('Try: mesoctl app set APP --user root');
     await running(api, '/host', 1);
     expect(await (await requestApi(api, '/v2/pods')).json()).toMatchObject([

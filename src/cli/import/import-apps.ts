@@ -4,6 +4,7 @@
  */
 import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
+import { hasFiles } from '../../services/spec/secrets/file-map.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { appDisplayName } from '../app/app-name.js';
 import { parseTimeoutFlag } from '../args/client-flags.js';
@@ -35,9 +36,8 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
     const { console, services } = session;
     for (const warning of warnings) console.printMessage(warning);
     const present = await withinTimeout(timeoutMs, 'the existing definitions', async (signal) => ({
-      apps: await services.apps(signal),
+      ...(await readExisting(session, new Set(found.map(({ id }) => id)), signal)),
       groups: await services.groups(signal),
-      jobs: await services.jobs(signal),
       defaultUser: await services.defaultUser(signal),
       defaults: await services.accountDefaults(signal),
       nowMs: session.nowMs(),
@@ -56,6 +56,17 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
       );
     return items.some((item) => item.fate !== 'same' && !due.includes(item)) ? INCOMPLETE : 0;
   });
+}
+
+/** Lists the apps and jobs. Lists omit file contents, so a definition with files is fetched separately if its id is in `ids`. */
+async function readExisting({ services }: ServicesSession, ids: ReadonlySet<string>, signal: AbortSignal) {
+  const apps = [];
+  for (const app of await services.apps(signal))
+    apps.push(ids.has(app.id) && hasFiles(app.spec) ? await services.app(app.id, signal) : app);
+  const jobs = [];
+  for (const job of await services.jobs(signal))
+    jobs.push(ids.has(job.spec.id) && hasFiles(job.spec.run) ? await services.job(job.spec.id, signal) : job);
+  return { apps: apps.filter((app) => app !== undefined), jobs: jobs.filter((job) => job !== undefined) };
 }
 
 /**

@@ -13,6 +13,7 @@ import { hasDockerSemantics, type ImageWorkload } from '../../services/spec/imag
 import { jobWarnings } from '../../services/spec/jobs/job-warnings.js';
 import { readAppOrPod } from '../../services/spec/pods/read-pod.js';
 import type { GroupSettings } from '../../services/spec/read-group.js';
+import { type SpecWithSecrets, secretReferencesOf } from '../../services/spec/secrets/secret-references.js';
 import { isSpecErrors, type SpecErrors } from '../../services/spec/spec-errors.js';
 import { formatWarning, type OnWarnings } from '../../services/spec/warnings.js';
 import { describeChange } from '../app/describe-change.js';
@@ -82,7 +83,7 @@ function planApp(
     id,
     fate,
     text,
-    notes: [...needsOf(spec), ...userNotes(spec, defaultUser), ...left, ...warnings],
+    notes: [...needsOf(spec), ...secretNotes(spec), ...userNotes(spec, defaultUser), ...left, ...warnings],
     json,
   };
 }
@@ -96,6 +97,13 @@ function needsOf(spec: AppSpec): readonly string[] {
     ...(names.length === 0 ? [] : [`needs agents with the network ${names.join(' and ')}`]),
     ...(hasPersistentVolumes({ container }) ? ['its data is not migrated: its persistent volumes start empty'] : []),
   ];
+}
+
+/** Marathon and Metronome know only the names of secrets, so an import cannot copy their values. */
+function secretNotes(spec: SpecWithSecrets): readonly string[] {
+  const names = new Set(secretReferencesOf(spec).map(({ source }) => source.replace(/^\//, '')));
+  if (names.size === 0) return [];
+  return [`secret values are not imported: it starts once "mesoctl secret set" has created ${[...names].join(', ')}`];
 }
 
 /**
@@ -133,7 +141,11 @@ function planJob(
   const before = jobs.find((job) => job.spec.id === id);
   const spec = normalizeJobDefinition(json, nowMs, { before: before?.spec, defaults });
   if (isSpecErrors(spec)) return impossible({ kind, id }, spec);
-  const notes = [...userNotes(spec.run, defaultUser), ...jobWarnings(json, spec).map(formatWarning)];
+  const notes = [
+    ...secretNotes(spec.run),
+    ...userNotes(spec.run, defaultUser),
+    ...jobWarnings(json, spec).map(formatWarning),
+  ];
   if (before === undefined) return { kind, id, fate: 'new', text: 'new.', notes, json };
   const isEqual = isDeepEqual(before.spec, spec);
   return {

@@ -189,8 +189,14 @@ function usesOfContainer(written: unknown, isInGroup: boolean): readonly Feature
   const named = networks.filter(({ name }) => name !== undefined && name !== '');
   return [
     ...(type === 'DOCKER' ? [toFeatureUse('Docker Engine containers', checkPart({ docker }))] : []),
-    ...(own?.image === undefined ? [] : [toFeatureUse(nameOfImage(own.image), checkPart({ mesos: own }))]),
-    ...volumes.map((volume) => withoutEngine(toFeatureUse(nameOfVolume(volume), checkPart({ volumes: [volume] })))),
+    ...(own?.image === undefined
+      ? []
+      : [toFeatureUse(nameOfImage(own.image), checkPart({ mesos: own }), secretHint(own.image.docker?.config))]),
+    ...volumes.map((volume) =>
+      withoutEngine(
+        toFeatureUse(nameOfVolume(volume), checkPart({ volumes: [volume] }), secretHint(volume.source?.secret)),
+      ),
+    ),
     ...named.map((network) => useOfNetwork(network, checkPart({ network_infos: [network] }))),
     ...(named.length < networks.length && type !== 'DOCKER'
       ? [toFeatureUse('host networking', checkPart({ network_infos: networks.filter((one) => !named.includes(one)) }))]
@@ -204,6 +210,11 @@ function usesOfContainer(written: unknown, isInGroup: boolean): readonly Feature
       .filter(([, value]) => value !== undefined)
       .map(([field, value]) => withoutEngine(toFeatureUse(nameOfField(field), checkPart({ [field]: value })))),
   ];
+}
+
+/** Mesos resolves references with a module, whose values do not move to the new cluster. */
+function secretHint(secret: mesos.Secret | undefined): string | undefined {
+  return secret?.reference === undefined ? undefined : 'each referenced secret, created with mesoctl secret set';
 }
 
 /** Removes the hint about Docker from a feature, because it is reported once for the container. */
