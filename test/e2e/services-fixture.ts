@@ -1,5 +1,6 @@
 /** Starts clusters with services and queries them as a Marathon client does. */
 import { readdirSync, readFileSync } from 'node:fs';
+import { OperatorClient } from '../../src/client/operator-client.js';
 import { type Cluster, type Daemon, freePorts, startCluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
 
@@ -131,6 +132,13 @@ export async function waitForScheduler(master: Daemon): Promise<string> {
   const api = await waitForServicesApi(master);
   await (await requestApi(api, '/v2/apps')).arrayBuffer();
   return api;
+}
+
+export async function setSecret({ masters }: Cluster, name: string, value: string): Promise<void> {
+  const operator = new OperatorClient({
+    masters: masters.map(({ url }) => ({ host: new URL(url).hostname, port: Number(new URL(url).port) })),
+  });
+  await operator.setSecret({ name, value: Buffer.from(value) }).finally(() => operator.close());
 }
 
 export const SLEEP = { cmd: 'sleep 1000', cpus: 0.01, mem: 32 };

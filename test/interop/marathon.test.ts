@@ -1,6 +1,6 @@
 /** Third-party Marathon clients use the services API of three masters. One master schedules, and each client uses a different one. */
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
+import { type ServicesCluster, setSecret, startServicesCluster } from '../e2e/services-fixture.js';
 import { get, type Json } from '../harness/api.mjs';
 import { until } from '../harness/process.mjs';
 import { startNginx } from './nginx.js';
@@ -30,6 +30,12 @@ test('npm marathon-node 1.1.0 and marathon-event-bus-client 0.1.7 follow an app 
 
 test('python3-marathon parses every response and event, and recognizes every key', async () => {
   await runClient(cluster, PYTHON, ['marathon-python.py', ...cluster.apis.slice(0, 1)]);
+});
+
+test('apps and pods that python3-marathon sends get their secrets, and responses have no values', async () => {
+  const value = 'marker-of-python';
+  await setSecret(cluster, 'py/db', value);
+  await runClient(cluster, PYTHON, ['marathon-secrets.py', ...cluster.apis.slice(0, 1), value]);
 });
 
 test('Prometheus discovers every instance of an app through marathon_sd_configs', async () => {

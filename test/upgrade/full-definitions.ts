@@ -215,10 +215,65 @@ const JOB = {
   ],
 };
 
+const secrets = { pw: { source: 'shop/db@1' } };
+const password = { secret: 'pw' };
+const files = { 'tls.key': { secret: 'shop/tls.key', mode: '0440' }, logo: { content: 'AP8=', encoding: 'base64' } };
+const secretVolumes = [{ containerPath: 'password', ...password }];
+
+const SECRETS_APP = {
+  ...idle,
+  id: '/full/secrets',
+  secrets,
+  files,
+  env: { PASSWORD: password },
+  container: { type: 'MESOS', docker: { image: 'shop/web:1', pullConfig: password }, volumes: secretVolumes },
+  rollout: { onSecretChange: 'none' },
+};
+
+const SECRETS_POD = {
+  id: '/full/secrets-pod',
+  instances: 0,
+  secrets,
+  files,
+  environment: { PASSWORD: password },
+  volumes: [{ name: 'password', ...password }],
+  containers: [
+    {
+      name: 'web',
+      resources: {},
+      image: { id: 'shop/web:1', pullConfig: password },
+      environment: { OWN: password },
+      volumeMounts: [{ name: 'password', mountPath: 'password' }],
+      files: { '/etc/site.conf': { content: 'listen 80' } },
+    },
+  ],
+};
+
+const SECRETS_JOB = {
+  id: 'full-secrets',
+  run: {
+    image: 'shop/report:1',
+    pull_secret: 'shop/registry',
+    secrets,
+    files,
+    env: { PASSWORD: password },
+    volumes: secretVolumes,
+  },
+};
+
 export async function deployFullDefinitions(client: ClusterClient): Promise<void> {
   for (const app of [RESIDENT_APP, HOST_APP, DOCKER_APP, EXTERNAL_VOLUME_APP])
     await client.services('POST', '/v2/apps', app);
   for (const pod of [POD, RESIDENT_POD]) await client.services('POST', '/v2/pods', pod);
   await client.services('POST', '/v2/groups', { id: '/team', dependencies: ['/full'], enforceRole: true });
   await client.services('PUT', '/mesoctl/v1/jobs/full', JOB);
+  // Fixtures are also recorded from releases that lack this route and these features.
+  const { features } = await client.services('GET', '/mesoctl/v1/features').catch((error: Error) => {
+    if (!error.message.includes('404')) throw error;
+    return { features: [] };
+  });
+  if (!features.includes('secrets')) return;
+  await client.services('POST', '/v2/apps', SECRETS_APP);
+  await client.services('POST', '/v2/pods', SECRETS_POD);
+  await client.services('PUT', '/mesoctl/v1/jobs/full-secrets', SECRETS_JOB);
 }

@@ -131,10 +131,15 @@ function* healthCheckWarnings({ healthChecks = [] }: AppJson): Warnings {
 }
 
 function* volumeWarnings({ container }: AppJson, { instances }: AppSpec): Warnings {
-  for (const [i, { external, hostPath, persistent, secret }] of (container?.volumes ?? []).entries()) {
+  for (const [i, { containerPath, external, hostPath, persistent, secret }] of (container?.volumes ?? []).entries()) {
     const at = ['container', 'volumes', i];
     const [used, ...unused] = Object.entries({ persistent, external, secret, hostPath }).filter(([, value]) => value);
     for (const [key] of unused) yield { at: [...at, key], why: `ignored, because the volume also has "${used?.[0]}"` };
+    if (secret !== undefined && containerPath.startsWith('/') && container?.docker === undefined)
+      yield {
+        at: [...at, 'containerPath'],
+        why: 'without an image, this file must already exist on the agent: use a relative path',
+      };
     if (external !== undefined && (external.shared !== undefined || instances > 1))
       yield {
         at: [...at, 'external', 'shared'],

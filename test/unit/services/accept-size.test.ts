@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { buildFileVolumes } from '../../../src/services/placement/task/task-secrets.js';
 import { ServicesSimulation } from '../../sim/services/services-simulation.js';
 import { simpleMatch } from '../../sim/services/simple-match.js';
 import { appSpec } from '../../sim/services/specs.js';
@@ -23,4 +24,27 @@ it('launches instances that together exceed the size of one call in several ACCE
   world.advance(60_000);
   expect(Math.max(...sizes)).toBeLessThan(MAX_CALL_BYTES);
   expect(world.cluster.tasks.size).toBe(17);
+});
+
+it('counts files at their size in base64 when it fills an ACCEPT', () => {
+  const volumes = buildFileVolumes({ secrets: {}, files: { a: { content: 'x'.repeat(256 * 1024) } } });
+  const counts: number[] = [];
+  const world = new ServicesSimulation({
+    onEffect: (effect) => effect.kind === 'accept' && counts.push(effect.taskIds.length),
+    core: {
+      *match(input) {
+        const result = yield* simpleMatch(input);
+        const container = { type: 'MESOS', volumes } as const;
+        return { ...result, placed: result.placed.map((one) => ({ ...one, task: { ...one.task, container } })) };
+      },
+    },
+  });
+  world.cluster.addAgent('a1', 100);
+  world.ask({
+    type: 'apps',
+    apps: [{ id: '/wide', spec: appSpec('/wide', { instances: 17 }), basedOn: null }],
+    force: false,
+  });
+  world.advance(60_000);
+  expect(counts).toEqual([11, 6]);
 });

@@ -116,7 +116,8 @@ export class OfferManager implements OfferHandler {
 
   /** Like `reconsiderOffers`, for an agent that has announced support for secrets. It does nothing in a cluster that uses none. */
   reconsiderOffersForSecrets(): void {
-    if (this.#rolesWithSecrets.size > 0) this.reconsiderOffers([...this.#rolesWithSecrets]);
+    if (this.#rolesWithSecrets.size === 0) return;
+    this.reconsiderOffers([...this.#demand.roles].filter((role) => this.#rolesWithSecrets.has(role)));
     this.#rolesWithSecrets.clear();
   }
 

@@ -25,7 +25,8 @@ export function keys(base: Json, prefix: string, values: Json, scenario?: string
 
 export const LABELS = { team: 'shop' };
 export const VERSION = '2026-01-02T10:00:00.000Z';
-export const NO_SECRETS = 'There is no secret store.';
+export const SECRETS = { secrets: { s: { source: '/s' } } };
+export const SECRET = supported('s', undefined, SECRETS);
 export const PLAIN_HTTP = 'Mesos runs such a check over HTTP only.';
 export const extension = (value: unknown) => supported(value, 'An [extension](docs/services.md#files) of mesoctl.');
 
@@ -40,10 +41,6 @@ export const ROLE = different(
 export const PORT_LABELS = different(
   LABELS,
   'They are published with the task. `VIP_0` and similar labels have no effect and get a warning: only DC/OS has virtual IPs. Use [DNS](docs/services.md#dns).',
-);
-export const PULL_CONFIG = refused(
-  { secret: 's' },
-  `${NO_SECRETS} Give the agent [registry credentials](docs/containers.md#registries).`,
 );
 export const ARTIFACT = { uri: '/b.tgz', extract: false, executable: true, cache: true, destPath: 'b' };
 export const LIMITS = { cpus: 'unlimited', mem: 512 };
@@ -93,6 +90,32 @@ export function rolloutKeys(base: Json): KeyRow[] {
       'update',
     ),
     ...keys(having({ canary: 1 }), 'rollout.', { autoPromote: extension(true) }, 'update'),
+    ...keys(
+      { ...having({}), files: { key: { secret: 's' } } },
+      'rollout.',
+      { onSecretChange: extension('none') },
+      'secret change',
+    ),
     ...keys(late, 'rollout.', { deadlineSeconds: extension(60), onFailure: extension('none') }, 'update'),
+  ];
+}
+
+export function secretSourceKeys(base: Json, envKey: string): KeyRow[] {
+  const note =
+    'It names a [secret of the cluster](docs/services.md#secrets-and-configuration-files). An invalid name is refused. Tasks wait for a missing secret.';
+  return keys({ ...base, [envKey]: { A: { secret: 'X' } }, secrets: { X: { source: '/a' } } }, 'secrets.*.', {
+    source: different('/b', note),
+  });
+}
+
+/** `having` returns a definition with the given keys at `prefix`. */
+export function fileKeys(having: (fields: Json) => Json, prefix = ''): KeyRow[] {
+  const from = refused('a.conf', 'Only `mesoctl app deploy` reads local files.');
+  return [
+    ...keys(having({}), `${prefix}files.*.`, { content: extension('text'), secret: extension('s'), from }),
+    ...keys(having({ files: { X: { content: 'text' } } }), `${prefix}files.*.`, {
+      encoding: extension('base64'),
+      mode: extension('0440'),
+    }),
   ];
 }

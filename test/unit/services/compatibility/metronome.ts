@@ -1,4 +1,6 @@
 /** Metronome's keys and routes, for docs/marathon-compatibility.md. */
+
+import { fileKeys } from './marathon-keys.js';
 import type { Json, KeyRow, Row, Section, Status } from './rows.js';
 
 /** The simulated agent offers only CPUs. */
@@ -22,7 +24,8 @@ function key(name: string, base: Json, value: unknown, status: Status = 'support
   return { name, base, value, status, ...(note === undefined ? {} : { note }) };
 }
 
-const NO_SECRETS = 'There is no secret store for jobs.';
+const secrets = { X: { source: '/a' } };
+const SECRET = job({ secrets, env: { A: { secret: 'X' } } });
 
 export const jobKeys: readonly KeyRow[] = [
   key('id', PLAIN, 'team.report'),
@@ -52,8 +55,8 @@ export const jobKeys: readonly KeyRow[] = [
   key('run.gpus', PLAIN, 1),
   key('run.user', PLAIN, 'www-data', 'different', "The default is the same as for apps, not the scheduler's own user."),
   key('run.env', PLAIN, { A: '1' }),
-  key('run.env.*.secret', PLAIN, 'a', 'refused', NO_SECRETS),
-  key('run.secrets', PLAIN, { a: { source: '/a' } }, 'refused', NO_SECRETS),
+  key('run.env.*.secret', SECRET, 'X'),
+  key('run.secrets.*.source', SECRET, '/b', 'supported', 'As in Metronome, every declaration must be used.'),
   key('run.artifacts[].uri', ARTIFACT, 'http://files.test/b'),
   key('run.artifacts[].extract', ARTIFACT, false),
   key('run.artifacts[].executable', ARTIFACT, true),
@@ -76,7 +79,16 @@ export const jobKeys: readonly KeyRow[] = [
     'It is also mounted for a job without an image, where Metronome ignores it.',
   ),
   key('run.volumes[].mode', VOLUME, 'RW'),
-  key('run.volumes[].secret', VOLUME, 'a', 'refused', NO_SECRETS),
+  {
+    ...key(
+      'run.volumes[].secret',
+      PLAIN,
+      'X',
+      'different',
+      'It also works with `docker`, for which Metronome refuses it.',
+    ),
+    along: job({ secrets, volumes: [{ containerPath: 'key' }] }),
+  },
   key('run.networks[].mode', PLAIN, 'container/bridge'),
   key('run.networks[].name', NETWORK, 'b'),
   key('run.networks[].labels', NETWORK, { a: 'b' }),
@@ -152,6 +164,8 @@ export const ownJobKeys: readonly KeyRow[] = [
   key('run.retries', PLAIN, 1),
   key('run.timeout', PLAIN, '2s'),
   key('run.role', PLAIN, 'team'),
+  key('run.pull_secret', IMAGE, 's'),
+  ...fileKeys(job, 'run.'),
   key('run.artifacts[].destPath', ARTIFACT, 'b'),
   key('run.volumes[].persistent', VOLUME, { size: 1 }, 'refused'),
   key('run.volumes[].external', VOLUME, { name: 'a', provider: 'dvdi' }, 'refused'),

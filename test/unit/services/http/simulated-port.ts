@@ -1,6 +1,7 @@
 /** The real HTTP port, core and placement over one simulated agent, in virtual time. */
 import { type Instance, liveTaskIds } from '../../../../src/services/core/model.js';
 import type { ProbeResult, PublishedEvent } from '../../../../src/services/core/protocol.js';
+import { FeatureGate, type FeatureGateOptions } from '../../../../src/services/shell/feature-gate.js';
 import { RequestDispatcher } from '../../../../src/services/shell/request-dispatcher.js';
 import type { TaskState } from '../../../../src/wire/gen/mesos.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
@@ -20,7 +21,7 @@ export const POD = {
   containers: [{ name: 'main', exec: { command: { shell: './serve' } }, resources: { cpus: 0.1, mem: 32 } }],
 };
 
-export async function startSimulatedPort() {
+export async function startSimulatedPort(cluster?: Omit<FeatureGateOptions, 'machine'>) {
   const events: PublishedEvent[] = [];
   const world = new ResidentSimulation({
     onEffect: (effect) => {
@@ -30,6 +31,7 @@ export async function startSimulatedPort() {
   });
   const dispatcher: RequestDispatcher = new RequestDispatcher({
     machine: world.core,
+    gate: cluster && new FeatureGate({ ...cluster, machine: world.core }),
     listedRoles: () => undefined,
     post: (event) => {
       world.post(event);

@@ -1,0 +1,59 @@
+/** New features of definitions in a cluster with masters or agents of an earlier release. */
+import { expect, it, vi } from 'vitest';
+import { POD, startSimulatedPort, WEB } from './simulated-port.js';
+
+const files = { a: { content: 'text' } };
+const mastersWith = (features: number | undefined) => [
+  { name: 'm1', features: 5 },
+  { name: 'm2', features },
+];
+
+async function start(features: number | undefined) {
+  const listMasters = vi.fn(async () => mastersWith(features));
+  return { listMasters, ...(await startSimulatedPort({ listMasters, agentLacksSecretSupport: () => true })) };
+}
+
+it.each([
+  ['POST', '/v2/apps', { ...WEB, secrets: { s: { source: 's' } } }],
+  ['POST', '/v2/pods', { ...POD, files }],
+  ['PUT', '/v2/groups/shop', { apps: [{ ...WEB, rollout: { onSecretChange: 'none' } }] }],
+  ['PUT', '/mesoctl/v1/dry-run/apps', [{ ...WEB, files }]],
+  ['POST', '/v1/jobs', { id: 'report', run: { cmd: 'report', files } }],
+])('%s %s answers 409 and names the older master', async (method, path, body) => {
+  const { ask, world } = await start(4);
+  expect(await ask(method, path, body)).toMatchObject({
+    status: 409,
+    text: expect.stringContaining('master m2 runs an earlier release'),
+  });
+  expect(world.core.view.apps.size).toBe(0);
+});
+
+it('queries the masters only for a change that starts to use a feature', async () => {
+  const { ask, listMasters } = await start(5);
+  await ask('POST', '/v2/apps', { ...WEB, files });
+  listMasters.mockRejectedValue(new Error('no leader'));
+  expect((await ask('PUT', `/v2/apps${WEB.id}?force=true`, { instances: 0 })).status).toBe(200);
+  expect((await ask('POST', '/v2/apps', { ...WEB, id: '/plain' })).status).toBe(201);
+  expect((await ask('POST', '/v2/pods', { ...POD, files })).status).toBe(503);
+});
+
+it('lets a master of an unknown release block only the first use', async () => {
+  const { ask, listMasters } = await start(undefined);
+  expect((await ask('POST', '/v2/apps', { ...WEB, files })).text).toContain('release of master m2 is unknown');
+  listMasters.mockResolvedValueOnce(mastersWith(5));
+  await ask('POST', '/v2/apps', { ...WEB, files });
+  expect((await ask('POST', '/v2/pods', { ...POD, files })).status).toBe(201);
+});
+
+it('refuses files for an app whose volumes are on an older agent', async () => {
+  const { ask, report } = await start(5);
+  await ask('POST', '/v2/apps', {
+    ...WEB,
+    container: { type: 'MESOS', volumes: [{ containerPath: 'data', persistent: { size: 10 } }] },
+  });
+  report('TASK_RUNNING');
+  expect(await ask('PUT', `/v2/apps${WEB.id}?force=true`, { files })).toMatchObject({
+    status: 409,
+    text: expect.stringContaining('upgrade that agent first'),
+  });
+});
