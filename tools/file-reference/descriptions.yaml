@@ -23,6 +23,21 @@ executable: Makes the file executable.
 cache: Keeps the file in the agent's download cache.
 destPath: The file's path in the sandbox.
 
+# Secrets and files
+secret: A key of `secrets`, or the name of a secret. `NAME@3` selects version 3.
+volumes.secret: Mounts this secret as one read-only file. It is a key of `secrets`, or the name of a secret.
+secrets: Declares keys for [secrets](docs/services.md#secrets-and-configuration-files). A file can also use a secret's name directly.
+secrets.source: The name of the secret.
+pull_secret: The secret with the registry credentials, in the format of Docker's `config.json`.
+pod.pull_secret: The secret with the registry credentials for each image that has no `pullConfig`.
+pullConfig: The long form of `pull_secret`.
+files: Read-only [files](docs/services.md#secrets-and-configuration-files) by path. A relative path is in the sandbox, and an absolute path needs an image.
+pod.files: Read-only [files](docs/services.md#secrets-and-configuration-files) that every container gets, by path.
+files.from: A local file or directory, relative to the definition file. The command reads it.
+files.content: The content of the file.
+files.encoding: Marks `content` as encoded binary data.
+files.mode: Octal permission bits with a leading zero. The default is `0400` for a secret and `0444` for other files.
+
 # Resources and placement
 instances: The number of instances. If you omit it, an existing app keeps its count.
 cpus: The number of CPUs, which can be fractional.
@@ -157,6 +172,8 @@ on_failure: The action after a failed update. With `none`, the update keeps tryi
 onFailure: The API's name for `on_failure`.
 drain: The time between an instance's removal from service discovery and its stop.
 drainSeconds: The API's name for `drain`.
+on_secret_change: Selects whether a new version of a secret replaces the instances. The default is `restart`.
+onSecretChange: The API's name for `on_secret_change`.
 upgradeStrategy: &upgrade Capacity limits during an update. Persistent volumes [change the defaults](docs/services.md#restrictions).
 upgrade: *upgrade
 minimumHealthCapacity: The fraction of the instances that stays ready.
@@ -253,10 +270,7 @@ history: *ignored
 historySummary: *ignored
 
 # Keys that are rejected
-secret: &unsupported Not supported.
-secrets: *unsupported
-pullConfig: *unsupported
-credential: *unsupported
+credential: &unsupported Not supported.
 pod.linuxInfo: *unsupported
 job.dependencies: *unsupported
 run.volumes.persistent: *unsupported

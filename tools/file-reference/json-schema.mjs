@@ -73,10 +73,11 @@ export function isScalar(value) {
   return value !== undefined && typeof value !== 'object';
 }
 
-/** Returns the keys directly below a schema, looking through lists and alternatives. */
+/** Returns the keys directly below a schema, looking through lists, maps and alternatives. */
 export function membersOf(schema) {
   if (/^(Deprecated|Not supported)/.test(schema.description ?? '')) return [];
   if (schema.items !== undefined) return membersOf(schema.items);
+  if (typeof schema.additionalProperties === 'object') return membersOf(schema.additionalProperties);
   if (schema.anyOf !== undefined) return schema.anyOf.flatMap(membersOf);
   return Object.entries(schema.properties ?? {}).map(([name, member]) => ({
     name,
