@@ -268,10 +268,12 @@ export async function deployFullDefinitions(client: ClusterClient): Promise<void
   await client.services('POST', '/v2/groups', { id: '/team', dependencies: ['/full'], enforceRole: true });
   await client.services('PUT', '/mesoctl/v1/jobs/full', JOB);
   // Fixtures are also recorded from releases that lack this route and these features.
-  const { features } = await client.services('GET', '/mesoctl/v1/features').catch((error: Error) => {
-    if (!error.message.includes('404')) throw error;
-    return { features: [] };
-  });
+  const { features } = await client
+    .services('GET', '/mesoctl/v1/features')
+    .catch((error: Error & { status?: number }) => {
+      if (error.status !== 404) throw error;
+      return { features: [] };
+    });
   if (!features.includes('secrets')) return;
   await client.services('POST', '/v2/apps', SECRETS_APP);
   await client.services('POST', '/v2/pods', SECRETS_POD);

@@ -39,3 +39,16 @@ test("an account that the master refuses gets the scheduler's count of declined 
   const { summary } = await explainAppPlacement(session as never, report as never, new AbortController().signal);
   expect(summary).toMatch(/^Checked 3 offers: 3 .* CPU\. Only an account/);
 });
+
+test('explains that an app with files needs an upgraded agent', () => {
+  const offers = {
+    processed: 1,
+    unused: 1,
+    rejects: [{ reason: 'UnfulfilledConstraint', declined: 1, processed: 1 }],
+  } as const;
+  const report = {
+    spec: appSpec('/web', { files: { a: { content: '' } } }),
+    wait: { count: 1, since: 0, delayLeftMs: 0, offers },
+  };
+  expect(withSchedulerReasons({ summary: '', reasons: [FILTERED] }, report).first_step).toBe('Upgrade an agent.');
+});

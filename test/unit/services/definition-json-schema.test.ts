@@ -9,7 +9,9 @@ const readDoc = (name: string) => readFileSync(new URL(`../../../docs/${name}`, 
 const matchesSchema = new Ajv({ strictTypes: false }).compile(JSON.parse(readDoc('definition.schema.json')));
 
 function acceptance(document: Document) {
-  const result = parseDefinitionDocument(document.toJS(), (path) => {
+  // `app deploy` replaces `from` with the file's content before it calls the parser.
+  const resolved = JSON.parse(JSON.stringify(document.toJS()).replaceAll('"from":', '"content":'));
+  const result = parseDefinitionDocument(resolved, (path) => {
     const node = document.getIn(path, true);
     return isScalar(node) ? node.source : undefined;
   });

@@ -69,7 +69,7 @@ const deployments = fc.record({
     .map((all) => Object.fromEntries(all.map((app, at) => [`/app${at}`, at % 5 === 0 ? null : app]))),
 }) satisfies fc.Arbitrary<Deployment>;
 const jobs = fc
-  .record({ spec: fc.record({ id: uuids }), version: texts, nextDueAt: times })
+  .record({ spec: fc.record({ id: uuids, run: fc.record({ cmd: texts }) }), version: texts, nextDueAt: times })
   .map((job) => job as unknown as Job);
 const runs = fc
   .record({
@@ -78,7 +78,7 @@ const runs = fc
     dueAt: times,
     attempt: fc.nat(),
     state: fc.constant('running'),
-    spec: fc.record({ id: uuids }),
+    spec: fc.record({ id: uuids, run: fc.record({ cmd: texts }) }),
   })
   .map((run) => run as unknown as Run);
 

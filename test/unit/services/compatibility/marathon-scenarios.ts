@@ -119,6 +119,12 @@ export const SCENARIOS: Readonly<Record<string, (spec: AppSpec) => unknown>> = {
       .run(4)
       .deploy([spec])
       .run(15).events,
+  'secret change': (spec) => {
+    const timeline = new Timeline();
+    timeline.world.secrets.set('s', 'old');
+    timeline.deploy([spec]).run(4).world.secrets.set('s', 'new');
+    return timeline.run(4).events;
+  },
   // A service port has no effect on the task. It is only assigned, and published for load balancers.
   'service ports': (spec) =>
     servicePortsOf(assignServicePorts(spec, undefined, new Set(), { next: () => 0 }) as AppSpec),
