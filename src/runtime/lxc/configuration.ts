@@ -74,10 +74,10 @@ function userLines({ gid, groups, uid }: UserIds): readonly (readonly [string, s
   ];
 }
 
-/** Quotes a value. LXC strips one pair of quotes and has no escapes, so line breaks are rejected. */
+/** Quotes a value. LXC strips one pair of quotes and has no escapes, so CR and LF, which both end a line, are rejected. */
 function writeLine([key, value]: readonly [key: string, value: string | number]): string {
   if (typeof value === 'number') return `lxc.${key} = ${value}\n`;
-  if (/[\n\0]/.test(value))
+  if (/[\r\n\0]/.test(value))
     throw new MesoError('LAUNCH_FAILED', `LXC containers do not support a line break in ${value.split('=', 1)[0]}`);
   return `lxc.${key} = "${value}"\n`;
 }
