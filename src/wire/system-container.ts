@@ -36,5 +36,11 @@ export function systemContainerNetworks(
 export function imageOfContainer(container: mesos.ContainerInfo | undefined): mesos.Image | undefined {
   if (container === undefined || !isSystemContainer(container)) return container?.mesos?.image;
   const { force_pull_image: isForced, image = '' } = container.docker ?? {};
-  return { type: 'DOCKER', docker: { name: image }, cached: isForced !== true };
+  const config = pullSecretOf(container);
+  return { type: 'DOCKER', docker: { name: image, ...(config && { config }) }, cached: isForced !== true };
+}
+
+/** Returns the image pull secret. DockerInfo has no such field, so containers of type DOCKER use that of type MESOS. */
+export function pullSecretOf(container: mesos.ContainerInfo): mesos.Secret | undefined {
+  return container.mesos?.image?.docker?.config;
 }

@@ -279,13 +279,13 @@ describe('a command task', () => {
   it.each([
     ['container.docker', { container: { type: 'DOCKER', docker: { image: 'alpine' } } }],
     ['container.mesos.image.type APPC', mesos({ mesos: { image: { type: 'APPC', appc: { name: 'alpine' } } } })],
-    ['container.volumes', mesos({ volumes: [{ mode: 'RW', container_path: 'p', source: SECRET }] })],
+    ['no secret x', mesos({ volumes: [{ mode: 'RW', container_path: 'p', source: SECRET }] })],
     ['no network "net"', mesos({ network_infos: [{ name: 'net' }] })],
     ['limits.cpus', { limits: { cpus: { value: 1 } } }],
     ['limits.mem', { limits: { mem: { value: 64 } } }],
     ['gpus', { resources: scalars({ cpus: 0.1, mem: 32, gpus: 1 }) }],
     [
-      'command.environment.variables.secret',
+      'no secret x for role *',
       {
         command: {
           value: 'touch ran',

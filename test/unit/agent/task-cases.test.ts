@@ -201,10 +201,6 @@ describe('a task that Mesos does not run', () => {
   test.each<[string, Fields]>([
     ['a command without a value', { command: {} }],
     [
-      'a reference to a secret',
-      withVariable({ name: 'A', type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: 'x' } } }),
-    ],
-    [
       'a published port that it was not offered',
       inDocker({ docker: { image: 'x', network: 'BRIDGE', port_mappings: MAPPING } }),
     ],

@@ -1,4 +1,5 @@
 /** A master core with an in-memory registry and a clock that only the test advances. */
+
 import { assert } from '../../../../src/base/assert.js';
 import { seededRandom } from '../../../../src/base/random.js';
 import { createMasterCore, type MasterCore } from '../../../../src/daemon/master/core/master-core.js';
@@ -11,6 +12,7 @@ import type {
   RegistryState,
   RequestId,
 } from '../../../../src/daemon/master/core/protocol.js';
+import type { Secrets } from '../../../../src/daemon/master/core/secrets.js';
 import { applyOperation } from '../../../../src/daemon/master/registry/registry-machine.js';
 import type { Allocator } from '../../../../src/offers/allocator/allocator.js';
 import { ANONYMOUS_CALLER, type Caller } from '../../../../src/security/caller.js';
@@ -62,6 +64,7 @@ export interface HarnessOptions {
   readonly masterId?: string;
   readonly allocator?: Allocator;
   readonly approver?: Approver;
+  readonly secrets?: Secrets;
   readonly stepBudget?: number;
   readonly seed?: number;
   /** Monotonic and wall clock at the start, ms after START_UNIX_MS. */
@@ -116,6 +119,7 @@ export class Harness {
       masterInfo: this.masterInfo,
       allocator: options.allocator ?? new BookkeepingAllocator(),
       approver: options.approver ?? ALLOW_ALL_APPROVER,
+      secrets: options.secrets,
       random: seededRandom(options.seed ?? 1),
       startedAt: this.now(),
       stepBudget: options.stepBudget,

@@ -26,6 +26,8 @@ export interface AcceptCallContext {
   paid: Resources[];
   /** Task resources not yet added to the framework's `AgentAllocation`. */
   used: Resources[];
+  /** Total size of the secret values that the launches so far have resolved. */
+  secretBytes: number;
 }
 
 /**

@@ -136,6 +136,7 @@ function applyOperations(
     normalizer: new TaskNormalizer(framework.id, role),
     paid: [],
     used: [],
+    secretBytes: 0,
   };
   for (const operation of operations) applyOne(scope, operation);
   flushLaunchAccounting(scope);

@@ -1,6 +1,7 @@
 /**
  * Handles LAUNCH_GROUP, which launches a task group atomically under one executor. See docs/protocol.md#task-groups.
  */
+
 import { isRejection } from '../../../../base/rejection.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { sendToAgent } from '../events/agent.js';
@@ -11,6 +12,7 @@ import { type NormalizedTask, normalizeExecutor } from '../validation/normalizat
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport } from './docker-semantics.js';
 import { recordExecutorIfNew, recordLaunchedTask, refuseTask } from './launch.js';
+import { resolveLaunchSecrets } from './launch-secrets.js';
 
 export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
   const { context, framework, agent, role } = scope;
@@ -53,10 +55,15 @@ export function launchGroup(scope: AcceptCallContext, operation: mesos.Offer_Ope
     refuseAll(error);
     return;
   }
+  const infos = tasks.map(({ info }) => info);
+  const secrets = resolveLaunchSecrets(scope, infos, executor);
+  if (isRejection(secrets)) {
+    refuseAll(secrets.message);
+    return;
+  }
   const launch_executor = recordExecutorIfNew(scope, executor);
   for (const task of tasks) recordLaunchedTask(scope, task);
   countOperation(framework, 'LAUNCH_GROUP');
-  const infos = tasks.map(({ info }) => info);
-  const run_tasks = { framework_info: framework.info, tasks: infos, executor, group: true, launch_executor };
+  const run_tasks = { framework_info: framework.info, tasks: infos, executor, group: true, launch_executor, secrets };
   sendToAgent(context, agent, { run_tasks });
 }

@@ -2,6 +2,7 @@
  * Handles LAUNCH, treating each task independently. A valid task is recorded, deducted from the offers and sent to the
  * agent. An invalid one gets TASK_ERROR and consumes nothing. See docs/protocol.md#task-validation.
  */
+
 import { isRejection } from '../../../../base/rejection.js';
 import type { ResourceEntry } from '../../../../offers/resources/resource-kind.js';
 import { Resources } from '../../../../offers/resources/resources.js';
@@ -21,6 +22,7 @@ import type { NormalizedTask } from '../validation/normalization.js';
 import { validateLaunch } from '../validation/task.js';
 import type { AcceptCallContext } from './accept-scope.js';
 import { validateAgentSupport, withDefaultHostUser } from './docker-semantics.js';
+import { resolveLaunchSecrets } from './launch-secrets.js';
 
 export function launchTasks(scope: AcceptCallContext, operation: mesos.Offer_Operation): void {
   const tasks = operation.launch?.task_infos ?? [];
@@ -51,10 +53,15 @@ function launchTask(scope: AcceptCallContext, prepared: NormalizedTask): void {
     return;
   }
   const { executor } = task;
+  const secrets = resolveLaunchSecrets(scope, [task], executor);
+  if (isRejection(secrets)) {
+    refuseTask(scope, task, 'REASON_TASK_INVALID', secrets.message);
+    return;
+  }
   const launch_executor = executor !== undefined && recordExecutorIfNew(scope, executor);
   recordLaunchedTask(scope, prepared);
   countOperation(framework, 'LAUNCH');
-  const run_tasks = { framework_info: framework.info, tasks: [task], executor, group: false, launch_executor };
+  const run_tasks = { framework_info: framework.info, tasks: [task], executor, group: false, launch_executor, secrets };
   sendToAgent(context, agent, { run_tasks });
 }
 

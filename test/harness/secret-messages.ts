@@ -1,0 +1,26 @@
+/** Builds the parts of a task that use secrets, and searches directories for leaked values. */
+import { spawnSync } from 'node:child_process';
+import type * as mesos from '../../src/wire/gen/mesos.js';
+
+export function secretReference(name: string, key?: string): mesos.Secret {
+  return { type: 'REFERENCE', reference: { name, key } };
+}
+
+export function secretValue(content: string | Uint8Array): mesos.Secret {
+  return { type: 'VALUE', value: { data: Buffer.from(content) } };
+}
+
+export function secretVolume(container_path: string, secret: mesos.Secret): mesos.Volume {
+  return { container_path, mode: 'RO', source: { type: 'SECRET', secret } };
+}
+
+export function commandWithSecrets(value: string, secrets: Readonly<Record<string, mesos.Secret>>): mesos.CommandInfo {
+  const variables = Object.entries(secrets).map(([name, secret]) => ({ name, type: 'SECRET' as const, secret }));
+  return { value, environment: { variables } };
+}
+
+/** Lists the files below `directory` that contain the text, plain or as base64. Links below it are not followed. */
+export function filesContaining(directory: string, text: string): readonly string[] {
+  const args = ['-rlF', '-e', text, '-e', btoa(text), directory];
+  return spawnSync('grep', args, { encoding: 'utf8' }).stdout.split('\n').filter(Boolean);
+}
