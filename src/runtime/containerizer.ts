@@ -2,9 +2,11 @@
  * The agent's interface to containers. The agent's core decides; a containerizer executes and reports. Each container
  * type has an implementation, and `composing-containerizer.ts` composes them.
  */
+
 import type { Duplex } from 'node:stream';
 import type { Address } from '../net/address.js';
 import type { LabelledCause } from '../wire/failure-cause.js';
+import type { FileModes } from '../wire/file-modes.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type { ContainerizerName } from './containerizer-names.js';
 import type { ContainerRootfs, DockerProcessSettings, Rlimit, StreamsSpec } from './launcher/launch-plan.js';
@@ -74,6 +76,8 @@ export interface ContainerSpec {
   readonly program?: string | undefined;
   /** The complete environment of the task. */
   readonly environment: Readonly<Record<string, string>>;
+  /** Names of the variables in `environment` that `ContainerProcess.description` must not reveal. */
+  readonly secretVariables?: readonly string[] | undefined;
   /** Working directory, which holds stdout and stderr. It exists and is owned by `user` when `launch` returns. */
   readonly sandboxDir: string;
   /** Volumes in addition to those of `containerInfo`. None is nested in another. */
@@ -111,6 +115,8 @@ export interface ContainerSpec {
   /** Network aliases in addition to the hostname. Invalid hostnames are ignored. */
   readonly names?: readonly string[] | undefined;
   readonly containerInfo?: mesos.ContainerInfo | undefined;
+  /** Permissions of the secret volumes in `containerInfo`. */
+  readonly fileModes?: FileModes | undefined;
   /**
    * If true, the launch fails unless the program's start is confirmed. Otherwise the termination reports whether it
    * started, and the launch may be retried.
@@ -152,6 +158,7 @@ export interface ContainerCheckpoint {
 export interface ContainerToRecover extends ContainerCheckpoint {
   /** The parent given at launch, with its current size. */
   readonly within?: ContainerSpec['within'];
+  readonly secretVariables?: ContainerSpec['secretVariables'];
   readonly containerInfo?: mesos.ContainerInfo | undefined;
   readonly resources?: Pick<ContainerSpec, 'requests' | 'limits'> | undefined;
 }

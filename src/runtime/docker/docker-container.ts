@@ -47,7 +47,7 @@ export interface DockerContainerDeps {
 }
 
 /** The container fields that are known without querying Docker. */
-type Known = Pick<ContainerSpec, 'containerId' | 'containerInfo' | 'sandboxDir'>;
+type Known = Pick<ContainerSpec, 'containerId' | 'containerInfo' | 'sandboxDir' | 'secretVariables'>;
 
 /** Timeout for starting a container. It allows for a restart of Docker. */
 const START_TIMEOUT_MS = 60_000;
@@ -73,6 +73,7 @@ const SIGKILL = 9;
 export class DockerContainer {
   readonly containerId: string;
   readonly containerInfo: ContainerSpec['containerInfo'];
+  readonly secretVariables: ContainerSpec['secretVariables'];
   readonly sandboxDir: string;
   /** The container's name in Docker. */
   readonly name: string;
@@ -89,12 +90,13 @@ export class DockerContainer {
   #isLaunching = false;
 
   constructor(
-    { containerId, containerInfo, sandboxDir }: Known,
+    { containerId, containerInfo, sandboxDir, secretVariables }: Known,
     resources: DockerContainer['resources'],
     deps: DockerContainerDeps,
   ) {
     this.containerId = containerId;
     this.containerInfo = containerInfo;
+    this.secretVariables = secretVariables;
     this.sandboxDir = sandboxDir;
     this.name = containerName(containerId);
     this.resources = resources;

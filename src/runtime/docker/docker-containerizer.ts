@@ -46,6 +46,7 @@ import { buildDockerContainerCheckpoint } from './engine-checkpoint.js';
 import { toMesosNetworkInfos } from './network-infos.js';
 import { populateVolumes } from './populate-volumes.js';
 import { DockerReconnector, dockerTimeoutSignal, isDockerUnavailable } from './reconnect.js';
+import { chownToContainerUser } from './secret-file-owner.js';
 import { isAtPidsLimit, parseDockerStatistics, parseUnreclaimableMemoryBytes } from './statistics.js';
 
 export interface DockerContainerizerOptions extends Omit<DockerContainerDeps, 'reconnector' | 'closing' | 'warnings'> {
@@ -250,6 +251,7 @@ export class DockerContainerizer implements NonMesosContainerizer {
     await this.#requireLimits(spec);
     const secretFiles = await createLaunchFiles(spec, this.#secrets);
     const config = buildContainerConfig(spec, { runtimeDir: agentDir, enableCfs, pidsLimit, secretFiles });
+    await chownToContainerUser(this.#options.engine, spec.containerId, config, [...secretFiles.values()]);
     if (spec.docker !== undefined) {
       // The mode that a volume takes from the image may admit any user of the host.
       const directories = (spec.volumes ?? []).map(({ source }) => source);
@@ -374,8 +376,15 @@ function processOf(container: DockerContainer): ContainerProcess {
     checkpoint: buildDockerContainerCheckpoint(container),
     networks: inspected && toMesosNetworkInfos(inspected, containerInfo),
     // This is the format of `docker inspect`.
-    description: inspected && Buffer.from(JSON.stringify([inspected])),
+    description: inspected && Buffer.from(JSON.stringify([withoutVariables(inspected, container.secretVariables)])),
   };
+}
+
+/** Removes variables from an inspection result, which is checkpointed and sent to the scheduler. */
+function withoutVariables(inspected: EngineContainer, names: readonly string[] | undefined): EngineContainer {
+  if (names === undefined) return inspected;
+  const Env = inspected.Config.Env?.filter((entry) => !names.some((name) => entry.startsWith(`${name}=`)));
+  return { ...inspected, Config: { ...inspected.Config, Env } };
 }
 
 /**

@@ -40,7 +40,7 @@ export async function ensureDockerImage(
     await engine.pull({ image, credentials: found && credentialsOf(found, name), onProgress }, signal);
   } catch (error) {
     if (!(error instanceof MesoError) || !REFUSED.test(error.message)) throw error;
-    const missing = `provide credentials for ${name}: fetch .docker/config.json with the task, or set --docker-config on the agent`;
+    const missing = `provide credentials for ${name}: set a pull secret, fetch .docker/config.json with the task, or set --docker-config on the agent`;
     const advice = found === undefined ? missing : credentialsAdvice({ credentials: found, name });
     throw new MesoError('IMAGE_FAILED', error.message, { cause: error, suggestions: [advice] });
   }

@@ -2,9 +2,11 @@
  * The HTTP client for the Docker Engine API. Each call has its own connection, because many last as long as a
  * container.
  */
+import { posix } from 'node:path';
 import type { Duplex } from 'node:stream';
 import { MesoError } from '../../../base/error.js';
 import type { SocketEndpoint } from '../../../net/socket-endpoint.js';
+import { TarReader } from '../../archive/tar-reader.js';
 import { chooseApiVersion, type SupportedApiVersions } from './api-version.js';
 import { DockerRequest, type DockerRequestOptions } from './docker-request.js';
 import type {
@@ -35,6 +37,8 @@ export interface DockerTimeouts {
 const DEFAULT_TIMEOUTS: DockerTimeouts = { responseMs: 120_000, pullMs: 300_000 };
 const MAX_RESPONSE_BYTES = 16 << 20;
 const MAX_MESSAGE_CHARS = 2000;
+const MAX_SYMLINKS = 8;
+const [TAR_FILE, TAR_SYMLINK] = ['0', '2'];
 const ERROR_PREFIX = 'Docker daemon error: ';
 const WRONG_VERSION = /client version \S+ is too (old|new)/;
 const UPGRADE = { connection: 'Upgrade', upgrade: 'tcp' };
@@ -105,6 +109,25 @@ export class DockerEngineClient implements DockerEngine {
   async findContainer(container: string, signal?: AbortSignal): Promise<EngineContainer | undefined> {
     const { body } = await this.#request({ method: 'GET', path: pathOf(container, '/json'), signal }, NOT_FOUND);
     return body as EngineContainer | undefined;
+  }
+
+  async readFile(container: string, path: string, linksLeft = MAX_SYMLINKS): Promise<string> {
+    const options: DockerRequestOptions = { method: 'GET', path: pathOf(container, '/archive'), query: { path } };
+    const call = await this.#begin(options, this.#timeouts.responseMs, NOT_FOUND);
+    try {
+      const archive = new TarReader(call.read());
+      const entry = call.status === NOT_FOUND ? undefined : await archive.next();
+      if (entry?.type === TAR_SYMLINK && linksLeft > 0)
+        return await this.readFile(container, posix.resolve(posix.dirname(path), entry.linkPath), linksLeft - 1);
+      if (entry?.type !== TAR_FILE) return '';
+      if (entry.size > MAX_RESPONSE_BYTES)
+        throw new MesoError('PROTOCOL', `cannot read ${path} of a container: it exceeds ${MAX_RESPONSE_BYTES} bytes`);
+      const content = Buffer.alloc(entry.size);
+      await archive.readData((data, position) => data.copy(content, position));
+      return content.toString();
+    } finally {
+      call.close();
+    }
   }
 
   async listContainers(label: string): Promise<readonly { readonly Id: string; readonly Names: readonly string[] }[]> {

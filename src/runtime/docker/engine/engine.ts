@@ -106,6 +106,7 @@ export interface EngineContainer {
   readonly Config: {
     readonly Tty: boolean;
     readonly OpenStdin: boolean;
+    readonly Env?: readonly string[] | null | undefined;
     /** Signal that `docker stop` sends, by name or number. Defaults to SIGTERM. */
     readonly StopSignal?: string | undefined;
   };
@@ -181,6 +182,8 @@ export interface DockerEngine {
   /** Starts a container. Succeeds if it is already running. */
   start(container: string): Promise<void>;
   findContainer(container: string, signal?: AbortSignal): Promise<EngineContainer | undefined>;
+  /** Reads a small text file of a container, which need not run. Returns '' unless `path` leads to a regular file. */
+  readFile(container: string, path: string): Promise<string>;
   /** Lists the containers with a label, including exited ones. */
   listContainers(label: string): Promise<readonly { readonly Id: string; readonly Names: readonly string[] }[]>;
   /** Waits without a timeout until the container has stopped or is gone. Rejects if Docker becomes unavailable. */
