@@ -46,6 +46,8 @@ export interface MountStep {
   readonly populates?: boolean | undefined;
   /** Whether its mount point may be created inside another volume. */
   readonly nests?: boolean | undefined;
+  /** Whether `source` is a secret file, which is opened before the agent's directories are masked. */
+  readonly isSecret?: boolean | undefined;
 }
 
 /** The values of `enum process_mode`. */
@@ -216,6 +218,7 @@ const FIELD = {
 const MOUNT_IDMAPPED = 2 ** 32;
 const MOUNT_POPULATES = 2 ** 33;
 const MOUNT_NESTS = 2 ** 34;
+const MOUNT_SECRET = 2 ** 35;
 
 const PRIVILEGES_BOUNDING = 1;
 const PRIVILEGES_EFFECTIVE = 2;
@@ -269,13 +272,14 @@ function encodeU64s(...values: readonly (number | bigint)[]): Buffer {
 }
 
 function writeMount(out: PlanWriter, field: number, step: MountStep): void {
-  const { data, flags, inside, isIdMapped, nests, populates, source, target, type } = step;
+  const { data, flags, inside, isIdMapped, isSecret, nests, populates, source, target, type } = step;
   const strings = [source, target, type, data, ...(inside === undefined ? [] : [inside === '' ? '.' : inside])];
   const allFlags =
     flags +
     (isIdMapped === true ? MOUNT_IDMAPPED : 0) +
     (populates === true ? MOUNT_POPULATES : 0) +
-    (nests === true ? MOUNT_NESTS : 0);
+    (nests === true ? MOUNT_NESTS : 0) +
+    (isSecret === true ? MOUNT_SECRET : 0);
   out.bytes(field, Buffer.concat([encodeU64s(allFlags), Buffer.from(`${strings.join('\0')}\0`)]));
 }
 

@@ -50,6 +50,7 @@ export interface HostRuntime {
   /** Manager of container networks. Undefined if the agent is not root. */
   readonly ownNetworks?: ContainerNetworks | undefined;
   readonly volumeDrivers: VolumeDrivers;
+  readonly secretFiles: SecretFiles;
   /** The agent's root cgroup. If undefined, containers are tracked by their pid namespace. */
   readonly cgroupRoot?: CgroupRoot | undefined;
   readonly bootId: string;
@@ -104,6 +105,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
       ? { rootless: new RootlessNetworks({ stateStore, bootId, hasUserNamespaces }) }
       : { containers: ownNetworks, clock };
   const volumeDrivers = openVolumeDrivers(stateStore, options.volumeDriverDirs ?? [], logger);
+  const secretFiles = new SecretFiles(runtimeDir);
   return {
     isolation,
     isolators: createIsolators({
@@ -115,7 +117,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
       isAgentRoot: agent.uid === 0,
       volumeDrivers,
       ownNetworks: { ...networks, directory: join(runtimeDir, 'network-files') },
-      secretFiles: new SecretFiles(runtimeDir),
+      secretFiles,
     }),
     controllers,
     launcher,
@@ -123,6 +125,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
     stateStore,
     ownNetworks,
     volumeDrivers,
+    secretFiles,
     cgroupRoot,
     bootId,
     agent,

@@ -130,7 +130,9 @@ export class LaunchPreparation {
       userMap,
       image: identity && isDockerSpec(spec) ? await this.docker.record(spec, identity.user, contributions) : undefined,
     });
-    return isSystemContainer(spec.containerInfo) ? prepareLxcContainer(plan, contributions) : plan;
+    return isSystemContainer(spec.containerInfo)
+      ? prepareLxcContainer(plan, contributions, this.#runtime.secretFiles)
+      : plan;
   }
 
   /** Resolves the host user to run as, or returns undefined for the agent's own user. Throws LAUNCH_FAILED. */

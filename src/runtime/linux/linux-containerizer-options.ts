@@ -41,7 +41,7 @@ export interface LinuxContainerizerOptions
    * included. None may contain a sandbox.
    */
   readonly maskedDirs?: readonly string[] | undefined;
-  /** Finds further directories to hide at each launch. They belong to other processes and may disappear at any time. */
+  /** Finds further directories to hide at each launch. They may disappear at any time, or be absent in a container. */
   readonly findForeignMaskedDirs?: (() => Promise<readonly string[]>) | undefined;
   /** The named networks available to containers. If undefined, they use the host's network. */
   readonly networks?: NetworkLookup | undefined;

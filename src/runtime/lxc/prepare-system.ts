@@ -1,9 +1,12 @@
 /** Creates an LXC container's files next to its writable layer, so that they are deleted together. */
+
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
+import { MS_BIND, MS_RDONLY } from '../isolators/namespaces/clone-flags.js';
 import type { ContainerRootfs, LaunchPlan } from '../launcher/launch-plan.js';
+import type { SecretFiles } from '../volumes/secret-files.js';
 import { findMissingProgram } from './programs.js';
 import { buildLxcPlan, type LxcPaths } from './system-plan.js';
 
@@ -11,6 +14,7 @@ import { buildLxcPlan, type LxcPaths } from './system-plan.js';
 export async function prepareLxcContainer(
   plan: LaunchPlan,
   contributions: readonly LaunchContribution[],
+  secretFiles: SecretFiles,
 ): Promise<LaunchPlan> {
   const missing = findMissingProgram();
   if (missing !== undefined)
@@ -22,8 +26,11 @@ export async function prepareLxcContainer(
   const paths = lxcPathsOf(plan.root);
   const { configuration, plan: system } = buildLxcPlan(plan, contributions, paths);
   await mkdir(paths.root, { recursive: true });
-  await writeFile(paths.configuration, configuration, { mode: 0o600 });
-  return system;
+  // The configuration contains the environment, which may hold secrets, so the disk gets only a mount point for it.
+  await writeFile(paths.configuration, '', { mode: 0o600 });
+  const source = await secretFiles.write(plan.containerId, 'lxc.conf', configuration);
+  const mount = { source, target: paths.configuration, type: '', flags: MS_BIND | MS_RDONLY, data: '', isSecret: true };
+  return { ...system, mounts: [...system.mounts, mount] };
 }
 
 /** Returns the paths for LXC. A copied image is used in place. */

@@ -160,10 +160,13 @@ static void build_namespaces(const struct plan *plan, struct init_pipes *pipes) 
      * those.
      */
     if (plan->root.layer_count > 0) make_root(plan, pipes);
+    const char *secret;
+    if (bind_open_secrets(plan, &secret) < 0) fail(setup, STAGE_MOUNT, secret);
     for (size_t i = 0; i < plan->mount_count; i++)
       if (mount_one(plan, &plan->mounts[i]) < 0 && !is_needless_mask(&plan->mounts[i]))
         fail(setup, STAGE_MOUNT, plan->mounts[i].target);
     if (plan->root.layer_count > 0) enter_root(plan, pipes);
+    bind_close_secrets(plan);
     bool keeps_init = plan->process_mode == PROCESS_SHELL || plan->process_mode == PROCESS_UNDER_INIT;
     if (keeps_init && getpid() == 1) link_task_streams(next_pid());
   }

@@ -206,7 +206,7 @@ static const char *read_mount(struct mount_step *out, const uint8_t *at, size_t 
   const char *strings[5] = {NULL};
   if (size < 8 || !read_strings(at + 8, size - 8, strings, count_strings(at + 8, size - 8) == 5 ? 5 : 4))
     return "a mount is malformed";
-  *out = (struct mount_step){read_u64(at), strings[0], strings[1], strings[2], strings[3], strings[4]};
+  *out = (struct mount_step){read_u64(at), strings[0], strings[1], strings[2], strings[3], strings[4], -1};
   return NULL;
 }
 

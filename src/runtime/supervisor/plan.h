@@ -11,6 +11,7 @@ struct mount_step {
   uint64_t flags;
   const char *source, *target, *type, *data;
   const char *inside; /* task-controlled subpath of `source` to mount; NULL for all of it */
+  int source_fd;      /* the source of a MOUNT_SECRET step while it is open, otherwise -1 */
 };
 
 struct cgroup_write {

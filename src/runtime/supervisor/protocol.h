@@ -8,7 +8,7 @@
 #ifndef MESOCTL_PROTOCOL_H
 #define MESOCTL_PROTOCOL_H
 
-#define PROTOCOL_VERSION 13
+#define PROTOCOL_VERSION 14
 /* Size limit of a launch plan. The kernel accepts only about 2 MiB of arguments and environment. */
 #define MAX_FRAME_BYTES (4u << 20)
 #define FRAME_HEADER_BYTES 9
@@ -78,6 +78,8 @@ enum privilege_flag {
 #define MOUNT_POPULATES (1ull << 33)
 /* The mount point, and the working directory, may be created inside a volume. */
 #define MOUNT_NESTS (1ull << 34)
+/* The source is a secret file in a directory that other mounts mask (binds.h). */
+#define MOUNT_SECRET (1ull << 35)
 
 /* How the program of a container with Docker semantics runs. */
 enum process_mode {

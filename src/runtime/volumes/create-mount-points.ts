@@ -43,15 +43,15 @@ export async function createMountPoints(options: MountPointOptions): Promise<voi
         inside === undefined
           ? (await stat(source)).isDirectory()
           : await makeSource(await openTop(source, topDir), inside.split('/'), isPersistent ? ownerInVolumes : owner);
-      // Absolute mount points are created along with the container's root file system.
-      if (containerPath.startsWith('/')) continue;
-      const components = containerPath.split('/');
+      const location = locateMountPoint(volume, options);
+      if (location === undefined) continue;
+      const components = location.path.split('/');
       const last = mounts && isDirectory ? undefined : components.pop();
-      const directory = await mkdirBeneath(await openTop(sandboxDir, topDir), components, owner);
+      const directory = await mkdirBeneath(await openTop(location.base, topDir), components, location.owner);
       try {
         const target = `${procFdPath(directory)}/${last}`;
         if (!mounts) await link(targetOf(volume, sandboxDir), target);
-        else if (!isDirectory) await makeFile(target, owner);
+        else if (!isDirectory) await makeFile(target, location.owner);
       } finally {
         await directory.close();
       }
@@ -61,6 +61,26 @@ export async function createMountPoints(options: MountPointOptions): Promise<voi
       });
     }
   }
+}
+
+/** Returns where to create a volume's mount point, or undefined if the agent does not create it. */
+function locateMountPoint(
+  { containerPath, isSecret }: ResolvedVolume,
+  { owner, ownerInVolumes = owner, sandboxDir, volumes }: MountPointOptions,
+): { readonly base: string; readonly path: string; readonly owner: Owner } | undefined {
+  // Absolute mount points are created along with the container's root file system.
+  if (containerPath.startsWith('/')) return undefined;
+  const outer =
+    isSecret === true ? volumes.find((one) => containerPath.startsWith(`${one.containerPath}/`)) : undefined;
+  if (outer === undefined) return { base: sandboxDir, path: containerPath, owner };
+  // The agent must not write where the task's user might not be allowed to. The file must already exist there.
+  if (outer.readOnly || outer.isHostPath === true || outer.image !== undefined) return undefined;
+  return {
+    // The trailing `/.` follows a link that the operator configured as the disk root.
+    base: outer.inside === undefined ? `${outer.source}/.` : outer.source,
+    path: join(outer.inside ?? '', relative(outer.containerPath, containerPath)),
+    owner: outer.isPersistent === true ? ownerInVolumes : owner,
+  };
 }
 
 /** Creates a missing source as a directory. Returns false if the source is an existing file. */

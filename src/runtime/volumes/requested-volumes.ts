@@ -31,11 +31,12 @@ export function requestedVolumes(spec: ContainerSpec): readonly RequestedVolume[
       readOnly: requestedInfo.mode === 'RO',
     };
   });
-  // A secret is mounted first, so a volume around it would hide it.
   const secrets = all
     .filter(({ requestedInfo }) => requestedInfo.source?.secret !== undefined)
     .map(({ containerPath }) => containerPath);
-  const mayNest = (path: string) => spec.docker !== undefined && path.startsWith('/') && !secrets.includes(path);
+  // A secret is a file that is mounted last, so it can be inside any volume but cannot contain one.
+  const mayNest = (inner: string, outer: string) =>
+    !secrets.includes(outer) && (secrets.includes(inner) || (spec.docker !== undefined && inner.startsWith('/')));
   if (all.length > 0)
     accept(validateNoMountOverlap([...(spec.volumes ?? []), ...all], `${FIELD}.container_path`, mayNest));
   const usesStaging = all.find(({ containerPath }) => isAtOrBelow(containerPath, STAGING_DIR));

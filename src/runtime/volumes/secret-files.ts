@@ -2,72 +2,55 @@
  * Writes secret volumes to a directory that is private to the agent, in memory if possible. The files are deleted once
  * the container has mounted them. Leftovers from a crash are deleted at the next agent start.
  */
-import { createHash } from 'node:crypto';
-import { rmSync } from 'node:fs';
-import { chown, mkdir, rm, rmdir, writeFile } from 'node:fs/promises';
+import { chmod, chown, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { MesoError } from '../../base/error.js';
+import { DEFAULT_SECRET_FILE_MODE } from '../../wire/file-modes.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ContainerSpec } from '../containerizer.js';
 import type { Owner } from '../sandbox/mkdir-beneath.js';
-import { ensureOwnedDirectory, tmpfsFreeBytes } from '../state/runtime-dir.js';
-
-const PRIVATE_MODE = 0o700;
-const SHARED_MEMORY = '/dev/shm';
-
-interface SecretFile {
-  readonly containerId: string;
-  readonly name: string;
-  readonly owner: Owner;
-}
+import { SecretDirectory } from '../state/secret-directory.js';
 
 export class SecretFiles {
-  readonly #directory: string;
+  readonly #directory: SecretDirectory;
   /** Ids of the containers that have secret files. */
   readonly #containerIds = new Set<string>();
 
   /** `runtimeDir` must be unique to this agent. */
   constructor(runtimeDir: string) {
-    this.#directory = secretsDirFor(runtimeDir);
-    rmSync(this.#directory, { recursive: true, force: true });
+    this.#directory = new SecretDirectory(runtimeDir, 'secrets');
+    this.#directory.clear();
   }
 
-  /** Writes each secret volume to a file that only `owner` can read, and returns the paths. */
+  /** Writes each secret volume to a file of `owner`, and returns the paths. Throws system errors or LAUNCH_FAILED. */
   async writeAll(
-    { containerId, containerInfo }: Pick<ContainerSpec, 'containerId' | 'containerInfo'>,
+    { containerId, containerInfo, fileModes }: Pick<ContainerSpec, 'containerId' | 'containerInfo' | 'fileModes'>,
     owner: Owner,
   ): Promise<ReadonlyMap<mesos.Volume, string>> {
     const files = new Map<mesos.Volume, string>();
     for (const [index, volume] of (containerInfo?.volumes ?? []).entries()) {
-      const secret = volume.source?.secret?.value?.data;
-      if (secret !== undefined) files.set(volume, await this.#write({ containerId, name: `${index}`, owner }, secret));
+      const { container_path: target, source } = volume;
+      if (source?.secret === undefined) continue;
+      if (source.secret.value === undefined)
+        throw new MesoError('LAUNCH_FAILED', `container.volumes.source.secret.reference of '${target}' has no value`);
+      const path = await this.write(containerId, `${index}`, source.secret.value.data);
+      await chmod(path, fileModes?.get(target) ?? DEFAULT_SECRET_FILE_MODE);
+      if (process.geteuid?.() === 0) await chown(path, owner.uid, owner.gid);
+      files.set(volume, path);
     }
     return files;
   }
 
-  async #write({ containerId, name, owner }: SecretFile, secret: Uint8Array): Promise<string> {
-    const directory = join(this.#directory, containerId);
+  /** Writes one file that only the agent's user can read, and returns its path. */
+  async write(containerId: string, name: string, content: Uint8Array | string): Promise<string> {
     this.#containerIds.add(containerId);
-    await mkdir(directory, { recursive: true, mode: PRIVATE_MODE });
-    const path = join(directory, name);
-    await writeFile(path, secret, { mode: 0o400, flag: 'wx' });
-    if (owner.uid !== process.geteuid?.()) await chown(path, owner.uid, owner.gid);
+    const path = join(this.#directory.create(containerId), name);
+    await writeFile(path, content, { mode: DEFAULT_SECRET_FILE_MODE, flag: 'wx' });
     return path;
   }
 
   /** Deletes a container's secret files. Does no I/O if it has none. */
   async remove(containerId: string): Promise<void> {
-    if (!this.#containerIds.delete(containerId)) return;
-    await rm(join(this.#directory, containerId), { recursive: true, force: true });
-    // This fails while other containers have secrets.
-    await rmdir(this.#directory).catch(() => undefined);
+    if (this.#containerIds.delete(containerId)) this.#directory.remove(containerId);
   }
-}
-
-function secretsDirFor(runtimeDir: string): string {
-  const own = join(runtimeDir, 'secrets');
-  if (tmpfsFreeBytes(runtimeDir) !== undefined || tmpfsFreeBytes(SHARED_MEMORY) === undefined) return own;
-  const name = createHash('sha256').update(runtimeDir).digest('hex').slice(0, 16);
-  const directory = join(SHARED_MEMORY, `mesoctl-secrets-${name}`);
-  // Any user could have created this name in /dev/shm.
-  return ensureOwnedDirectory(directory, PRIVATE_MODE) ? directory : own;
 }

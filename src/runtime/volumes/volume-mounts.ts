@@ -1,6 +1,6 @@
 /**
  * Computes the mounts of volumes. Host paths are bound after the masking mounts, so paths that are hidden from a task
- * stay hidden in its volumes. Pure.
+ * stay hidden in its volumes. Secret files come last, so that no volume covers them. Pure.
  */
 import type { ContainerSpec, ContainerVolume } from '../containerizer.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
@@ -36,9 +36,11 @@ interface MountContext {
 
 export function planVolumeMounts(
   { docker, root, sandboxDir }: Pick<ContainerSpec, 'docker' | 'root' | 'sandboxDir'>,
-  volumes: readonly ResolvedVolume[],
+  all: readonly ResolvedVolume[],
   { needsIdMapping, hostMasks, isHostRoot, isTaskRoot }: MountContext,
 ): LaunchContribution {
+  const volumes = all.filter(({ isSecret }) => isSecret !== true);
+  const secrets = all.filter(({ isSecret }) => isSecret === true);
   // Images can contain devices and setuid programs. Inside an image, the host's setuid programs would read
   // configuration that the task controls.
   const foreign = MS_NODEV | (isTaskRoot ? 0 : MS_NOSUID);
@@ -54,7 +56,11 @@ export function planVolumeMounts(
     volumes
       .filter((volume) => !volume.containerPath.startsWith('/') && (volume.isHostPath === true) === isHostPath)
       .map((volume) => mount(volume, `${sandboxDir}/${volume.containerPath}`));
-  if (root === undefined) return { sandboxMounts: [...images, ...inSandbox(false)], mounts: inSandbox(true) };
+  const secretsInSandbox = secrets
+    .filter(({ containerPath }) => !containerPath.startsWith('/'))
+    .map((secret) => ({ ...mount(secret, `${sandboxDir}/${secret.containerPath}`), isSecret: true }));
+  const afterMasks = [...inSandbox(true), ...secretsInSandbox];
+  if (root === undefined) return { sandboxMounts: [...images, ...inSandbox(false)], mounts: afterMasks };
   // Init creates mount points as root, and a link in the image could lead it into any volume.
   const nests =
     isHostRoot ||
@@ -63,13 +69,12 @@ export function planVolumeMounts(
     docker === undefined ? volumes : volumes.toSorted((a, b) => a.containerPath.length - b.containerPath.length);
   const hasHostPaths = volumes.some(({ isHostPath }) => isHostPath);
   return {
-    sandboxMounts: [...images, ...inSandbox(false), ...(hasHostPaths ? hostMasks : []), ...inSandbox(true)],
-    mounts: ordered
+    sandboxMounts: [...images, ...inSandbox(false), ...(hasHostPaths ? hostMasks : []), ...afterMasks],
+    mounts: [...ordered, ...secrets]
       .filter(({ containerPath }) => containerPath.startsWith('/'))
       .map((volume) => {
         const step = mount(volume, volume.containerPath);
-        // A secret is mounted before the agent's directories, which contain it, are masked.
-        if (volume.isSecret === true) return step;
+        if (volume.isSecret === true) return { inside: '', ...step, isSecret: true, nests };
         if (docker === undefined) return { inside: '', ...step };
         // A driver may have mounted a read-only file system.
         const populates = volume.isPersistent ?? (volume.isDriverVolume === true && !volume.readOnly);

@@ -113,13 +113,13 @@ function volumeUseOf(resource: mesos.Resource): VolumeUse | Rejection | undefine
 export function validateNoMountOverlap(
   uses: readonly Pick<VolumeUse, 'containerPath'>[],
   field = CONTAINER_PATH,
-  mayNest: (innerPath: string) => boolean = () => false,
+  mayNest: (innerPath: string, outerPath: string) => boolean = () => false,
 ): Rejection | undefined {
   const paths = uses.map(({ containerPath }) => containerPath).sort();
   for (const [i, path] of paths.entries()) {
     const inside = paths
       .slice(i + 1)
-      .find((other) => other === path || (other.startsWith(`${path}/`) && !mayNest(other)));
+      .find((other) => other === path || (other.startsWith(`${path}/`) && !mayNest(other, path)));
     if (inside !== undefined) return reject('invalid', `${field}: the volumes '${path}' and '${inside}' overlap`);
   }
   return undefined;

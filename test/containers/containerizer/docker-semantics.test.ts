@@ -1,4 +1,5 @@
 /** Images with Docker semantics in real containers: users, process 1, stop signals and volumes, for root and for an ordinary host user. */
+
 import {
   chmodSync,
   chownSync,
@@ -15,6 +16,7 @@ import {
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { ContainerSpec, DockerSemanticsSpec } from '../../../src/runtime/containerizer.js';
+import { secretValue, secretVolume } from '../../harness/secret-messages.js';
 import { ACCOUNTING, Agent, NAMESPACES } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
@@ -72,6 +74,17 @@ async function outputOf(script: string, spec: Partial<ContainerSpec>): Promise<s
 
 describe.each(['root', 'nobody'])('an image with Docker semantics and the host user %s', (hostUser) => {
   const spec = (docker?: Partial<DockerSemanticsSpec>) => imageSpec(hostUser, docker);
+
+  it("gives secret files to the image's user, also inside a volume that the image populates", async () => {
+    const volumes = ['/data/sub/key', '/run/secrets/key'].map((path) => secretVolume(path, secretValue('xyzzy\n')));
+    const own = {
+      ...spec({ user: 'app' }),
+      volumes: newVolume().volumes,
+      containerInfo: { type: 'MESOS' as const, volumes },
+    };
+    const script = "cat /data/sub/key /data/sub/seed; stat -c '%a %u %g' /run/secrets/key";
+    expect(await outputOf(script, own)).toBe(`xyzzy\nfrom the image\n400 ${APP} 50\n`);
+  });
 
   it('runs as root with limited capabilities, or as a user of the image', async () => {
     expect(await outputOf(`${WHO}; grep CapEff /proc/self/status`, spec())).toBe(

@@ -2,11 +2,13 @@
  * LXC containers, run by Debian's lxc on a root file system that the test builds: either a single command or a system
  * with its own init.
  */
+
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerProcess, ContainerSpec } from '../../../src/runtime/containerizer.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { filesContaining, secretValue, secretVolume } from '../../harness/secret-messages.js';
 import { HALTED, makeSystemRoot } from '../../harness/system-root.js';
 import { ACCOUNTING, Agent, findProcesses, NAMESPACES } from './fixture.js';
 import { rootOf } from './image-layers.js';
@@ -52,6 +54,19 @@ describe('an LXC container', () => {
     const environment = { PATH: '/bin', QUOTED: ` a "b" # 'c' ` };
     const result = await run('pwd; echo "$QUOTED"; echo wrong >&2; exit 7', { environment });
     expect(result).toEqual({ status: 7 << 8, stdout: `/mnt/mesos/sandbox\n a "b" # 'c' \n`, stderr: 'wrong\n' });
+  });
+
+  it('has secret files below /run, and writes no variable to the disk', async () => {
+    const volumes = [secretVolume('/run/secrets/key', secretValue('file'))];
+    const spec = lxc({ hostname: 'web-1', environment: { PATH: '/bin', PW: 'xyzzy' } }, { volumes });
+    const system = await agent.launch(['/sbin/init'], spec);
+    await agent.printed(system, 'web-1');
+    expect((await agent.run('cat /run/secrets/key', { joins: system.containerId })).stdout).toBe('file');
+    expect(filesContaining(dir, 'xyzzy')).toEqual([]);
+  });
+
+  it('rejects a variable with a carriage return, at which LXC would split the line', async () => {
+    await expect(run('echo "$PW"', { environment: { PATH: '/bin', PW: 'a\rb' } })).rejects.toThrow('line break in PW');
   });
 
   it("applies the agent's capability limits and no_new_privs, also to exec processes", async () => {

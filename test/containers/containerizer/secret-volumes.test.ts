@@ -1,17 +1,19 @@
 /** Secret volumes. A secret is a file owned by the task's user, and the host keeps no copy of it. */
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+
+import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
+import { SecretDirectory } from '../../../src/runtime/state/secret-directory.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { filesContaining, secretReference, secretValue, secretVolume } from '../../harness/secret-messages.js';
 import { ACCOUNTING, Agent, NAMESPACES, until } from './fixture.js';
 import { makeLayers, rootOf } from './image-layers.js';
 
 const ALL = [...ACCOUNTING, ...NAMESPACES];
 
 function secretAt(container_path: string, text: string): mesos.Volume {
-  const secret = { type: 'VALUE' as const, value: { data: Buffer.from(text) } };
-  return { container_path, mode: 'RO', source: { type: 'SECRET', secret } };
+  return secretVolume(container_path, secretValue(text));
 }
 
 describe('secret volumes', () => {
@@ -25,14 +27,8 @@ describe('secret volumes', () => {
     rmSync(dir, { recursive: true, force: true });
   });
 
-  /** Returns the paths of the files below `directory` that contain the secret. */
-  function findSecret(directory: string): readonly string[] {
-    if (!existsSync(directory)) return [];
-    const files = readdirSync(directory, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
-    return files
-      .map(({ name, parentPath }) => join(parentPath, name))
-      .filter((path) => readFileSync(path, 'utf8').includes('xyzzy'));
-  }
+  const findSecret = (directory: string) => filesContaining(directory, 'xyzzy');
+  const isGone = () => !existsSync(new SecretDirectory(join(agent.dir, 'runtime'), 'secrets').path);
 
   it.each([
     { name: 'without an image', isolation: ALL, hasImage: false, path: 'etc/key' },
@@ -53,21 +49,72 @@ describe('secret volumes', () => {
       expect(agent.log(task, 'stdout')).toBe('xyzzy\n400 65534\nready\n');
       await until('no record contains the secret', () => findSecret(join(agent.dir, 'runtime')).length === 0);
       expect(findSecret(join(agent.dir, 'sandboxes')).filter((file) => !file.endsWith('stdout'))).toEqual([]);
-      const isGone = () => readdirSync('/dev/shm').every((name) => !name.startsWith('mesoctl-secrets'));
       await until('the agent holds no copy of the secret', isGone);
       await agent.containerizer.destroy(task.containerId);
       await agent.ended(task.containerId);
     },
   );
 
-  it('are rejected without a mount namespace, and for secret references', async () => {
+  const inImage = () => ({ root: rootOf(dir, makeLayers(dir)), environment: { PATH: '/bin' } });
+  const runWith = (script: string, volumes: mesos.Volume[], more: Partial<ContainerSpec> = {}) =>
+    agent.run(script, { containerInfo: { type: 'MESOS', volumes }, user: 'nobody', ...more });
+
+  it('have their modes, are read-only, may be empty, and replace files of the image', async () => {
+    agent = await Agent.open({ isolation: ALL });
+    const volumes = [
+      secretAt('/etc/release', 'mine\n'),
+      secretAt('/run/secrets/empty', ''),
+      secretAt('/start', '#!/bin/sh\necho ran'),
+    ];
+    const fileModes = new Map([
+      ['/etc/release', 0o666],
+      ['/start', 0o550],
+    ]);
+    const script = "echo >/etc/release; cat /etc/release; /start; stat -c '%a %s' /etc/release /run/secrets/empty";
+    expect(await runWith(script, volumes, { ...inImage(), fileModes })).toMatchObject({
+      stdout: 'mine\nran\n666 5\n400 0\n',
+      stderr: expect.stringContaining('Read-only file system'),
+    });
+  });
+
+  it.each([
+    { name: 'without an image', isolation: ALL, hasImage: false, at: 'data' },
+    { name: 'in the sandbox, with an image', isolation: ALL, hasImage: true, at: 'data' },
+    { name: 'in an image', isolation: ALL, hasImage: true, at: '/data' },
+    { name: 'in an image and a user namespace', isolation: [...ALL, 'namespaces/user'], hasImage: true, at: '/data' },
+  ])('leave only an empty mount point in a persistent volume, $name', async ({ at, hasImage, isolation }) => {
+    agent = await Agent.open({ isolation });
+    const source = mkdtempSync(join(dir, 'volume-'));
+    chmodSync(source, 0o755);
+    writeFileSync(join(source, 'old'), 'data');
+    const more = { ...(hasImage && inImage()), volumes: [{ source, containerPath: at, readOnly: false }] };
+    const secrets = [secretAt(`${at}/conf/key`, 'xyzzy'), secretAt(`${at}/old`, '!')];
+    expect((await runWith(`cat ${at}/conf/key ${at}/old`, secrets, more)).stdout).toBe('xyzzy!');
+    expect(['conf/key', 'old'].map((name) => readFileSync(join(source, name), 'utf8'))).toEqual(['', 'data']);
+  });
+
+  it.each(['host', '/host'])('create no mount point in the host volume %s of an ordinary user', async (at) => {
+    agent = await Agent.open({ isolation: ALL });
+    chmodSync(dir, 0o755);
+    const host_path = mkdtempSync(join(dir, 'host-'));
+    const volumes: mesos.Volume[] = [secretAt(`${at}/key`, 'xyzzy'), { host_path, container_path: at, mode: 'RW' }];
+    await expect(runWith('true', volumes, inImage())).rejects.toThrow('host/key');
+    expect([readdirSync(host_path), isGone()]).toEqual([[], true]);
+  });
+
+  it('cannot contain another volume, and need a value', async () => {
+    agent = await Agent.open({ isolation: ALL });
+    await expect(runWith('true', [secretAt('a', ''), secretAt('a/b', '')])).rejects.toThrow('overlap');
+    await expect(runWith('true', [secretVolume('key', secretReference('vault'))])).rejects.toThrow(
+      'container.volumes.source.secret.reference',
+    );
+  });
+
+  it('are rejected without a mount namespace', async () => {
     agent = await Agent.open({ isolation: ACCOUNTING });
     const run = (volume: mesos.Volume) => agent.run('true', { containerInfo: { type: 'MESOS', volumes: [volume] } });
     await expect(run({ ...secretAt('key', 'xyzzy'), mode: 'RW' })).rejects.toThrow(
       'secret (needs --isolation with namespaces/mnt)',
     );
-    const secret = { type: 'REFERENCE' as const, reference: { name: 'vault' } };
-    const asked: mesos.Volume = { container_path: 'key', mode: 'RO', source: { type: 'SECRET', secret } };
-    await expect(run(asked)).rejects.toThrow('container.volumes.source.secret.reference');
   });
 });

@@ -17,9 +17,36 @@
 static int container_userns = -1;
 
 int bind_source(const struct plan *plan, const struct mount_step *step) {
+  if (step->flags & MOUNT_SECRET) return fcntl(step->source_fd, F_DUPFD_CLOEXEC, 0);
   if (step->inside == NULL) return open(step->source, O_PATH | O_CLOEXEC);
   int dir = open_through(plan->top, step->source, O_PATH | O_DIRECTORY);
   return dir < 0 ? -1 : open_beneath(dir, step->inside, O_PATH);
+}
+
+/* Indexes the mounts on the host's file system, followed by those in the root. Returns NULL after the last. */
+static struct mount_step *step_at(const struct plan *plan, size_t index) {
+  if (index < plan->mount_count) return &plan->mounts[index];
+  index -= plan->mount_count;
+  return index < plan->root.mount_count ? &plan->root.mounts[index] : NULL;
+}
+
+int bind_open_secrets(const struct plan *plan, const char **detail) {
+  struct mount_step *step;
+  for (size_t i = 0; (step = step_at(plan, i)) != NULL; i++) {
+    if (!(step->flags & MOUNT_SECRET)) continue;
+    *detail = step->target;
+    step->source_fd = open(step->source, O_PATH | O_CLOEXEC);
+    if (step->source_fd < 0) return -1;
+  }
+  return 0;
+}
+
+void bind_close_secrets(const struct plan *plan) {
+  struct mount_step *step;
+  for (size_t i = 0; (step = step_at(plan, i)) != NULL; i++) {
+    if (step->flags & MOUNT_SECRET) close(step->source_fd);
+    step->source_fd = -1;
+  }
 }
 
 void bind_set_userns(int userns) {
@@ -39,7 +66,13 @@ static int clone_with(int source, uint64_t flags, struct mount_attr wanted) {
 
 int bind_clone(int source, uint64_t flags) {
   if (flags & MOUNT_IDMAPPED) return bind_idmapped(source, flags, container_userns);
-  return clone_with(source, flags, (struct mount_attr){0});
+  int tree = clone_with(source, flags, (struct mount_attr){0});
+  if (tree >= 0 && (flags & MOUNT_SECRET)) {
+    /* /run is often noexec, which would override the file's mode. Only root on the host can lift that. */
+    struct mount_attr executable = {.attr_clr = MOUNT_ATTR_NOEXEC};
+    syscall(SYS_mount_setattr, tree, "", AT_EMPTY_PATH, &executable, sizeof executable);
+  }
+  return tree;
 }
 
 int bind_idmapped(int source, uint64_t flags, int userns) {

@@ -8,7 +8,13 @@
 
 /* Opens the source of a bind with O_PATH. All functions here return -1 and set errno on failure. */
 int bind_source(const struct plan *plan, const struct mount_step *step);
-/* Creates a detached bind mount. `flags` may contain MS_REC, MOUNT_IDMAPPED and PER_MOUNT_FLAGS. */
+/*
+ * Opens the sources of all MOUNT_SECRET steps. A secret may be inside a volume, so it is mounted after the volumes, when
+ * its path is already masked. On failure, `detail` is the step's target.
+ */
+int bind_open_secrets(const struct plan *plan, const char **detail);
+void bind_close_secrets(const struct plan *plan);
+/* Creates a detached bind mount. `flags` may contain MS_REC, MOUNT_IDMAPPED, MOUNT_SECRET and PER_MOUNT_FLAGS. */
 int bind_clone(int source, uint64_t flags);
 /* Sets the user namespace for later MOUNT_IDMAPPED mounts. */
 void bind_set_userns(int userns);

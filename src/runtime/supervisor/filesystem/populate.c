@@ -103,7 +103,7 @@ static int copy_entry(const struct copy *parent, const char *name) {
   struct open_how how = {.flags = O_RDONLY | O_CLOEXEC, .resolve = RESOLVE_NO_XDEV | RESOLVE_NO_SYMLINKS};
   struct copy copy = {.depth = parent->depth + 1, .keeps_setuid = parent->keeps_setuid};
   copy.from = (int)syscall(SYS_openat2, parent->from, name, &how, sizeof how);
-  /* Skip mounts, such as secrets, which are not part of the image. */
+  /* Skip mounts, such as /etc/hosts, which are not part of the image. */
   if (copy.from < 0) return errno == EXDEV ? 0 : -1;
   copy.to = create_entry(parent->to, name, is_directory);
   int result = -1;
