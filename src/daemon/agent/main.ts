@@ -5,6 +5,7 @@
  */
 
 import { resolve as absolute } from 'node:path';
+import { assertPresent } from '../../base/assert.js';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
 import { deferred } from '../../base/system/deferred.js';
@@ -263,6 +264,7 @@ class RunningAgent implements AgentHandle {
       volumes: agent.volumes,
       fetcher: agent.fetcher,
       images: agent.images,
+      secretValues: assertPresent(agent.secretValues, 'the secret value store must be open before recovery'),
       executorKey: this.#access.executorKey,
       drivers: this.#drivers,
       masters: this.#security?.masters ?? buildMasterTlsTrust(this.#tls),
@@ -301,7 +303,11 @@ class RunningAgent implements AgentHandle {
 
   /** Stops the agent. If the checkpoint was cleared, it first kills client containers, which would be orphaned. */
   async #onCoreExit(end: AgentCoreExitReason): Promise<void> {
-    if (end.kind === 'unregistered' || end.kind === 'shut-down') await this.#agent.clientContainers?.end();
+    if (end.kind === 'unregistered' || end.kind === 'shut-down') {
+      // A container that could not be killed in time still has values.
+      this.#agent.secretValues?.clear();
+      await this.#agent.clientContainers?.end();
+    }
     await this.#shutDown(toAgentExit(end, this.#agent.config.workDir), end.kind);
   }
 

@@ -3,8 +3,10 @@
  * them, so the fields are reported instead of rejected. Container validation and launch see only the result. Pure. See
  * docs/task-fields.md.
  */
+
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
+import { pullSecretOf } from '../../wire/system-container.js';
 import { type ContainerizerName, containerizerFor } from '../containerizer-names.js';
 import { usesNetworkInfos } from '../docker/network-mode.js';
 import { ISOLATORS, type IsolatorName } from '../isolators/names.js';
@@ -86,22 +88,34 @@ function isSet(value: unknown): boolean {
 
 function effectiveContainer(container: mesos.ContainerInfo, scope: FieldScope): mesos.ContainerInfo {
   const owner = containerizerFor(container);
-  const { docker, linux_info: linux, mesos: own, volumes } = container;
+  const { docker, linux_info: linux, volumes } = container;
   if (owner === 'mesos' && docker !== undefined) scope.ignore('container.docker', 'the container type is MESOS');
-  if (owner !== 'mesos' && own?.image !== undefined) scope.ignore('container.mesos', 'the container type is DOCKER');
   return {
     ...container,
     docker: owner === 'mesos' ? undefined : docker,
-    mesos:
-      owner === 'mesos' && own?.image !== undefined
-        ? { image: effectiveImage(own.image, 'container.mesos.image', scope) }
-        : undefined,
+    mesos: effectiveMesosInfo(container, owner, scope),
     network_infos: effectiveNetworks(container, owner, scope),
     hostname: owner === 'docker' ? container.hostname : effectiveHostname(container, scope),
     rlimit_info: owner === 'docker' ? container.rlimit_info : effectiveRlimits(container, scope),
     volumes: volumes?.flatMap((volume) => effectiveVolume(volume, owner, scope) ?? []),
     linux_info: linux && effectiveLinux(linux, owner, scope),
   };
+}
+
+/** A container of type DOCKER uses only the pull secret in `container.mesos`. */
+function effectiveMesosInfo(
+  container: mesos.ContainerInfo,
+  owner: ContainerizerName,
+  scope: FieldScope,
+): mesos.ContainerInfo['mesos'] {
+  const image = container.mesos?.image;
+  if (image === undefined) return undefined;
+  if (owner === 'mesos') return { image: effectiveImage(image, 'container.mesos.image', scope) };
+  const config = pullSecretOf(container);
+  if (config !== undefined)
+    return { image: { type: 'DOCKER', docker: { name: container.docker?.image ?? '', config } } };
+  scope.ignore('container.mesos', 'the container type is DOCKER');
+  return undefined;
 }
 
 function missingIsolator(isolator: IsolatorName): string {
@@ -168,7 +182,7 @@ function effectiveVolume(volume: mesos.Volume, owner: ContainerizerName, scope: 
     if (other !== member && source[other] !== undefined)
       scope.ignore(`${field}.${other}`, `the type is ${source.type}`);
   const own: mesos.Volume_Source = { type: source.type, [member]: source[member] };
-  if (owner === 'docker' && (own.csi_volume !== undefined || own.secret?.reference !== undefined)) {
+  if (owner === 'docker' && own.csi_volume !== undefined) {
     scope.ignore(`${field}.${member}`, 'the container type is DOCKER');
     return undefined;
   }

@@ -2,8 +2,10 @@
  * Finds task fields that are unsupported or require an isolator. The resulting task failure names the field. Fields
  * that have no effect are removed before these checks (validation/effective-task.ts). Pure.
  */
+
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
+import { findUnresolvedReference } from '../../wire/secret-references.js';
 import { validateCheck, validateHealthCheck } from '../../wire/validation/checks.js';
 import type { ContainerSpec } from '../containerizer.js';
 import { type ContainerizerName, containerizerFor } from '../containerizer-names.js';
@@ -23,6 +25,11 @@ const REQUIRED_ISOLATORS: readonly (readonly [
   ['container.rlimit_info', 'posix/rlimits', ({ containerInfo }) => containerInfo?.rlimit_info !== undefined],
   ['container.hostname', 'namespaces/uts', (spec) => hostnameOf(spec) !== undefined && !hasNamedNetwork(spec)],
   [
+    'container.volumes.source.secret',
+    'namespaces/mnt',
+    ({ containerInfo }) => containerInfo?.volumes?.some(({ source }) => source?.secret !== undefined) === true,
+  ],
+  [
     'an absolute container.volumes.container_path',
     'namespaces/mnt',
     ({ containerInfo }) => containerInfo?.volumes?.some(({ container_path: path }) => path.startsWith('/')) === true,
@@ -33,11 +40,6 @@ const REQUIRED_ISOLATORS: readonly (readonly [
     ({ containerInfo }) => containerInfo?.volumes?.some(({ mode }) => mode === 'RO') === true,
   ],
   ['container.volumes.image', 'namespaces/mnt', ({ containerInfo }) => hasImageVolume(containerInfo)],
-  [
-    'container.volumes.source.secret',
-    'namespaces/mnt',
-    ({ containerInfo }) => containerInfo?.volumes?.some(({ source }) => source?.secret !== undefined) === true,
-  ],
   [
     'disk.volume.mode RO',
     'namespaces/mnt',
@@ -119,8 +121,9 @@ export function findUnsupportedImage(
   containerInfo: mesos.ContainerInfo | undefined,
   isolation: readonly string[],
 ): string | undefined {
-  if (containerizerFor(containerInfo) === 'lxc') return findLxcIsolationConflict(isolation);
-  if (containerInfo?.mesos?.image !== undefined && !isolation.includes(IMAGE_ISOLATOR))
+  const owner = containerizerFor(containerInfo);
+  if (owner === 'lxc') return findLxcIsolationConflict(isolation);
+  if (owner === 'mesos' && containerInfo?.mesos?.image !== undefined && !isolation.includes(IMAGE_ISOLATOR))
     return `container.mesos.image (needs --isolation with ${IMAGE_ISOLATOR})`;
   const isUnsupported = hasImageVolume(containerInfo) && !isolation.includes('namespaces/mnt');
   return isUnsupported ? 'container.volumes.image (needs --isolation with namespaces/mnt)' : undefined;
@@ -225,6 +228,7 @@ export function findUnsupportedExecField(
 ): string | undefined {
   return (
     unsupportedCommand(command) ??
+    findUnresolvedReference({ command }) ??
     unsupportedContainer(container) ??
     unsupportedLinux(container?.linux_info) ??
     first([
@@ -258,13 +262,14 @@ export function hasProgram(
 
 function unsupportedCommand(command: mesos.CommandInfo | undefined, prefix = 'command.'): string | undefined {
   if (command === undefined) return undefined;
-  // Agents cannot resolve secret references.
-  const unresolved = command.environment?.variables?.find(
-    ({ secret, type }) => (type === 'SECRET' || secret !== undefined) && secret?.value === undefined,
+  const empty = command.environment?.variables?.find(
+    ({ secret, type }) => (type === 'SECRET' || secret !== undefined) && isEmptySecret(secret),
   );
-  if (unresolved === undefined) return undefined;
-  const field = unresolved.secret?.reference === undefined ? 'secret' : 'secret.reference';
-  return `${prefix}environment.variables.${field} (${unresolved.name})`;
+  return empty && `${prefix}environment.variables.secret (${empty.name})`;
+}
+
+function isEmptySecret(secret: mesos.Secret | undefined): boolean {
+  return secret?.value === undefined && secret?.reference === undefined;
 }
 
 function unsupportedContainer(container: mesos.ContainerInfo | undefined): string | undefined {
@@ -297,9 +302,7 @@ function unsupportedByEngine({ volumes }: mesos.ContainerInfo): string | undefin
 function unsupportedImage(image: mesos.Image | undefined, field = 'container.mesos.image'): string | undefined {
   if (image === undefined) return undefined;
   if (image.type !== 'DOCKER') return `${field}.type ${image.type}`;
-  if (image.docker === undefined) return field;
-  // Agents have no secret resolver.
-  return image.docker.config?.reference === undefined ? undefined : `${field}.docker.config.reference`;
+  return image.docker === undefined ? field : undefined;
 }
 
 function unsupportedVolume({ host_path, image, source }: mesos.Volume): string | undefined {
@@ -307,8 +310,7 @@ function unsupportedVolume({ host_path, image, source }: mesos.Volume): string |
   if (host_path !== undefined || source?.sandbox_path !== undefined) return undefined;
   if (source === undefined) return 'container.volumes';
   if (source.docker_volume !== undefined) return undefined;
-  if (source.secret !== undefined)
-    return source.secret.value === undefined ? 'container.volumes.source.secret.reference' : undefined;
+  if (source.secret !== undefined) return isEmptySecret(source.secret) ? 'container.volumes.source.secret' : undefined;
   return source.host_path === undefined ? `container.volumes.source.type ${source.type ?? 'UNKNOWN'}` : undefined;
 }
 

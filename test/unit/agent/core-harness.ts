@@ -12,6 +12,7 @@ import type {
   CheckpointChange,
   LaunchRequest,
   RecoveredContainerState,
+  SecretsByContainer,
 } from '../../../src/daemon/agent/core/protocol.js';
 import type { ContainerCheckpoint, ContainerTermination } from '../../../src/runtime/containerizer.js';
 import type * as link from '../../../src/wire/gen/mesoctl-link.js';
@@ -74,6 +75,7 @@ export interface HarnessOptions {
   readonly store?: MemoryCheckpointStore;
   readonly containerStates?: ReadonlyMap<string, RecoveredContainerState>;
   readonly bootId?: string;
+  readonly secrets?: SecretsByContainer;
   readonly monotonicMs?: number;
   readonly unixMs?: number;
   readonly seed?: number;
@@ -88,6 +90,8 @@ export interface HarnessOptions {
 export class CoreHarness {
   readonly store: MemoryCheckpointStore;
   readonly core: AgentCore;
+  /** The secret values that the shell would have stored. */
+  readonly secrets: Map<string, readonly link.ResolvedSecret[]>;
   monotonicMs: number;
   unixMs: number;
   /** Effects that `take` has not consumed yet. */
@@ -99,6 +103,7 @@ export class CoreHarness {
 
   constructor(options: HarnessOptions = {}) {
     this.store = options.store ?? new MemoryCheckpointStore();
+    this.secrets = new Map(options.secrets);
     this.monotonicMs = options.monotonicMs ?? 1_000;
     this.unixMs = options.unixMs ?? 1_700_000_000_000;
     this.core = createAgentCore({
@@ -120,6 +125,7 @@ export class CoreHarness {
       kind: 'recovered',
       checkpoint: this.store.read(),
       containerStates: options.containerStates ?? new Map(),
+      secrets: options.secrets,
     });
     if (options.joined !== false) this.join();
   }
@@ -132,6 +138,8 @@ export class CoreHarness {
       if (effect.type === 'persist') continue;
       if (effect.kind === 'send') this.sent.push(effect.frame);
       if (effect.kind === 'launch') this.launches.push(effect.launch);
+      if (effect.kind === 'store-secrets') this.secrets.set(effect.containerId, effect.secrets);
+      if (effect.kind === 'remove-secrets') this.secrets.delete(effect.containerId);
       if (effect.kind === 'terminate-container' && this.signals)
         this.post({ kind: 'container-signalled', containerId: effect.containerId });
     }
@@ -234,6 +242,7 @@ export class CoreHarness {
   restart(options: HarnessOptions = {}): CoreHarness {
     return new CoreHarness({
       store: this.store.fork(),
+      secrets: this.secrets,
       unixMs: this.unixMs,
       monotonicMs: this.monotonicMs,
       seed: 2,

@@ -1,4 +1,5 @@
 /** Converts a LAUNCH_CONTAINER call into a container spec. See docs/protocol.md#agent-calls. */
+
 import { assertPresent } from '../../../base/assert.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { validateResources } from '../../../offers/resources/validation.js';
@@ -9,6 +10,7 @@ import type { ProvisionedImage } from '../../../runtime/provision/images.js';
 import { effectiveAgentApiContainer } from '../../../runtime/validation/effective-task.js';
 import { findUnsupportedTaskField, hasGpus, hasProgram } from '../../../runtime/validation/support.js';
 import { validateContainerConfig } from '../../../runtime/validation/validate-container.js';
+import { findUnresolvedReference } from '../../../wire/secret-references.js';
 import { containerSize } from '../core/model/container-size.js';
 import type { ContainerRequestsAndLimits } from '../core/protocol.js';
 import { findTtyWindowSize, imageRootAndWorkingDir, resolveMainProcessArgv } from '../shell/container-spec.js';
@@ -37,7 +39,9 @@ export function validateLaunchCall(requested: LaunchCall): Rejection | undefined
   if (invalid !== undefined) return invalid;
   const task = { name: '', task_id: { value: '' }, agent_id: { value: '' }, command, container, limits, resources };
   // Client containers have no resource accounting, so they could take the GPUs of tasks.
-  const unsupported = hasGpus(resources) ? 'resources.gpus' : findUnsupportedTaskField(task);
+  const unsupported = hasGpus(resources)
+    ? 'resources.gpus'
+    : (findUnsupportedTaskField(task) ?? findUnresolvedReference(task));
   return unsupported === undefined
     ? validateContainerConfig(container, resources ?? [])
     : reject('invalid', `${unsupported} is not supported for standalone or nested containers`);

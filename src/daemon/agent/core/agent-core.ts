@@ -114,7 +114,7 @@ class AgentSteps implements AgentCore {
     );
     switch (event.kind) {
       case 'recovered':
-        recoverFromCheckpoint(context, event.checkpoint, event.containerStates);
+        recoverFromCheckpoint(context, event.checkpoint, event.containerStates, event.secrets);
         break;
       case 'link-up':
         if (event.address !== undefined) updateAgentAddress(context, event.address);

@@ -42,6 +42,9 @@ export type RecoveredContainerState =
     }
   | { readonly state: 'ended'; readonly termination: ContainerTermination };
 
+/** Secret values by container id. */
+export type SecretsByContainer = ReadonlyMap<string, readonly link.ResolvedSecret[]>;
+
 /** The agent's advertised address, which a DHCP lease can change at runtime. */
 export interface AgentAddress {
   readonly ip: string;
@@ -112,6 +115,8 @@ export type AgentEvent =
       readonly kind: 'recovered';
       readonly checkpoint: CheckpointState;
       readonly containerStates: ReadonlyMap<string, RecoveredContainerState>;
+      /** The values of earlier `store-secrets` effects that still exist. */
+      readonly secrets?: SecretsByContainer | undefined;
     }
   /** `address` is undefined if the agent's address is unchanged. */
   | { readonly kind: 'link-up'; readonly welcome: link.Welcome; readonly address?: AgentAddress | undefined }
@@ -300,6 +305,14 @@ export type AgentEffect =
   /** Aborts a launch that has not been released, which results in `container-launch-failed`. */
   | { readonly type: 'now'; readonly kind: 'abort-launch'; readonly containerId: string }
   | { readonly type: 'now'; readonly kind: 'check'; readonly check: CheckRequest }
+  /** Stores a container's secret values in memory that survives this process. */
+  | {
+      readonly type: 'now';
+      readonly kind: 'store-secrets';
+      readonly containerId: string;
+      readonly secrets: readonly link.ResolvedSecret[];
+    }
+  | { readonly type: 'afterPersist' | 'now'; readonly kind: 'remove-secrets'; readonly containerId: string }
   | { readonly type: 'now'; readonly kind: 'reconnect'; readonly detail: string }
   | { readonly type: 'now'; readonly kind: 'registered' }
   /** Allows garbage collection of the sandbox. `over` is the highest directory level that is no longer in use. */
@@ -344,7 +357,10 @@ export interface ParentContainerInfo {
   readonly resources: readonly mesos.Resource[];
 }
 
-/** Identifies a task and its container for launches, checks and exec processes. */
+/**
+ * Identifies a task and its container for launches, checks and exec processes. In a request, secret references are
+ * replaced by their values, so the shell must not store or log the task or executor.
+ */
 export interface TaskContainerContext {
   readonly containerId: string;
   readonly agentId: string;

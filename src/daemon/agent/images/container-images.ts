@@ -20,7 +20,7 @@ import type {
   StoredImage,
 } from '../../../runtime/provision/images.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { imageOfContainer, isSystemContainer } from '../../../wire/system-container.js';
+import { imageOfContainer, isSystemContainer, pullSecretOf } from '../../../wire/system-container.js';
 import type { Histogram } from '../../metrics/histogram.js';
 import { TimingWindow } from '../../metrics/timing-window.js';
 import type { RecoveredContainerState } from '../core/protocol.js';
@@ -98,8 +98,9 @@ export class ContainerImages {
     requireContainerizer(container, this.#containerizers);
     if (container !== undefined && usesDockerDaemon(container)) {
       const name = container.docker?.image ?? '';
+      const dockerConfig = textOf(pullSecretOf(container)?.value?.data);
       await this.#measure({ key: containerId, name, signal, pulls: this.#enginePulls }, (onProgress) =>
-        this.#engineImages.provide(container, { onProgress, sandboxDir }, signal),
+        this.#engineImages.provide(container, { dockerConfig, onProgress, sandboxDir }, signal),
       );
       return undefined;
     }

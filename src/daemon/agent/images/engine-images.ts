@@ -17,6 +17,12 @@ export interface DockerEngineImagesOptions {
   readonly runsHelpers?: boolean | undefined;
 }
 
+interface EngineImageRequest extends Pick<DockerImageRequest, 'onProgress'> {
+  /** The Docker configuration from the image pull secret. It takes precedence over fetched files. */
+  readonly dockerConfig?: string | undefined;
+  readonly sandboxDir?: string | undefined;
+}
+
 export class DockerEngineImages {
   readonly #options: DockerEngineImagesOptions;
 
@@ -34,12 +40,15 @@ export class DockerEngineImages {
    */
   async provide(
     container: mesos.ContainerInfo,
-    { onProgress, sandboxDir }: Pick<DockerImageRequest, 'onProgress'> & { readonly sandboxDir?: string | undefined },
+    { dockerConfig, onProgress, sandboxDir }: EngineImageRequest,
     signal: AbortSignal,
   ): Promise<void> {
     const { engine, readAgentConfig, runsHelpers } = this.#options;
     const credentialSources = {
-      taskConfigs: await readSandboxDockerConfigs(sandboxDir),
+      taskConfigs: [
+        ...(dockerConfig === undefined ? [] : [dockerConfig]),
+        ...(await readSandboxDockerConfigs(sandboxDir)),
+      ],
       agentConfig: await readAgentConfig(),
       runsHelpers,
     };

@@ -2,10 +2,12 @@
  * Describes a container as an exec target: the environment, user and directories that a new process inherits from its
  * task or executor.
  */
+
 import type { ContainerVolume } from '../../../runtime/containerizer.js';
 import type { StreamsSpec } from '../../../runtime/launcher/launch-plan.js';
 import type { ProvisionedImage } from '../../../runtime/provision/images.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { withSecretValues } from '../../../wire/secret-references.js';
 import { toMesosContainerId } from '../core/model/container-run.js';
 import { isBuiltInExecutor } from '../core/model/executor-run.js';
 import type { AgentView, ExecutorView, TaskView } from '../core/model/view.js';
@@ -50,9 +52,13 @@ function describeExecTarget(
 ): ExecTarget {
   const isTask = 'taskId' in run;
   const [first] = isTask ? [run] : run.tasks.values();
-  const executor = isTask ? undefined : run.info;
+  const { secrets } = run.container;
+  const executor = isTask ? undefined : run.info && withSecretValues(run.info, secrets);
   // A custom executor may have no task. A placeholder suffices, because its environment does not depend on one.
-  const task = first?.info ?? { name: '', task_id: { value: '' }, agent_id: { value: agentId } };
+  const task = withSecretValues<mesos.TaskInfo>(
+    first?.info ?? { name: '', task_id: { value: '' }, agent_id: { value: agentId } },
+    secrets,
+  );
   const sandboxDir = sandboxPath(run);
   const within = isTask ? run : undefined;
   const image = imageOf(run.container.id)?.runtime;

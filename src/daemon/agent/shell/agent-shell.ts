@@ -5,6 +5,7 @@
  * Invariants: the core receives container exits only after recovery; nothing is sent on a link before the core knows
  * that it is up.
  */
+
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { unreachable } from '../../../base/assert.js';
@@ -69,6 +70,7 @@ import { HostResourceMonitor } from './host-resource-monitor.js';
 import { ContainerLaunchQueue } from './launches.js';
 import { runAllOrAbort } from './run-all-or-abort.js';
 import type { CreateSandboxRequest, Sandboxes } from './sandboxes.js';
+import type { SecretValueStore } from './secret-value-store.js';
 import { taskEnvironment } from './task-environment.js';
 import { requireUriOutputsNotShadowed, TaskVolumes } from './task-volumes.js';
 
@@ -93,6 +95,7 @@ export interface AgentShellOptions {
   readonly volumes: VolumeDirectories;
   readonly fetcher: Fetcher;
   readonly images: ContainerImages;
+  readonly secretValues: SecretValueStore;
   readonly gauges: ResourceUsageReader;
   /** Signs executor tokens. Undefined if none are issued. */
   readonly executorKey?: Uint8Array | undefined;
@@ -226,12 +229,12 @@ export class AgentShell {
     checkpoint: CheckpointState,
     containerStates: ReadonlyMap<string, RecoveredContainerState>,
   ): Promise<void> {
-    const { sandboxes } = this.#options;
+    const { sandboxes, secretValues } = this.#options;
     const agentId = checkpoint.agent?.agent_info.id?.value;
     if (agentId !== undefined) await sandboxes.open(agentId);
     await this.#commandChecks.clean();
     this.#recovered = true;
-    await this.#driver.postDurably({ kind: 'recovered', checkpoint, containerStates });
+    await this.#driver.postDurably({ kind: 'recovered', checkpoint, containerStates, secrets: secretValues.load() });
     this.#options.drivers?.listener.open();
     await this.#hostMonitor.checkNow();
     const live = new Set(this.#liveContainers());
@@ -336,6 +339,12 @@ export class AgentShell {
         break;
       case 'check':
         this.#checks.begin(effect.check);
+        break;
+      case 'store-secrets':
+        this.#options.secretValues.store(effect.containerId, effect.secrets);
+        break;
+      case 'remove-secrets':
+        this.#options.secretValues.remove(effect.containerId);
         break;
       case 'change-volumes':
         void this.#changeVolumes(effect);

@@ -1,8 +1,10 @@
 /**
  * Builds the container spec of a task, or of an executor and its first task. See docs/protocol.md#requests-and-limits.
  */
+
 import { assertPresent } from '../../../base/assert.js';
 import { MesoError } from '../../../base/error.js';
+import { isRejection } from '../../../base/rejection.js';
 import { isLoopback } from '../../../net/ip.js';
 import type { ContainerSpec, ContainerVolume } from '../../../runtime/containerizer.js';
 import { usesDockerDaemon } from '../../../runtime/containerizer-names.js';
@@ -15,9 +17,11 @@ import type { StreamsSpec } from '../../../runtime/launcher/launch-plan.js';
 import type { ImageRuntimeConfig, ProvisionedImage } from '../../../runtime/provision/images.js';
 import type { WindowSize } from '../../../runtime/streams/frames.js';
 import { requestedNonHostNetworks } from '../../../runtime/validation/own-networks.js';
+import { parseFileModes } from '../../../wire/file-modes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { hasAttachedInput } from '../../../wire/launch-label.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
+import { secretVariableNames } from '../../../wire/secret-references.js';
 import { containerSize } from '../core/model/container-size.js';
 import type { LaunchRequest } from '../core/protocol.js';
 import { resolveDockerImageArgv, resolveMesosImageArgv } from '../images/image-program.js';
@@ -39,7 +43,9 @@ export interface ContainerSpecInputs {
 export function containerSpec(request: LaunchRequest, inputs: ContainerSpecInputs): ContainerSpec {
   const { executor, outerSize, task, within } = request;
   const { environment, image, sandboxDir, volumes } = inputs;
-  const { command, container } = executor ?? task;
+  const { command, container, labels } = executor ?? task;
+  const fileModes = parseFileModes(labels);
+  if (isRejection(fileModes)) throw new MesoError('LAUNCH_FAILED', fileModes.message);
   const options = parseDockerRunOptions(request);
   return {
     containerId: request.containerId,
@@ -56,6 +62,7 @@ export function containerSpec(request: LaunchRequest, inputs: ContainerSpecInput
       options,
     ),
     environment,
+    secretVariables: secretVariableNames(command),
     sandboxDir,
     root: image?.root,
     workingDir: resolveTaskWorkingDir(request, image?.runtime),
@@ -67,6 +74,7 @@ export function containerSpec(request: LaunchRequest, inputs: ContainerSpecInput
     hostname: (image && options?.hostname) ?? hostnameOf(container, within),
     names: namesOf(request),
     containerInfo: container,
+    fileModes,
     streams: buildAttachStreamsSpec(executor ?? task),
   };
 }

@@ -1,8 +1,10 @@
 /** Recovers the state of checkpointed containers from the containerizer. */
+
 import type { Containerizer, ContainerToRecover } from '../../../runtime/containerizer.js';
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
+import { secretVariableNames } from '../../../wire/secret-references.js';
 import { isTerminal } from '../../../wire/task-state.js';
 import { computeLaunchRequestsAndLimits } from '../containers/launch-spec.js';
 import { fromContainerRow } from '../core/model/container-row.js';
@@ -32,8 +34,16 @@ export async function recoverContainerStates(
     if (container.client !== undefined) return knownOfClient(container, container.client);
     const parent = parents.get(id);
     const within = parent === undefined ? undefined : { containerId: parent, size: sizeOf(parent) };
-    const { container: containerInfo } = programs.get(id) ?? tasks.get(id)?.[0] ?? {};
-    return [{ ...fromContainerRow(container), within, containerInfo, resources: sizeOf(id) }];
+    const { command, container: containerInfo } = programs.get(id) ?? tasks.get(id)?.[0] ?? {};
+    return [
+      {
+        ...fromContainerRow(container),
+        within,
+        containerInfo,
+        secretVariables: secretVariableNames(command),
+        resources: sizeOf(id),
+      },
+    ];
   });
   const recovered = await containerizer.recover(known);
   const states = recovered.map(async (container): Promise<[string, RecoveredContainerState]> => {

@@ -150,12 +150,12 @@ function recoveryVariables(config: TaskEnvironmentOptions['config']): Record<str
 
 /**
  * Returns a command's environment variables. As in Mesos, each is parsed as the C string `NAME=VALUE`: the name ends at
- * the first "=", and the value at the first NUL.
+ * the first "=", and the value at the first NUL. A secret whose value was lost is left unset instead of empty.
  */
 export function commandEnvironment(command: mesos.CommandInfo | undefined): Record<string, string> {
   const variables = command?.environment?.variables ?? [];
   const entries = variables
-    .filter(({ name }) => isValidEnvVarName(name))
+    .filter(({ name, secret }) => isValidEnvVarName(name) && (secret === undefined || secret.value !== undefined))
     .map(({ name, secret, value }) => {
       const [text = ''] = `${name}=${value ?? textOf(secret)}`.split('\0', 1);
       const equals = text.indexOf('=');

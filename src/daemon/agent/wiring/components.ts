@@ -1,4 +1,5 @@
 /** The components of one agent, shared by the startup steps, the HTTP handlers and the container callbacks. */
+
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type { HttpLimits } from '../../../http/http-limits.js';
@@ -29,6 +30,7 @@ import { createAgentFetcher } from '../shell/agent-fetcher.js';
 import type { AgentShell } from '../shell/agent-shell.js';
 import type { ExecProcesses } from '../shell/exec-processes.js';
 import { Sandboxes } from '../shell/sandboxes.js';
+import type { SecretValueStore } from '../shell/secret-value-store.js';
 
 /** Overrides of system dependencies, for tests. */
 export interface AgentOverrides {
@@ -59,6 +61,7 @@ export class AgentComponents {
 
   // Startup sets the following fields in this order. The HTTP server is already listening, so handlers may find them unset.
   address: AdvertisedAddress = { ip: '', port: 0, hostname: '' };
+  secretValues: SecretValueStore | undefined;
   containerizer: Containerizer | undefined;
   execProcesses: ExecProcesses | undefined;
   sessions: ContainerSessionManager | undefined;

@@ -1,4 +1,5 @@
 /** Creates the containerizer and the components that launch containers through it. */
+
 import { resolve as absolute, join } from 'node:path';
 import { pickFlagValues } from '../../../base/flags/flag.js';
 import { systemClock } from '../../../base/system/clock.js';
@@ -6,6 +7,7 @@ import type { Containerizer } from '../../../runtime/containerizer.js';
 import { ISOLATOR_FLAGS } from '../../../runtime/isolators/definitions.js';
 import type { LinuxContainerizerOptions } from '../../../runtime/linux/linux-containerizer-options.js';
 import { explainCopiedWorkDir, openRuntimeDir } from '../../../runtime/state/runtime-dir.js';
+import { SecretDirectory } from '../../../runtime/state/secret-directory.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { describeMasterKeysOwnedByUser, ownKeyDirectories } from '../../auth/agent/key-owners.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
@@ -17,6 +19,7 @@ import { masterDirectoryFinder } from '../master-directories.js';
 import { type ExecTarget, findExecTarget } from '../sessions/exec-target.js';
 import { ContainerSessionManager } from '../sessions/sessions.js';
 import { ExecProcesses } from '../shell/exec-processes.js';
+import { SecretValueStore } from '../shell/secret-value-store.js';
 import { createAgentContainerizer } from './agent-containerizer.js';
 import type { AgentComponents } from './components.js';
 
@@ -33,7 +36,10 @@ export async function openContainerComponents(agent: AgentComponents, deps: Cont
   const { config } = agent;
   const create =
     agent.overrides.createContainerizer ?? ((options) => createAgentContainerizer(config, options, deps.hasRunBefore));
-  const options = containerizerOptions(agent, deps);
+  const runtimeDir = openRuntimeDir(config.workDir, { isNew: !deps.hasRunBefore });
+  const secretDirectory = new SecretDirectory(runtimeDir, 'secret-values');
+  agent.secretValues = new SecretValueStore(secretDirectory, agent.logger);
+  const options = containerizerOptions(agent, deps, runtimeDir, secretDirectory);
   const containerizer = await create(options).catch((error: unknown) => {
     throw explainCopiedWorkDir(error, config.workDir);
   });
@@ -60,13 +66,15 @@ export async function openContainerComponents(agent: AgentComponents, deps: Cont
   return containerizer;
 }
 
-/** Builds the options and creates the runtime directory if necessary. */
 function containerizerOptions(
   { config, logger, networks }: AgentComponents,
-  { events, hasRunBefore, offeredPorts }: ContainerizerDeps,
+  { events, offeredPorts }: ContainerizerDeps,
+  runtimeDir: string,
+  { sharedParent }: SecretDirectory,
 ): LinuxContainerizerOptions {
+  const findMasterDirs = masterDirectoryFinder(config.workDir, systemClock);
   return {
-    runtimeDir: openRuntimeDir(config.workDir, { isNew: !hasRunBefore }),
+    runtimeDir,
     isolation: config.isolation,
     cgroupsRoot: config.cgroupsRoot,
     workDir: config.workDir,
@@ -77,7 +85,9 @@ function containerizerOptions(
     maxLogFiles: config.maxLogFiles,
     volumeDriverDirs: config.volumeDriverDirs,
     maskedDirs: [checkpointDirectory(config.workDir), ...ownKeyDirectories(config.workDir)],
-    findForeignMaskedDirs: masterDirectoryFinder(config.workDir, systemClock),
+    // The mask of the secrets is optional, because a container with its own /dev/shm does not have that path.
+    findForeignMaskedDirs:
+      sharedParent === undefined ? findMasterDirs : async () => [sharedParent, ...(await findMasterDirs())],
     volumeCreationDirs: config.volumeCreationDirs,
     imageDirs: [absolute(config.dockerStoreDir ?? join(config.workDir, 'images')), join(config.workDir, 'provisioner')],
     // An image store in the work directory is covered by that directory's lock.

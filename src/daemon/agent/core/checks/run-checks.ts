@@ -2,7 +2,9 @@
  * Schedules the checks and health checks of running tasks and reports their results. Runs of one check never overlap,
  * and they stop when the task is being killed. See docs/protocol.md#checks-of-tasks.
  */
+
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { withSecretValues } from '../../../../wire/secret-references.js';
 import { MAX_PENDING_CHECK_UPDATES, MIN_CHECK_INTERVAL_MS } from '../limits.js';
 import { createTaskCheckState } from '../model/task-checks.js';
 import type { TaskRun } from '../model/task-run.js';
@@ -49,7 +51,7 @@ export function onCheckDue(context: TaskContext, task: TaskRun, kind: CheckKind)
     kind: 'check',
     check: {
       ...location,
-      task: { ...location.task, ...checksOf(task) },
+      task: { ...location.task, ...withSecretValues(checksOf(task), task.container.secrets) },
       kind,
       timeoutMs: timing.timeoutMs,
     },

@@ -2,9 +2,13 @@
  * Adds a task to a generated, running or newly launched executor. A rejected task is recorded too, because its terminal
  * update must be retried until acknowledged.
  */
+
+import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { secretConsumerOf } from '../../../../wire/secret-references.js';
 import { addTaskToExecutor } from '../executors/deliver.js';
 import { launchExecutor } from '../executors/launch.js';
+import { assignSecrets } from '../executors/secrets.js';
 import { type ContainerRun, createContainerRun, createExitedContainerPlaceholder } from '../model/container-run.js';
 import { createExecutorRun, type ExecutorRun, isBuiltInExecutor } from '../model/executor-run.js';
 import { addTask, type FrameworkRecord } from '../model/framework.js';
@@ -43,6 +47,8 @@ export interface AdmittedTask {
   /** The terminal outcome of a task that was rejected before launch. */
   readonly rejection: TaskOutcome | undefined;
   readonly group: string | undefined;
+  /** The secret values that came with the launch. */
+  readonly secrets: readonly link.ResolvedSecret[] | undefined;
 }
 
 /**
@@ -52,7 +58,7 @@ export interface AdmittedTask {
 export function admitTask(
   context: TaskContext,
   framework: FrameworkRecord,
-  { executor: executorInfo, group, info, rejection }: AdmittedTask,
+  { executor: executorInfo, group, info, rejection, secrets }: AdmittedTask,
 ): void {
   const executorId = (executorInfo?.executor_id ?? info.task_id).value;
   const known = framework.executors.get(executorId);
@@ -62,6 +68,9 @@ export function admitTask(
   const isCommand = executorInfo === undefined;
   const task = createTaskRun({ info, container: taskContainer, group, isCommand, launchedAtMs: context.now.unixMs });
   addTask(framework, executor, task);
+  const isNewContainer = !isExecutorLive || isBuiltInExecutor(executor);
+  if (rejection === undefined && isNewContainer)
+    assignSecrets(context, taskContainer, secretConsumerOf(info, executorInfo), secrets);
   if (rejection !== undefined) {
     taskContainer.phase = 'over';
     if (!isExecutorLive) executor.container.phase = 'over';

@@ -1,8 +1,10 @@
 /** Handles RunTasks: accepts each task or immediately reports why it is rejected. During a shutdown, it only logs the launch. */
+
 import { effectiveTask } from '../../../../runtime/validation/effective-task.js';
 import { findTaskRejection } from '../../../../runtime/validation/task-rejection.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { findUnresolvedReference, secretConsumerOf } from '../../../../wire/secret-references.js';
 import { launchGroupTasks } from '../executors/groups.js';
 import { sendExecutorExited, UNKNOWN_WAIT_STATUS } from '../executors/send.js';
 import { isBuiltInExecutor } from '../model/executor-run.js';
@@ -138,6 +140,7 @@ function acceptTask(context: TaskContext, message: link.RunTasks, offered: Offer
     executor,
     rejection,
     group,
+    secrets: message.secrets,
   });
   return rejection === undefined;
 }
@@ -171,8 +174,18 @@ function admitFramework({ out, state }: TaskContext, id: string, info: mesos.Fra
 }
 
 function rejectionOf(message: link.RunTasks, info: mesos.TaskInfo): TaskOutcome | undefined {
-  const why = findTaskRejection(message, info);
+  const why = findTaskRejection(message, info) ?? findMissingSecret(message, info);
   return why === undefined ? undefined : failed(why);
+}
+
+/** Detects a reference that an older master has passed on without a value. A running executor needs no values. */
+function findMissingSecret(
+  { executor, launch_executor, secrets }: link.RunTasks,
+  info: mesos.TaskInfo,
+): string | undefined {
+  const consumer = secretConsumerOf(info, executor);
+  const field = consumer === info || launch_executor ? findUnresolvedReference(consumer, secrets) : undefined;
+  return field && `the master sent no value for ${field}: upgrade the masters`;
 }
 
 function failed(why: string): TaskOutcome {

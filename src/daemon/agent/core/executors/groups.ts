@@ -3,6 +3,7 @@
  * whole group has launched. A failed or killed task kills the rest of its group; other groups continue. The executor
  * terminates after its last task. See docs/protocol.md#task-groups.
  */
+
 import { assertPresent } from '../../../../base/assert.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -24,6 +25,7 @@ import {
   requiredCheckpointedResources,
   resetContainerWithNewId,
 } from './launch.js';
+import { findLostSecretsOutcome } from './secrets.js';
 import { computeExecutorContainerSize, resizeExecutorContainer } from './size.js';
 import { markContainerTerminated, terminateIfIdle } from './termination.js';
 
@@ -67,7 +69,9 @@ function startGroupTasks(
   executor: ExecutorRun,
   { needed, tasks }: { readonly needed: Resources; readonly tasks: readonly TaskRun[] },
 ): void {
-  const missing = findMissingResourcesOutcome(context, framework, needed);
+  const missing =
+    findMissingResourcesOutcome(context, framework, needed) ??
+    tasks.map(({ container, info }) => findLostSecretsOutcome(framework, container, info)).find(Boolean);
   if (missing !== undefined) {
     for (const { container } of tasks) markContainerTerminated(context, container, missing);
     return;

@@ -2,10 +2,12 @@
  * Launches the container of a command task or custom executor. The task and container are checkpointed before the
  * command starts, but container creation overlaps with that write (DESIGN.md).
  */
+
 import { assertPresent } from '../../../../base/assert.js';
 import { filterCheckpointedResources } from '../../../../offers/resources/checkpointed.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { withSecretValues } from '../../../../wire/secret-references.js';
 import { DOWNLOAD_PROGRESS_INTERVAL_MS, EXECUTOR_REGISTRATION_TIMEOUT_MS } from '../limits.js';
 import type { ContainerRun } from '../model/container-run.js';
 import type { CustomExecutorSession } from '../model/executor-program.js';
@@ -25,6 +27,7 @@ import { durationMs } from '../tasks/durations.js';
 import { reportTaskStatus } from '../tasks/report.js';
 import { droppedOrLostState, type TaskOutcome } from '../tasks/task-outcome.js';
 import { resolveFailedLaunchOutcome } from './kill.js';
+import { findLostSecretsOutcome, moveSecrets } from './secrets.js';
 import { markContainerTerminated } from './termination.js';
 
 /** Launches the executor, after any earlier operations that may be creating its reservations or volumes. */
@@ -60,20 +63,24 @@ function startLaunch(
   executor: ExecutorRun,
   { needed, task }: { readonly needed: Resources; readonly task: TaskRun },
 ): void {
-  const missing = findMissingResourcesOutcome(context, framework, needed);
+  const { container } = executor;
+  const missing =
+    findMissingResourcesOutcome(context, framework, needed) ??
+    findLostSecretsOutcome(framework, container, executor.info ?? task.info);
   if (missing !== undefined) {
-    markContainerTerminated(context, executor.container, missing);
+    markContainerTerminated(context, container, missing);
     return;
   }
   if (executor.program !== undefined) armRegistrationTimeout(context, executor, executor.program);
   else armMaxCompletionTimer(context, task);
   task.delivery = 'ready';
+  const custom = executor.info && stripIgnoredTaskFields(context, task).executor;
   context.out.emit({
     type: 'now',
     kind: 'launch',
     launch: {
       ...buildTaskContainerContext(context, framework, task),
-      ...(executor.info === undefined ? {} : { executor: stripIgnoredTaskFields(context, task).executor }),
+      ...(custom === undefined ? {} : { executor: withSecretValues(custom, container.secrets) }),
     },
   });
 }
@@ -153,7 +160,9 @@ export function relaunchContainer(context: TaskContext, container: ContainerRun)
 export function resetContainerWithNewId(context: TaskContext, container: ContainerRun): void {
   context.state.liveContainers.delete(container.id);
   context.out.persist({ kind: 'remove-container', containerId: container.id }, 'process');
+  const previousId = container.id;
   container.id = freshContainerId(context);
+  moveSecrets(context, container, previousId);
   container.phase = 'launching';
   container.pid = undefined;
   container.networks = undefined;

@@ -20,6 +20,7 @@ import { getContainerExecutor, listContainerTasks, listLiveExecutorTasks } from 
 import type { TaskContext } from '../tasks/context.js';
 import { reportTaskStatus } from '../tasks/report.js';
 import type { TaskOutcome } from '../tasks/task-outcome.js';
+import { removeSecrets } from './secrets.js';
 import { closeExecutorStream, forgetDriver, reportExecutorExit, UNKNOWN_WAIT_STATUS } from './send.js';
 
 /**
@@ -40,6 +41,7 @@ export function markContainerTerminated(
     stopChecks(context, task);
   }
   markContainerExited(context, container);
+  removeSecrets(context, container);
   if (container.parentId !== undefined) context.state.changedGroupTasks.push(...tasks);
   const executor = getContainerExecutor(context.state, container);
   if (executor.container === container) {

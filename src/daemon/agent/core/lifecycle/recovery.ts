@@ -5,6 +5,7 @@
  * Invariant: afterwards every checkpointed task is live, has a terminal update pending, or was removed with its
  * framework.
  */
+
 import { assert } from '../../../../base/assert.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
@@ -16,13 +17,14 @@ import { requestDriverReconnect } from '../executors/drivers.js';
 import { relaunchGroupTasks } from '../executors/groups.js';
 import { armMaxCompletionTimer, relaunchContainer } from '../executors/launch.js';
 import { resumeResizes } from '../executors/resize-task.js';
+import { recoverSecrets, removeSecrets } from '../executors/secrets.js';
 import { armReregistrationTimeout } from '../executors/subscription.js';
 import { moveExecutorToHistory, moveTaskToHistory, terminateIfIdle } from '../executors/termination.js';
 import { type ContainerRun, createContainerRun, createExitedContainerPlaceholder } from '../model/container-run.js';
 import { type ExecutorRun, fromCheckpointExecutor, isBuiltInExecutor } from '../model/executor-run.js';
 import { addTask, createFramework, type FrameworkRecord } from '../model/framework.js';
 import { executorIdOfCheckpointTask, fromCheckpointTask, type TaskRun } from '../model/task-run.js';
-import type { CheckpointState, RecoveredContainerState } from '../protocol.js';
+import type { CheckpointState, RecoveredContainerState, SecretsByContainer } from '../protocol.js';
 import { checkpointAgentRecord } from '../step/context.js';
 import { listContainerTasks, listLiveExecutorTasks } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
@@ -39,6 +41,7 @@ export function recoverFromCheckpoint(
   context: TaskContext,
   state: CheckpointState,
   containerStates: ReadonlyMap<string, RecoveredContainerState>,
+  secrets: SecretsByContainer | undefined,
 ): void {
   recoverAgent(context, state.agent);
   context.operations.recover(state);
@@ -47,6 +50,7 @@ export function recoverFromCheckpoint(
     context.state.frameworks.set(id, createFramework(id, info));
   }
   const executors = recoverExecutors(context, state);
+  if (secrets !== undefined) recoverSecrets(context, executors, secrets);
   recoverUpdates(context, state.updates);
   const recovery: Recovery = {
     containerStates,
@@ -155,6 +159,7 @@ function recoverExecutor(context: TaskContext, executor: ExecutorRun, recovery: 
   // A terminal command task implies an exited container. Other executors checkpoint their exit explicitly.
   if (info === undefined && ended.length > 0) container.phase = 'over';
   const isOver = container.phase === 'over';
+  if (isOver) removeSecrets(context, container);
   if (!isOver && !isBuiltInExecutor(executor)) context.state.liveContainers.set(container.id, container);
   // A terminal task without a pending update was acknowledged just before the restart.
   for (const task of ended) if (!context.streams.has(task.frameworkId, task.taskId)) moveTaskToHistory(context, task);

@@ -30,6 +30,7 @@ export interface ContainerRun extends ContainerView {
   phase: ContainerView['phase'];
   pid: number | undefined;
   networks: ContainerView['networks'];
+  secrets: ContainerView['secrets'];
   /** Whether the launch is waiting for earlier operations. Nothing has been created yet. */
   waits: boolean;
   kill: KillIntent | undefined;
@@ -47,6 +48,7 @@ export function createContainerRun(ids: Ids): ContainerRun {
     phase: 'launching',
     pid: undefined,
     networks: undefined,
+    secrets: undefined,
     waits: false,
     kill: undefined,
     killTimer: undefined,

@@ -1,6 +1,8 @@
 /** Read-only views of the agent core's state, valid between steps. */
+
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as checkpoint from '../../../../wire/gen/mesoctl-checkpoint.js';
+import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 
 import type { OperationView } from './operation.js';
@@ -114,4 +116,6 @@ export interface ContainerView {
   readonly networks: readonly mesos.NetworkInfo[] | undefined;
   /** Set once the container is being killed. */
   readonly kill?: { readonly cause: checkpoint.KillIntent_Cause } | undefined;
+  /** The values of the secret references of its task or executor, until it exits. No API may return them. */
+  readonly secrets?: readonly link.ResolvedSecret[] | undefined;
 }

@@ -1,6 +1,8 @@
 /** Builds the `TaskLocation` that the shell needs to run a process for a task. */
+
 import { type EffectiveTask, effectiveTask } from '../../../../runtime/validation/effective-task.js';
 import { namedNetworks } from '../../../../wire/named-networks.js';
+import { withSecretValues } from '../../../../wire/secret-references.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { TaskContainerContext } from '../protocol.js';
@@ -20,7 +22,7 @@ export function buildTaskContainerContext(
   run: TaskRun,
 ): TaskContainerContext {
   const { executorId } = run;
-  const { id, parentId } = run.container;
+  const { id, parentId, secrets } = run.container;
   const { executor, task } = stripIgnoredTaskFields(context, run);
   const { container, resources = [] } = executor ?? {};
   const outer = { executorId, networks: namedNetworks(container), hostname: container?.hostname, resources };
@@ -28,7 +30,7 @@ export function buildTaskContainerContext(
     containerId: id,
     agentId: context.state.agentInfo.id?.value ?? '',
     framework: framework.info,
-    task,
+    task: withSecretValues(task, secrets),
     ...(parentId === undefined ? {} : { within: { ...outer, containerId: parentId } }),
   };
 }
