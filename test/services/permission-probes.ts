@@ -367,6 +367,7 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['GET /mesoctl/v1/apps/APP'],
   ['GET /mesoctl/v1/histories/APP'],
   ['GET /mesoctl/v1/problems'],
+  ['GET /mesoctl/v1/secret-uses'],
   ['GET /mesoctl/v1/defaults'],
   ['GET /mesoctl/v1/features'],
   ['GET /mesoctl/v1/features/used'],

@@ -115,6 +115,7 @@ export class ServicesContext {
   readonly #instanceTimers = new Map<string, TimerHandle>();
   #stepAt: number | undefined;
   #lastVersionMs = 0;
+  #isWatchingSecrets = false;
   #now: Instant = { monotonicMs: 0, unixMs: 0 };
 
   /** The handlers are injected, because their implementations depend on this class. */
@@ -182,6 +183,12 @@ export class ServicesContext {
     this.#instanceTimers.delete(instanceId);
   }
 
+  /** Requests the masters' list of secrets, unless this term has done so already. */
+  watchSecrets(): void {
+    if (!this.#isWatchingSecrets) this.outbox.push({ type: 'now', kind: 'watch-secrets' });
+    this.#isWatchingSecrets = true;
+  }
+
   /** Returns a version timestamp for a new change. Versions strictly increase, even if the clock goes backwards. */
   newVersion(): string {
     this.#lastVersionMs = Math.max(Math.floor(this.#now.unixMs), this.#lastVersionMs + 1);
@@ -204,6 +211,8 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
       return context.connectedForMs;
     },
     launchTimeoutMs: context.launchTimeoutMs,
+    secrets: context.state.secrets,
+    watchSecrets: () => context.watchSecrets(),
     put: (record) => context.outbox.put(record),
     remove: (name) => context.outbox.remove(name),
     kill: (kill) => context.kills.enqueue(kill),

@@ -8,6 +8,7 @@ import type { JobEvent, JobRecord, JobRecordId, JobsView } from '../jobs/protoco
 import type { PlacedTask, PlacementDemand } from '../placement/placement.js';
 import type { KillRequest } from './instances/kills.js';
 import type { ServicesEffect, ServicesEvent, TaskToReconcile } from './protocol.js';
+import type { SecretCatalogView } from './secrets/secret-catalog.js';
 import type { OfferRejectionCount } from './view.js';
 
 /** Core operations that the job scheduler may use during a call from the core. */
@@ -16,6 +17,9 @@ export interface JobSchedulerContext {
   /** Age of the current master connection, or 0 while disconnected. */
   readonly connectedForMs: number;
   readonly launchTimeoutMs: number;
+  readonly secrets: SecretCatalogView;
+  /** Requests the masters' list of secrets. Until it arrives, every secret is unavailable. */
+  watchSecrets(): void;
   put(record: JobRecord): void;
   remove(name: JobRecordId): void;
   /** Queues a KILL, which is retried until the task terminates. It shares the concurrency limit of app kills. */
@@ -44,6 +48,8 @@ export interface JobSchedulerHooks {
   status(status: mesos.TaskStatus, host: JobSchedulerContext): void;
   /** Handles an ACCEPT that failed or whose outcome is unknown. */
   notAccepted(event: Extract<ServicesEvent, { readonly kind: 'not-accepted' }>, host: JobSchedulerContext): void;
+  /** Re-evaluates the waiting runs after the list of secrets has changed. */
+  secretsChanged(host: JobSchedulerContext): void;
   /** Returns the runs that are waiting for an offer. Called in each placement pass. */
   demands(now: Instant): readonly PlacementDemand[];
   /** Records the placement of job tasks. Their ACCEPT is sent after these records are stored. */

@@ -27,7 +27,19 @@ export interface App {
   readonly isUnproven?: boolean | undefined;
   /** Author and reason of the change, shown in the app's history. */
   readonly by?: ChangeAuthorAndMessage | undefined;
+  /**
+   * The pinned versions, which are part of the configuration. Undefined until all its secrets have been available, and
+   * if it names none. With `onSecretChange: 'none'` they only show whether a later switch to restarts needs new tasks.
+   */
+  readonly secretVersions?: SecretVersions | undefined;
+  /** The last update of this configuration's secrets that was rolled back. It is not retried. */
+  readonly failedSecretUpdate?: { readonly versions: SecretVersions; readonly reason: string } | undefined;
+  /** The unsuccessful rollout that this version's secret update replaced. A client may still be waiting for its outcome. */
+  readonly precedingRollout?: Rollout | undefined;
 }
+
+/** Version numbers by secret name, for the secrets that a definition names without `@VERSION`. */
+export type SecretVersions = Readonly<Record<string, number>>;
 
 export interface ChangeAuthorAndMessage {
   readonly principal?: string | undefined;
@@ -126,6 +138,8 @@ export interface InstancePlacement {
   /** Host ports in the order of the app's ports; null for a mapping without a host port. */
   readonly ports: readonly (number | null)[];
   readonly launchedAt: number;
+  /** The secret versions that the task of an app was launched with. */
+  readonly secretVersions?: SecretVersions | undefined;
   /** True if the task was launched with an HTTP or TCP health check that its agent runs (`health/check-targets.ts`). */
   readonly hasDelegatedCheck?: true | undefined;
   /** True once the agent has reported that it runs the image's HEALTHCHECK. */

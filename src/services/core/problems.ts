@@ -11,7 +11,10 @@ import { isAgentDisconnected, isInstanceStateUnknown } from './agents/absent-age
 import { findFailedCheck } from './health/failed-check.js';
 import { uuidOf } from './instances/instance-id.js';
 import type { App, Instance, Rollout } from './model.js';
-import { hasRolloutEnded } from './rollouts/rollouts.js';
+import { hasRolloutEnded, STALLED_MS } from './rollouts/rollouts.js';
+import type { SecretCatalogView } from './secrets/secret-catalog.js';
+import { describeSecretUpdate, describeUnavailableSecret } from './secrets/secret-messages.js';
+import { appSecretStatuses, findSecretAwaitedByApp, findSecretAwaitedByRuns } from './secrets/secret-reports.js';
 import type { LaunchQueueStatus, OrphanedReservation, ServicesView } from './view.js';
 import { AGENT_OBSTACLES, describeResize } from './volumes/reservation-messages.js';
 
@@ -41,6 +44,8 @@ const SEVERITIES = {
   'deployment-failed': 'bad',
   /** The last run of a job failed, timed out or was missed. */
   'run-failed': 'bad',
+  /** New tasks cannot launch, because a secret is missing, forbidden or lost. */
+  'secret-unavailable': 'waiting',
   outdated: 'waiting',
   /** A deployment has made no progress for `STALLED_MS`. */
   stalled: 'waiting',
@@ -48,6 +53,8 @@ const SEVERITIES = {
   unplaced: 'waiting',
   /** A task failed within `RECENT_FAILURE_MS`, although enough instances are ready now. */
   restarted: 'waiting',
+  /** An app stays on an old version of a secret, because the rollout of the newest was rolled back. */
+  'secret-outdated': 'waiting',
   /** The last deployment failed within `RECENT_OUTCOME_MS`, and the previous version runs again. */
   'rolled-back': 'waiting',
   /** A job skips its scheduled runs because an earlier run has not ended. */
@@ -86,7 +93,6 @@ const FAILING_MS = 10_000;
 const PLACEMENT_GRACE_MS = 10_000;
 /** Grace period for missing instances after a deployment last made progress. */
 const DEPLOYMENT_GRACE_MS = 60_000;
-const STALLED_MS = 5 * 60_000;
 /** How long a task failure is reported, so that a crash-looping app stays listed between crashes. */
 const RECENT_FAILURE_MS = 60_000;
 /** How long an outcome stays listed if no later event is going to clear it. */
@@ -202,7 +208,9 @@ function resizeText({ app, view }: AppSnapshot): string | undefined {
 }
 
 function causeOfShortage(snapshot: AppSnapshot): string | undefined {
-  const { live, rollout, view, wait } = snapshot;
+  const { app, live, rollout, view, wait } = snapshot;
+  const secret = findSecretAwaitedByApp(view, app);
+  if (secret !== undefined) return describeUnavailableSecret(secret);
   const ofVolumes = volumeWaitText(snapshot) ?? (wait?.delayLeftMs === 0 ? resizeText(snapshot) : undefined);
   if (ofVolumes !== undefined) return ofVolumes;
   const unreachable = live.find(({ phase }) => phase === 'unreachable')?.place;
@@ -252,6 +260,8 @@ function diagnoseDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
     const summary = isPausedByFailure ? 'has a failed deployment, which is paused' : 'has a failed deployment';
     return { code: 'deployment-failed', summary, cause: rollout.reason, since: rollout.progressAt };
   }
+  const ofSecret = diagnoseUnavailableSecret(snapshot);
+  if (ofSecret !== undefined) return ofSecret;
   if (outdated > 0 || isAbandoned(rollout)) {
     const summary = 'is outdated: its last deployment did not finish';
     return { code: 'outdated', summary, cause: rollout?.reason, since: Date.parse(app.version) };
@@ -260,6 +270,22 @@ function diagnoseDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
   if (rollout === undefined || !isMoving || now - rollout.progressAt < STALLED_MS) return undefined;
   const cause = resizeText(snapshot) ?? failedCheckText(live) ?? causeOfShortage(snapshot);
   return { code: 'stalled', summary: 'has a stalled deployment', cause, since: rollout.progressAt };
+}
+
+/** Reports an unavailable secret even while all instances run, because none of them could be replaced. */
+function diagnoseUnavailableSecret({ app, view, wait }: AppSnapshot): Diagnosis | undefined {
+  const secret = view.secrets.findUnavailable(app.spec);
+  if (secret === undefined || secret.reason === 'unknown' || app.spec.instances === 0) return undefined;
+  const details = { cause: describeUnavailableSecret(secret), since: wait?.since ?? Date.parse(app.version) };
+  return { code: 'secret-unavailable', summary: 'cannot start new instances', ...details };
+}
+
+function diagnoseOutdatedSecret({ app, view }: AppSnapshot): Diagnosis | undefined {
+  if (app.failedSecretUpdate === undefined || app.spec.instances === 0) return undefined;
+  const behind = appSecretStatuses(view, app)?.find(({ update }) => update?.state === 'failed');
+  if (behind === undefined) return undefined;
+  const summary = `is behind on secret ${behind.name}`;
+  return { code: 'secret-outdated', summary, cause: describeSecretUpdate(behind), since: Date.parse(app.version) };
 }
 
 function diagnoseWarnings(snapshot: AppSnapshot): Diagnosis | undefined {
@@ -272,6 +298,8 @@ function diagnoseWarnings(snapshot: AppSnapshot): Diagnosis | undefined {
   const cause = failure?.version === app.lastConfigChangeAt ? recentFailureText(snapshot) : undefined;
   if (failure !== undefined && cause !== undefined && app.spec.instances > 0)
     return { code: 'restarted', summary: 'had a task failure', cause, since: failure.at };
+  const ofSecret = diagnoseOutdatedSecret(snapshot);
+  if (ofSecret !== undefined) return ofSecret;
   if (rollout?.state !== 'returned' || now - rollout.progressAt >= RECENT_OUTCOME_MS) return undefined;
   return { code: 'rolled-back', summary: 'was rolled back', cause: rollout.reason, since: rollout.progressAt };
 }
@@ -287,15 +315,27 @@ const FAILED_RUNS: Readonly<Partial<Record<Run['state'], string>>> = {
  * failure is reported until a later run has another outcome. A job without an active schedule may never run again, so
  * its failure is reported for an hour.
  */
-export function findJobProblem({ spec }: Job, runs: readonly Run[], now: number): ServiceProblem | undefined {
+export function findJobProblem(
+  { spec, version }: Job,
+  runs: readonly Run[],
+  secrets: SecretCatalogView,
+  now: number,
+): ServiceProblem | undefined {
+  const isScheduled = spec.schedules.some(({ enabled }) => enabled);
   const last = runs.find((run) => isRunFinished(run) && run.state !== 'skipped');
   const summary = last && FAILED_RUNS[last.state];
   if (last !== undefined && summary !== undefined) {
     const since = last.endedAt ?? last.dueAt;
-    if (spec.schedules.some(({ enabled }) => enabled) || now - since < RECENT_OUTCOME_MS)
+    if (isScheduled || now - since < RECENT_OUTCOME_MS)
       return toProblem('job', spec.id, { code: 'run-failed', summary, cause: last.message, since });
   }
   const live = runs.filter((run) => !isRunFinished(run));
+  const secret =
+    findSecretAwaitedByRuns(secrets, live) ?? (isScheduled ? secrets.findUnavailable(spec.run) : undefined);
+  if (secret !== undefined && secret.reason !== 'unknown') {
+    const details = { cause: describeUnavailableSecret(secret), since: live[0]?.dueAt ?? Date.parse(version) };
+    return toProblem('job', spec.id, { code: 'secret-unavailable', summary: 'cannot start runs', ...details });
+  }
   const unplaced = live.find((run) => run.state === 'waiting' && now - startOfWait(run) >= PLACEMENT_GRACE_MS);
   if (unplaced !== undefined) {
     const since = startOfWait(unplaced);

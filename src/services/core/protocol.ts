@@ -20,6 +20,7 @@ import type {
   Rollout,
   TaskFailure,
 } from './model.js';
+import type { SecretListChange } from './secrets/secret-catalog.js';
 
 /* ---------------------------------------------------------------- what is kept */
 
@@ -90,6 +91,7 @@ export type ServicesEvent =
       readonly gone: readonly string[];
       readonly isWhole: boolean;
     }
+  | ({ readonly kind: 'secrets' } & SecretListChange)
   | { readonly kind: 'probed'; readonly results: readonly ProbeResult[] }
   | {
       readonly kind: 'request';
@@ -261,6 +263,8 @@ export type ServicesEffect =
   | { readonly type: 'now'; readonly kind: 'revive' | 'suppress'; readonly roles: readonly string[] }
   /** Updates the roles that the framework subscribes to. */
   | { readonly type: 'now'; readonly kind: 'roles'; readonly roles: readonly string[] }
+  /** Requests `secrets` events for the rest of the term. Sent once, when the first app or job needs them. */
+  | { readonly type: 'now'; readonly kind: 'watch-secrets' }
   /** Sends RECONCILE. An empty list requests implicit reconciliation of all tasks. */
   | { readonly type: 'now'; readonly kind: 'reconcile'; readonly tasks: readonly TaskToReconcile[] }
   | {

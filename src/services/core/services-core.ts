@@ -18,6 +18,7 @@ import { handleFailedAccept } from './offers/not-accepted.js';
 import { OfferManager } from './offers/offer-manager.js';
 import type { ServicesEffect, ServicesEvent } from './protocol.js';
 import { reconcileChangedApps } from './rollouts/reconcile-loop.js';
+import { handleSecretListChange } from './secrets/secret-updates.js';
 import { handleConnected, handleDisconnected, load } from './takeover/take-over.js';
 import type { ServicesView } from './view.js';
 import { handleOperationStatus } from './volumes/operation-updates.js';
@@ -133,6 +134,9 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         handleAgentReturns(context, event);
         volumes.agentsChanged(context, event);
         applyAgentUpdates(context, event);
+        break;
+      case 'secrets':
+        handleSecretListChange(context, event);
         break;
       case 'probed':
         for (const result of event.results) handleProbeResult(context, result);

@@ -6,6 +6,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { AppEvent } from './events/app-event.js';
 import type { EndedTask } from './instances/ended-tasks.js';
 import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
+import type { SecretCatalogView } from './secrets/secret-catalog.js';
 
 export interface ServicesView {
   /** False until the store has been read. The other members are meaningless until then. */
@@ -26,6 +27,7 @@ export interface ServicesView {
    */
   readonly archiveStart?: string | undefined;
   readonly deployments: ReadonlyMap<string, Deployment>;
+  readonly secrets: SecretCatalogView;
   /** Returns the app's instances by id, in creation order. */
   instancesOf(appId: string): ReadonlyMap<string, Instance>;
   /**

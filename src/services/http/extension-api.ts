@@ -5,6 +5,7 @@ import type { ApiRequest } from './api-request.js';
 import { listApps, listProblems, showApp, showHistory } from './extension-apps.js';
 import { listUsedFeatures } from './extension-features.js';
 import { listJobs, putJob, retryRun, setJobSchedulesEnabled, showJob, startRun } from './extension-jobs.js';
+import { listSecretUses } from './extension-secrets.js';
 import { updateApps } from './marathon/app-changes.js';
 import { change } from './marathon/change.js';
 import { matchRoute, type RouteTable } from './match-route.js';
@@ -20,6 +21,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^histories\/(.+)$/, { get: (request, id) => showHistory(request, absoluteId(id)) }],
   [/^rollouts\/(.+)$/, { post: (request, id) => controlRollout(request, absoluteId(id)) }],
   [/^problems$/, { get: listProblems }],
+  [/^secret-uses$/, { get: listSecretUses }],
   [/^defaults$/, { get: ({ permissions: { defaults } }) => jsonReply({ role: defaults.role, user: defaults.user }) }],
   [/^features$/, { get: () => jsonReply({ features: supportedDefinitionFeatures() }) }],
   [/^features\/used$/, { get: listUsedFeatures }],

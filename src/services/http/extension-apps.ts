@@ -12,6 +12,7 @@ import {
   type ServiceProblem,
   toOrphanProblem,
 } from '../core/problems.js';
+import { appSecretStatuses, findSecretAwaitedByApp } from '../core/secrets/secret-reports.js';
 import type { ServicesView } from '../core/view.js';
 import { mapFiles, withoutContent } from '../spec/secrets/file-map.js';
 import type { ApiRequest } from './api-request.js';
@@ -125,8 +126,11 @@ export function buildAppReport(
     addresses: ready.flatMap((instance) => addressOf(view, app, instance) ?? []).slice(0, MAX_ADDRESSES),
     deployments,
     rollout: view.rolloutOf(id),
+    precedingRollout: app.precedingRollout,
     lastFailure: view.lastFailureOf(id),
     wait: view.waitOf(id),
+    secrets: appSecretStatuses(view, app),
+    awaitedSecret: findSecretAwaitedByApp(view, app),
   };
 }
 
@@ -149,7 +153,9 @@ export async function listProblems({ permissions, services: { jobs, view } }: Ap
     if (problem !== undefined) found.push(problem);
   });
   await forEachInTimeSlices(jobs.jobs.values(), (job) => {
-    const problem = permissions.maySee(job.spec.run) ? findJobProblem(job, jobs.runsOf(job.spec.id), now) : undefined;
+    const problem = permissions.maySee(job.spec.run)
+      ? findJobProblem(job, jobs.runsOf(job.spec.id), view.secrets, now)
+      : undefined;
     if (problem !== undefined) found.push(problem);
   });
   const problems = found.sort(compareProblems).slice(0, MAX_PROBLEMS);

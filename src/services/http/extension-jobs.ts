@@ -4,6 +4,7 @@
  */
 
 import { forbiddenIdMessage } from '../auth/permissions.js';
+import { findSecretAwaitedByRuns, jobSecretStatuses } from '../core/secrets/secret-reports.js';
 import type { Job, JobChangeResult } from '../jobs/protocol.js';
 import { jobWarnings } from '../spec/jobs/job-warnings.js';
 import { mapJobFiles, withoutContent } from '../spec/secrets/file-map.js';
@@ -17,9 +18,7 @@ import { withWarnings } from './warning-header.js';
 export async function listJobs(request: ApiRequest): Promise<Reply> {
   const { permissions, services } = request;
   const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => permissions.maySee(spec.run));
-  const write = (job: Job): JobReport[] => [
-    { ...withoutFileContents(job), runs: visibleRuns(request, job.spec.id).slice(0, 1).map(withoutFileContents) },
-  ];
+  const write = (job: Job): JobReport[] => [buildJobReport(request, withoutFileContents(job), 1)];
   return { status: 200, body: await toJsonArrayInTimeSlices(jobs, write, { before: '{"jobs":[', after: ']}' }) };
 }
 
@@ -27,7 +26,18 @@ export function showJob(request: ApiRequest, id: string): Reply {
   const { permissions, services } = request;
   const job = services.jobs.jobs.get(id);
   if (job === undefined || !permissions.maySee(job.spec.run)) return unknownJob(id);
-  return jsonReply({ ...job, runs: visibleRuns(request, id).map(withoutFileContents) } satisfies JobReport);
+  return jsonReply(buildJobReport(request, job));
+}
+
+function buildJobReport(request: ApiRequest, job: Job, maxRuns?: number): JobReport {
+  const { secrets } = request.services.view;
+  const runs = visibleRuns(request, job.spec.id);
+  return {
+    ...job,
+    runs: runs.slice(0, maxRuns).map(withoutFileContents),
+    secrets: jobSecretStatuses(secrets, job.spec.run),
+    awaitedSecret: findSecretAwaitedByRuns(secrets, runs),
+  };
 }
 
 function withoutFileContents<Owner extends Pick<Job, 'spec'>>(jobOrRun: Owner): Owner {

@@ -37,7 +37,7 @@ export function formatProblemMetrics(
     .filter(({ spec }) => maySee(spec.run))
     .map((job) => ({
       labels: `job_id=${quoted(job.spec.id)},role=${quoted(job.spec.run.role)}`,
-      problem: findJobProblem(job, jobs.runsOf(job.spec.id), now),
+      problem: findJobProblem(job, jobs.runsOf(job.spec.id), view.secrets, now),
     }));
   const listedApps = mostUrgent(apps);
   return [

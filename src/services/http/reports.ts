@@ -39,6 +39,8 @@ export interface AppReport {
   readonly addresses: readonly string[];
   readonly deployments: readonly string[];
   readonly rollout?: Rollout | undefined;
+  /** The unsuccessful rollout that a secret update has replaced. */
+  readonly precedingRollout?: Rollout | undefined;
   readonly lastFailure?: TaskFailure | undefined;
   readonly wait?: LaunchQueueStatus | undefined;
   /** Undefined if the definition names no secret. */

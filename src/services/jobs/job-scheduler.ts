@@ -102,6 +102,10 @@ export class JobScheduler implements JobSchedulerHooks {
     return this.#tracker.isWaiting(taskId, runIdFromTaskId(taskId) ?? '');
   }
 
+  secretsChanged(host: JobSchedulerContext): void {
+    this.#tracker.secretsChanged(host);
+  }
+
   demands(): readonly PlacementDemand[] {
     return this.#tracker.demands();
   }
@@ -237,7 +241,9 @@ export class JobScheduler implements JobSchedulerHooks {
       return;
     }
     const isReplacing = concurrencyPolicy === 'REPLACE' && other !== undefined;
-    if (isReplacing) for (const old of others) this.#tracker.stop(old, host);
+    // A run that lacks a secret stops no task. `secretsChanged` does that once the run can launch.
+    const canLaunch = host.secrets.findUnavailable(run.spec.run) === undefined;
+    if (isReplacing) for (const old of others) if (canLaunch || old.state === 'waiting') this.#tracker.stop(old, host);
     this.#tracker.put(newRun(isReplacing ? { ...run, isReplacing } : run), host);
   }
 

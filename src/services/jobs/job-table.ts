@@ -1,5 +1,6 @@
 /** In-memory state of jobs and runs. Every record change goes through this class, which also stores it. */
 import type { JobSchedulerContext } from '../core/job-hooks.js';
+import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
 import { addToHistory } from './history.js';
 import type { Job, JobRecord, JobsView, Run } from './protocol.js';
@@ -19,7 +20,7 @@ export class JobTable implements JobsView {
 
   load(records: readonly JobRecord[], host: JobSchedulerContext): void {
     for (const record of records) {
-      if (record.kind === 'job') this.#setJob(record.job);
+      if (record.kind === 'job') this.#setJob(record.job, host);
       else if (record.kind === 'runs') this.#setHistory(record.jobId, record.runs);
       else this.#addActive(record.run);
     }
@@ -61,7 +62,7 @@ export class JobTable implements JobsView {
   }
 
   putJob(job: Job, host: JobSchedulerContext): void {
-    this.#setJob(job);
+    this.#setJob(job, host);
     host.put({ kind: 'job', job });
   }
 
@@ -102,7 +103,8 @@ export class JobTable implements JobsView {
     host.remove({ kind: 'job', id: jobId });
   }
 
-  #setJob(job: Job): void {
+  #setJob(job: Job, host: JobSchedulerContext): void {
+    if (secretsNamedBy(job.spec.run).length > 0) host.watchSecrets();
     if (!this.jobs.has(job.spec.id)) this.#countDnsLabel(job, 1);
     this.jobs.set(job.spec.id, job);
   }

@@ -6,6 +6,8 @@ import { type TimerHandle, Timers } from '../../base/timers.js';
 import { launchTimeoutMessage } from '../core/instances/launch-timeout.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
 import type { TaskToReconcile } from '../core/protocol.js';
+import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
+import { describeUnavailableSecret } from '../core/secrets/secret-messages.js';
 import type { OfferRejectionCount } from '../core/view.js';
 import type { PlacementDemand } from '../placement/placement.js';
 import type { JobTable } from './job-table.js';
@@ -90,6 +92,19 @@ export class RunTracker {
     this.hasNewDemand = true;
   }
 
+  /** Re-evaluates the waiting runs. A run that has got its secrets now stops the runs that it replaces. */
+  secretsChanged(host: JobSchedulerContext): void {
+    const waiting = [...this.#table.live()].filter(
+      ({ spec, state }) => state === 'waiting' && secretsNamedBy(spec.run).length > 0,
+    );
+    for (const run of waiting) this.#updateQueue(run, host);
+    for (const { dueAt, id, isReplacing, jobId, spec } of waiting) {
+      if (isReplacing !== true || host.secrets.findUnavailable(spec.run) !== undefined) continue;
+      for (const old of [...this.#table.liveOf(jobId).values()])
+        if (old.id !== id && old.dueAt <= dueAt) this.stop(old, host);
+    }
+  }
+
   /** Repeats a KILL that the previous scheduler may not have sent. */
   killAgain(run: Run, host: JobSchedulerContext): void {
     this.#kill(run, host);
@@ -169,14 +184,18 @@ export class RunTracker {
       this.#stalled.set(run.id, launchTimeoutMessage(host.launchTimeoutMs, run.message));
       this.#kill(run, host);
     }
-    const later = applyRunDeadlines(
-      run,
-      now,
-      describeOfferRejections(this.#rejections.get(run.id) ?? [], run.spec.run),
-    );
+    const later = applyRunDeadlines(run, now, this.#missedMessage(run, host));
     if (later === run) this.follow(run, host);
     else this.put(later, host);
     if (later.ending !== undefined && run.ending === undefined) this.#kill(run, host);
+  }
+
+  #missedMessage({ id, spec }: Run, host: JobSchedulerContext): string {
+    const secret = host.secrets.findUnavailable(spec.run);
+    if (secret !== undefined)
+      return `a secret was unavailable at the start deadline: ${describeUnavailableSecret(secret)}`;
+    const why = describeOfferRejections(this.#rejections.get(id) ?? [], spec.run);
+    return `no suitable offer before the start deadline${why === undefined ? '' : `: ${why}`}`;
   }
 
   #arm(run: Run, host: JobSchedulerContext): void {
@@ -212,7 +231,9 @@ export class RunTracker {
   #updateQueue(run: Run, host: JobSchedulerContext): void {
     const { id, isReplacing, jobId, state } = run;
     const isAlone = isReplacing !== true || this.#table.liveOf(jobId).size === 1;
-    const isReady = state === 'waiting' && backoffLeftMs(run, host.now.unixMs) === 0 && isAlone;
+    const hasSecrets = host.secrets.findUnavailable(run.spec.run) === undefined;
+    if (!hasSecrets) host.watchSecrets();
+    const isReady = state === 'waiting' && backoffLeftMs(run, host.now.unixMs) === 0 && isAlone && hasSecrets;
     if (isReady === this.#ready.has(id)) return;
     if (isReady) this.#ready.add(id);
     else this.#ready.delete(id);

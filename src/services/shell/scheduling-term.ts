@@ -22,6 +22,7 @@ import { FeatureGate } from './feature-gate.js';
 import { FrameworkConnection } from './framework.js';
 import { Prober } from './prober.js';
 import { RequestDispatcher } from './request-dispatcher.js';
+import { watchSecrets } from './secret-watcher.js';
 import type { ActiveScheduler } from './services.js';
 import { TermStore, type TermStoreOptions } from './term-store.js';
 
@@ -89,6 +90,7 @@ export async function runSchedulingTerm(
     },
   });
   const agents = new AgentWatcher({ operator, logger, signal, post });
+  const startSecretWatch = () => void watchSecrets({ operator, clock, logger, signal, post });
   const prober = new Prober({
     clock,
     logger,
@@ -113,7 +115,7 @@ export async function runSchedulingTerm(
     records,
     writer,
     answer: (effect) => dispatcher.answer(effect),
-    perform: (effect) => performOne(effect, { dispatcher, framework, logger, prober }),
+    perform: (effect) => performOne(effect, { dispatcher, framework, logger, prober, startSecretWatch }),
     onFatal: fail,
   });
   try {
@@ -144,15 +146,19 @@ interface Parts {
   readonly framework: FrameworkConnection;
   readonly logger: Logger;
   readonly prober: Prober;
+  readonly startSecretWatch: () => void;
 }
 
-function performOne(effect: ShellEffect, { dispatcher, framework, logger, prober }: Parts): void {
+function performOne(effect: ShellEffect, { dispatcher, framework, logger, prober, startSecretWatch }: Parts): void {
   switch (effect.kind) {
     case 'publish':
       dispatcher.publish(effect.event);
       return;
     case 'probe':
       prober.watch(effect.target);
+      return;
+    case 'watch-secrets':
+      startSecretWatch();
       return;
     case 'log':
       logger[effect.level](effect.fields, effect.message);

@@ -16,6 +16,7 @@ import type {
 import { ServicesCore, type ServicesCoreOptions } from '../../../src/services/core/services-core.js';
 import type { JobChange, JobChangeResult } from '../../../src/services/jobs/protocol.js';
 import { FakeCluster } from './cluster.js';
+import { FakeSecrets } from './fake-secrets.js';
 import { simpleMatch } from './simple-match.js';
 
 const START_UNIX_MS = Date.UTC(2026, 0, 1);
@@ -51,6 +52,7 @@ class Crash extends Error {}
 
 export class ServicesSimulation {
   readonly cluster: FakeCluster;
+  readonly secrets = new FakeSecrets();
   readonly stored = new Map<string, StoredRecord>();
   readonly answers = new Map<number, AppChangeResult>();
   readonly jobAnswers = new Map<number, JobChangeResult>();
@@ -80,6 +82,7 @@ export class ServicesSimulation {
     this.crashCount++;
     this.#events = [];
     this.cluster.disconnect();
+    this.secrets.watch(undefined);
     this.core = this.#begin();
     this.connect(true);
   }
@@ -229,6 +232,9 @@ export class ServicesSimulation {
         break;
       case 'roles':
         cluster.setRoles(effect.roles);
+        break;
+      case 'watch-secrets':
+        this.secrets.watch((event) => this.post(event));
         break;
       case 'answer':
         this.answers.set(effect.id, effect.answer);

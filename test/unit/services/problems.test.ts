@@ -2,6 +2,7 @@
 import { describe, expect, test } from 'vitest';
 import type { App, Instance, Rollout, TaskFailure } from '../../../src/services/core/model.js';
 import { appStatusOf, findJobProblem } from '../../../src/services/core/problems.js';
+import { SecretCatalog } from '../../../src/services/core/secrets/secret-catalog.js';
 import type { LaunchQueueStatus, ReservationStatus, ServicesView } from '../../../src/services/core/view.js';
 import { formatProblemMetrics } from '../../../src/services/http/problem-metrics.js';
 import type { Job, Run } from '../../../src/services/jobs/protocol.js';
@@ -46,6 +47,8 @@ function viewOf({
   const view = {
     apps: new Map([[spec.id, app]]),
     instancesOf: () => new Map(instances.map((one, at) => [`i${at}`, { id: `i${at}`, ...ready, ...one }])),
+    secrets: new SecretCatalog(),
+    versionsOf: () => [app],
     awaySinceOf: () => undefined,
     rolloutOf: () => rollout && { to: VERSION, instancesBefore: 0, progressAt: NOW - 1_000, ...rollout },
     waitOf: () => wait && { count: 1, since: NOW - 1_000, delayLeftMs: 0, offers: { rejects: [] }, ...wait },
@@ -166,7 +169,7 @@ function jobOf(isScheduled: boolean): Job {
 }
 
 function runsOf(states: readonly Run['state'][], agoMs: number): Run[] {
-  return states.map((state) => ({ state, dueAt: NOW - agoMs, endedAt: NOW - agoMs }) as Run);
+  return states.map((state) => ({ state, spec: jobOf(false).spec, dueAt: NOW - agoMs, endedAt: NOW - agoMs }) as Run);
 }
 
 test.each<[readonly Run['state'][], boolean, number, string | undefined]>([
@@ -178,7 +181,7 @@ test.each<[readonly Run['state'][], boolean, number, string | undefined]>([
   [['waiting'], false, 60_000, 'unplaced'],
   [['running', 'skipped'], true, 0, 'run-skipped'],
 ])('a job with the runs %j (scheduled: %s, %i ms old) has the problem %s', (states, isScheduled, agoMs, code) => {
-  expect(findJobProblem(jobOf(isScheduled), runsOf(states, agoMs), NOW)?.code).toBe(code);
+  expect(findJobProblem(jobOf(isScheduled), runsOf(states, agoMs), new SecretCatalog(), NOW)?.code).toBe(code);
 });
 
 test('the metrics name the apps and jobs with problems, but only those that the caller may see', () => {

@@ -3,6 +3,7 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import type { ServicesContext } from '../context.js';
 import type { App, ChangeAuthorAndMessage, DeploymentAction, Rollout } from '../model.js';
 import { hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';
+import { inheritSecretState, newerSecretVersions } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { archiveApp } from './archive.js';
 import { isDeepEqual, needsNewTasks } from './configuration.js';
@@ -43,11 +44,15 @@ export function changeApp(context: ServicesContext, wanted: AppChangeRequest): A
 }
 
 /** Returns what `changeApp` would return for an app that the request changes, without changing it. */
-export function predictOutcome(appEntry: AppEntry | undefined, wanted: PlannedApp): AppChangeOutcome {
+export function predictOutcome(
+  context: ServicesContext,
+  appEntry: AppEntry | undefined,
+  wanted: PlannedApp,
+): AppChangeOutcome {
   const { appId, spec } = wanted;
   if (spec === null) return { appId, isNew: false, action: 'StopApplication' };
   if (appEntry === undefined) return { appId, isNew: true, action: 'ScaleApplication' };
-  return { appId, isNew: false, action: planUpdate(appEntry, wanted, spec).action };
+  return { appId, isNew: false, action: planUpdate(context, appEntry, wanted, spec).action };
 }
 
 function deleteApp(context: ServicesContext, appEntry: AppEntry, version: string): AppChangeOutcome {
@@ -66,7 +71,8 @@ function createApp(
   spec: AppSpec,
 ): AppChangeOutcome {
   const app = { spec, version, lastScalingAt: version, lastConfigChangeAt: version, isDeleting: false, by };
-  const appEntry = setCurrentAppVersion(context, { ...app, createdAt: version, isUnproven: true });
+  const secretVersions = context.state.secrets.newestVersionsFor(spec);
+  const appEntry = setCurrentAppVersion(context, { ...app, createdAt: version, isUnproven: true, secretVersions });
   setRollout(context, appEntry, {
     appId,
     deploymentId,
@@ -78,10 +84,10 @@ function createApp(
   return { appId, isNew: true, action: 'ScaleApplication' };
 }
 
-function planUpdate(appEntry: AppEntry, wanted: PlannedApp, spec: AppSpec) {
+function planUpdate(context: ServicesContext, appEntry: AppEntry, wanted: PlannedApp, spec: AppSpec) {
   const { app: before } = appEntry;
   const unfinished = wanted.previous?.state === 'returned' ? undefined : wanted.previous;
-  const configuration = wanted.restarts ? wanted.version : configurationOf(appEntry, spec, wanted);
+  const configuration = wanted.restarts ? wanted.version : configurationOf(context, appEntry, spec, wanted);
   const isScaled = before.spec.instances !== spec.instances || before.isDeleting;
   const isReconfigured = configuration !== before.lastConfigChangeAt;
   const replacesTasks = isReconfigured || unfinished !== undefined;
@@ -99,8 +105,9 @@ function updateApp(
 ): AppChangeOutcome {
   const { appId, version, by, deploymentId } = wanted;
   const { app: before } = appEntry;
-  const { action, configuration, isReconfigured, isScaled, unfinished } = planUpdate(appEntry, wanted, spec);
+  const { action, configuration, isReconfigured, isScaled, unfinished } = planUpdate(context, appEntry, wanted, spec);
   const healthy = findLastHealthyVersion([before, ...appEntry.older])?.lastConfigChangeAt;
+  const existing = appEntry.appOf(configuration);
   const after: App = {
     spec,
     version,
@@ -109,6 +116,9 @@ function updateApp(
     lastConfigChangeAt: configuration,
     isDeleting: false,
     isUnproven: configuration !== healthy,
+    ...(existing === undefined
+      ? { secretVersions: context.state.secrets.newestVersionsFor(spec) }
+      : inheritSecretState([before, ...appEntry.older], existing, unfinished?.reason ?? 'reverted')),
     by,
   };
   setCurrentAppVersion(context, after);
@@ -140,9 +150,14 @@ function updateApp(
 
 /**
  * Returns the configuration version for `spec`. An existing configuration is reused if it matches, so that a rollback
- * keeps the tasks that still run it.
+ * keeps the tasks that still run it. An earlier one with outdated secrets is reused only if the change names it.
  */
-function configurationOf(appEntry: AppEntry, spec: AppSpec, { restores, version }: PlannedApp): string {
+function configurationOf(
+  { state }: ServicesContext,
+  appEntry: AppEntry,
+  spec: AppSpec,
+  { restores, version }: PlannedApp,
+): string {
   const known = [
     restores ?? appEntry.app.lastConfigChangeAt,
     appEntry.app.lastConfigChangeAt,
@@ -150,7 +165,8 @@ function configurationOf(appEntry: AppEntry, spec: AppSpec, { restores, version 
   ];
   const isIt = (candidate: string): boolean => {
     const app = appEntry.appOf(candidate);
-    return app !== undefined && !needsNewTasks(app.spec, spec);
+    if (app === undefined || needsNewTasks(app.spec, spec)) return false;
+    return app === appEntry.app || candidate === restores || newerSecretVersions(state.secrets, app) === undefined;
   };
   return known.find(isIt) ?? version;
 }

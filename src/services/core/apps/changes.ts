@@ -55,6 +55,22 @@ export function changeApps(
   return answer;
 }
 
+/** Restarts an unlocked app in a new deployment. Nothing needs validation, because its definition stays the same. */
+export function beginRestartDeployment(
+  context: ServicesContext,
+  { spec, version }: App,
+  by: ChangeAuthorAndMessage,
+): void {
+  const { id } = spec;
+  applyPlan(context, { type: 'apps', apps: [{ id, spec, basedOn: version, restarts: true }], force: false }, by, {
+    specs: new Map([[id, spec]]),
+    groups: new Map(),
+    depths: new Map(),
+    running: undefined,
+    rollouts: new Map([[id, context.state.rolloutOf(id)]]),
+  });
+}
+
 function tryChange(
   context: ServicesContext,
   request: AppsChange,
@@ -125,7 +141,14 @@ function predictOutcomes(context: ServicesContext, { apps }: AppsChange): readon
       const withPorts =
         requested && options.assignServicePorts(requested, appEntry?.app.spec, new Set(), options.random);
       const spec = isRejection(withPorts) ? requested : withPorts;
-      return predictOutcome(appEntry, { appId, spec, restarts, restores, version, previous: appEntry?.rollout });
+      return predictOutcome(context, appEntry, {
+        appId,
+        spec,
+        restarts,
+        restores,
+        version,
+        previous: appEntry?.rollout,
+      });
     });
 }
 

@@ -15,6 +15,7 @@ import { recordInstanceEvent } from '../events/record-events.js';
 import { findCheckDelegatedToAgent } from '../health/check-targets.js';
 import { endProbes } from '../health/probes.js';
 import { type Instance, type InstancePlacement, liveTaskIds, type Reservation, taskIdOf } from '../model.js';
+import { launchedSecretVersions } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { instanceStatusOf } from '../state/instance-index.js';
 import { drainSecondsOf } from './draining.js';
@@ -81,8 +82,9 @@ export function markInstancePlaced(
 ): void {
   const { id, appId, incarnation, version } = waiting;
   const phaseSince = context.now.unixMs;
-  const spec = appEntry.appOf(version)?.spec;
-  const hasDelegatedCheck = spec !== undefined && findCheckDelegatedToAgent(spec, place.ports) !== undefined;
+  const app = appEntry.appOf(version);
+  const secretVersions = app && launchedSecretVersions(context.state.secrets, app);
+  const hasDelegatedCheck = app !== undefined && findCheckDelegatedToAgent(app.spec, place.ports) !== undefined;
   const placed = put(context, appEntry, {
     id,
     appId,
@@ -90,7 +92,7 @@ export function markInstancePlaced(
     version,
     phase: 'placed',
     phaseSince,
-    place: hasDelegatedCheck ? { ...place, hasDelegatedCheck } : place,
+    place: { ...place, ...(hasDelegatedCheck && { hasDelegatedCheck }), ...(secretVersions && { secretVersions }) },
     health: [],
     isReady: false,
   });

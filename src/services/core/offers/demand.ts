@@ -5,6 +5,7 @@ import type { PlacementDemand, WaitingTask } from '../../placement/placement.js'
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
 import { type Instance, type InstancePlacement, taskIdOf } from '../model.js';
+import { requestedSecretVersions } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { InstanceStatus, InstancesByStatus } from '../state/instance-index.js';
 import { isReservationRetained } from '../state/reservation-index.js';
@@ -27,12 +28,13 @@ export function buildAppPlacementDemands(
   appEntry: AppEntry,
   { state, monotonicMs, limit, spreadOver }: DemandOptions,
 ): readonly PlacementDemand[] {
-  const demands = wantedOf(appEntry, monotonicMs).map(({ spec, version }): PlacementDemand => {
+  const demands = wantedOf(state, appEntry, monotonicMs).map(({ secretVersions, spec, version }): PlacementDemand => {
     const byStatus = appEntry.instanceIndex.of(version);
     return {
       id: spec.id,
       spec,
       version,
+      secretVersions,
       waiting: waitingOf(byStatus.waiting, limit),
       placed: placementsOf(byStatus, PLACED),
       departing: placementsOf(byStatus, DEPARTING),
@@ -79,8 +81,8 @@ function residentDemandOf(
   };
 }
 
-export function buildAppOfferDemand(appEntry: AppEntry, monotonicMs: number): OfferDemand {
-  const wanted = wantedOf(appEntry, monotonicMs);
+export function buildAppOfferDemand(state: ServicesState, appEntry: AppEntry, monotonicMs: number): OfferDemand {
+  const wanted = wantedOf(state, appEntry, monotonicMs);
   const roles = [...new Set(wanted.map(({ spec }) => spec.role))];
   return { roles, key: [appEntry.waits, ...wanted.map((one) => keyOf(appEntry, one))].join(' ') };
 }
@@ -99,10 +101,11 @@ function keyOf({ instanceIndex }: AppEntry, { spec, version }: Wanted): string {
 interface Wanted {
   readonly version: string;
   readonly spec: AppSpec;
+  readonly secretVersions: PlacementDemand['secretVersions'];
 }
 
-/** Returns the configurations that have waiting instances and are not in backoff. */
-function wantedOf(appEntry: AppEntry, monotonicMs: number): readonly Wanted[] {
+/** Returns the configurations that have waiting instances and all their secrets, and are not in backoff. */
+function wantedOf({ secrets }: ServicesState, appEntry: AppEntry, monotonicMs: number): readonly Wanted[] {
   const wanted: Wanted[] = [];
   for (const version of appEntry.instanceIndex.versions()) {
     if (
@@ -110,8 +113,9 @@ function wantedOf(appEntry: AppEntry, monotonicMs: number): readonly Wanted[] {
       appEntry.launchBackoff.leftMs(version, monotonicMs) > 0
     )
       continue;
-    const spec = appEntry.appOf(version)?.spec;
-    if (spec !== undefined) wanted.push({ version, spec });
+    const app = appEntry.appOf(version);
+    if (app !== undefined && secrets.findUnavailable(app.spec) === undefined)
+      wanted.push({ version, spec: app.spec, secretVersions: requestedSecretVersions(secrets, app) });
   }
   return wanted;
 }

@@ -103,7 +103,8 @@ export class OfferManager implements OfferHandler {
    */
   appChanged(context: ServicesContext, appId: string): void {
     const appEntry = context.state.appEntry(appId);
-    const roleDemand = appEntry === undefined ? NO_DEMAND : buildAppOfferDemand(appEntry, context.now.monotonicMs);
+    const roleDemand =
+      appEntry === undefined ? NO_DEMAND : buildAppOfferDemand(context.state, appEntry, context.now.monotonicMs);
     if (roleDemand.roles.length === 0) this.#appSpreads.reset(context, appId);
     this.#changed(appId, roleDemand);
   }

@@ -134,6 +134,8 @@ export function cancelDeployment(context: ServicesContext, deployment: Deploymen
 function endDeployment(context: ServicesContext, deployment: Deployment): void {
   context.state.removeDeployment(deployment);
   context.outbox.remove({ kind: 'deployment', id: deployment.id });
+  // A secret update may be queued behind the deployment.
+  for (const appId of deployment.affectedApps) if (context.state.secretUsers.has(appId)) context.changed.add(appId);
 }
 
 /** Removes a deleted app after its last instance has terminated. */

@@ -9,6 +9,8 @@ import type { ServicesContext } from '../context.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { drainMsOf, queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { KillReason, ReconcileDecision } from '../model.js';
+import { reconcileSecrets } from '../secrets/secret-updates.js';
+import { withSecretWait } from '../secrets/secret-waits.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { queueResidentInstances, syncResidentInstances } from '../volumes/residents.js';
 import { instancesAwaitingResize } from '../volumes/resize-rollout.js';
@@ -18,6 +20,8 @@ import { advanceRollout } from './rollouts.js';
 
 /** Maximum number of launches, and of kills, in one reconciliation of an app. */
 const MAX_ACTIONS_PER_APP = 500;
+/** The share of a step's budget that a secret update uses. It rewrites the app's history, and may concern thousands of apps. */
+const SECRET_UPDATE_COST = 20;
 
 const STOP_MESSAGES: Readonly<Record<KillReason, string>> = {
   deleted: 'the app is being deleted',
@@ -41,7 +45,7 @@ export function reconcileChangedApps(context: ServicesContext, budget: number): 
 }
 
 /**
- * Reconciles one app and returns the number of instances queued or stopped. The app is reconciled again if more remain.
+ * Reconciles one app and returns the budget used, one unit per instance queued or stopped. The app is reconciled again if work remains.
  */
 function reconcileOne(context: ServicesContext, appId: string): number {
   const appEntry = context.state.appEntry(appId);
@@ -49,11 +53,14 @@ function reconcileOne(context: ServicesContext, appId: string): number {
     context.offerManager.appChanged(context, appId);
     return 0;
   }
+  if (reconcileSecrets(context, appEntry)) return SECRET_UPDATE_COST;
   applyTimerSettings(context, appEntry);
   const isResident = hasPersistentVolumes(appEntry.app.spec);
   if (isResident) syncResidentInstances(context, appEntry);
   appEntry.awaitingResize = isResident ? instancesAwaitingResize(context, appEntry) : undefined;
-  const { launch, end } = reconcileApp(appEntry, MAX_ACTIONS_PER_APP);
+  const { launch, end } = withSecretWait(context.state.secrets, appEntry, (input) =>
+    reconcileApp(input, MAX_ACTIONS_PER_APP),
+  );
   for (const { instance, why } of end) {
     recordInstanceEvent(context, instance, 'stopped', STOP_MESSAGES[why]);
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');

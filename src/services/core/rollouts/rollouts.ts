@@ -11,13 +11,16 @@ import type { ServicesContext } from '../context.js';
 import { publishRolloutChange } from '../events/publish.js';
 import { recordRolloutChange } from '../events/record-events.js';
 import type { App, Rollout, RolloutState } from '../model.js';
+import { inheritSecretState } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { countLive, type InstancesByStatus } from '../state/instance-index.js';
 import { isCanaryPhase } from './reconcile-app.js';
 
 const TERMINAL_STATES: ReadonlySet<RolloutState> = new Set<RolloutState>(['done', 'failed', 'returned', 'cancelled']);
 /** Number of failed launches after which a configuration that has never worked fails its rollout. */
-const MAX_FAILED_LAUNCHES = 3;
+export const MAX_FAILED_LAUNCHES = 3;
+/** Time without progress after which a rollout is considered stalled. */
+export const STALLED_MS = 5 * 60_000;
 /** Default deadline for a new instance to pass a check that never kills tasks. Matches the Kubernetes default. */
 const CHECK_DEADLINE_SECONDS = 600;
 
@@ -111,6 +114,10 @@ function watchDeadline(context: ServicesContext, appEntry: AppEntry): void {
   const { rollout, app } = appEntry;
   const { deadlineSeconds, onFailure = 'none' } = app.spec.rollout ?? {};
   if (rollout === undefined || onFailure === 'none') return;
+  if (context.state.secrets.findUnavailable(app.spec) !== undefined) {
+    appEntry.progress.update(context.now.monotonicMs, false);
+    return;
+  }
   const { failures, unhealthy, hasRun } = appEntry.launchBackoff.attemptsOf(rollout.to);
   if (!hasRun && failures >= MAX_FAILED_LAUNCHES) {
     fail(context, appEntry, rollout, `${failures} tasks were started and none ever ran`);
@@ -198,6 +205,7 @@ export function beginRollback(
     version,
     lastConfigChangeAt: from,
     isUnproven: before.isUnproven === true,
+    ...inheritSecretState(context.state.versionsOf(rollout.appId), before, reason),
     by,
   };
   const progressAt = context.now.unixMs;

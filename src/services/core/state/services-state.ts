@@ -1,5 +1,6 @@
 /** The complete in-memory state of the services core. Other modules read it through `ServicesView`. */
 
+import type { TimerHandle } from '../../../base/timers.js';
 import { listReservedVolumes } from '../../placement/reservation-sizing.js';
 import type { AppEvent } from '../events/app-event.js';
 import { ProbedTasks } from '../health/probed-tasks.js';
@@ -7,6 +8,7 @@ import type { EndedTask } from '../instances/ended-tasks.js';
 import { appIdFromInstanceId } from '../instances/instance-id.js';
 import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from '../model.js';
 import type { SchedulerAgent } from '../protocol.js';
+import { SecretCatalog } from '../secrets/secret-catalog.js';
 import type {
   LaunchQueueStatus,
   OrphanedReservation,
@@ -23,6 +25,17 @@ import { ServicePorts } from './service-ports.js';
 
 const NO_INSTANCES: ReadonlyMap<string, Instance> = new Map();
 
+/** An app that uses secrets, as of its last reconciliation. */
+interface SecretUser {
+  readonly names: readonly string[];
+  /** True if a secret of the current configuration is unavailable. */
+  readonly isWaiting: boolean;
+  /** True if one of `names` has changed since. */
+  hasNewChange?: boolean;
+  /** Fires when the rollout that a secret update is queued behind has stalled. */
+  stallTimer?: TimerHandle;
+}
+
 export class ServicesState implements ServicesView {
   isLoaded = false;
   framework: { readonly id?: string | undefined; readonly isConnected: boolean } = { isConnected: false };
@@ -37,6 +50,8 @@ export class ServicesState implements ServicesView {
   /** The status of each reservation that is too small for its app, by instance id. */
   readonly resizes = new Map<string, ResizeStatus>();
   readonly probed = new ProbedTasks();
+  readonly secrets = new SecretCatalog();
+  readonly secretUsers = new Map<string, SecretUser>();
   readonly agents = new Map<string, SchedulerAgent & { readonly awaySince?: number | undefined }>();
   /** Fault-domain region of the leading master. */
   region: string | undefined;

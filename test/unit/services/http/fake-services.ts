@@ -12,6 +12,7 @@ import type {
   TaskFailure,
 } from '../../../../src/services/core/model.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange } from '../../../../src/services/core/protocol.js';
+import { SecretCatalog } from '../../../../src/services/core/secrets/secret-catalog.js';
 import type {
   LaunchQueueStatus,
   OrphanedReservation,
@@ -37,6 +38,7 @@ export class FakeServices implements ActiveScheduler {
   readonly orphans: OrphanedReservation[] = [];
   readonly reservations: ReservationStatus[] = [];
   readonly rollouts = new Map<string, Rollout>();
+  readonly secrets = new SecretCatalog();
   readonly revisions = new Map<string, number>();
   readonly runs = new Map<string, Run[]>();
   readonly jobs = { jobs: new Map<string, Job>(), runsOf: (id: string): readonly Run[] => this.runs.get(id) ?? [] };
@@ -71,6 +73,7 @@ export class FakeServices implements ActiveScheduler {
       groups: this.groups,
       archive: this.archive,
       deployments: this.deployments,
+      secrets: this.secrets,
       instancesOf: (id) => this.instances.get(id) ?? new Map(),
       hasReadyInstance: (id) => [...this.view.instancesOf(id).values()].some(({ isReady }) => isReady),
       awaySinceOf: () => undefined,

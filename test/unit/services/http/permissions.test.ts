@@ -457,3 +457,40 @@ describe('the host user of an image', () => {
     expect(await as('ann')('PUT', '/v2/apps/db', { cmd: 'id' })).toBe(403);
   });
 });
+
+it('lists the uses of secrets that the caller may see, without the versions of a secret of another role', async () => {
+  const { as, open, services } = await start();
+  const using = (role: string, source: string) => ({
+    role,
+    cmd: 'true',
+    env: { PW: { secret: 'pw' } },
+    secrets: { pw: { source } },
+  });
+  const secret = { name: 'db', roles: ['a'], newest: 3, versions: [{ version: 3, isLost: false }] };
+  services.secrets.apply({ changed: [secret], removed: [], isWhole: true });
+  await as('ann')('POST', '/v2/apps', { id: '/web', ...using('a', '/db') });
+  await as('ann')('POST', '/v2/apps', { id: '/idle', instances: 0, ...using('a', 'other') });
+  await as('ann')('PUT', '/mesoctl/v1/jobs/report', { run: using('a', 'db@3') });
+  await as('bob')('POST', '/v2/apps', { id: '/other', ...using('b', 'db') });
+  const uses = async (account: string, query = '') =>
+    (await (await open(account, `/mesoctl/v1/secret-uses${query}`)).json()).uses;
+  expect(await uses('ann', '?name=/db')).toMatchObject([
+    { kind: 'app', id: '/web', name: 'db', restarts: true, newest: 3 },
+    { kind: 'job', id: 'report', restarts: false, onChange: 'fixed', version: 3 },
+  ]);
+  expect(await uses('ann', '?name=other')).toMatchObject([{ id: '/idle', restarts: false }]);
+  expect(await uses('bob')).toEqual([
+    {
+      kind: 'app',
+      id: '/other',
+      role: 'b',
+      name: 'db',
+      restarts: true,
+      onChange: 'restart',
+      unavailable: 'missing',
+      running: [],
+    },
+  ]);
+  expect(await uses('ops')).toHaveLength(4);
+  expect(await as('ops')('GET', '/mesoctl/v1/secret-uses?name=../x')).toBe(422);
+});

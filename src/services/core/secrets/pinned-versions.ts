@@ -1,0 +1,94 @@
+/** Decides which secret versions a configuration runs with, and whether a newer version is due to replace it. Pure. */
+import type { AppSpec } from '../../spec/app-spec.js';
+import { isDeepEqual, needsNewTasks } from '../apps/configuration.js';
+import { findLastHealthyVersion } from '../apps/releases.js';
+import type { App, Rollout, SecretVersions } from '../model.js';
+import type { SecretCatalogView } from './secret-catalog.js';
+
+export function restartsOnSecretChange({ rollout }: AppSpec): boolean {
+  return rollout?.onSecretChange !== 'none';
+}
+
+/** Looks up a version. It ignores inherited properties, because `constructor` is a valid name for a secret. */
+export function secretVersionIn(versions: SecretVersions | undefined, name: string): number | undefined {
+  return versions !== undefined && Object.hasOwn(versions, name) ? versions[name] : undefined;
+}
+
+/** Returns the versions that a new task of the configuration requests. The master gives it the newest of any other secret. */
+export function requestedSecretVersions(
+  catalog: SecretCatalogView,
+  { secretVersions, spec }: App,
+): SecretVersions | undefined {
+  if (secretVersions === undefined || !restartsOnSecretChange(spec)) return undefined;
+  const isRetained = ([name, version]: [string, number]) =>
+    catalog.unavailabilityOf({ name, version }, spec.role) === undefined;
+  return Object.fromEntries(Object.entries(secretVersions).filter(isRetained));
+}
+
+/** Returns the versions that a task of the configuration gets if it launches now. */
+export function launchedSecretVersions(catalog: SecretCatalogView, app: App): SecretVersions | undefined {
+  const newest = catalog.newestVersionsFor(app.spec);
+  return newest && { ...newest, ...requestedSecretVersions(catalog, app) };
+}
+
+/** Returns the newest versions if they are all available, differ from the pinned ones, and the app restarts for them. */
+export function newerSecretVersions(
+  catalog: SecretCatalogView,
+  { secretVersions, spec }: App,
+): SecretVersions | undefined {
+  if (secretVersions === undefined || !restartsOnSecretChange(spec)) return undefined;
+  const newest = catalog.newestVersionsFor(spec);
+  return isDeepEqual(newest, secretVersions) ? undefined : newest;
+}
+
+/** Like `newerSecretVersions`, but undefined if a rollout of exactly those versions was rolled back. */
+export function dueSecretVersions(catalog: SecretCatalogView, app: App): SecretVersions | undefined {
+  const newer = newerSecretVersions(catalog, app);
+  return isDeepEqual(newer, app.failedSecretUpdate?.versions) ? undefined : newer;
+}
+
+/**
+ * Returns the secret fields of an app that continues with the existing configuration `target`. `history` is newest
+ * first. If that undoes an update that changed nothing but secrets, the update has failed for `reason`. An update that
+ * also changed the definition proves nothing about the secrets.
+ */
+export function inheritSecretState(
+  history: readonly App[],
+  target: App,
+  reason: string,
+): Pick<App, 'failedSecretUpdate' | 'secretVersions'> {
+  const { failedSecretUpdate, secretVersions, spec } = target;
+  const undone = history
+    .slice(0, history.indexOf(target))
+    .find(
+      (app) => !isDeepEqual(app.secretVersions ?? secretVersions, secretVersions) && !needsNewTasks(app.spec, spec),
+    );
+  const versions = undone?.secretVersions;
+  return { secretVersions, failedSecretUpdate: versions === undefined ? failedSecretUpdate : { versions, reason } };
+}
+
+/**
+ * Whether a secret update must wait for an operator. It never overrides a pause or a canary, and never continues a
+ * stopped change from a healthy definition to another one.
+ */
+export function isSecretUpdateHeld(history: readonly App[], rollout: Rollout | undefined): boolean {
+  switch (rollout?.state) {
+    case 'awaiting':
+      return true;
+    case 'blocked':
+      return rollout.reason !== undefined;
+    case 'paused':
+      return rollout.reason === undefined || replacesHealthyDefinition(history);
+    case 'failed':
+    case 'cancelled':
+      return replacesHealthyDefinition(history);
+    default:
+      return false;
+  }
+}
+
+function replacesHealthyDefinition(history: readonly App[]): boolean {
+  const [current] = history;
+  const healthy = findLastHealthyVersion(history);
+  return current !== undefined && healthy !== undefined && needsNewTasks(healthy.spec, current.spec);
+}

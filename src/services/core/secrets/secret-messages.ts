@@ -1,0 +1,46 @@
+/** Formats the state of secrets for histories, problems and commands. Each text is a clause without a final period. */
+import type { SecretVersions } from '../model.js';
+import { secretVersionIn } from './pinned-versions.js';
+import type { SecretStatus, UnavailableSecret } from './secret-status.js';
+
+/** Keeps a history message within its limit of 1,000 characters, also with the longest names. */
+const MAX_LISTED_CHANGES = 4;
+
+/** Describes the secrets whose version differs, such as `secret shop/db: 3 to 4`. Returns '' if there are none. */
+export function describeSecretChanges(before: SecretVersions | undefined, after: SecretVersions = {}): string {
+  const changes = Object.entries(after).flatMap(([name, version]) => {
+    const old = secretVersionIn(before, name) ?? version;
+    return old === version ? [] : [`secret ${name}: ${old} to ${version}`];
+  });
+  const more = changes.length - MAX_LISTED_CHANGES;
+  return `${changes.slice(0, MAX_LISTED_CHANGES).join(', ')}${more > 0 ? ` and ${more} more` : ''}`;
+}
+
+export function describeUnavailableSecret({ name, reason, role, version }: UnavailableSecret): string {
+  switch (reason) {
+    case 'unknown':
+      return 'the scheduler has not received the list of secrets from the masters';
+    case 'missing':
+      return `no secret ${name} for role ${role}`;
+    case 'lost':
+      return `${version === undefined ? 'the value' : `version ${version}`} of secret ${name} is lost: the masters do not have its key`;
+    case 'no-version':
+      return `secret ${name} has no version ${version}`;
+  }
+}
+
+/** Describes an app's progress towards the newest version. Undefined if no restart is outstanding. */
+export function describeSecretUpdate({ name, newest, update }: SecretStatus): string | undefined {
+  if (update === undefined) return undefined;
+  const subject = `version ${newest} of secret ${name}`;
+  switch (update.state) {
+    case 'queued':
+      return `${subject} follows the deployment in progress`;
+    case 'held':
+      return `${subject} waits until ${update.by === 'secret' ? "the app's other secrets are available" : 'the current rollout is finished or aborted'}`;
+    case 'deploying':
+      return `${subject} is being deployed`;
+    case 'failed':
+      return `the rollout of ${subject} did not succeed and is not retried: ${update.reason}`;
+  }
+}

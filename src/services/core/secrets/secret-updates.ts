@@ -1,0 +1,134 @@
+/**
+ * Pins secret versions, and deploys newer ones. The decision compares stored state with the masters' list, and the new
+ * versions are stored in the same write as their deployment, so a takeover neither skips nor repeats an update.
+ */
+import { changeApp } from '../apps/change-app.js';
+import { beginRestartDeployment } from '../apps/changes.js';
+import { isDeepEqual, needsNewTasks } from '../apps/configuration.js';
+import { storeApp } from '../apps/history.js';
+import type { ServicesContext } from '../context.js';
+import { publishEvent } from '../events/publish.js';
+import type { ChangeAuthorAndMessage, Rollout } from '../model.js';
+import { beginRollout, isRolloutHalted, MAX_FAILED_LAUNCHES, STALLED_MS, setRollout } from '../rollouts/rollouts.js';
+import type { AppEntry } from '../state/app-entry.js';
+import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from './pinned-versions.js';
+import { type SecretListChange, secretsNamedBy } from './secret-catalog.js';
+import { describeSecretChanges } from './secret-messages.js';
+
+/** Applies a change of the masters' list, and marks the apps that it concerns. They are reconciled within the step budget. */
+export function handleSecretListChange(context: ServicesContext, change: SecretListChange): void {
+  const { state } = context;
+  state.secrets.apply(change);
+  const names = new Set([...change.changed.map(({ name }) => name), ...change.removed]);
+  for (const [appId, user] of state.secretUsers) {
+    if (!change.isWhole && !user.names.some((name) => names.has(name))) continue;
+    user.hasNewChange = true;
+    context.changed.add(appId);
+  }
+  context.options.jobs?.secretsChanged(context.jobsHost);
+}
+
+/** Runs before each reconciliation of an app. Returns true if it changed the app, which is then marked for another one. */
+export function reconcileSecrets(context: ServicesContext, appEntry: AppEntry): boolean {
+  const { state } = context;
+  const { isDeleting, secretVersions, spec } = appEntry.app;
+  const before = state.secretUsers.get(spec.id);
+  context.timers.cancel(before?.stallTimer);
+  if (before?.hasNewChange === true) publishEvent(context, 'app_secrets_changed_event', { appId: spec.id }, true);
+  const names = isDeleting ? [] : secretNamesOf(appEntry);
+  if (names.length === 0) {
+    state.secretUsers.delete(spec.id);
+    return false;
+  }
+  context.watchSecrets();
+  const isWaiting = state.secrets.findUnavailable(spec) !== undefined;
+  // The master refuses launches that race with a deletion. Those failures say nothing about the app.
+  if (before?.isWaiting === true && !isWaiting) appEntry.launchBackoff.reset();
+  // Without a deployment, nothing else ends the backoff that a wrong value has caused.
+  if (before?.hasNewChange === true && !restartsOnSecretChange(spec)) appEntry.launchBackoff.reset();
+  state.secretUsers.set(spec.id, { names, isWaiting });
+  return secretVersions === undefined ? pinVersions(context, appEntry) : deployDueVersions(context, appEntry);
+}
+
+/** Returns the secrets of every configuration from which the app may launch a task. */
+function secretNamesOf(appEntry: AppEntry): readonly string[] {
+  const { app, instanceIndex, rollout } = appEntry;
+  const names: string[] = [];
+  for (const version of new Set([app.lastConfigChangeAt, rollout?.from, ...instanceIndex.versions()])) {
+    const spec = version === undefined ? undefined : appEntry.appOf(version)?.spec;
+    if (spec !== undefined) for (const { name } of secretsNamedBy(spec)) names.push(name);
+  }
+  return names;
+}
+
+/** Pins the versions of a configuration that was created while one of its secrets was unavailable. */
+function pinVersions(context: ServicesContext, appEntry: AppEntry): boolean {
+  const { app, instances } = appEntry;
+  const newest = context.state.secrets.newestVersionsFor(app.spec);
+  if (newest === undefined) return false;
+  // A configuration that was superseded before it was pinned, and is current again, may have launched tasks meanwhile.
+  const outdated = [...instances.values()]
+    .map(({ place, version }) => (version === app.lastConfigChangeAt ? place?.secretVersions : undefined))
+    .find((versions) => versions !== undefined && !isDeepEqual(versions, newest));
+  storeApp(context, context.state.setApp({ ...app, secretVersions: outdated ?? newest }));
+  context.changed.add(app.spec.id);
+  return true;
+}
+
+function deployDueVersions(context: ServicesContext, appEntry: AppEntry): boolean {
+  const { state } = context;
+  const { app, rollout } = appEntry;
+  const { id } = app.spec;
+  const due = dueSecretVersions(state.secrets, app);
+  if (due === undefined || isSecretUpdateHeld(state.versionsOf(id), rollout)) return false;
+  const by = { message: describeSecretChanges(app.secretVersions, due) };
+  if (rollout !== undefined && rollout.state !== 'returned' && !isRolloutHalted(rollout))
+    return rescueRollout(context, appEntry, rollout, by);
+  if (state.lockOf(id) !== undefined) return false;
+  beginRestartDeployment(context, app, by);
+  if (rollout !== undefined) storeApp(context, state.setApp({ ...appEntry.app, precedingRollout: rollout }));
+  return true;
+}
+
+/**
+ * Gives the newest versions to a rollout that is stuck. It may be stuck because of the old value, and then an update that
+ * is queued behind it would wait forever. Its deployment continues, because that may include other apps.
+ */
+function rescueRollout(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  rollout: Rollout,
+  by: ChangeAuthorAndMessage,
+): boolean {
+  const { appId, deploymentId, progressAt, state } = rollout;
+  if (state === 'blocked') return false;
+  const stallsInMs = Math.floor(progressAt + STALLED_MS - context.now.unixMs);
+  if (stallsInMs > 0 && !isFailing(appEntry, rollout) && !isObsoleteSecretUpdate(appEntry, rollout)) {
+    const user = context.state.secretUsers.get(appId);
+    if (user !== undefined) user.stallTimer = context.after(stallsInMs, () => context.changed.add(appId));
+    return false;
+  }
+  if (state === 'returning') {
+    // The deployment must not end as a success. It fails, and the update follows in its own deployment.
+    setRollout(context, appEntry, { ...rollout, state: 'failed' });
+    return true;
+  }
+  const restart = { appId, spec: appEntry.app.spec, restarts: true, restores: undefined };
+  changeApp(context, { ...restart, version: context.newVersion(), by, deploymentId, previous: rollout });
+  if (appEntry.rollout !== undefined) beginRollout(context, appEntry, appEntry.rollout);
+  return true;
+}
+
+function isFailing({ launchBackoff }: AppEntry, { reason, state, to }: Rollout): boolean {
+  const { failures, unhealthy } = launchBackoff.attemptsOf(to);
+  return (state === 'paused' && reason !== undefined) || failures + unhealthy >= MAX_FAILED_LAUNCHES;
+}
+
+/** Whether the rollout changes only secret versions, and has no ready instance with them yet. */
+function isObsoleteSecretUpdate(appEntry: AppEntry, { from, state, to }: Rollout): boolean {
+  const { app, instanceIndex } = appEntry;
+  const before = from === undefined ? undefined : appEntry.appOf(from);
+  const { ready, unconfirmed } = instanceIndex.of(to);
+  if (state !== 'rolling' || before === undefined || ready.size + unconfirmed.size > 0) return false;
+  return !isDeepEqual(before.secretVersions, app.secretVersions) && !needsNewTasks(before.spec, app.spec);
+}

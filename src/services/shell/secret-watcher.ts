@@ -1,0 +1,78 @@
+/**
+ * Feeds the leading master's list of secrets to the core: a snapshot after each connection, then changes. It has its own
+ * stream, because a master of an earlier release refuses any subscription that names the kind SECRETS.
+ */
+import type { Clock } from '../../base/clock.js';
+import { getErrorMessage, MesoError } from '../../base/error.js';
+import { LogRateLimiter } from '../../base/log-rate-limiter.js';
+import type { Logger } from '../../base/system/logger.js';
+import { pause } from '../../base/system/pause.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
+import type { ServicesEvent } from '../core/protocol.js';
+import type { SecretMetadata } from '../core/secrets/secret-catalog.js';
+
+export interface SecretWatcherOptions {
+  readonly operator: Pick<OperatorClient, 'watch'>;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly signal: AbortSignal;
+  post(event: ServicesEvent): void;
+}
+
+const RETRY_MS = 1_000;
+
+/** Runs until the signal aborts. It never rejects, because apps without secrets must not depend on it. */
+export async function watchSecrets(options: SecretWatcherOptions): Promise<void> {
+  const { clock, logger, post, signal } = options;
+  const warning = new LogRateLimiter(clock);
+  let hasPosted = false;
+  const postChange = (event: ServicesEvent) => {
+    hasPosted = true;
+    post(event);
+  };
+  while (!signal.aborted) {
+    try {
+      await follow({ ...options, post: postChange });
+    } catch (error) {
+      // A master that does not know the kind can lead only as long as no secret has ever been stored.
+      if (error instanceof MesoError && error.code === 'BAD_INPUT' && !hasPosted)
+        postChange({ kind: 'secrets', changed: [], removed: [], isWhole: true });
+      if (warning.isDue())
+        logger.warn(
+          { reason: getErrorMessage(error) },
+          'cannot watch the list of secrets; apps and jobs that use secrets may wait; retrying',
+        );
+    }
+    await pause(RETRY_MS, signal);
+  }
+}
+
+async function follow({ logger, operator, post, signal }: SecretWatcherOptions): Promise<void> {
+  let snapshot: SecretMetadata[] = [];
+  for await (const event of operator.watch({ kinds: ['SECRETS'] }, signal, { waitForMaster: true }))
+    switch (event.type) {
+      case 'DISCONNECTED':
+        logger.debug({ reason: getErrorMessage(event.error) }, 'secret watch disconnected; reconnecting');
+        break;
+      case 'SUBSCRIBED':
+        snapshot = [];
+        break;
+      case 'SNAPSHOT':
+        snapshot.push(...(event.snapshot?.secrets ?? []).map(metadataOf));
+        break;
+      case 'SNAPSHOT_END':
+        post({ kind: 'secrets', changed: snapshot, removed: [], isWhole: true });
+        break;
+      case 'SECRETS_UPDATED': {
+        const { removed = [], secrets = [] } = event.secrets_updated ?? {};
+        post({ kind: 'secrets', changed: secrets.map(metadataOf), removed, isWhole: false });
+        break;
+      }
+      default:
+    }
+}
+
+function metadataOf({ name, roles = [], version: newest, versions = [] }: SecretInfo): SecretMetadata {
+  return { name, roles, newest, versions: versions.map(({ lost, version }) => ({ version, isLost: lost === true })) };
+}
