@@ -3,6 +3,7 @@
 import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { App } from '../../services/core/model.js';
+import { describeSecretChanges } from '../../services/core/secrets/secret-messages.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
 import { formatTable } from '../output/table.js';
@@ -26,7 +27,7 @@ export function showHistory(name: string, flags: AppShowFlags): Promise<void> {
       formatAgeSince(Date.parse(version) / 1000, nowMs() / 1000),
       by ?? '',
       change,
-      message ?? '',
+      message === change ? '' : (message ?? ''),
     ]);
     const heads = ['VERSION', { head: 'AGE', align: 'right' }, 'BY', 'CHANGE', 'MESSAGE'] as const;
     await console.print(`${formatTable(heads, rows).join('\n')}\n`);
@@ -41,11 +42,13 @@ function historyRecords(versions: readonly App[]) {
     by: app.by?.principal ?? null,
     message: app.by?.message ?? null,
     change: changeText(versions[at + 1], app),
+    secret_versions: app.secretVersions ?? {},
     definition: app.spec,
   }));
 }
 
-function changeText(before: App | undefined, { lastConfigChangeAt, spec, version }: App): string {
+function changeText(before: App | undefined, { lastConfigChangeAt, secretVersions, spec, version }: App): string {
   if (before === undefined) return 'oldest retained version';
-  return formatAppSpecDiff(before.spec, spec) || (lastConfigChangeAt === version ? 'restart' : 'no change');
+  const changes = [formatAppSpecDiff(before.spec, spec), describeSecretChanges(before.secretVersions, secretVersions)];
+  return changes.filter(Boolean).join(', ') || (lastConfigChangeAt === version ? 'restart' : 'no change');
 }

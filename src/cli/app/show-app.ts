@@ -9,6 +9,7 @@ import {
   formatTimeAndAge,
 } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { describeUnavailableSecret } from '../../services/core/secrets/secret-messages.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { suggestCommandForProblem } from '../../views/fields/health/problems.js';
 import { isOutdated, outdatedText } from '../../views/fields/services/app.js';
@@ -16,6 +17,7 @@ import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
 import { formatTable } from '../output/table.js';
 import { buildImageDetailFields, effectiveImageSemantics } from '../services/image-fields.js';
+import { formatSecretTable, secretStatusToJson } from '../services/secret-explanations.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { type DetailField, type DetailSection, formatDetailFields } from '../show/detail-fields.js';
 import { appEventToJson, formatEventTable } from './app-events.js';
@@ -78,6 +80,7 @@ export function appDetailsToJson(report: AppReport): Readonly<Record<string, unk
     })),
     versions: versions.map(({ by, version }) => ({ version, by: by?.principal ?? null, message: by?.message ?? null })),
     events: (report.events ?? []).map(appEventToJson),
+    secrets: (report.secrets ?? []).map(secretStatusToJson),
     image_semantics: effectiveImageSemantics(spec),
     warnings: collectTaskWarnings(report).map(({ code, message, remedy }) => ({ code, message, remedy })),
     definition: spec,
@@ -90,6 +93,7 @@ export function describeApp(report: AppReport, now: number): string {
   const sections: DetailSection[] = [
     { title: 'Instances', lines: instanceLines(instances, now) },
     { title: 'Volumes', lines: formatVolumeTable(report) },
+    { title: 'Secrets', lines: formatSecretTable(report.secrets, spec.role) },
   ];
   if (spec.pod !== undefined)
     sections.unshift({ title: 'Containers', lines: formatPodContainerTable(spec.pod, instances) });
@@ -144,7 +148,8 @@ function waitText(
   const [awaited] = reservationsOfInactiveInstances(report);
   const reasonText = awaited === undefined ? 'no offer fits yet' : `its volumes are on ${awaited.place.host}`;
   const what = delayLeftMs > 0 ? `restarting in ${formatAge(delayLeftMs / 1000)}, after failures` : reasonText;
-  return `${formatCountWithNoun(count, 'instance')} for ${formatAgeSince(since / 1000, now)}: ${what}`;
+  const secret = report.awaitedSecret && describeUnavailableSecret(report.awaitedSecret);
+  return `${formatCountWithNoun(count, 'instance')} for ${formatAgeSince(since / 1000, now)}: ${secret ?? what}`;
 }
 
 function instanceLines(instances: readonly Instance[], now: number): readonly string[] {
@@ -165,6 +170,8 @@ function nextOf(report: AppReport): string | undefined {
   const name = appDisplayName(id);
   if (rollout?.state === 'awaiting') return sh`mesoctl app promote ${name}   or   mesoctl app abort ${name}`;
   if (rollout?.state === 'paused') return sh`mesoctl app resume ${name}   or   mesoctl app abort ${name}`;
+  // `app rollback` would keep the secret version that failed.
+  if (report.secrets?.some(({ update }) => update?.state === 'failed')) return sh`mesoctl why app ${name}`;
   if (rollout?.state === 'failed') return sh`mesoctl app rollback ${name}`;
   if (isOutdated(report)) return suggestCommandForProblem({ kind: 'app', id, code: 'outdated' });
   if (reservationsOfInactiveInstances(report)[0]?.obstacle !== undefined) return sh`mesoctl why app ${name}`;

@@ -25,6 +25,7 @@ import { explainVolumeWait } from './app-volumes.js';
 import { explainAppPlacement } from './rollout/explain-wait.js';
 import { findUnresponsiveAgentIds } from './rollout/silent-agents.js';
 import { collectTaskWarnings } from './rollout/task-warnings.js';
+import { withSecretExplanation } from './why-secrets.js';
 
 export interface WhyAppFlags extends ServicesSessionFlags {
   readonly json: boolean;
@@ -58,6 +59,7 @@ function whyApp(name: string, flags: WhyAppFlags): Promise<void> {
 
 async function explainApp(report: AppReport, session: ServicesSession, signal: AbortSignal): Promise<WhyExplanation> {
   const { id, wait } = report;
+  if (report.awaitedSecret !== undefined) return explainAppState(report);
   const ofVolumes = explainVolumeWait(report);
   if (ofVolumes !== undefined) return ofVolumes;
   if (wait === undefined || wait.delayLeftMs > 0) return explainPlaced(report, session, signal);
@@ -107,7 +109,7 @@ function firstStepFor(cause: string): string {
 
 /** `silentAgentIds` is the result of `findUnresponsiveAgentIds`. Pure. */
 export function explainAppState(report: AppReport, silentAgentIds: readonly string[] = []): WhyExplanation {
-  const explanation = explainInstances(report, silentAgentIds);
+  const explanation = withSecretExplanation(report, explainInstances(report, silentAgentIds));
   const warnings = collectTaskWarnings(report);
   const summary = [explanation.summary, ...warnings.map(({ message }) => message)].join(' ');
   const [first] = warnings;

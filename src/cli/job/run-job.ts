@@ -7,6 +7,8 @@ import { getErrorMessage, MesoError } from '../../base/error.js';
 import { formatElapsedMs } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../base/timer-delay.js';
+import { describeUnavailableSecret } from '../../services/core/secrets/secret-messages.js';
+import type { UnavailableSecret } from '../../services/core/secrets/secret-status.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
 import { isRunFinished } from '../../services/jobs/run.js';
@@ -161,7 +163,7 @@ class RunWatch {
             this.#isLate = false;
             this.#readLogs(run);
           }
-          if (this.#isLate && run.state === 'waiting') throw this.#notPlacedError();
+          if (this.#isLate && run.state === 'waiting') throw this.#notPlacedError(job?.awaitedSecret);
           return isRunFinished(run) ? run : undefined;
         },
       );
@@ -226,10 +228,11 @@ class RunWatch {
     this.#watch.invalidate(this.#run.id);
   }
 
-  #notPlacedError(): MesoError {
+  #notPlacedError(secret: UnavailableSecret | undefined): MesoError {
     const { id, jobId } = this.#run;
     const span = formatElapsedMs(this.#session.cluster.timeoutMs);
-    return new MesoError('NO_FIT', `${jobId} was not placed within ${span}. Its run stays queued.`, {
+    const cause = secret === undefined ? '' : `: ${describeUnavailableSecret(secret)}`;
+    return new MesoError('NO_FIT', `${jobId} was not placed within ${span}${cause}. Its run stays queued.`, {
       details: { job: jobId, run: id },
       suggestions: [sh`mesoctl why job ${jobId}`, sh`mesoctl job show ${jobId}`],
     });

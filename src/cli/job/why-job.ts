@@ -7,6 +7,7 @@ import { dueTimeText, isSuspended } from '../../views/fields/services/job.js';
 import type { WhyAppFlags } from '../app/why-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
+import { explainUnavailableSecret, firstUnavailableSecret } from '../services/secret-explanations.js';
 import { type ServicesSession, withServicesSession } from '../services/services-session.js';
 import { requestPlacementExplanation } from '../why/explain-unplaced.js';
 import { explainImpairedTasks } from '../why/impaired-tasks.js';
@@ -43,10 +44,11 @@ export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFla
  * nothing to report.
  */
 async function explainActiveRun(
-  { runs: [run], spec }: JobReport,
+  { awaitedSecret, runs: [run], spec }: JobReport,
   { cluster, nowMs }: ServicesSession,
   signal: AbortSignal,
 ): Promise<WhyExplanation | undefined> {
+  if (awaitedSecret !== undefined) return undefined;
   if (run?.state === 'running')
     return explainImpairedTasks(cluster.client, { ...spec.run, name: spec.id, taskIds: [run.taskId] }, signal);
   if (run?.state !== 'waiting' || (run.notBefore ?? 0) > nowMs()) return undefined;
@@ -56,8 +58,18 @@ async function explainActiveRun(
   return { ...explanation, summary: `${spec.id} is waiting for an agent. ${explanation.summary}` };
 }
 
-/** Explains a job from the state of its last run, without querying the cluster. */
+/** Explains a job from its secrets and the state of its last run, without querying the cluster. */
 export function explainJob(report: JobReport, nowMs: number): WhyExplanation {
+  const { awaitedSecret, secrets, spec } = report;
+  if (awaitedSecret !== undefined) return explainUnavailableSecret(`${spec.id} is waiting for a secret`, awaitedSecret);
+  const explanation = explainLastRun(report, nowMs);
+  const secret = secrets && firstUnavailableSecret(secrets, spec.run.role);
+  return secret === undefined
+    ? explanation
+    : explainUnavailableSecret(`${explanation.summary} New runs cannot start`, secret);
+}
+
+function explainLastRun(report: JobReport, nowMs: number): WhyExplanation {
   const {
     nextDueAt,
     runs: [run],

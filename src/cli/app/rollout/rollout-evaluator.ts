@@ -4,6 +4,7 @@ import { formatCountWithNoun, formatElapsedMs } from '../../../base/text/format.
 import { sh } from '../../../base/text/shell-word.js';
 import { formatFailedCheckCause } from '../../../services/core/health/failed-check.js';
 import type { Rollout } from '../../../services/core/model.js';
+import { describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
 import type { AppReport } from '../../../services/http/reports.js';
 import { simplifyFailureMessage } from '../../services/plain-cause.js';
 import { appDisplayName } from '../app-name.js';
@@ -65,10 +66,12 @@ export class RolloutEvaluator {
     this.report = report;
     this.#changedAt ??= Date.parse(report.version);
     const found = failedTaskOf(report, this.#changedAt);
-    const isRolledBack = report.rollout?.state === 'returning' || report.rollout?.state === 'returned';
+    // A queued secret update starts in the step in which the awaited deployment fails.
+    const rollout = report.precedingRollout?.deploymentId === deploymentId ? report.precedingRollout : report.rollout;
+    const isRolledBack = rollout?.state === 'returning' || rollout?.state === 'returned';
     this.failedTask = isRolledBack ? (this.failedTask ?? found) : (found ?? this.failedTask);
     this.#refuseNeverRan(report, starts);
-    if (!(isRollingBack && report.rollout?.state === 'returned')) this.#refuseFailedChange(report);
+    if (!(isRollingBack && rollout?.state === 'returned')) this.#refuseFailedChange(rollout);
     this.#refuseCrashLoop(report, starts);
     if (needsManualAction(report, deploymentId)) return report;
     return !report.deployments.includes(deploymentId) && report.ready >= report.wanted ? report : undefined;
@@ -138,7 +141,7 @@ export class RolloutEvaluator {
     return [why, canAbort ? sh`mesoctl app abort ${name}` : sh`mesoctl app rollback ${name}`];
   }
 
-  #refuseFailedChange({ rollout }: AppReport): void {
+  #refuseFailedChange(rollout: Rollout | undefined): void {
     if (rollout?.deploymentId !== this.#expected.deploymentId) return;
     const name = this.#name;
     const hasReason = rollout.reason !== undefined;
@@ -171,6 +174,10 @@ export function rolloutTimeoutError(name: string, report: AppReport | undefined,
   const span = formatElapsedMs(timeoutMs);
   const details = { app: report?.id, ready: report?.ready, wanted: report?.wanted };
   const suggestions = [sh`mesoctl why app ${name}`, sh`mesoctl app show ${name}`];
+  if (report?.awaitedSecret !== undefined) {
+    const message = `${name} was not ready within ${span}: ${describeUnavailableSecret(report.awaitedSecret)}. The deployment continues when the secret is available.`;
+    return new MesoError('TIMEOUT', message, { details, suggestions });
+  }
   if (report?.wait?.delayLeftMs === 0 && report.ready === 0)
     return new MesoError('NO_FIT', `${name} was not placed within ${span}. It stays queued.`, { details, suggestions });
   const left = report === undefined ? '' : `: ${report.ready} of ${formatCountWithNoun(report.wanted, 'instance')}`;

@@ -9,6 +9,7 @@ import { createSharedAbortController, removeListenerLimit } from '../../../base/
 import { formatElapsedMs } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import { clampTimerDelay } from '../../../base/timer-delay.js';
+import { describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
 import type { AppReport } from '../../../services/http/reports.js';
 import { Progress } from '../../output/progress.js';
 import { appDisplayName } from '../app-name.js';
@@ -147,8 +148,15 @@ export class RolloutWait {
     return undefined;
   }
 
-  /** Prints why the app is waiting for an agent. */
+  /** Prints why the app is waiting for a secret or an agent. */
   async #explain(report: AppReport | undefined, progress: Progress): Promise<void> {
+    if (report?.awaitedSecret !== undefined) {
+      progress.end();
+      const cause = describeUnavailableSecret(report.awaitedSecret);
+      return this.#options.session.console.printMessage(
+        `${appDisplayName(report.id)} is waiting for a secret: ${cause}.`,
+      );
+    }
     if (report?.wait === undefined || report.wait.delayLeftMs > 0) return;
     const why = await summarizePlacementWait(this.#options.session, report, this.#deadline.signal).catch(
       () => undefined,

@@ -1,6 +1,7 @@
 /** Severity and status text of apps, shared by lists and detail pages. Pure. */
 
 import { formatAge, formatCountWithNoun } from '../../../base/text/format.js';
+import { describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
 import type { AppReport } from '../../../services/http/reports.js';
 import { suggestCommandForProblem } from '../health/problems.js';
 import type { Severity } from '../rows.js';
@@ -103,7 +104,10 @@ export function appStatusNote(report: AppReport): string {
 }
 
 /** Describes why instances are missing. Returns undefined if the offers or the last failure already explain it. */
-function causeText({ lastFailure, problem, spec, wait }: AppReport): string | undefined {
+function causeText({ awaitedSecret, lastFailure, problem, spec, wait }: AppReport): string | undefined {
+  if (awaitedSecret !== undefined) return `Waiting for a secret: ${describeUnavailableSecret(awaitedSecret)}.`;
+  if (problem?.code === 'secret-unavailable' || problem?.code === 'secret-outdated')
+    return `The app ${problem.summary}: ${problem.cause}.`;
   if (problem?.cause === undefined || (problem.code !== 'down' && problem.code !== 'degraded')) return undefined;
   const isGiven = problem.cause === lastFailure?.message || (wait !== undefined && !hasPersistentData(spec));
   return isGiven ? undefined : `Cause: ${problem.cause}.`;
@@ -113,9 +117,9 @@ export function hasPersistentData({ container }: AppReport['spec']): boolean {
   return container?.volumes.some((volume) => 'persistent' in volume) === true;
 }
 
-function progressText({ rollout, state, wait }: AppReport): string {
+function progressText({ awaitedSecret, rollout, state, wait }: AppReport): string {
   const change = rollout === undefined ? [] : [`${rolloutText(rollout)}.`];
-  if (wait === undefined || state === 'deleting') return change.join('');
+  if (wait === undefined || awaitedSecret !== undefined || state === 'deleting') return change.join('');
   const what = formatCountWithNoun(wait.count, 'instance');
   if (wait.delayLeftMs > 0) {
     return [...change, `${what} will restart in ${formatAge(wait.delayLeftMs / 1000)}.`].join(' ');

@@ -1,0 +1,81 @@
+/** Presents the secrets of an app or job in `show` and `why`. Pure. */
+import { sh } from '../../base/text/shell-word.js';
+import { describeSecretUpdate, describeUnavailableSecret } from '../../services/core/secrets/secret-messages.js';
+import type { SecretStatus, UnavailableSecret } from '../../services/core/secrets/secret-status.js';
+import { formatTable } from '../output/table.js';
+import type { WhyExplanation } from '../why/why-output.js';
+
+/** Explains an unavailable secret. `effect` begins the summary, as in `web is waiting for a secret`. */
+export function explainUnavailableSecret(effect: string, secret: UnavailableSecret): WhyExplanation {
+  return { summary: `${effect}: ${describeUnavailableSecret(secret)}.`, ...remedyFor(secret) };
+}
+
+function remedyFor({ name, reason, role, version }: UnavailableSecret): Omit<WhyExplanation, 'summary'> {
+  const show = sh`mesoctl secret show ${name}`;
+  if (reason === 'unknown')
+    return { first_step: "Wait. If this lasts, the scheduler's log has the cause.", commands: ['mesoctl master list'] };
+  if (reason === 'missing')
+    return {
+      first_step: 'Create the secret. If it exists, add the role to its other roles with --keep-value.',
+      commands: [show, sh`mesoctl secret set ${name} --role ${role}`],
+    };
+  return version === undefined
+    ? { first_step: 'Set the secret again.', commands: [sh`mesoctl secret set ${name}`] }
+    : { first_step: `Name another version in the definition, or remove "@${version}".`, commands: [show] };
+}
+
+/** Returns the first secret that the next task would have to wait for. */
+export function firstUnavailableSecret(
+  statuses: readonly SecretStatus[] | undefined,
+  role: string,
+): UnavailableSecret | undefined {
+  return statuses?.flatMap((status) => unavailableOf(status, role) ?? []).find(({ reason }) => reason !== 'unknown');
+}
+
+function unavailableOf(
+  { name, onChange, unavailable, version }: SecretStatus,
+  role: string,
+): UnavailableSecret | undefined {
+  return unavailable && { name, role, reason: unavailable, version: onChange === 'fixed' ? version : undefined };
+}
+
+/** Formats the table of an app's secrets. */
+export function formatSecretTable(statuses: readonly SecretStatus[] | undefined, role: string): readonly string[] {
+  if (statuses === undefined) return [];
+  const rows = statuses.map((status) => [
+    status.name,
+    status.onChange === 'none' ? 'newest' : String(status.version ?? '-'),
+    String(status.newest ?? '-'),
+    status.running.map(({ instances, version }) => `${instances} on version ${version}`).join(', '),
+    noteOf(status, role),
+  ]);
+  return formatTable(['SECRET', 'VERSION', 'NEWEST', 'INSTANCES', 'NOTE'], rows);
+}
+
+function noteOf(status: SecretStatus, role: string): string {
+  const unavailable = unavailableOf(status, role);
+  if (unavailable !== undefined) return describeUnavailableSecret(unavailable);
+  if (status.onChange === 'fixed') return 'the definition names this version';
+  if (status.onChange === 'none') return 'a new version restarts nothing';
+  const update = describeSecretUpdate(status);
+  const notes = [
+    update && `${status.version === status.newest ? '' : 'behind: '}${update}`,
+    status.isPinExpired && `version ${status.version} is no longer kept, so new instances get the newest`,
+  ];
+  return notes.filter(Boolean).join('; ');
+}
+
+/** Returns an element of `secrets` as specified by docs/schemas/app-show.json. */
+export function secretStatusToJson(status: SecretStatus): Readonly<Record<string, unknown>> {
+  const { isPinExpired = false, name, newest, onChange, running, unavailable, update, version } = status;
+  return {
+    name,
+    on_change: onChange,
+    version: version ?? null,
+    newest: newest ?? null,
+    unavailable: unavailable ?? null,
+    version_expired: isPinExpired,
+    running,
+    update: update?.state ?? null,
+  };
+}
