@@ -21,7 +21,10 @@ export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text) as unknown;
   } catch (error) {
-    throw new WireDecodeError(`${error instanceof SyntaxError ? oneLine(error.message) : 'cannot be parsed'}`);
+    if (!(error instanceof SyntaxError)) throw new WireDecodeError('cannot be parsed');
+    // Some errors of V8 quote the surrounding input, which may be a secret. The custom parser reports a position instead.
+    if (error.message.includes('"')) return new ExactParser(text).parse();
+    throw new WireDecodeError(error.message);
   }
 }
 
@@ -39,11 +42,6 @@ export function parseHandwrittenJson(text: string, onDuplicateKey?: (key: string
       ? new WireDecodeError(`line ${parser.line}: ${parser.syntaxHint ?? error.text}`)
       : error;
   }
-}
-
-/** V8's error quotes the input, so shorten it to one line. */
-function oneLine(message: string): string {
-  return message.replace(/\s+/g, ' ').slice(0, 120);
 }
 
 /** Parses a string that holds only a number and optional white space. Returns undefined otherwise. */

@@ -75,7 +75,9 @@ export function validateExtensionCall(call: api.Call): Rejection | undefined {
 
 function validatePayload(call: api.Call): Rejection | undefined {
   if (call.type === 'SUBSCRIBE')
-    return call.subscribe?.kinds?.includes('UNKNOWN_KIND') ? unknownKind('subscribe.kinds') : undefined;
+    return call.subscribe?.kinds?.includes('UNKNOWN_KIND')
+      ? unknownKind('subscribe.kinds', 'AGENTS, FRAMEWORKS, TASKS, OFFERS, ROLES or SECRETS')
+      : undefined;
   if (call.type === 'KILL_TASK' && call.kill_task !== undefined) return validateKill(call.kill_task);
   if (call.type === 'RESIZE_TASK' && call.resize_task !== undefined) return validateResize(call.resize_task);
   if (call.type === 'WHY' && call.why !== undefined) return validateWhy(call.why);
@@ -110,8 +112,8 @@ function validateNewMember({ name, raft_address }: api.Call_AddMember): Rejectio
     : reject('invalid', "Expecting 'add_member.raft_address' to be HOST:PORT");
 }
 
-function unknownKind(path: string): Rejection {
-  return reject('invalid', `Expecting '${path}' to be AGENTS, FRAMEWORKS, TASKS, OFFERS or ROLES`);
+function unknownKind(path: string, kinds: string): Rejection {
+  return reject('invalid', `Expecting '${path}' to be ${kinds}`);
 }
 
 function validateKill({ task_id, kill_policy }: api.Call_KillTask): Rejection | undefined {
@@ -130,7 +132,8 @@ function validateResize({ cpus, mem_mb, task_id }: api.Call_ResizeTask): Rejecti
 }
 
 function validateFind({ kind, reference, limit, framework_id }: api.Call_Find): Rejection | undefined {
-  if (kind === 'UNKNOWN_KIND' || kind === 'SECRETS') return unknownKind('find.kind');
+  if (kind === 'UNKNOWN_KIND' || kind === 'SECRETS')
+    return unknownKind('find.kind', 'AGENTS, FRAMEWORKS, TASKS, OFFERS or ROLES');
   if (reference.length > MAX_ENTITY_REFERENCE_CHARS)
     return reject('invalid', `Expecting 'find.reference' to have at most ${MAX_ENTITY_REFERENCE_CHARS} characters`);
   if (limit !== undefined && limit > MAX_FIND_LIMIT)

@@ -333,6 +333,11 @@ describe('decodeJson prevents prototype pollution', () => {
 });
 
 describe('decodeJson refuses', () => {
+  it('invalid JSON without quoting the text around the error, which may be a secret', () => {
+    const { message } = decodeJson(extension.Call, '{"set_secret":{"value":hunter2}}') as Rejection;
+    expect(message).toBe('Failed to parse JSON: unexpected "h" at position 23');
+  });
+
   const refused: readonly (readonly [string, MessageType<object>, string, string])[] = [
     ['a value that is not an object', mesos.TaskID, '[]', 'expected an object, found an array'],
     ['a bare string', mesos.TaskID, '"x"', 'expected an object, found a string'],

@@ -297,7 +297,7 @@ describe('validateExtensionCall', () => {
     ],
     [
       { type: 'SUBSCRIBE', subscribe: { kinds: ['TASKS', 'UNKNOWN_KIND'] } },
-      "Expecting 'subscribe.kinds' to be AGENTS, FRAMEWORKS, TASKS, OFFERS or ROLES",
+      "Expecting 'subscribe.kinds' to be AGENTS, FRAMEWORKS, TASKS, OFFERS, ROLES or SECRETS",
     ],
     [
       { type: 'FIND', find: { kind: 'UNKNOWN_KIND', reference: '' } },
