@@ -2,7 +2,7 @@
  * Checks whether masters and agents can be downgraded, which requires that the older release can open their work
  * directories.
  */
-import { compareVersions, isBuildOf } from '../../base/release.js';
+import { isBuildOf } from '../../base/release.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import {
@@ -12,7 +12,7 @@ import {
   masterVersions,
   totalAgentCount,
 } from './cluster-releases.js';
-import { LAST_RELEASE_WITH_OLD_FORMATS, storageFormatsForVersion } from './formats.js';
+import { CURRENT_STORAGE_FORMATS, isDowngrade, lastReleaseBeforeFormat, storageFormatsForVersion } from './formats.js';
 
 export interface DowngradeCheck {
   readonly to: string;
@@ -37,12 +37,17 @@ const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = 
   STORE: 'the store',
   SECRETS: 'secrets',
 };
+/** The data that a release cannot read, by its newest registry format. */
+const UNREADABLE_CONTENTS: Readonly<Partial<Record<number, string>>> = {
+  3: 'accounts, apps, drivers, secrets or a store',
+  4: 'secrets',
+};
 const SAME_FORMAT = 'the storage format is unchanged';
 const TOO_NEW = 'this client is older than the cluster';
 
 export function checkMasterDowngrade(cluster: ClusterReleases, { own, target }: OwnAndTargetVersions): DowngradeCheck {
   const versions = masterVersions(cluster);
-  const to = releaseBefore(target, versions);
+  const to = releaseBefore(target, versions) ?? lastReleaseBeforeFormat('registry', cluster.registry?.format ?? 0);
   const reads = storageFormatsForVersion(to, own)?.registry;
   if (reads === undefined) return unknown(to, TOO_NEW);
   const { registry } = cluster;
@@ -58,12 +63,14 @@ export function checkMasterDowngrade(cluster: ClusterReleases, { own, target }: 
   }
   const writes = storageFormatsForVersion(target, own)?.registry;
   if (writes !== undefined && writes <= reads) return { to, isPossible: true, isPermanent: true, reason: SAME_FORMAT };
-  const what = writes === undefined ? 'data in a newer format' : 'accounts, apps, drivers or a store';
+  const what = (writes === undefined ? undefined : UNREADABLE_CONTENTS[reads]) ?? 'data in a newer format';
   return { to, isPossible: true, isPermanent: false, reason: `until the registry contains ${what}` };
 }
 
 export function checkAgentDowngrade(cluster: ClusterReleases, { own, target }: OwnAndTargetVersions): DowngradeCheck {
-  const to = releaseBefore(target, agentVersions(cluster));
+  const to =
+    releaseBefore(target, agentVersions(cluster)) ??
+    lastReleaseBeforeFormat('checkpoint', CURRENT_STORAGE_FORMATS.checkpoint);
   const reads = storageFormatsForVersion(to, own)?.checkpoint;
   if (reads === undefined) return unknown(to, TOO_NEW);
   const writtenBy = (version: string) => storageFormatsForVersion(version, own)?.checkpoint;
@@ -92,10 +99,10 @@ export function checkAgentDowngrade(cluster: ClusterReleases, { own, target }: O
   };
 }
 
-/** Returns the release that a downgrade would go to. `versions` is sorted newest first. */
-function releaseBefore(target: string, versions: readonly string[]): string {
-  if (versions.some((version) => compareVersions(version, target) > 0)) return target;
-  return versions.find((version) => !isBuildOf(version, target)) ?? LAST_RELEASE_WITH_OLD_FORMATS;
+/** Returns the release that a downgrade would go to, if the target or a node names one. `versions` is sorted newest first. */
+function releaseBefore(target: string, versions: readonly string[]): string | undefined {
+  if (versions.some((version) => isDowngrade(version, target))) return target;
+  return versions.find((version) => !isBuildOf(version, target));
 }
 
 function unknown(to: string, reason: string): DowngradeCheck {

@@ -27,6 +27,7 @@ import {
   uniqueVersionsNewestFirst,
 } from './cluster-releases.js';
 import { checkAgentDowngrade, checkMasterDowngrade, type DowngradeCheck } from './downgrade-check.js';
+import { isDowngrade } from './formats.js';
 
 /** Maximum replication lag in log entries. A healthy follower has fewer in flight. */
 const MAX_LAG = 100;
@@ -86,7 +87,7 @@ export function evaluateUpgrade(cluster: ClusterReleases, { own, to, machine }: 
 }
 
 function nextStep(cluster: ClusterReleases, target: string): UpgradeStep | undefined {
-  const newer = agentGroupsMatchingVersion(cluster, (version) => compareVersions(version, target) > 0);
+  const newer = agentGroupsMatchingVersion(cluster, (version) => isDowngrade(version, target));
   if (newer.length > 0) return { kind: 'agents', groups: newer };
   const { masters } = cluster;
   const left = masters.map(({ member }) => member).filter(({ version = '' }) => !isBuildOf(version, target));
@@ -151,7 +152,7 @@ function findRefusals(
 ): readonly UpgradeIssue[] {
   const versions = { masters: masterVersions(cluster), agents: agentVersions(cluster) };
   return (['masters', 'agents'] as const)
-    .filter((kind) => back[kind].isPossible === false && versions[kind].some((one) => compareVersions(one, target) > 0))
+    .filter((kind) => back[kind].isPossible === false && versions[kind].some((one) => isDowngrade(one, target)))
     .map((kind) => ({ code: 'NO_WAY_BACK', message: `${kind} cannot be downgraded to ${target}` }));
 }
 

@@ -20,6 +20,8 @@ const PREVIEW = '0.2.0-dev.20261226084300+abc1234';
 const NEW = '0.2.0+abc1234';
 const LATER = '0.3.0+def5678';
 const RAISED = { format: 4, contents: ['ACCOUNTS', 'STORE'] } as const;
+const BEFORE_SECRETS = '0.2.0+3091195';
+const WITH_SECRETS = { format: 5, contents: ['SECRETS'] } as const;
 const GONE = { connected: false, silent_seconds: undefined };
 
 type Master = string | Partial<api.Response_Member>;
@@ -96,6 +98,7 @@ describe('the next upgrade step', () => {
     ['WAIT RELEASE_UNKNOWN', cluster([OLD, OLD, { features: 4 }])],
     ['WAIT AGENTS_AWAITED', cluster([NEW, OLD, OLD], [], { awaited: 2 })],
     ['WAIT AGENT_AWAY', cluster([NEW], [group(OLD, 0, 1)])],
+    ['REFUSED NO_WAY_BACK ORDER_UNKNOWN', cluster([NEW], [], { registry: WITH_SECRETS }), { to: BEFORE_SECRETS }],
     ['REFUSED NO_WAY_BACK', cluster([NEW], [], { registry: RAISED }), { to: OLD }],
     ['REFUSED NO_WAY_BACK', cluster([NEW], [group(NEW, 1)]), { to: OLD }],
   ])('is blocked with %s', (words, seen, question) => {
@@ -142,6 +145,8 @@ describe('the downgrade check', () => {
     ['masters', cluster([NEW], [], UNTOLD), OLD, undefined, false],
     ['masters', cluster([NEW], [], { registry: RAISED }), OLD, false, false],
     ['masters', cluster([NEW], [], { registry: { format: 4, contents: [] } }), OLD, false, false],
+    ['masters', cluster([BEFORE_SECRETS, NEW, NEW], [], { registry: RAISED }), BEFORE_SECRETS, true, false],
+    ['masters', cluster([NEW], [], { registry: WITH_SECRETS }), BEFORE_SECRETS, false, false],
     ['masters', cluster([PREVIEW, NEW, NEW], [], { registry: RAISED }), PREVIEW, true, true],
     ['masters', cluster([NEW, LATER, NEW], [], { registry: RAISED }), NEW, true, false],
     ['masters', cluster([LATER, '0.4.0', LATER]), LATER, undefined, false],
