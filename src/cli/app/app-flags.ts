@@ -23,7 +23,11 @@ export const appFlags = {
     multiple: true,
     multipleNonGreedy: true,
   }),
-  instances: Flags.integer({ char: 'n', summary: 'number of instances (1)', helpValue: 'N', min: 0, max: 100_000 }),
+  instances: Flags.string({
+    char: 'n',
+    summary: 'number of instances, or all for one on each agent (1)',
+    helpValue: 'N',
+  }),
   role: Flags.string({
     summary: 'role to allocate resources from (*, or the only role of your account)',
     helpValue: 'ROLE',

@@ -3,6 +3,7 @@
 import { parseDuration } from '../../base/text/duration.js';
 import { withImageOptions } from '../../services/spec/images/image-options.js';
 import { ROOT_USER } from '../../services/spec/images/image-semantics.js';
+import type { InstanceCount } from '../../services/spec/instance-count.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import type { HealthInput } from '../launch/request/health-request.js';
@@ -16,7 +17,7 @@ import { applyVolumeFlags, type VolumeInput } from './volume-request.js';
 export interface AppDefinitionInput extends TaskRequestInput, VolumeInput {
   /** Ports as NAME or NAME:NUMBER. */
   readonly ports?: readonly string[] | undefined;
-  readonly instances?: number | undefined;
+  readonly instances?: InstanceCount | undefined;
 }
 
 type Json = Readonly<Record<string, unknown>>;

@@ -11,6 +11,7 @@ import { rethrowWithLockedApp } from '../../services/client/services-error.js';
 import { previousReleaseOf, withInferredHealth } from '../../services/core/apps/releases.js';
 import type { AppHistory, AppReport } from '../../services/http/reports.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
+import { buildInstanceCountRequest, type InstanceCount } from '../../services/spec/instance-count.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import type { ServicesSession, ServicesSessionFlags } from '../services/services-session.js';
@@ -36,9 +37,9 @@ type Send = (
   signal: AbortSignal,
 ) => Promise<Pick<DeploymentRef, 'deploymentId'> | undefined>;
 
-export function scaleApp(name: string, count: number, flags: AppChangeFlags): Promise<number> {
-  return changeAppAndWait(name, flags, ({ id }, { services }, signal) =>
-    services.changeApp(id, { instances: count }, { force: flags.force }, signal),
+export function scaleApp(name: string, count: InstanceCount, flags: AppChangeFlags): Promise<number> {
+  return changeAppAndWait(name, flags, ({ id, spec }, { services }, signal) =>
+    services.changeApp(id, buildInstanceCountRequest(count, spec), { force: flags.force }, signal),
   );
 }
 

@@ -1,8 +1,10 @@
 /** Decides what `app deploy` sends for one app of a file, given the app as it is now. Pure. */
+
 import { MesoError } from '../../base/error.js';
 import type { AppReport } from '../../services/http/reports.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
+import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../../services/spec/instance-count.js';
 import { readAppOrPod } from '../../services/spec/pods/read-pod.js';
 import { withoutShortPortLabels } from '../../services/spec/short-forms.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
@@ -27,9 +29,7 @@ export function planAppDeploy(
   const { id, json } = definition;
   const report = reports.get(id);
   const before = report?.state === 'deleting' ? undefined : report;
-  // Keep the current instance count if the file omits it, because it is often set manually or by an autoscaler.
-  const withInstances =
-    before !== undefined && json.instances === undefined ? { ...json, instances: before.spec.instances } : json;
+  const withInstances = before === undefined ? json : withExplicitCount(json, before.spec);
   const whole =
     before?.spec.rollout !== undefined && json.rollout === undefined
       ? { ...withInstances, rollout: null }
@@ -46,4 +46,14 @@ export function planAppDeploy(
     before !== undefined && unlabelled !== undefined && canUpdateWithoutRestart(before.spec, read(unlabelled));
   const sent = staysUnlabelled ? unlabelled : whole;
   return { id, json: sent, before, ...describeChange(before, read(sent)) };
+}
+
+/** Keeps the current instance count if the file omits it, because it is often set manually or by an autoscaler. */
+function withExplicitCount(
+  json: Readonly<Record<string, unknown>>,
+  existing: AppSpec,
+): Readonly<Record<string, unknown>> {
+  if (json.allAgents !== undefined) return json;
+  const count = (json.instances as InstanceCount | undefined) ?? instanceCountOf(existing);
+  return { ...json, ...buildInstanceCountRequest(count, existing) };
 }

@@ -5,6 +5,7 @@ import { isDeepEqual, needsNewTasks } from '../../services/core/apps/configurati
 import type { AppReport } from '../../services/http/reports.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
+import { instanceCountOf } from '../../services/spec/instance-count.js';
 import type { PodSpec } from '../../services/spec/pods/pod-spec.js';
 import { outdatedText } from '../../views/fields/services/app.js';
 import { replaceControlChars, truncateEnd } from '../../views/text/width.js';
@@ -31,8 +32,10 @@ export interface DescribedChange {
 }
 
 export function describeChange(report: AppReport | undefined, after: AppSpec): DescribedChange {
-  if (report === undefined)
-    return { text: `new, ${formatCountWithNoun(after.instances, 'instance')}.`, hasChanges: true };
+  if (report === undefined) {
+    const where = after.allAgents === true ? ' on each agent' : '';
+    return { text: `new, ${formatCountWithNoun(after.instances, 'instance')}${where}.`, hasChanges: true };
+  }
   const before = report.spec;
   const wanted = withPortsOf(before, after);
   const words = formatAppSpecDiff(before, wanted);
@@ -64,11 +67,15 @@ function describeUnchanged(report: AppReport): DescribedChange {
 
 /** Lists the differences, such as `mem 256 -> 512, env +MODE`. Returns '' if there are none. */
 export function formatAppSpecDiff(before: AppSpec, after: AppSpec): string {
-  const [old, now] = [withImageApart(before), withImageApart(after)];
+  const [old, now] = [comparedFieldsOf(before), comparedFieldsOf(after)];
   const changed = Object.keys({ ...old, ...now }).filter((key) => !isDeepEqual(old[key], now[key]));
   const words = changed.slice(0, MAX_CHANGES).map((key) => describeField(key, old[key], now[key]));
   const more = changed.length > MAX_CHANGES ? ` and ${changed.length - MAX_CHANGES} more` : '';
   return `${words.join(', ')}${more}`;
+}
+
+function comparedFieldsOf(spec: AppSpec): Readonly<Record<string, unknown>> {
+  return { ...withImageApart(spec), instances: instanceCountOf(spec), allAgents: undefined };
 }
 
 /** Moves the image to a top-level key for comparison, because it is the most common change. */
@@ -114,6 +121,7 @@ function withPortsOf(before: AppSpec, after: AppSpec): AppSpec {
 
 function restartText({ wanted }: AppReport, spec: AppSpec): string {
   if (wanted === 0) return '';
+  if (spec.allAgents === true) return `Restarts ${formatCountWithNoun(wanted, 'instance')}, one agent at a time.`;
   const { maximumOverCapacity, minimumHealthCapacity } = spec.upgradeStrategy;
   const startsNewFirst = !hasPersistentVolumes(spec) && (minimumHealthCapacity === 1 || maximumOverCapacity > 0);
   const order = startsNewFirst ? 'new ones first' : 'old ones first';

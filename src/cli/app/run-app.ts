@@ -52,7 +52,9 @@ async function run(id: string, app: object, change: ChangeSession, flags: AppRun
     const { instances = [] } = report;
     const hosts = [...new Set(instances.flatMap(({ place }) => place?.host ?? []))];
     const where = hosts.length === 1 ? hosts[0] : `${hosts.length} agents`;
-    if (hosts.length === 0) console.printMessage(sh`${name} has no instances. Start one: mesoctl app scale ${name} 1`);
+    if (hosts.length === 0 && report.spec.allAgents === true) console.printMessage(`${name} has no instances yet.`);
+    else if (hosts.length === 0)
+      console.printMessage(sh`${name} has no instances. Start one: mesoctl app scale ${name} 1`);
     else
       console.printMessage(`${name} is running on ${where} (${wait.span}). Logs: ${sh`mesoctl app logs -f ${name}`}`);
     await console.print(flags.json ? `${JSON.stringify(appToJson(report))}\n` : addressLines(report));

@@ -118,6 +118,7 @@ function fieldsOf(report: AppReport, now: number): readonly DetailField[] {
     ['problem', problem && [problem.summary, problem.cause].filter(Boolean).join('; ')],
     ...collectTaskWarnings(report).map((warning): DetailField => ['warning', formatTaskWarning(warning)]),
     ['outdated', outdatedText(report)],
+    ['instances', spec.allAgents && 'all (one on each agent)'],
     ['command', cmd ?? args?.join(' ')],
     ...buildImageDetailFields(spec),
     [

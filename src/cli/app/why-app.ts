@@ -24,7 +24,7 @@ import { appDisplayName, findApp } from './app-name.js';
 import { explainVolumeWait } from './app-volumes.js';
 import { explainAppPlacement } from './rollout/explain-wait.js';
 import { findUnresponsiveAgentIds } from './rollout/silent-agents.js';
-import { collectTaskWarnings } from './rollout/task-warnings.js';
+import { collectTaskWarnings, coverageWarning } from './rollout/task-warnings.js';
 import { withSecretExplanation } from './why-secrets.js';
 
 export interface WhyAppFlags extends ServicesSessionFlags {
@@ -62,7 +62,8 @@ async function explainApp(report: AppReport, session: ServicesSession, signal: A
   if (report.awaitedSecret !== undefined) return explainAppState(report);
   const ofVolumes = explainVolumeWait(report);
   if (ofVolumes !== undefined) return ofVolumes;
-  if (wait === undefined || wait.delayLeftMs > 0) return explainPlaced(report, session, signal);
+  if (wait === undefined || wait.delayLeftMs > 0 || report.spec.allAgents === true)
+    return explainPlaced(report, session, signal);
   const explanation = await explainAppPlacement(session, report, signal);
   const what = `${formatCountWithNoun(wait.count, 'instance')} of ${appDisplayName(id)} ${wait.count === 1 ? 'is' : 'are'} waiting for an agent`;
   return { ...explanation, summary: `${what}. ${maintenanceText(report)}${explanation.summary}` };
@@ -109,7 +110,9 @@ function firstStepFor(cause: string): string {
 
 /** `silentAgentIds` is the result of `findUnresponsiveAgentIds`. Pure. */
 export function explainAppState(report: AppReport, silentAgentIds: readonly string[] = []): WhyExplanation {
-  const explanation = withSecretExplanation(report, explainInstances(report, silentAgentIds));
+  // An `instances: all` app needs no instance on an unreachable agent.
+  const instances = report.instances?.filter(({ phase }) => report.spec.allAgents !== true || phase !== 'unreachable');
+  const explanation = withSecretExplanation(report, explainInstances({ ...report, instances }, silentAgentIds));
   const warnings = collectTaskWarnings(report);
   const summary = [explanation.summary, ...warnings.map(({ message }) => message)].join(' ');
   const [first] = warnings;
@@ -129,11 +132,13 @@ function explainInstances(report: AppReport, silentAgentIds: readonly string[]):
       'Scale it up to start it.',
       sh`mesoctl app scale ${name} 1`,
     );
-  if (wait === undefined)
+  // A warning names the agents on which an `instances: all` app does not fit.
+  const placeable = wanted - (wait?.fullAgents?.count ?? 0);
+  if (wait === undefined || (report.spec.allAgents === true && wait.delayLeftMs === 0))
     return (
       explainRollout(report) ??
       explainAgent(report, silentAgentIds) ??
-      (ready >= wanted ? explainReady(report, silentAgentIds) : explainUnready(report))
+      (ready >= placeable ? explainReady(report, silentAgentIds) : explainUnready(report))
     );
   const cause = lastFailure === undefined ? '' : `: ${lastFailure.message || lastFailure.state}`;
   const again = `${formatCountWithNoun(wait.count, 'instance')} of ${name} will restart in ${formatAge(wait.delayLeftMs / 1000)}`;
@@ -250,6 +255,8 @@ function explainReady(report: AppReport, silentAgentIds: readonly string[]): Why
       'Check that machine, unless a firewall separates you from the agents. The master replaces the instances once its pings time out.',
       sh`mesoctl agent show ${silent.host}`,
     );
+  if (coverageWarning(report) !== undefined)
+    return toExplanation(`${name} has ${ready} of ${wanted} instances ready.`, NOTHING);
   const launch = explainLaunch(report);
   const change = rollout === undefined ? '' : ` ${simplifyFailureMessage(rolloutText(rollout))}`;
   const summary = `${name} is running: ${ready} of ${wanted} ready.${change}${launch.text || lastFailureText(report)}`;

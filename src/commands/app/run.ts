@@ -1,4 +1,5 @@
 import { appFlags } from '../../cli/app/app-flags.js';
+import { parseInstanceCount } from '../../cli/app/instance-count-arg.js';
 import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { loadTaskInputFromFlags } from '../../cli/launch/request/task-flags.js';
@@ -45,7 +46,8 @@ export default class AppRun extends BaseCommand {
     const { args, flags } = await this.parse(AppRun, [...before]);
     const input = await loadTaskInputFromFlags(flags, after ?? []);
     const { runApp } = await import('../../cli/app/run-app.js');
-    const { instances, port: ports, role, 'volume-size': volumeSize } = flags;
+    const instances = flags.instances === undefined ? undefined : parseInstanceCount('--instances', flags.instances);
+    const { port: ports, role, 'volume-size': volumeSize } = flags;
     process.exitCode = await runApp(args.name, { ...input, role, ports, instances, volumeSize }, flags);
   }
 }

@@ -1,3 +1,4 @@
+import { parseInstanceCount } from '../../cli/app/instance-count-arg.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { Args } from '../../cli/oclif.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
@@ -5,7 +6,11 @@ import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/service
 /** Changes an app's instance count. */
 export default class AppScale extends BaseCommand {
   static override summary = "Set an app's instance count, and wait until the instances are ready.";
-  static override examples = ['mesoctl app scale web 3', 'mesoctl app scale web 0      suspend the app'];
+  static override examples = [
+    'mesoctl app scale web 3',
+    'mesoctl app scale web 0      suspend the app',
+    'mesoctl app scale logs all   one instance on each agent',
+  ];
   static override helpExtras = {
     next: 'mesoctl app show APP',
     exits:
@@ -15,13 +20,13 @@ export default class AppScale extends BaseCommand {
   static override baseFlags = servicesFlags;
   static override args = {
     ...appArgs,
-    count: Args.integer({ description: 'desired number of instances', required: true, min: 0, max: 100_000 }),
+    count: Args.string({ description: 'desired number of instances, or all', required: true }),
   };
   static override flags = rolloutFlags;
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppScale);
     const { scaleApp } = await import('../../cli/app/change-apps.js');
-    process.exitCode = await scaleApp(args.app, args.count, flags);
+    process.exitCode = await scaleApp(args.app, parseInstanceCount('COUNT', args.count), flags);
   }
 }

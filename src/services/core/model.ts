@@ -104,6 +104,8 @@ export interface Instance {
    * task terminates.
    */
   readonly isRetired?: boolean | undefined;
+  /** `instances: all` only: the agent that a waiting instance is for. */
+  readonly pinnedAgentId?: string | undefined;
   readonly place?: InstancePlacement | undefined;
   /** Last known task status. For a pod, it is the aggregate of all containers. */
   readonly task?: TaskStatusDetails | undefined;
@@ -281,6 +283,13 @@ export interface Rollout {
   readonly reason?: string | undefined;
 }
 
+/** The one agent on which an `instances: all` app is replacing its instance. */
+export interface AgentUpdate {
+  readonly agentId: string;
+  /** The configuration that the agent gets. The update is void once the app has another one. */
+  readonly version: string;
+}
+
 export type DeploymentAction = 'StartApplication' | 'StopApplication' | 'ScaleApplication' | 'RestartApplication';
 
 /**
@@ -330,7 +339,8 @@ export function liveTaskIds(instance: TaskIdentity): readonly string[] {
 export type KillReason = 'deleted' | 'surplus' | 'rollout' | 'maintenance';
 
 export interface ReconcileDecision {
-  readonly launch: readonly { readonly version: string; readonly count: number }[];
+  /** `agentId` is set if the instances may run only there. */
+  readonly launch: readonly { readonly version: string; readonly count: number; readonly agentId?: string }[];
   readonly end: readonly { readonly instance: Instance; readonly why: KillReason }[];
 }
 

@@ -6,7 +6,7 @@
 import { formatCountWithNoun } from '../../base/text/format.js';
 import type { Job, Run } from '../jobs/protocol.js';
 import { isRunFinished } from '../jobs/run.js';
-import { describeOfferRejections } from '../jobs/why-waiting.js';
+import { describeOfferRejections, formatFullAgents } from '../jobs/why-waiting.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from './agents/absent-agents.js';
 import { findFailedCheck } from './health/failed-check.js';
 import { uuidOf } from './instances/instance-id.js';
@@ -15,7 +15,7 @@ import { hasRolloutEnded, STALLED_MS } from './rollouts/rollouts.js';
 import type { SecretCatalogView } from './secrets/secret-catalog.js';
 import { describeSecretUpdate, describeUnavailableSecret } from './secrets/secret-messages.js';
 import { appSecretStatuses, findSecretAwaitedByApp, findSecretAwaitedByRuns } from './secrets/secret-reports.js';
-import type { LaunchQueueStatus, OrphanedReservation, ServicesView } from './view.js';
+import { desiredInstancesOf, type LaunchQueueStatus, type OrphanedReservation, type ServicesView } from './view.js';
 import { AGENT_OBSTACLES, describeResize } from './volumes/reservation-messages.js';
 
 /**
@@ -107,7 +107,8 @@ interface AppSnapshot {
   readonly view: ServicesView;
   readonly app: App;
   readonly now: number;
-  /** Instances that are not being stopped. */
+  readonly wanted: number;
+  /** Instances that are not being stopped. `instances: all` needs none on an unreachable agent, so those are omitted too. */
   readonly live: readonly Instance[];
   readonly ready: readonly Instance[];
   readonly outdated: number;
@@ -121,13 +122,18 @@ interface AppSnapshot {
  */
 export function appStatusOf(view: ServicesView, app: App, now: number, isInDeployment = false): AppStatus {
   const { id } = app.spec;
-  const live = [...view.instancesOf(id).values()].filter(({ phase }) => phase !== 'stopping');
+  const live = [...view.instancesOf(id).values()].filter(
+    ({ phase }) => phase !== 'stopping' && !(phase === 'unreachable' && app.spec.allAgents === true),
+  );
   const ready = live.filter((one) => one.isReady && one.phase === 'running' && !isInstanceStateUnknown(view, one, now));
   if (app.isDeleting) return { state: 'deleting', ready, outdated: 0, problem: undefined };
   const rollout = view.rolloutOf(id);
   const isRollingOut = isActive(rollout);
-  const outdated = isRollingOut ? 0 : live.filter((instance) => isOutdated(instance, app)).length;
-  const snapshot = { view, app, now, live, ready, outdated, rollout, wait: view.waitOf(id) };
+  // An `instances: all` app updates the agents that its deployment skipped as soon as they are available.
+  const isCatchingUp = app.spec.allAgents === true && (rollout === undefined || rollout.state === 'returned');
+  const wanted = desiredInstancesOf(view, app.spec);
+  const outdated = isRollingOut || isCatchingUp ? 0 : live.filter((instance) => isOutdated(instance, app)).length;
+  const snapshot = { view, app, now, wanted, live, ready, outdated, rollout, wait: view.waitOf(id) };
   const diagnosis = diagnoseCapacity(snapshot) ?? diagnoseDeployment(snapshot) ?? diagnoseWarnings(snapshot);
   const state = isInDeployment || isRollingOut ? 'deploying' : steadyStateOf(snapshot);
   return { state, ready, outdated, problem: diagnosis && toProblem('app', id, diagnosis) };
@@ -146,23 +152,23 @@ function isOutdated({ phase, version }: Instance, { lastConfigChangeAt }: App): 
   return phase !== 'replaced' && version !== lastConfigChangeAt;
 }
 
-function steadyStateOf({ app, outdated, ready, rollout, wait }: AppSnapshot): AppState {
+function steadyStateOf({ app, outdated, ready, rollout, wait, wanted }: AppSnapshot): AppState {
   if (isAbandoned(rollout)) return 'outdated';
   if (wait !== undefined) return wait.delayLeftMs > FAILING_MS ? 'failing' : 'waiting';
   if (app.spec.instances === 0) return 'suspended';
-  if (ready.length < app.spec.instances) return 'degraded';
+  if (ready.length < wanted) return 'degraded';
   return outdated > 0 ? 'outdated' : 'running';
 }
 
 function diagnoseCapacity(snapshot: AppSnapshot): Diagnosis | undefined {
-  const { app, ready, view, wait } = snapshot;
+  const { app, ready, view, wait, wanted } = snapshot;
   const isFailing = wait !== undefined && wait.delayLeftMs > FAILING_MS;
-  if (!isFailing && (ready.length >= app.spec.instances || isShortageExpected(snapshot))) return undefined;
+  if (!isFailing && (ready.length >= wanted || isShortageExpected(snapshot))) return undefined;
   const since = missingOf(snapshot).reduce(
     (first, instance) => Math.min(first, missingSince(view, instance)),
     Number.POSITIVE_INFINITY,
   );
-  const count = `${ready.length} of ${formatCountWithNoun(app.spec.instances, 'instance')} ready`;
+  const count = `${ready.length} of ${formatCountWithNoun(wanted, 'instance')} ready`;
   const details = { cause: causeOfShortage(snapshot), since: Number.isFinite(since) ? since : Date.parse(app.version) };
   if (ready.length === 0) return { code: 'down', summary: `is down: ${count}`, ...details };
   if (isFailing) return { code: 'failing', summary: `keeps failing: ${count}`, ...details };
@@ -225,7 +231,8 @@ function causeOfShortage(snapshot: AppSnapshot): string | undefined {
   return failedCheckText(live) ?? recentFailureText(snapshot);
 }
 
-function placementText({ offers }: LaunchQueueStatus, { spec }: App): string {
+function placementText({ fullAgents, offers }: LaunchQueueStatus, { spec }: App): string {
+  if (fullAgents !== undefined) return `it does not fit on ${formatFullAgents(fullAgents)}`;
   return describeOfferRejections(offers.rejects, spec) ?? 'no agent has offered resources for it';
 }
 
@@ -254,7 +261,7 @@ function recentFailureText(snapshot: AppSnapshot): string | undefined {
 
 function diagnoseDeployment(snapshot: AppSnapshot): Diagnosis | undefined {
   const { app, live, now, outdated, ready, rollout } = snapshot;
-  const hasRecovered = outdated === 0 && ready.length >= app.spec.instances;
+  const hasRecovered = outdated === 0 && ready.length >= snapshot.wanted;
   const isPausedByFailure = rollout?.state === 'paused' && rollout.reason !== undefined;
   if (rollout !== undefined && (isPausedByFailure || (rollout.state === 'failed' && !hasRecovered))) {
     const summary = isPausedByFailure ? 'has a failed deployment, which is paused' : 'has a failed deployment';

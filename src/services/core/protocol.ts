@@ -10,6 +10,7 @@ import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
 import type { AppEvent } from './events/app-event.js';
 import type { EndedTask } from './instances/ended-tasks.js';
 import type {
+  AgentUpdate,
   App,
   ArchiveEntry,
   ChangeAuthorAndMessage,
@@ -31,6 +32,7 @@ export type StoredRecord =
       readonly kind: 'app';
       readonly app: App;
       readonly rollout?: Rollout | undefined;
+      readonly agentUpdate?: AgentUpdate | undefined;
       readonly endedTasks?: readonly EndedTask[] | undefined;
       readonly events?: readonly AppEvent[] | undefined;
       readonly lastFailure?: TaskFailure | undefined;
@@ -108,6 +110,8 @@ export interface SchedulerAgent {
   readonly isDraining: boolean;
   /** True if the agent is disconnected from the master. */
   readonly isAway?: boolean | undefined;
+  /** True if the master has stopped waiting for the disconnected agent. */
+  readonly isUnreachable?: boolean | undefined;
   /** Start of the agent's next maintenance window, in Unix ms. */
   readonly unavailableAt?: number | undefined;
   readonly attributes: readonly mesos.Attribute[];

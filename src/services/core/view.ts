@@ -2,7 +2,9 @@
  * Read-only view of the core between steps. It returns the immutable records of `model.ts`, which may be retained and
  * compared with `===`.
  */
+
 import type * as mesos from '../../wire/gen/mesos.js';
+import type { AppSpec } from '../spec/app-spec.js';
 import type { AppEvent } from './events/app-event.js';
 import type { EndedTask } from './instances/ended-tasks.js';
 import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
@@ -37,6 +39,8 @@ export interface ServicesView {
   hasReadyInstance(appId: string): boolean;
   /** When this scheduler learned that the agent is not connected to the leading master, in Unix ms. Undefined if it is connected or unknown. */
   awaySinceOf(agentId: string): number | undefined;
+  /** Returns the number of agents that have or need an instance of an `instances: all` app. Undefined for other apps. */
+  agentCountOf(appId: string): number | undefined;
   /** Returns the app's versions, newest first, including the current one. */
   versionsOf(appId: string): readonly App[];
   /** Returns the rollout in progress, or the last one if it did not succeed. */
@@ -57,6 +61,11 @@ export interface ServicesView {
   unusedOffersOf(appId: string): readonly UnusedOffer[];
   /** Returns a counter that increases whenever any state of the app changes. Use it to invalidate caches. */
   revisionOf(appId: string): number;
+}
+
+/** Returns how many instances the app should have now. */
+export function desiredInstancesOf(view: Pick<ServicesView, 'agentCountOf'>, spec: AppSpec): number {
+  return (spec.allAgents && view.agentCountOf(spec.id)) ?? spec.instances;
 }
 
 export interface ReservationStatus extends Reservation {
@@ -121,6 +130,8 @@ export interface LaunchQueueStatus {
   readonly since: number;
   /** Remaining launch backoff in ms; 0 if the instances wait only for offers. */
   readonly delayLeftMs: number;
+  /** `instances: all` only: the agents that lack the resources for their instance. Undefined if there are none. */
+  readonly fullAgents?: FullAgents | undefined;
   readonly offers: {
     readonly processed: number;
     readonly unused: number;
@@ -129,6 +140,16 @@ export interface LaunchQueueStatus {
     /** Rejection counts of the last placement pass, with Marathon's order, names and counting. */
     readonly rejects: readonly OfferRejectionCount[];
   };
+}
+
+export interface FullAgents {
+  readonly count: number;
+  /** The first few. `reason` is undefined if no offer of the agent was recorded. */
+  readonly first: readonly {
+    readonly agentId: string;
+    readonly host: string;
+    readonly reason?: OfferRejectionReason | undefined;
+  }[];
 }
 
 export type OfferRejectionReason =

@@ -13,7 +13,7 @@ import {
   toOrphanProblem,
 } from '../core/problems.js';
 import { appSecretStatuses, findSecretAwaitedByApp } from '../core/secrets/secret-reports.js';
-import type { ServicesView } from '../core/view.js';
+import { desiredInstancesOf, type ServicesView } from '../core/view.js';
 import { mapFiles, withoutContent } from '../spec/secrets/file-map.js';
 import type { ApiRequest } from './api-request.js';
 import { forEachInTimeSlices, toJsonArrayInTimeSlices } from './in-slices.js';
@@ -48,10 +48,10 @@ async function firstApps(
   const now = Date.now();
   let complete = 0;
   await forEachInTimeSlices(apps, (app) => {
-    const { id, instances } = app.spec;
+    const { id } = app.spec;
     const { problem, ready, state } = appStatusOf(view, app, now, deployments.has(id));
     const listed = { id, app, state, problem };
-    if (app.isDeleting || ready.length >= instances) complete += 1;
+    if (app.isDeleting || ready.length >= desiredInstancesOf(view, app.spec)) complete += 1;
     if (fits(listed)) found.push(listed);
   });
   const page = found.sort(compareApps).slice(0, first);
@@ -118,7 +118,7 @@ export function buildAppReport(
     spec: mapFiles(app.spec, withoutContent),
     version: app.version,
     versions: view.versionsOf(id).map(({ by, version }) => ({ version, by })),
-    wanted: app.isDeleting ? 0 : app.spec.instances,
+    wanted: app.isDeleting ? 0 : desiredInstancesOf(view, app.spec),
     ready: ready.length,
     outdated,
     problem,

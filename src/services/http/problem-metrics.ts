@@ -1,6 +1,6 @@
 /** Prometheus metrics for single apps and jobs: their instance counts and their problems. The rules in monitoring/alerts.yml use them. */
 import { appStatusOf, compareProblems, findJobProblem, type ServiceProblem } from '../core/problems.js';
-import type { ServicesView } from '../core/view.js';
+import { desiredInstancesOf, type ServicesView } from '../core/view.js';
 import type { JobsView } from '../jobs/protocol.js';
 
 export interface MetricsVisibilityScope {
@@ -28,9 +28,10 @@ export function formatProblemMetrics(
   const apps = [...view.apps.values()]
     .filter(({ isDeleting, spec }) => !isDeleting && maySee(spec))
     .map((app) => {
-      const { id, instances, role } = app.spec;
+      const { id, role } = app.spec;
       const { problem, ready } = appStatusOf(view, app, now);
-      return { labels: `app=${quoted(id)},role=${quoted(role)}`, problem, wanted: instances, ready: ready.length };
+      const wanted = desiredInstancesOf(view, app.spec);
+      return { labels: `app=${quoted(id)},role=${quoted(role)}`, problem, wanted, ready: ready.length };
     });
   // Prometheus uses the label `job` for its scrape job.
   const visibleJobs = [...jobs.jobs.values()]

@@ -1,5 +1,5 @@
 /** Formats the reason why no offer matched a run or instance. */
-import type { OfferRejectionCount, OfferRejectionReason } from '../core/view.js';
+import type { FullAgents, OfferRejectionCount, OfferRejectionReason } from '../core/view.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 import type { RunSpec } from './job-spec.js';
@@ -36,4 +36,22 @@ function reasonText(reason: OfferRejectionReason, spec: AppSpec | RunSpec): stri
   const text = REASON_TEXTS[reason];
   if (reason !== 'UnfulfilledConstraint' || !usesSecretsOrFiles(spec)) return text;
   return `${text}, or came from agents of a release without secrets and files`;
+}
+
+const AGENT_REASON_TEXTS: Readonly<Partial<Record<OfferRejectionReason, string>>> = {
+  // The agent meets the constraints, or the app would not wait for it.
+  UnfulfilledConstraint: 'needs a Docker engine or a newer release',
+  InsufficientCpus: 'too few free cpus',
+  InsufficientMemory: 'too little free memory',
+  InsufficientDisk: 'too little free disk',
+  InsufficientGpus: 'too few free GPUs',
+  InsufficientPorts: 'the required ports are not available',
+};
+
+/** Lists agents with their reasons, such as "node-3 (too few free cpus) and 2 more". */
+export function formatFullAgents({ count, first }: FullAgents): string {
+  const named = first.map(
+    ({ host, reason }) => `${host} (${(reason && AGENT_REASON_TEXTS[reason]) ?? 'no sufficient offer'})`,
+  );
+  return `${named.join(', ')}${count > first.length ? ` and ${count - first.length} more` : ''}`;
 }

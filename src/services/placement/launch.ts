@@ -20,7 +20,7 @@ import type { TaskBuildInput } from './task/task-info.js';
 
 /** Places the app's next waiting instance on the offer. The caller must have checked that it fits. */
 export function placeOnOffer(
-  { demand, next }: PendingApp,
+  { demand, next }: Pick<PendingApp, 'demand' | 'next'>,
   offer: OpenOffer,
   values: ConstraintValues,
   input: PlacementInput,

@@ -10,9 +10,10 @@ import { constraintValuesOf } from './field-value.js';
 import { placeOnOffer } from './launch.js';
 import { markOfferUsed, type OpenOffer, openOffer } from './open-offer.js';
 import { PendingApp } from './pending-app.js';
+import { type PinnedPlacementResult, placePinnedTasks } from './pinned-placement.js';
 import type { PlacedTask, PlacementDemand, PlacementInput, PlacementResult } from './placement.js';
 import { type Prioritized, PriorityQueue } from './priority-queue.js';
-import { RejectionAnalyzer } from './rejection-analyzer.js';
+import { RejectionAnalyzer, summarizeRejectedOffers } from './rejection-analyzer.js';
 import { ResidentPlacement } from './resident-placement.js';
 import {
   fitsOffer,
@@ -46,6 +47,8 @@ class Pass {
   readonly #placed: PlacedTask[] = [];
   readonly #counters = new Map<string, CountedConstraints>();
   #residents: ResidentPlacement | undefined;
+  /** The outcome for each demand with pinned tasks, with the demand's id. */
+  readonly #pinned: (PinnedPlacementResult & { readonly id: string })[] = [];
   /** Offers that may still fit an instance. */
   #open: readonly OpenOffer[] = [];
   /** The minimum requirement for each resource across all waiting apps. */
@@ -69,6 +72,7 @@ class Pass {
       yield;
     }
     yield* this.#placeResidents();
+    yield* this.#placePinned();
     this.#open = [
       ...this.#offers.filter(({ isLastChoice }) => !isLastChoice),
       ...this.#offers.filter(({ isLastChoice }) => isLastChoice),
@@ -94,6 +98,19 @@ class Pass {
         this.#launching++;
         yield;
       }
+  }
+
+  *#placePinned(): Generator<undefined, void, undefined> {
+    const { demands, maxLaunching } = this.#input;
+    const perApp = demands.length > 1 ? maxLaunching / 2 : maxLaunching;
+    for (const demand of demands) {
+      if (demand.pinned === undefined || demand.pinned.size === 0) continue;
+      const limit = Math.min(perApp - demand.launching, maxLaunching - this.#launching);
+      const result = yield* placePinnedTasks(demand, this.#offers, this.#input, limit);
+      this.#placed.push(...result.placed);
+      this.#launching += result.placed.length;
+      this.#pinned.push({ ...result, id: demand.id });
+    }
   }
 
   #enter(demand: PlacementDemand, queues: Map<string, ProfileQueue>, known: SpreadCandidates): void {
@@ -211,12 +228,18 @@ class Pass {
 
   *result(): Generator<undefined, PlacementResult, undefined> {
     const isHeld = this.#left > 0 && (this.#isOver || this.#hasHeldBack);
-    const retained = new Set(isHeld ? this.#open : []);
+    const retained = new Set([...(isHeld ? this.#open : []), ...this.#pinned.flatMap(({ heldBack }) => heldBack)]);
     const unused = this.#offers.filter((offer) => offer.taken === 0 && !retained.has(offer));
     const analyzer = new RejectionAnalyzer(this.#offers, this.#input);
     const examples = new Map<string, readonly UnusedOffer[]>();
     const rejects = new Map(this.#residents?.rejects);
     const skippedForSpread = new Map<string, ReadonlyMap<string, ConstraintValues>>();
+    for (const { id, rejected } of this.#pinned) {
+      if (rejected.length === 0) continue;
+      const found = summarizeRejectedOffers(rejected);
+      rejects.set(id, found.summary);
+      examples.set(id, found.examples);
+    }
     for (const pendingApp of this.#pendingApps) {
       if (pendingApp.left === 0) continue;
       const found = analyzer.of(pendingApp);

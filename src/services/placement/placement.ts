@@ -24,6 +24,8 @@ export interface PlacementDemand {
   readonly waiting: readonly WaitingTask[];
   /** Further waiting tasks that already have persistent volumes and can run only on those. */
   readonly returning?: readonly WaitingResidentTask[] | undefined;
+  /** Further waiting tasks that can each run on only one agent, by agent id. */
+  readonly pinned?: ReadonlyMap<string, WaitingTask> | undefined;
   /** Ids of agents on which `waiting` tasks must not be placed. */
   readonly avoidedAgents?: ReadonlySet<string> | undefined;
   /** Placements of this configuration's instances, excluding `departing`. Used to evaluate constraints. */

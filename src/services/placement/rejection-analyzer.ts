@@ -84,6 +84,10 @@ export class RejectionAnalyzer {
   }
 }
 
+export function summarizeRejectedOffers(rejected: readonly UnusedOffer[]): RejectionSummary {
+  return { summary: summaryOf(rejected.map(({ reason }) => reason)), examples: rejected.slice(0, MAX_EXAMPLES) };
+}
+
 function summaryOf(reasons: Reasons): readonly OfferRejectionCount[] {
   const counts: Record<OfferRejectionReason, number> = { ...NONE };
   for (const reason of reasons) if (reason !== undefined) counts[reason]++;

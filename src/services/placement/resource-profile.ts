@@ -122,6 +122,18 @@ export function agentSuitsProfile(
   agent: AgentDockerSupport,
   region: string | undefined,
 ): boolean {
+  if (profile.needsSecretSupport && agent.lacksSecretSupport === true) return false;
+  const need = agent.lacksDockerSemantics === true ? profile.olderAgentNeeds : undefined;
+  if (need === 'upgrade' || ((profile.needsEngine || need === 'engine') && agent.hasEngine !== true)) return false;
+  return agentMeetsProfileConstraints(profile, agentProperties, region);
+}
+
+/** Whether the agent's region and attributes match the profile. */
+export function agentMeetsProfileConstraints(
+  profile: ResourceProfile,
+  agentProperties: AgentProperties,
+  region: string | undefined,
+): boolean {
   if (
     !profile.namesRegion &&
     region !== undefined &&
@@ -129,9 +141,6 @@ export function agentSuitsProfile(
     agentProperties.region !== region
   )
     return false;
-  if (profile.needsSecretSupport && agent.lacksSecretSupport === true) return false;
-  const need = agent.lacksDockerSemantics === true ? profile.olderAgentNeeds : undefined;
-  if (need === 'upgrade' || ((profile.needsEngine || need === 'engine') && agent.hasEngine !== true)) return false;
   return (
     profile.fixed.length === 0 || profile.fixed.every((constraint) => agentMeetsConstraint(constraint, agentProperties))
   );

@@ -135,6 +135,7 @@ export class AgentWatcher {
       host: hostname ?? ip,
       isDraining: UNSCHEDULABLE_STATES.has(state),
       isAway: AWAY.has(state) || undefined,
+      isUnreachable: state === 'UNREACHABLE' || undefined,
       unavailableAt: this.#unavailableAt(agent),
       attributes,
       hasEngine: containerizers.includes('docker'),

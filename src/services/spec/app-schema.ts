@@ -182,7 +182,12 @@ export function appSchemas({ fields }: SchemaFactory) {
     id: nonEmptyText.optional(),
     cmd: text.optional(),
     args: z.array(text).optional(),
-    instances: count.optional(),
+    instances: z
+      .union([count, z.literal('all')], {
+        error: ({ input }) => `must be a ${typeof input === 'number' ? 'whole number' : 'number or "all"'}`,
+      })
+      .optional(),
+    allAgents: flag.optional(),
     cpus: nonNegativeNumber.optional(),
     mem: nonNegativeNumber.optional(),
     disk: nonNegativeNumber.optional(),

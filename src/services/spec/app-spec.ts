@@ -29,7 +29,10 @@ export interface AppSpec extends ImageSettings {
   readonly id: string;
   readonly cmd?: string | undefined;
   readonly args?: readonly string[] | undefined;
+  /** The number of instances. With `allAgents` it is the number on each agent, which is 1. */
   readonly instances: number;
+  /** Set by `instances: all`: the app runs on every agent that meets its constraints. */
+  readonly allAgents?: true | undefined;
   readonly cpus: number;
   readonly mem: number;
   readonly disk: number;

@@ -1,5 +1,5 @@
 /** Commonly used properties derived from an app definition. Pure. */
-import type { AppContainer, AppSpec, AppVolume, HealthCheck } from './app-spec.js';
+import type { AppContainer, AppSpec, AppVolume, HealthCheck, RolloutSpec } from './app-spec.js';
 import { hasDockerSemantics } from './images/image-semantics.js';
 
 const MIN_CPUS = 0.001;
@@ -55,4 +55,26 @@ export function effectiveKillGraceSeconds(
   if (spec.taskKillGracePeriodSeconds !== undefined) return spec.taskKillGracePeriodSeconds;
   if (hasPersistentVolumes(spec)) return VOLUME_GRACE_SECONDS;
   return hasDockerSemantics(spec) ? DOCKER_STOP_GRACE_SECONDS : undefined;
+}
+
+/** Default `minHealthySeconds` of an app without health checks. A broken command has exited by then. */
+export const UNCHECKED_SECONDS = 10;
+
+/**
+ * Returns when a new instance is ready, and what follows a failed update. An `instances: all` app without `rollout`
+ * gets cautious defaults, because its updates stop the old instance first.
+ */
+export function effectiveRolloutPolicy({
+  allAgents,
+  healthChecks,
+  rollout,
+}: AppSpec): Pick<RolloutSpec, 'deadlineSeconds' | 'minHealthySeconds' | 'onFailure'> {
+  if (rollout !== undefined) return rollout;
+  if (allAgents !== true) return { minHealthySeconds: 0, onFailure: 'none' };
+  return { minHealthySeconds: healthChecks.length > 0 ? 0 : UNCHECKED_SECONDS, onFailure: 'rollback' };
+}
+
+/** An `instances: all` app always waits for an unreachable instance, because no other agent can replace it. */
+export function effectiveUnreachableStrategy(spec: AppSpec): AppSpec['unreachableStrategy'] {
+  return spec.allAgents === true ? 'disabled' : spec.unreachableStrategy;
 }

@@ -46,7 +46,7 @@ export function completeApp(app: AppJson, { id, base, role, isPod = false }: Com
     id,
     cmd: app.cmd,
     args: (app.args ?? []).length > 0 ? app.args : undefined,
-    instances: app.instances ?? 1,
+    ...(app.instances === 'all' ? { instances: 1, allAgents: true } : { instances: app.instances ?? 1 }),
     cpus: app.cpus ?? 1,
     mem: app.mem ?? 128,
     disk: app.disk ?? 0,

@@ -21,6 +21,7 @@ interface DefinitionFeature {
 export const DEFINITION_FEATURE_LEVEL = 5;
 
 const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
+  { name: 'instances: all', isUsedBy: ({ allAgents }) => allAgents === true },
   { name: 'secrets', isUsedBy: hasSecrets, isUsedByJob: hasSecrets },
   { name: 'files', isUsedBy: hasFiles, isUsedByJob: hasFiles },
   { name: 'rollout.on_secret_change', isUsedBy: ({ rollout }) => rollout?.onSecretChange !== undefined },

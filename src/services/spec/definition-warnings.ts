@@ -130,7 +130,7 @@ function* healthCheckWarnings({ healthChecks = [] }: AppJson): Warnings {
   }
 }
 
-function* volumeWarnings({ container }: AppJson, { instances }: AppSpec): Warnings {
+function* volumeWarnings({ container }: AppJson, { allAgents, instances }: AppSpec): Warnings {
   for (const [i, { containerPath, external, hostPath, persistent, secret }] of (container?.volumes ?? []).entries()) {
     const at = ['container', 'volumes', i];
     const [used, ...unused] = Object.entries({ persistent, external, secret, hostPath }).filter(([, value]) => value);
@@ -140,7 +140,7 @@ function* volumeWarnings({ container }: AppJson, { instances }: AppSpec): Warnin
         at: [...at, 'containerPath'],
         why: 'without an image, this file must already exist on the agent: use a relative path',
       };
-    if (external !== undefined && (external.shared !== undefined || instances > 1))
+    if (external !== undefined && (external.shared !== undefined || instances > 1 || allAgents === true))
       yield {
         at: [...at, 'external', 'shared'],
         why: 'not enforced: only the volume driver can stop two tasks from using the same volume',

@@ -8,7 +8,7 @@ import { absoluteId } from './app-id.js';
 import { resolveAppRoles } from './app-roles.js';
 import { type AppJson, appRequestSchema } from './app-schema.js';
 import type { AppSpec } from './app-spec.js';
-import { isOnHostNetwork } from './app-traits.js';
+import { isOnHostNetwork, UNCHECKED_SECONDS } from './app-traits.js';
 import { completeApp } from './complete-app.js';
 import { appWarnings } from './definition-warnings.js';
 import { convertDeprecatedFields } from './deprecated-fields.js';
@@ -19,6 +19,7 @@ import {
   resolveImageSettings,
   validateImageSettings,
 } from './images/image-semantics.js';
+import { type InstanceCountOptions, requestsAllAgents, validateRequestedCount } from './instance-count.js';
 import { validateApp } from './rules/app-rules.js';
 import { validateResidentChange } from './rules/resident-rules.js';
 import { validateAppSecretsAndFiles } from './rules/secret-rules.js';
@@ -29,9 +30,7 @@ import { withoutStatusKeys } from './status-keys.js';
 import { keepStoredForm } from './stored-form.js';
 import { type OnWarnings, unknownKeyWarnings } from './warnings.js';
 
-export interface ReadAppOptions {
-  /** The current definition, if the app exists. */
-  readonly existing?: AppSpec | undefined;
+export interface ReadAppOptions extends InstanceCountOptions {
   /** If true, omitted fields keep their current values instead of getting defaults. */
   readonly isPartial: boolean;
   /** The app id from the URL, which overrides the id in the JSON. */
@@ -43,9 +42,6 @@ export interface ReadAppOptions {
   readonly defaults?: CallerDefaults | undefined;
   readonly onWarnings?: OnWarnings | undefined;
 }
-
-/** Default `minHealthySeconds` of an app without health checks. A broken command has exited by then. */
-const UNCHECKED_SECONDS = 10;
 
 export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecErrors {
   const { existing, isPartial, base = '/', enforceRole = false } = options;
@@ -64,7 +60,8 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
     isResident,
     accountRole: defaults.role,
   });
-  const complete = completeApp(whole, { id: absoluteId(id, base), base, role });
+  const instances = requestsAllAgents(app, existing) ? 'all' : whole.instances;
+  const complete = completeApp({ ...whole, instances }, { id: absoluteId(id, base), base, role });
   const image = resolveImageSettings(requestedImageSettings(app, app.labels), complete, existing, defaults);
   const keepsUser = isMerged && (app.user !== '' || existing.user === undefined) && !hasDockerSemantics(existing);
   const user = complete.user ?? (keepsUser ? undefined : defaultUserFor(image, defaults));
@@ -79,6 +76,7 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   };
   const all = [
     ...errors,
+    ...validateRequestedCount(app, options),
     ...validateApp(spec, roles),
     ...validateAppSecretsAndFiles(spec),
     ...validateImageLabels(app.labels),

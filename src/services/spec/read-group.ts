@@ -2,11 +2,13 @@
  * Parses a Marathon group tree into the changes that it implies. A list that is present is authoritative, so members
  * missing from it are deleted. An absent list changes nothing. Pure.
  */
+
 import { z } from 'zod';
 import type { CallerDefaults } from './account-defaults.js';
 import { absoluteId, isWithinGroup, parentGroupId, segmentsOf, validateGroupId } from './app-id.js';
 import type { AppSpec } from './app-spec.js';
 import { groupDependencyWarnings } from './definition-warnings.js';
+import type { InstanceCountOptions } from './instance-count.js';
 import { readApp } from './read-app.js';
 import { validateApp } from './rules/app-rules.js';
 import { flag, lenientSchemaFactory, nonEmptyText, nonNegativeNumber, parseWithSchema, text } from './schema.js';
@@ -20,7 +22,7 @@ export interface GroupSettings {
   readonly enforceRole: boolean;
 }
 
-export interface ReadGroupContext {
+export interface ReadGroupContext extends Pick<InstanceCountOptions, 'reportedInstancesOf'> {
   readonly apps: ReadonlyMap<string, AppSpec>;
   readonly groups: ReadonlyMap<string, GroupSettings>;
   readonly defaults?: CallerDefaults | undefined;
@@ -109,6 +111,10 @@ class TreeReader {
   scale(id: string, factor: number): void {
     for (const app of this.#context.apps.values()) {
       if (app.id === id || !isWithinGroup(app.id, id) || app.pod !== undefined) continue;
+      if (app.allAgents === true) {
+        this.#warn([], [{ at: ['scaleBy'], why: `ignored for ${app.id}, which runs one instance on each agent` }]);
+        continue;
+      }
       const scaled = { ...app, instances: Math.ceil(app.instances * factor) };
       this.#apps.set(app.id, scaled);
       for (const { at, why } of validateApp(scaled, [app.role]))
@@ -181,6 +187,7 @@ class TreeReader {
         base: id,
         enforceRole,
         defaults: this.#context.defaults,
+        reportedInstancesOf: this.#context.reportedInstancesOf,
         onWarnings: (warnings) => this.#warn(path, warnings),
       });
       if (isSpecErrors(app)) {

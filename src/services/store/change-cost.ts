@@ -58,7 +58,8 @@ export function costOfJobChange(
 function costOfApp(spec: AppSpec, before: AppSpec | undefined): StoreCost {
   const instanceBytes = Math.max(0, spec.instances - (before?.instances ?? 0)) * INSTANCE_BYTES;
   if (before === undefined) return { bytes: sizeOfApp(spec) + instanceBytes, keys: KEYS_PER_APP };
-  const withPorts = assignServicePorts({ ...spec, instances: before.instances }, before, new Set(), { next: () => 0 });
+  const { allAgents, instances } = before;
+  const withPorts = assignServicePorts({ ...spec, allAgents, instances }, before, new Set(), { next: () => 0 });
   if (isDeepEqual(withPorts, before)) return { bytes: instanceBytes, keys: 0 };
   // The old definition moves to the history, and the deployment keeps a second copy until it ends.
   return { bytes: sizeOfApp(spec) + sizeOfApp(before) + instanceBytes, keys: 0 };

@@ -192,7 +192,7 @@ export class ServicesScript implements GoldenScript {
       this.#trace.push('no earlier healthy release');
       return undefined;
     }
-    const spec = withInstanceCount(target.spec, versions[0]?.spec.instances ?? 0);
+    const spec = withInstanceCount(target.spec, versions[0]?.spec ?? target.spec);
     return this.#ask({ type: 'apps', apps: [this.#change(id, spec)], force });
   }
 

@@ -1,4 +1,5 @@
 /** Decides from the reports of an app whether a change has succeeded, has failed or is still under way. Pure. */
+
 import { MesoError } from '../../../base/error.js';
 import { formatCountWithNoun, formatElapsedMs } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
@@ -6,6 +7,7 @@ import { formatFailedCheckCause } from '../../../services/core/health/failed-che
 import type { Rollout } from '../../../services/core/model.js';
 import { describeUnavailableSecret } from '../../../services/core/secrets/secret-messages.js';
 import type { AppReport } from '../../../services/http/reports.js';
+import { effectiveRolloutPolicy } from '../../../services/spec/app-traits.js';
 import { simplifyFailureMessage } from '../../services/plain-cause.js';
 import { appDisplayName } from '../app-name.js';
 import type { AppObservation } from '../app-watch.js';
@@ -74,7 +76,8 @@ export class RolloutEvaluator {
     if (!(isRollingBack && rollout?.state === 'returned')) this.#refuseFailedChange(rollout);
     this.#refuseCrashLoop(report, starts);
     if (needsManualAction(report, deploymentId)) return report;
-    return !report.deployments.includes(deploymentId) && report.ready >= report.wanted ? report : undefined;
+    const placeable = report.wanted - (report.wait?.fullAgents?.count ?? 0);
+    return !report.deployments.includes(deploymentId) && report.ready >= placeable ? report : undefined;
   }
 
   /**
@@ -104,7 +107,7 @@ export class RolloutEvaluator {
     const { deployments, instances = [], rollout, spec } = report;
     const isDeploying = deployments.includes(this.#expected.deploymentId);
     // The scheduler is going to pause or roll back this deployment, and the user wants to know that outcome.
-    if (isDeploying && !this.#expected.isNew && (spec.rollout?.onFailure ?? 'none') !== 'none') return;
+    if (isDeploying && !this.#expected.isNew && effectiveRolloutPolicy(spec).onFailure !== 'none') return;
     if (isDeploying) this.#refuseRepeatedKills(report);
     for (const { id, version } of instances) {
       const exit = exits?.get(id);

@@ -158,6 +158,8 @@ export class RolloutWait {
       );
     }
     if (report?.wait === undefined || report.wait.delayLeftMs > 0) return;
+    // The explanation covers the whole cluster, which misleads if only some agents of an `instances: all` app are full.
+    if (report.spec.allAgents === true && report.wait.count < report.wanted) return;
     const why = await summarizePlacementWait(this.#options.session, report, this.#deadline.signal).catch(
       () => undefined,
     );

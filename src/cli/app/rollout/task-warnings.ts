@@ -1,8 +1,10 @@
-/** Warns of the ways in which the tasks of an app lose data although the app is ready, and of a hidden cause of failures. Pure. */
+/** Warns of lost data and missing instances that a successful deployment hides, and of a hidden cause of failures. Pure. */
+
 import { posix } from 'node:path';
 import { formatCountWithNoun } from '../../../base/text/format.js';
 import { sh } from '../../../base/text/shell-word.js';
 import type { AppReport } from '../../../services/http/reports.js';
+import { formatFullAgents } from '../../../services/jobs/why-waiting.js';
 import {
   DOCKER_STOP_GRACE_SECONDS,
   effectiveKillGraceSeconds,
@@ -14,7 +16,7 @@ import { forcedKillText } from '../../why/failure-remedy.js';
 import { appDisplayName } from '../app-name.js';
 
 interface TaskWarning {
-  readonly code: 'killed-after-grace' | 'unbacked-volume' | 'privileged-port';
+  readonly code: 'killed-after-grace' | 'unbacked-volume' | 'privileged-port' | 'full-agent' | 'no-agent';
   readonly message: string;
   readonly remedy: string;
   readonly commands: readonly string[];
@@ -25,13 +27,35 @@ interface TaskWarning {
  * stop of each instance.
  */
 export function collectTaskWarnings(report: AppReport, since?: number): readonly TaskWarning[] {
-  return [forcedKillWarning(report, since), ...volumeWarnings(report), privilegedPortWarning(report, since)].filter(
-    (warning) => warning !== undefined,
-  );
+  return [
+    forcedKillWarning(report, since),
+    ...volumeWarnings(report),
+    privilegedPortWarning(report, since),
+    coverageWarning(report),
+  ].filter((warning) => warning !== undefined);
 }
 
 export function formatTaskWarning({ message, remedy }: TaskWarning): string {
   return `${message} ${remedy}`;
+}
+
+/** Warns if an `instances: all` app is missing from agents, because its deployment succeeds without them. */
+export function coverageWarning({ rollout, spec, state, wait, wanted }: AppReport): TaskWarning | undefined {
+  if (spec.allAgents !== true || state === 'deleting' || rollout?.state === 'blocked') return undefined;
+  if (wanted === 0)
+    return {
+      code: 'no-agent',
+      message: 'No active agent meets its constraints.',
+      remedy: 'Add or reactivate such an agent, or change the constraints.',
+      commands: ['mesoctl agent list'],
+    };
+  if (wait?.fullAgents === undefined) return undefined;
+  return {
+    code: 'full-agent',
+    message: `It does not fit on ${replaceControlChars(formatFullAgents(wait.fullAgents))}.`,
+    remedy: 'Free resources there, reduce what the app requests, or exclude the agent with a constraint.',
+    commands: wait.fullAgents.first.slice(0, 1).map(({ agentId }) => sh`mesoctl agent show ${agentId}`),
+  };
 }
 
 function forcedKillWarning(

@@ -8,6 +8,7 @@
  */
 
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
+import { followAgents } from '../all-agents/follow-agents.js';
 import type { ServicesContext } from '../context.js';
 import { put, stopInstance } from '../instances/instances.js';
 import { type Instance, MAINTENANCE_LEAD_MS } from '../model.js';
@@ -37,6 +38,10 @@ export function applyAgentUpdates(
       context.offerManager.reconsiderOffersForSecrets();
   }
   for (const id of event.gone) agents.delete(id);
+  context.state.hasAgentList ||= event.isWhole;
+  if (context.state.slotsByApp.size === 0) return;
+  const gone = event.isWhole ? [...known.keys()].filter((id) => !agents.has(id)) : event.gone;
+  followAgents(context, [...event.changed.map(({ id }) => id), ...gone]);
 }
 
 /**
@@ -63,6 +68,7 @@ function scheduleDrain(context: ServicesContext, { id, unavailableAt }: Schedule
 /** Starts a scan that marks the agent's instances. One scan covers all agents that change in the meantime. */
 function markAll(context: ServicesContext, agentId: string): void {
   context.leavingAgents.add(agentId);
+  followAgents(context, [agentId]);
   context.incrementalWork.begin('leaving', mark(context));
 }
 

@@ -1,5 +1,7 @@
 /** Applies a request to one app: creates, reconfigures, scales or deletes it. */
+
 import type { AppSpec } from '../../spec/app-spec.js';
+import { instanceCountOf } from '../../spec/instance-count.js';
 import type { ServicesContext } from '../context.js';
 import type { App, ChangeAuthorAndMessage, DeploymentAction, Rollout } from '../model.js';
 import { hasRolloutEnded, setRollout } from '../rollouts/rollouts.js';
@@ -88,7 +90,7 @@ function planUpdate(context: ServicesContext, appEntry: AppEntry, wanted: Planne
   const { app: before } = appEntry;
   const unfinished = wanted.previous?.state === 'returned' ? undefined : wanted.previous;
   const configuration = wanted.restarts ? wanted.version : configurationOf(context, appEntry, spec, wanted);
-  const isScaled = before.spec.instances !== spec.instances || before.isDeleting;
+  const isScaled = instanceCountOf(before.spec) !== instanceCountOf(spec) || before.isDeleting;
   const isReconfigured = configuration !== before.lastConfigChangeAt;
   const replacesTasks = isReconfigured || unfinished !== undefined;
   let action: AppChangeOutcome['action'];
@@ -108,6 +110,8 @@ function updateApp(
   const { action, configuration, isReconfigured, isScaled, unfinished } = planUpdate(context, appEntry, wanted, spec);
   const healthy = findLastHealthyVersion([before, ...appEntry.older])?.lastConfigChangeAt;
   const existing = appEntry.appOf(configuration);
+  // A held rollout to a fixed number keeps as many old instances as `instances: all` had.
+  const agentsBefore = spec.allAgents === true ? undefined : appEntry.slots?.size;
   const after: App = {
     spec,
     version,
@@ -135,7 +139,7 @@ function updateApp(
     deploymentId,
     from,
     to: configuration,
-    instancesBefore: oldInstancesOf(before, after, unfinished),
+    instancesBefore: agentsBefore ?? oldInstancesOf(before, after, unfinished),
     state: 'blocked',
     isPromoted: needsCanary(appEntry, after, from)
       ? continued === undefined

@@ -7,6 +7,7 @@ import type { AppSpec } from '../../spec/app-spec.js';
 
 const IN_PLACE: ReadonlySet<string> = new Set<keyof AppSpec>([
   'instances',
+  'allAgents',
   'dependencies',
   'backoffSeconds',
   'backoffFactor',

@@ -31,9 +31,8 @@ export function findLastHealthyVersion(versions: readonly App[]): App | undefine
  * zero instances has no healthy versions, so it falls back to any earlier release.
  */
 export function previousReleaseOf([current, ...older]: readonly App[]): App | undefined {
-  const releases = older.filter(
-    ({ spec }) => !isDeepEqual({ ...spec, instances: 0 }, { ...current?.spec, instances: 0 }),
-  );
+  const noCount = { instances: 0, allAgents: undefined };
+  const releases = older.filter(({ spec }) => !isDeepEqual({ ...spec, ...noCount }, { ...current?.spec, ...noCount }));
   return findLastHealthyVersion(releases) ?? (current?.spec.instances === 0 ? releases[0] : undefined);
 }
 
@@ -41,7 +40,10 @@ export function previousReleaseOf([current, ...older]: readonly App[]): App | un
  * Returns `spec` with the given instance count, or unchanged if that count is invalid for it, as for a single-instance
  * app.
  */
-export function withInstanceCount(spec: AppSpec, instances: number): AppSpec {
-  const scaled = { ...spec, instances };
+export function withInstanceCount(
+  spec: AppSpec,
+  { allAgents, instances }: Pick<AppSpec, 'allAgents' | 'instances'>,
+): AppSpec {
+  const scaled = { ...spec, allAgents, instances };
   return validateApp(scaled, [spec.role]).some(({ at }) => at[0] === 'instances') ? spec : scaled;
 }

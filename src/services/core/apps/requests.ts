@@ -60,6 +60,11 @@ function killInstances(
   }
   let answer: AppChangeResult = { type: 'done' };
   if (change.scale) {
+    const unscalable = instances.find(({ appId }) => state.slotsByApp.has(appId))?.appId;
+    if (unscalable !== undefined) {
+      const message = `cannot kill and scale ${unscalable}: it runs one instance on each agent. Exclude the agent with a constraint, or kill without "scale"`;
+      return { type: 'refused', status: 422, message };
+    }
     answer = changeApps(context, { type: 'apps', apps: scaleDownChanges(context, instances), force: change.force }, by);
     if (answer.type !== 'deployed') return answer;
   }
@@ -154,12 +159,12 @@ function redeploy(
   action: 'resume' | 'abort',
   by: ChangeAuthorAndMessage,
 ): AppChangeResult {
-  const { id, instances } = app.spec;
+  const { id } = app.spec;
   const target = action === 'resume' ? app : findLastHealthyVersion([app, ...older]);
   if (target === undefined || (action === 'abort' && target === app)) return refuseAbort(id);
   const change = {
     id,
-    spec: withInstanceCount(target.spec, instances),
+    spec: withInstanceCount(target.spec, app.spec),
     basedOn: app.version,
     restores: target.lastConfigChangeAt,
   };

@@ -1,5 +1,7 @@
 /** Applies settings that change in place to the timers that are already running. Otherwise a corrected value would affect only later events. */
+
 import type { AppSpec } from '../../spec/app-spec.js';
+import { effectiveRolloutPolicy, effectiveUnreachableStrategy } from '../../spec/app-traits.js';
 import type { ServicesContext } from '../context.js';
 import { updateReadiness } from '../health/health.js';
 import { startUnreachableTimers } from '../instances/status-updates.js';
@@ -12,11 +14,11 @@ export function applyTimerSettings(context: ServicesContext, appEntry: AppEntry)
   if (before === spec) return;
   appEntry.timerSettings = spec;
   if (!isDeepEqual(backOffOf(before), backOffOf(spec))) appEntry.launchBackoff.reset();
-  if (!isDeepEqual(before.unreachableStrategy, spec.unreachableStrategy))
+  if (!isDeepEqual(effectiveUnreachableStrategy(before), effectiveUnreachableStrategy(spec)))
     for (const instance of [...appEntry.instances.values()])
       if (instance.phase === 'unreachable' || instance.phase === 'replaced')
         startUnreachableTimers(context, appEntry, instance);
-  if (before.rollout?.minHealthySeconds === spec.rollout?.minHealthySeconds) return;
+  if (effectiveRolloutPolicy(before).minHealthySeconds === effectiveRolloutPolicy(spec).minHealthySeconds) return;
   for (const instance of [...appEntry.instanceIndex.of(lastConfigChangeAt).unready.values()]) {
     if (!context.hasInstanceTimer(instance.id)) continue;
     context.cancelInstanceTimer(instance.id);

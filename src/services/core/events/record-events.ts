@@ -1,6 +1,8 @@
 /** Records what happens to an app in its recent events. They are stored with the app, so they survive a takeover. */
+
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { AppSpec } from '../../spec/app-spec.js';
+import { instanceCountOf } from '../../spec/instance-count.js';
 import { isDeepEqual } from '../apps/configuration.js';
 import type { ServicesContext } from '../context.js';
 import { type App, type Instance, type Rollout, taskIdOf } from '../model.js';
@@ -45,8 +47,8 @@ function describeChange(before: App | undefined, after: App): string {
   const keys = Object.keys({ ...before.spec, ...after.spec }) as (keyof AppSpec)[];
   const changed = keys.filter((key) => !isDeepEqual(before.spec[key], after.spec[key]));
   if (changed.length === 0) return before.lastConfigChangeAt === after.lastConfigChangeAt ? 'redeployed' : 'restarted';
-  if (changed.every((key) => key === 'instances'))
-    return `scaled from ${before.spec.instances} to ${after.spec.instances}`;
+  if (changed.every((key) => key === 'instances' || key === 'allAgents'))
+    return `scaled from ${instanceCountOf(before.spec)} to ${instanceCountOf(after.spec)}`;
   return `${changed.join(', ')} changed`;
 }
 

@@ -7,7 +7,7 @@
  */
 
 import type { AppSpec, HealthCheck } from '../../spec/app-spec.js';
-import { isAgentCheck } from '../../spec/app-traits.js';
+import { effectiveRolloutPolicy, isAgentCheck } from '../../spec/app-traits.js';
 import type { ServicesContext } from '../context.js';
 import { publishFailedCheck } from '../events/health-check-events.js';
 import { publishEvent } from '../events/publish.js';
@@ -230,7 +230,8 @@ export function updateReadiness(context: ServicesContext, appEntry: AppEntry, in
     return;
   }
   if (instance.isReady || context.hasInstanceTimer(instance.id)) return;
-  const leftMs = instance.hasBeenReady === true ? 0 : (spec?.rollout?.minHealthySeconds ?? 0) * 1000;
+  const leftMs =
+    instance.hasBeenReady === true || spec === undefined ? 0 : effectiveRolloutPolicy(spec).minHealthySeconds * 1000;
   const becomeReady = (): void => {
     const current = appEntry.instances.get(instance.id);
     if (current?.phase === 'running') put(context, appEntry, { ...current, isReady: true, hasBeenReady: true });

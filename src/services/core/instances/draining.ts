@@ -12,5 +12,6 @@ const DEFAULT_DRAIN_SECONDS = 5;
 export function drainSecondsOf(spec: AppSpec): number {
   if (spec.rollout !== undefined) return spec.rollout.drainSeconds;
   const hasPorts = (spec.container?.portMappings ?? spec.portDefinitions).length > 0;
-  return hasPorts && (spec.instances > 1 || minReadyInstances(spec) > 0) ? DEFAULT_DRAIN_SECONDS : 0;
+  const hasOthers = spec.instances > 1 || spec.allAgents === true || minReadyInstances(spec) > 0;
+  return hasPorts && hasOthers ? DEFAULT_DRAIN_SECONDS : 0;
 }

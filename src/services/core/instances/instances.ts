@@ -30,7 +30,8 @@ export function put(context: ServicesContext, appEntry: AppEntry, instance: Inst
   if (
     before === undefined ||
     before.version !== instance.version ||
-    instanceStatusOf(before) !== instanceStatusOf(instance)
+    instanceStatusOf(before) !== instanceStatusOf(instance) ||
+    (appEntry.slots?.dirty.size ?? 0) > 0
   )
     context.changed.add(instance.appId);
   if (before === undefined || marathonConditionOf(before) !== marathonConditionOf(instance))
@@ -55,6 +56,7 @@ export function queueInstance(
   appEntry: AppEntry,
   version: string,
   reservation?: Reservation,
+  pinnedAgentId?: string,
 ): void {
   const { id: appId } = appEntry.app.spec;
   const isReplacement = appEntry.losses > 0 || undefined;
@@ -68,6 +70,7 @@ export function queueInstance(
     phase: 'waiting',
     phaseSince: context.now.unixMs,
     isReplacement,
+    pinnedAgentId,
     health: [],
     isReady: false,
   });
@@ -226,6 +229,7 @@ export function requeueInstance(
     phaseSince: context.now.unixMs,
     notBefore,
     isReplacement: notBefore === undefined || undefined,
+    pinnedAgentId: appEntry.slots && instance.place?.agentId,
     health: [],
     isReady: false,
   });

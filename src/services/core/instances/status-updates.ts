@@ -7,7 +7,7 @@
 
 import { parseFailureCause } from '../../../wire/failure-cause.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { isSingleInstance } from '../../spec/app-traits.js';
+import { effectiveUnreachableStrategy, isSingleInstance } from '../../spec/app-traits.js';
 import { storeApp } from '../apps/history.js';
 import type { ServicesContext } from '../context.js';
 import { publishEvent, publishInstanceChange, publishStatusUpdate } from '../events/publish.js';
@@ -132,6 +132,7 @@ function handleNonTerminal(
  * serves no requests yet, so it is the one to stop.
  */
 function isDisplaced(appEntry: AppEntry, instance: Instance): boolean {
+  if (appEntry.slots !== undefined) return false;
   const wasUnreachable = appEntry.storedAsUnreachable.has(instance.id) && instance.task === undefined;
   if (!wasUnreachable && instance.phase !== 'unreachable' && instance.phase !== 'replaced') return false;
   const spec = appEntry.appOf(instance.version)?.spec;
@@ -257,8 +258,8 @@ function updateContainerHealth(
 /* ---------------------------------------------------------------- unreachable */
 
 /**
- * Removes a stopping instance that became unreachable. A single-instance app instead keeps it and retries the KILL,
- * because it must not restart while the task may still run.
+ * Removes a stopping instance that became unreachable. A single-instance or `instances: all` app instead keeps it and
+ * retries the KILL, because it must not restart while the task may still run.
  */
 function loseStopping(
   context: ServicesContext,
@@ -266,7 +267,8 @@ function loseStopping(
   instance: Instance,
   status: mesos.TaskStatus,
 ): void {
-  if (!isSingleInstance(appEntry.app.spec) || appEntry.app.isDeleting) {
+  const { isDeleting, spec } = appEntry.app;
+  if (isDeleting || !(isSingleInstance(spec) || spec.allAgents === true)) {
     removeInstance(context, appEntry, instance, 'Unreachable');
     return;
   }
@@ -297,7 +299,7 @@ function becomeUnreachable(
 /** Sets the timers of `unreachableStrategy` for an instance that is unreachable or already replaced. */
 export function startUnreachableTimers(context: ServicesContext, appEntry: AppEntry, unreachable: Instance): void {
   context.cancelInstanceTimer(unreachable.id);
-  const strategy = appEntry.app.spec.unreachableStrategy;
+  const strategy = effectiveUnreachableStrategy(appEntry.app.spec);
   if (strategy === 'disabled') return;
   const { inactiveAfterSeconds, expungeAfterSeconds } = strategy;
   const passed = Math.max(0, context.now.unixMs - unreachable.phaseSince);

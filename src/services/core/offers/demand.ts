@@ -1,5 +1,6 @@
 /** Builds the input of a placement pass from the instances that are waiting for offers. */
 
+import type * as mesos from '../../../wire/gen/mesos.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
 import type { AppSpec } from '../../spec/app-spec.js';
@@ -22,11 +23,13 @@ export interface DemandOptions {
   /** Maximum number of waiting instances to include per configuration. */
   readonly limit: number;
   readonly spreadOver: PlacementDemand['spreadOver'];
+  /** The offers of the pass. */
+  readonly offers: readonly mesos.Offer[];
 }
 
 export function buildAppPlacementDemands(
   appEntry: AppEntry,
-  { state, monotonicMs, limit, spreadOver }: DemandOptions,
+  { state, monotonicMs, limit, offers, spreadOver }: DemandOptions,
 ): readonly PlacementDemand[] {
   const demands = wantedOf(state, appEntry, monotonicMs).map(({ secretVersions, spec, version }): PlacementDemand => {
     const byStatus = appEntry.instanceIndex.of(version);
@@ -35,9 +38,13 @@ export function buildAppPlacementDemands(
       spec,
       version,
       secretVersions,
-      waiting: waitingOf(byStatus.waiting, limit),
-      placed: placementsOf(byStatus, PLACED),
-      departing: placementsOf(byStatus, DEPARTING),
+      ...(appEntry.slots === undefined
+        ? {
+            waiting: waitingOf(byStatus.waiting, limit),
+            placed: placementsOf(byStatus, PLACED),
+            departing: placementsOf(byStatus, DEPARTING),
+          }
+        : { waiting: [], placed: [], pinned: pinnedTasksOf(appEntry, version, offers, monotonicMs) }),
       spreadOver,
       launching: byStatus.starting.size,
       enforcesRole: state.groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
@@ -45,6 +52,22 @@ export function buildAppPlacementDemands(
     };
   });
   return hasPersistentVolumes(appEntry.app.spec) ? withOneVolumeCreator(demands) : demands;
+}
+
+/** Returns the waiting tasks of an `instances: all` app for the agents that have made an offer, by agent id. */
+function pinnedTasksOf(
+  appEntry: AppEntry,
+  version: string,
+  offers: readonly mesos.Offer[],
+  monotonicMs: number,
+): ReadonlyMap<string, WaitingTask> {
+  const tasks = new Map<string, WaitingTask>();
+  for (const { agent_id } of offers) {
+    const [instance, other] = appEntry.slots?.instancesOn(agent_id.value) ?? [];
+    if (instance?.phase !== 'waiting' || instance.version !== version || other !== undefined) continue;
+    if (appEntry.backoffLeftMsOf(instance, monotonicMs) === 0) tasks.set(agent_id.value, waitingTaskOf(instance));
+  }
+  return tasks;
 }
 
 /**
@@ -84,14 +107,20 @@ function residentDemandOf(
 export function buildAppOfferDemand(state: ServicesState, appEntry: AppEntry, monotonicMs: number): OfferDemand {
   const wanted = wantedOf(state, appEntry, monotonicMs);
   const roles = [...new Set(wanted.map(({ spec }) => spec.role))];
-  return { roles, key: [appEntry.waits, ...wanted.map((one) => keyOf(appEntry, one))].join(' ') };
+  return { roles, key: [appEntry.waits, ...wanted.map((one) => keyOf(appEntry, one, monotonicMs))].join(' ') };
 }
 
 /**
  * Returns the demand key; a changed key triggers a request for new offers. With counted constraints it changes when a
  * task starts stopping or terminates, because a declined agent may then be eligible.
  */
-function keyOf({ instanceIndex }: AppEntry, { spec, version }: Wanted): string {
+function keyOf(
+  { instanceIndex, launchBackoff, slots }: AppEntry,
+  { spec, version }: Wanted,
+  monotonicMs: number,
+): string {
+  // The offers for an instance in backoff were declined while other agents kept the demand alive.
+  if (slots !== undefined) return `${version}/${launchBackoff.leftMs(version, monotonicMs) > 0}`;
   if (!hasCountedConstraints(spec.constraints)) return version;
   const byStatus = instanceIndex.of(version);
   const count = (group: readonly InstanceStatus[]) => group.reduce((sum, status) => sum + byStatus[status].size, 0);
@@ -108,11 +137,7 @@ interface Wanted {
 function wantedOf({ secrets }: ServicesState, appEntry: AppEntry, monotonicMs: number): readonly Wanted[] {
   const wanted: Wanted[] = [];
   for (const version of appEntry.instanceIndex.versions()) {
-    if (
-      appEntry.instanceIndex.of(version).waiting.size === 0 ||
-      appEntry.launchBackoff.leftMs(version, monotonicMs) > 0
-    )
-      continue;
+    if (!hasLaunchableInstance(appEntry, version, monotonicMs)) continue;
     const app = appEntry.appOf(version);
     if (app !== undefined && secrets.findUnavailable(app.spec) === undefined)
       wanted.push({ version, spec: app.spec, secretVersions: requestedSecretVersions(secrets, app) });
@@ -120,16 +145,25 @@ function wantedOf({ secrets }: ServicesState, appEntry: AppEntry, monotonicMs: n
   return wanted;
 }
 
+function hasLaunchableInstance(appEntry: AppEntry, version: string, monotonicMs: number): boolean {
+  for (const instance of appEntry.instanceIndex.of(version).waiting.values()) {
+    if (appEntry.backoffLeftMsOf(instance, monotonicMs) === 0) return true;
+    // Without slots, all instances of a configuration share one backoff.
+    if (appEntry.slots === undefined) break;
+  }
+  return false;
+}
+
+function waitingTaskOf(instance: Instance): WaitingTask {
+  const { id: instanceId, isReplacement = false, phaseSince: since } = instance;
+  return { taskId: taskIdOf(instance), instanceId, since, isReplacement };
+}
+
 function waitingOf(instances: ReadonlyMap<string, Instance>, limit: number): readonly WaitingTask[] {
   const waiting: WaitingTask[] = [];
   for (const instance of instances.values()) {
     if (waiting.length === limit) break;
-    waiting.push({
-      taskId: taskIdOf(instance),
-      instanceId: instance.id,
-      since: instance.phaseSince,
-      isReplacement: instance.isReplacement === true,
-    });
+    waiting.push(waitingTaskOf(instance));
   }
   return waiting;
 }

@@ -177,11 +177,11 @@ export class OfferManager implements OfferHandler {
 
   #begin(context: ServicesContext): Pass {
     const { state, options, now, portCooldown } = context;
-    const demands = this.#demands(context);
-    for (const { spec } of demands)
-      if (resourceProfileOf(spec).needsSecretSupport) this.#rolesWithSecrets.add(spec.role);
     const offers = Array.from(this.#fresh).flatMap((id) => this.#held.get(id)?.offer ?? []);
     this.#fresh = new Set();
+    const demands = this.#demands(context, offers);
+    for (const { spec } of demands)
+      if (resourceProfileOf(spec).needsSecretSupport) this.#rolesWithSecrets.add(spec.role);
     const work = options.match({
       offers,
       demands,
@@ -234,10 +234,10 @@ export class OfferManager implements OfferHandler {
     if (pass.isHeldBack === true) this.#throttledAt = countLaunching(context);
   }
 
-  #demands({ state, options, now }: ServicesContext): readonly PlacementDemand[] {
+  #demands({ state, options, now }: ServicesContext, offers: readonly mesos.Offer[]): readonly PlacementDemand[] {
     const demands: PlacementDemand[] = [];
     const limit = Math.max(MIN_INSTANCES_PER_APP, Math.ceil((2 * MAX_CONCURRENT_LAUNCHES) / this.#demand.count));
-    const wanted = { state, monotonicMs: now.monotonicMs, limit };
+    const wanted = { state, monotonicMs: now.monotonicMs, limit, offers };
     for (const requester of this.#demand.waiting) {
       const appEntry = state.appEntry(requester);
       const spreadOver = this.#appSpreads.candidatesOf(requester);
@@ -344,10 +344,12 @@ function countOffers(
   for (const [id, tasks] of groupBy(result.placed, ({ demandId }) => demandId))
     used.set(id, new Set(tasks.map(({ offerId }) => offerId)));
   for (const { id } of demands) {
-    const counts = state.appEntry(id)?.offers;
+    const { offers: counts, slots } = state.appEntry(id) ?? {};
     if (counts === undefined) continue;
     counts.recordPass(compared, used.get(id)?.size ?? 0, result.rejects.get(id) ?? [], now.unixMs);
     counts.lastUnused = result.examples?.get(id) ?? [];
+    if (slots !== undefined)
+      for (const { offer, reason } of counts.lastUnused) slots.rejections.set(offer.agent_id.value, reason);
   }
   options.jobs?.rejected(result.rejects);
 }

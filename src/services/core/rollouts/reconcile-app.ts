@@ -41,7 +41,7 @@ function decide(input: ReconcileInput, limit: number): ReconcileDecision {
   const tally = tallyOf(app, instanceIndex, abandoned);
   const withdrawn = abandoned.flatMap((version) => unprovenOf(instanceIndex.of(version)));
   const ended = [...withdrawn.map((it) => ({ instance: it, why: 'rollout' as const })), ...endLeaving(app.spec, tally)];
-  if (rollout !== undefined && isHeld(rollout)) {
+  if (rollout !== undefined && isRolloutHeld(rollout)) {
     const surplus = endSurplus(app.spec, rollout, tally, limit);
     const unneeded = endUnneeded(app.spec, rollout, instanceIndex, tally, limit);
     const isFull = tally.latestLive + tally.oldLive >= maxRunningInstances(app.spec);
@@ -289,7 +289,7 @@ function endLeaving(spec: AppSpec, { leaving, ready }: Tally): ReconcileDecision
 }
 
 /** Whether the rollout is in a state in which it replaces no further instances. */
-function isHeld(rollout: Rollout): boolean {
+export function isRolloutHeld(rollout: Rollout): boolean {
   return isCanaryPhase(rollout) || ['blocked', 'paused', 'failed', 'cancelled'].includes(rollout.state);
 }
 

@@ -4,6 +4,7 @@
  */
 
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { reconcileAllAgentsApp } from '../all-agents/reconcile-all-agents.js';
 import { applyTimerSettings } from '../apps/timer-settings.js';
 import type { ServicesContext } from '../context.js';
 import { recordInstanceEvent } from '../events/record-events.js';
@@ -58,9 +59,10 @@ function reconcileOne(context: ServicesContext, appId: string): number {
   const isResident = hasPersistentVolumes(appEntry.app.spec);
   if (isResident) syncResidentInstances(context, appEntry);
   appEntry.awaitingResize = isResident ? instancesAwaitingResize(context, appEntry) : undefined;
-  const { launch, end } = withSecretWait(context.state.secrets, appEntry, (input) =>
-    reconcileApp(input, MAX_ACTIONS_PER_APP),
-  );
+  const { launch, end } =
+    appEntry.slots === undefined
+      ? withSecretWait(context.state.secrets, appEntry, (input) => reconcileApp(input, MAX_ACTIONS_PER_APP))
+      : reconcileAllAgentsApp(context, appEntry, appEntry.slots, MAX_ACTIONS_PER_APP);
   for (const { instance, why } of end) {
     recordInstanceEvent(context, instance, 'stopped', STOP_MESSAGES[why]);
     if (instance.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
@@ -77,7 +79,8 @@ function reconcileOne(context: ServicesContext, appId: string): number {
 }
 
 function addAll(context: ServicesContext, appEntry: AppEntry, launch: ReconcileDecision['launch']): number {
-  for (const { version, count } of launch) for (let i = 0; i < count; i++) queueInstance(context, appEntry, version);
+  for (const { agentId, version, count } of launch)
+    for (let i = 0; i < count; i++) queueInstance(context, appEntry, version, undefined, agentId);
   return launch.reduce((sum, { count }) => sum + count, 0);
 }
 

@@ -4,7 +4,9 @@
  *
  * A rollback is never rolled back: if it fails, the rollout has failed.
  */
+
 import type { AppSpec } from '../../spec/app-spec.js';
+import { effectiveRolloutPolicy } from '../../spec/app-traits.js';
 import { markConfigurationHealthy, setCurrentAppVersion, storeApp } from '../apps/history.js';
 import { withInstanceCount } from '../apps/releases.js';
 import type { ServicesContext } from '../context.js';
@@ -23,6 +25,8 @@ export const MAX_FAILED_LAUNCHES = 3;
 export const STALLED_MS = 5 * 60_000;
 /** Default deadline for a new instance to pass a check that never kills tasks. Matches the Kubernetes default. */
 const CHECK_DEADLINE_SECONDS = 600;
+/** Default deadline for an `instances: all` update that cannot continue. It is short, because an agent may have no instance meanwhile. */
+const BLOCKED_DEADLINE_SECONDS = 30;
 
 export function hasRolloutEnded({ state }: Rollout): boolean {
   return TERMINAL_STATES.has(state);
@@ -84,7 +88,8 @@ export function advanceRollout(context: ServicesContext, appEntry: AppEntry): vo
  * Whether all desired instances of the current configuration are ready. Old instances may still be stopping. Canaries
  * qualify only once promoted.
  */
-function isProven({ app, instanceIndex, rollout }: AppEntry): boolean {
+function isProven({ app, instanceIndex, rollout, slots }: AppEntry): boolean {
+  if (slots !== undefined) return slots.isUpToDate && slots.byState.ready.size > 0;
   const { instances } = app.spec;
   if (instances === 0 || instanceIndex.of(app.lastConfigChangeAt).ready.size < instances) return false;
   return rollout?.isPromoted !== false || (hasRolloutEnded(rollout) && [...instanceIndex.versions()].length === 1);
@@ -98,7 +103,8 @@ function endCanaryPhase(context: ServicesContext, appEntry: AppEntry, rollout: R
 }
 
 /** Whether exactly the desired number of instances is ready and no others remain. */
-function isComplete({ app, instanceIndex }: AppEntry, { to }: Rollout): boolean {
+function isComplete({ app, instanceIndex, slots }: AppEntry, { to }: Rollout): boolean {
+  if (slots !== undefined) return slots.isUpToDate;
   for (const version of instanceIndex.versions()) {
     const byStatus = instanceIndex.of(version);
     if (byStatus.stopping.size > 0) return false;
@@ -112,7 +118,7 @@ function isComplete({ app, instanceIndex }: AppEntry, { to }: Rollout): boolean 
 
 function watchDeadline(context: ServicesContext, appEntry: AppEntry): void {
   const { rollout, app } = appEntry;
-  const { deadlineSeconds, onFailure = 'none' } = app.spec.rollout ?? {};
+  const { deadlineSeconds, onFailure } = effectiveRolloutPolicy(app.spec);
   if (rollout === undefined || onFailure === 'none') return;
   if (context.state.secrets.findUnavailable(app.spec) !== undefined) {
     appEntry.progress.update(context.now.monotonicMs, false);
@@ -129,13 +135,15 @@ function watchDeadline(context: ServicesContext, appEntry: AppEntry): void {
     fail(context, appEntry, rollout, `${count} tasks failed and none is ready`);
     return;
   }
-  const seconds = deadlineSeconds ?? checkDeadlineOf(app.spec);
+  const blocker = appEntry.slots?.blocker;
+  const seconds = deadlineSeconds ?? (blocker === undefined ? checkDeadlineOf(app.spec) : BLOCKED_DEADLINE_SECONDS);
   if (seconds === undefined) return;
   const isWaiting =
     deadlineSeconds === undefined ? latest.unready.size > 0 : isWaitingForNewInstances(appEntry, rollout);
-  const isRunning = context.state.framework.isConnected && isWaiting;
+  const isRunning = context.state.framework.isConnected && (isWaiting || blocker !== undefined);
   const leftMs = Math.floor(seconds * 1000 - appEntry.progress.update(context.now.monotonicMs, isRunning));
-  if (leftMs <= 0) fail(context, appEntry, rollout, `nothing new was ready within ${seconds}s${readinessText(latest)}`);
+  if (leftMs <= 0)
+    fail(context, appEntry, rollout, blocker ?? `nothing new was ready within ${seconds}s${readinessText(latest)}`);
   else if (isRunning) context.reconcileLater(appEntry, leftMs);
 }
 
@@ -162,8 +170,10 @@ function readinessText({ unready }: InstancesByStatus): string {
  * Whether the rollout waits for a new instance. False if all are ready, or if the next may only be waiting for an old
  * task to exit or for reconciliation after a takeover.
  */
-function isWaitingForNewInstances({ app, instanceIndex }: AppEntry, { to }: Rollout): boolean {
+function isWaitingForNewInstances({ app, instanceIndex, slots }: AppEntry, { to }: Rollout): boolean {
   const latest = instanceIndex.of(to);
+  if (slots !== undefined)
+    return latest.starting.size + latest.unready.size + latest.waiting.size > slots.byState.full.size;
   if (latest.ready.size >= app.spec.instances) return false;
   if (latest.starting.size + latest.unready.size > 0) return true;
   const isEnding = (version: string): boolean =>
@@ -174,7 +184,7 @@ function isWaitingForNewInstances({ app, instanceIndex }: AppEntry, { to }: Roll
 function fail(context: ServicesContext, appEntry: AppEntry, rollout: Rollout, reason: string): void {
   const { appId, state } = rollout;
   context.outbox.log('warn', 'rollout failed to make progress', { app: appId, state, reason });
-  const onFailure = appEntry.app.spec.rollout?.onFailure;
+  const { onFailure } = effectiveRolloutPolicy(appEntry.app.spec);
   if (state === 'returning') setRollout(context, appEntry, { ...rollout, state: 'failed', reason });
   else if (onFailure === 'pause')
     setRollout(context, appEntry, { ...rollout, state: 'paused', pausedFrom: 'rolling', reason });
@@ -197,7 +207,7 @@ export function beginRollback(
   const before = from === undefined || from === to ? undefined : appEntry.appOf(from);
   if (before === undefined || from === undefined) return false;
   const version = context.newVersion();
-  const spec = withInstanceCount(before.spec, appEntry.app.spec.instances);
+  const spec = withInstanceCount(before.spec, appEntry.app.spec);
   const by = { principal, message: `back from ${appEntry.app.version}: ${reason}` };
   const app: App = {
     ...appEntry.app,

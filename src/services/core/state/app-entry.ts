@@ -2,15 +2,17 @@
  * In-memory state of one app. Its maps are mutable, but the records in them are immutable. Every change increments
  * `revision`.
  */
+
 import type { TimerHandle } from '../../../base/timers.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import type { AppEvent } from '../events/app-event.js';
 import type { EndedTask } from '../instances/ended-tasks.js';
 import { LaunchBackoff } from '../instances/launch-backoff.js';
-import type { App, Instance, Rollout, TaskFailure } from '../model.js';
+import type { AgentUpdate, App, Instance, Rollout, TaskFailure } from '../model.js';
 import { OfferCounts } from '../offers/offer-counts.js';
 import type { StoredRecord } from '../protocol.js';
 import { ProgressClock } from '../rollouts/progress-clock.js';
+import type { AgentSlots } from './agent-slots.js';
 import { InstanceIndex } from './instance-index.js';
 
 export class AppEntry {
@@ -35,6 +37,9 @@ export class AppEntry {
   rollout: Rollout | undefined;
   /** Ids of outdated instances whose reservation does not hold the current configuration yet. */
   awaitingResize: ReadonlySet<string> | undefined;
+  /** Set while the app has `instances: all` and is not being deleted. */
+  slots: AgentSlots | undefined;
+  agentUpdate: AgentUpdate | undefined;
   lastFailure: TaskFailure | undefined;
   /** Recently terminated tasks, newest first. */
   endedTasks: readonly EndedTask[] = [];
@@ -61,18 +66,28 @@ export class AppEntry {
 
   /** Returns the app with all the state that the next scheduler needs after a takeover. */
   toStoredRecord(): StoredRecord {
-    const { app, endedTasks, events, lastFailure, rollout } = this;
-    return { kind: 'app', app, rollout, endedTasks, events, lastFailure };
+    const { agentUpdate, app, endedTasks, events, lastFailure, rollout } = this;
+    return { kind: 'app', app, rollout, agentUpdate, endedTasks, events, lastFailure };
+  }
+
+  /**
+   * Returns the remaining launch backoff of a waiting instance. With `instances: all` it applies only to instances that
+   * have failed, so that one faulty agent does not delay the others.
+   */
+  backoffLeftMsOf({ notBefore, version }: Instance, monotonicMs: number): number {
+    return this.slots !== undefined && notBefore === undefined ? 0 : this.launchBackoff.leftMs(version, monotonicMs);
   }
 
   replace(instance: Instance): void {
     this.instanceIndex.replace(this.instances.get(instance.id), instance);
+    this.slots?.replace(this.instances.get(instance.id), instance);
     this.instances.set(instance.id, instance);
     this.revision++;
   }
 
   remove(instance: Instance): void {
     this.instanceIndex.replace(this.instances.get(instance.id), undefined);
+    this.slots?.replace(this.instances.get(instance.id), undefined);
     this.instances.delete(instance.id);
     this.runningSinceMs.delete(instance.id);
     this.storedAsUnreachable.delete(instance.id);

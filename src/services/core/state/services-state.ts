@@ -10,6 +10,7 @@ import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollo
 import type { SchedulerAgent } from '../protocol.js';
 import { SecretCatalog } from '../secrets/secret-catalog.js';
 import type {
+  FullAgents,
   LaunchQueueStatus,
   OrphanedReservation,
   ReservationStatus,
@@ -18,12 +19,14 @@ import type {
   UnusedOffer,
 } from '../view.js';
 import { findOrphans } from '../volumes/orphans.js';
+import { AgentSlots } from './agent-slots.js';
 import { AppEntry } from './app-entry.js';
 import { agentBlockingReason, ReservationIndex } from './reservation-index.js';
 import { ReservationInventory } from './reservation-inventory.js';
 import { ServicePorts } from './service-ports.js';
 
 const NO_INSTANCES: ReadonlyMap<string, Instance> = new Map();
+const MAX_NAMED_AGENTS = 10;
 
 /** An app that uses secrets, as of its last reconciliation. */
 interface SecretUser {
@@ -53,6 +56,10 @@ export class ServicesState implements ServicesView {
   readonly secrets = new SecretCatalog();
   readonly secretUsers = new Map<string, SecretUser>();
   readonly agents = new Map<string, SchedulerAgent & { readonly awaySince?: number | undefined }>();
+  /** False until the first snapshot of the agents has arrived. */
+  hasAgentList = false;
+  /** The slots of each `instances: all` app. */
+  readonly slotsByApp = new Map<string, AgentSlots>();
   /** Fault-domain region of the leading master. */
   region: string | undefined;
   /** The framework's principal. */
@@ -82,14 +89,18 @@ export class ServicesState implements ServicesView {
     }
     this.apps.set(id, app);
     const known = this.#entries.get(id);
-    if (known === undefined) {
-      const appEntry = new AppEntry(app);
-      this.#entries.set(id, appEntry);
-      return appEntry;
+    const appEntry = known ?? new AppEntry(app);
+    if (known === undefined) this.#entries.set(id, appEntry);
+    else known.revision++;
+    appEntry.app = app;
+    if (app.spec.allAgents === true && !app.isDeleting) {
+      appEntry.slots ??= new AgentSlots(appEntry.instances.values());
+      this.slotsByApp.set(id, appEntry.slots);
+    } else if (this.slotsByApp.delete(id)) {
+      appEntry.slots = undefined;
+      appEntry.agentUpdate = undefined;
     }
-    known.app = app;
-    known.revision++;
-    return known;
+    return appEntry;
   }
 
   removeApp(appId: string): void {
@@ -149,6 +160,10 @@ export class ServicesState implements ServicesView {
     );
   }
 
+  agentCountOf(appId: string): number | undefined {
+    return this.slotsByApp.get(appId)?.size;
+  }
+
   awaySinceOf(agentId: string): number | undefined {
     return this.agents.get(agentId)?.awaySince;
   }
@@ -201,13 +216,23 @@ export class ServicesState implements ServicesView {
     if (appEntry === undefined) return undefined;
     let [count, since, delayLeftMs] = [0, Number.POSITIVE_INFINITY, 0];
     for (const version of appEntry.instanceIndex.versions())
-      for (const { phaseSince } of appEntry.instanceIndex.of(version).waiting.values()) {
+      for (const instance of appEntry.instanceIndex.of(version).waiting.values()) {
         count++;
-        since = Math.min(since, phaseSince);
-        delayLeftMs = Math.max(delayLeftMs, appEntry.launchBackoff.leftMs(version, this.monotonicMs));
+        since = Math.min(since, instance.phaseSince);
+        delayLeftMs = Math.max(delayLeftMs, appEntry.backoffLeftMsOf(instance, this.monotonicMs));
       }
     if (count === 0) return undefined;
-    return { count, since, delayLeftMs, offers: appEntry.offers.now };
+    return { count, since, delayLeftMs, offers: appEntry.offers.now, fullAgents: this.#fullAgentsOf(appEntry) };
+  }
+
+  #fullAgentsOf({ slots }: AppEntry): FullAgents | undefined {
+    if (slots === undefined || slots.byState.full.size === 0) return undefined;
+    const first = [...slots.byState.full].slice(0, MAX_NAMED_AGENTS).map((agentId) => ({
+      agentId,
+      host: this.agents.get(agentId)?.host ?? agentId,
+      reason: slots.rejections.get(agentId),
+    }));
+    return { count: slots.byState.full.size, first };
   }
 
   unusedOffersOf(appId: string): readonly UnusedOffer[] {

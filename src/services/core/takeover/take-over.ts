@@ -71,6 +71,7 @@ function loadApp(context: ServicesContext, record: Extract<StoredRecord, { reado
   appEntry.endedTasks = endedTasks;
   appEntry.events = record.events ?? [];
   appEntry.lastFailure = lastFailure;
+  appEntry.agentUpdate = record.agentUpdate;
   if (!app.isDeleting) context.state.servicePorts.add(app.spec);
   context.observeVersion(app.version);
   // Preserve `progressAt` of an ended rollout, because the problem list reports it.
@@ -130,6 +131,7 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
     notBefore,
     isReplacement,
     isRetired: stored.isRetired,
+    pinnedAgentId: stored.pinnedAgentId,
     health: isReady ? checks.map(() => ASSUMED_HEALTHY) : [],
     isHealthy: isReady || undefined,
     hasBeenReady,
@@ -166,9 +168,11 @@ export function handleDisconnected(context: ServicesContext): void {
 
 /**
  * Marks all apps with a rollout for re-evaluation, because rollout deadlines run only while the scheduler is connected.
+ * The same holds for the decisions of `instances: all` apps.
  */
 function reviewRollouts({ state, changed }: ServicesContext): void {
   for (const appId of state.apps.keys()) if (state.rolloutOf(appId) !== undefined) changed.add(appId);
+  for (const appId of state.slotsByApp.keys()) changed.add(appId);
 }
 
 function* reconcileAll(context: ServicesContext): Generator<void, void> {

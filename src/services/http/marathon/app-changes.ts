@@ -8,7 +8,7 @@ import { forbiddenIdMessage } from '../../auth/permissions.js';
 import { withInstanceCount } from '../../core/apps/releases.js';
 import type { App } from '../../core/model.js';
 import type { AppChange, ServicesChange } from '../../core/protocol.js';
-import type { ServicesView } from '../../core/view.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { readAppOrPod } from '../../spec/pods/read-pod.js';
@@ -164,7 +164,7 @@ function updateOf(
   const older = view.versionsOf(id).find((candidate) => candidate.version === wanted);
   if (older === undefined) return appNotFoundReply(id, wanted);
   // Marathon restores the instance count, too. `keepInstances` is our extension for `app rollback`.
-  const spec = request.flag('keepInstances') ? withInstanceCount(older.spec, app.spec.instances) : older.spec;
+  const spec = request.flag('keepInstances') ? withInstanceCount(older.spec, app.spec) : older.spec;
   return { id, spec, basedOn, isRollback: true };
 }
 
@@ -189,6 +189,7 @@ function specOf(
     id,
     enforceRole,
     defaults: request.permissions.defaults,
+    reportedInstancesOf: (current) => desiredInstancesOf(view, current),
     onWarnings: (warnings) => request.warn(prefixWarningPaths(index === undefined ? [] : [index], warnings)),
   });
   return isSpecErrors(spec) ? new ErrorReply(422, spec.message, { details: spec.details }) : spec;
@@ -197,9 +198,10 @@ function specOf(
 /* ---------------------------------------------------------------- shared */
 
 /** Publishes the event that names the client of a change, which only the HTTP layer knows. */
-function publishApiPost({ exchange, publish }: ApiRequest, app: App): void {
+function publishApiPost({ exchange, publish, services }: ApiRequest, app: App): void {
   const origin = { clientIp: exchange.remoteIp, uri: exchange.path };
-  if (app.spec.pod === undefined) publish('api_post_event', { ...origin, appDefinition: writeAppVersion(app) });
+  if (app.spec.pod === undefined)
+    publish('api_post_event', { ...origin, appDefinition: writeAppVersion(services.view, app) });
   else publish('pod_updated_event', origin);
 }
 

@@ -7,7 +7,7 @@
 
 import { BodyPart } from '../../../http/body-parts.js';
 import type { App } from '../../core/model.js';
-import type { ServicesView } from '../../core/view.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import { serializeApp } from '../../spec/write-app.js';
 import type { AppEmbedOptions } from './embed.js';
 import { listCurrentAndReservedTasks } from './listed-tasks.js';
@@ -80,7 +80,7 @@ export class AppJsonCache {
     return {
       revision,
       app,
-      head: BodyPart.of(JSON.stringify(writeWithCounts(app, countTasks(instances.values()))).slice(0, -1)),
+      head: BodyPart.of(JSON.stringify(writeWithCounts(this.#view, app, countTasks(instances.values()))).slice(0, -1)),
       tasks: member('tasks', listCurrentAndReservedTasks(this.#view, app).map(writeTask)),
       failure: failure === undefined ? BodyPart.of('') : member('lastTaskFailure', writeFailure(failure)),
       readiness: member('readinessCheckResults', writeReadinessResults(instances.values(), false)),
@@ -90,14 +90,15 @@ export class AppJsonCache {
 }
 
 /** Serializes one version of an app, current or historical. */
-export function writeAppVersion(app: App): object {
+export function writeAppVersion(view: ServicesView, app: App): object {
   const { version, lastScalingAt, lastConfigChangeAt } = app;
-  return { ...serializeApp(app.spec), version, versionInfo: { lastScalingAt, lastConfigChangeAt } };
+  const instances = desiredInstancesOf(view, app.spec);
+  return { ...serializeApp(app.spec), instances, version, versionInfo: { lastScalingAt, lastConfigChangeAt } };
 }
 
-function writeWithCounts(app: App, counts: ReturnType<typeof countTasks>): object {
+function writeWithCounts(view: ServicesView, app: App, counts: ReturnType<typeof countTasks>): object {
   return {
-    ...writeAppVersion(app),
+    ...writeAppVersion(view, app),
     tasksStaged: counts.staged,
     tasksRunning: counts.running,
     tasksHealthy: counts.healthy,

@@ -60,7 +60,7 @@ export function showVersion(request: ApiRequest, id: string, version: string): R
   const found = request.services.view.versionsOf(id).find((app) => app.version === version);
   return found === undefined || !request.permissions.maySee(found.spec)
     ? appNotFoundReply(id, version)
-    : jsonReply(writeAppVersion(found));
+    : jsonReply(writeAppVersion(request.services.view, found));
 }
 
 /** Returns the app or pod, or undefined if it is missing, being deleted, or hidden from the caller. */

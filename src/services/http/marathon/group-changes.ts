@@ -5,7 +5,7 @@ import { createIsPodPredicate, deploymentStepToJson } from '../../core/events/po
 import type { Group } from '../../core/model.js';
 import type { AppChange, ServicesChange } from '../../core/protocol.js';
 import { isReservationRetained } from '../../core/state/reservation-index.js';
-import type { ServicesView } from '../../core/view.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import { absoluteId, isWithinGroup, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { type GroupSettings, type GroupUpdate, readGroup } from '../../spec/read-group.js';
@@ -114,6 +114,7 @@ function treeOf(request: ApiRequest, view: ServicesView, fields: JsonFields, bas
     apps,
     groups: view.groups,
     defaults: request.permissions.defaults,
+    reportedInstancesOf: (current) => desiredInstancesOf(view, current),
     version,
     onWarnings: request.warn,
   });

@@ -65,7 +65,9 @@ export async function showGroupVersion(request: ApiRequest, id: string, version:
     return new ErrorReply(404, `Version ${version} of group '${id}' is no longer stored in full`);
   const all = past.apps.filter(({ spec }) => request.permissions.maySee(spec));
   const apps = new Map(
-    all.filter(isApp).map((app) => [app.spec.id, [textBodyPart(JSON.stringify(writeAppVersion(app)))]]),
+    all
+      .filter(isApp)
+      .map((app) => [app.spec.id, [textBodyPart(JSON.stringify(writeAppVersion(request.services.view, app)))]]),
   );
   const visible = visibleGroups(request.services.view, request.permissions);
   const groups = new Map([...past.groups].filter(([groupId]) => request.permissions.seesAll || visible.has(groupId)));

@@ -5,7 +5,7 @@ import { marathonConditionOf } from '../../core/events/condition.js';
 import { formatContainerTaskId, parseTaskId } from '../../core/instances/instance-id.js';
 import { findContainerStatus, isPodTerminating } from '../../core/instances/pod-status.js';
 import type { App, Instance, TaskFailure } from '../../core/model.js';
-import type { ServicesView } from '../../core/view.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { selectContainerHostPorts } from '../../spec/pods/pod-as-app.js';
 import type { PodContainer, PodSpec } from '../../spec/pods/pod-spec.js';
@@ -14,9 +14,10 @@ import { writeLocalVolumes } from './task-json.js';
 import { formatIsoTimestamp, formatOptionalIsoTimestamp } from './times.js';
 
 type InstanceState = 'PENDING' | 'STAGING' | 'STABLE' | 'DEGRADED' | 'TERMINAL';
-type PodView = Pick<ServicesView, 'instancesOf' | 'lastFailureOf' | 'reservationsOf' | 'versionsOf'>;
+type PodView = Pick<ServicesView, 'agentCountOf' | 'instancesOf' | 'lastFailureOf' | 'reservationsOf' | 'versionsOf'>;
 
 const NO_INSTANCES: PodView = {
+  agentCountOf: () => undefined,
   instancesOf: () => new Map(),
   lastFailureOf: () => undefined,
   reservationsOf: () => [],
@@ -24,8 +25,8 @@ const NO_INSTANCES: PodView = {
 };
 
 /** Serializes one version of a pod, current or historical. */
-export function writePodVersion({ spec, version }: App): object {
-  return { ...writePod(spec), version };
+export function writePodVersion(view: PodView, { spec, version }: App): object {
+  return { ...writePod({ ...spec, instances: desiredInstancesOf(view, spec) }), version };
 }
 
 /**
@@ -36,7 +37,8 @@ export function writePodInGroup(view: ServicesView, permissions: Permissions, po
   const current = view.apps.get(pod.spec.id)?.spec;
   // For an earlier group version, the id may since have been reused by an app, or by a pod that the caller may not see.
   const isVisiblePod = current?.pod !== undefined && permissions.maySee(current);
-  return { ...writePodVersion(pod), ...writePodStatus(isVisiblePod ? view : NO_INSTANCES, pod) };
+  const podView = isVisiblePod ? view : NO_INSTANCES;
+  return { ...writePodVersion(podView, pod), ...writePodStatus(podView, pod) };
 }
 
 export function writePodStatus(view: PodView, app: App): object {
@@ -53,8 +55,8 @@ export function writePodStatus(view: PodView, app: App): object {
   const failure = view.lastFailureOf(id);
   return {
     id,
-    spec: writePodVersion(app),
-    status: app.isDeleting ? 'TERMINAL' : stable >= app.spec.instances ? 'STABLE' : 'DEGRADED',
+    spec: writePodVersion(view, app),
+    status: app.isDeleting ? 'TERMINAL' : stable >= desiredInstancesOf(view, app.spec) ? 'STABLE' : 'DEGRADED',
     ...timesOf(changedAt),
     instances,
     terminationHistory: failure === undefined ? [] : [writeTermination(failure)],

@@ -1,7 +1,7 @@
 /** The `/v2/pods` routes. Pods have no partial updates, and the core treats them as apps. */
 import type { App } from '../../core/model.js';
 import type { ServicesChange } from '../../core/protocol.js';
-import type { ServicesView } from '../../core/view.js';
+import { desiredInstancesOf, type ServicesView } from '../../core/view.js';
 import { absoluteId, segmentsOf } from '../../spec/app-id.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { readPod } from '../../spec/pods/read-pod.js';
@@ -19,12 +19,15 @@ const INSTANCE_ID = /^.+\.(?:instance|marathon)-[^.]+$/;
 
 export async function listPods(request: ApiRequest): Promise<Reply> {
   const pods = podsOf(request).filter(({ isDeleting }) => !isDeleting);
-  return { status: 200, body: await toJsonArrayInTimeSlices(pods, (pod) => [writePodVersion(pod)]) };
+  return {
+    status: 200,
+    body: await toJsonArrayInTimeSlices(pods, (pod) => [writePodVersion(request.services.view, pod)]),
+  };
 }
 
 export function showPod(request: ApiRequest, id: string): Reply {
   const pod = findPod(request, id);
-  return pod === undefined ? unknownPod(id) : jsonReply(writePodVersion(pod));
+  return pod === undefined ? unknownPod(id) : jsonReply(writePodVersion(request.services.view, pod));
 }
 
 /** Lists pod statuses. Pods that are being deleted appear as TERMINAL. */
@@ -48,7 +51,7 @@ export function showPodVersion(request: ApiRequest, id: string, version: string)
   if (findPod(request, id) === undefined) return unknownPod(id);
   const found = request.services.view.versionsOf(id).find((pod) => pod.version === version);
   return found !== undefined && isVisiblePod(request, found)
-    ? jsonReply(writePodVersion(found))
+    ? jsonReply(writePodVersion(request.services.view, found))
     : unknownPod(id, version);
 }
 
@@ -152,7 +155,7 @@ function putPod(request: ApiRequest, id: string, read: (view: ServicesView) => A
     (answer) => {
       const pod = request.services.view.apps.get(id);
       if (answer.type !== 'deployed' || pod?.spec.pod === undefined) return replyToChangeResult(answer);
-      return jsonReply(writePodVersion(pod), { headers: deploymentHeader(answer) });
+      return jsonReply(writePodVersion(request.services.view, pod), { headers: deploymentHeader(answer) });
     },
   );
 }
@@ -164,7 +167,13 @@ function specOf(
 ): AppSpec | ErrorReply {
   const [top] = segmentsOf(absoluteId(String(fields.id)));
   const enforceRole = services.view.groups.get(`/${top}`)?.enforceRole;
-  const spec = readPod(fields, { existing, enforceRole, defaults: permissions.defaults, onWarnings: warn });
+  const spec = readPod(fields, {
+    existing,
+    enforceRole,
+    defaults: permissions.defaults,
+    onWarnings: warn,
+    reportedInstancesOf: (current) => desiredInstancesOf(services.view, current),
+  });
   return isSpecErrors(spec) ? new ErrorReply(422, spec.message, { details: spec.details }) : spec;
 }
 

@@ -2,7 +2,7 @@
 
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { App } from '../../core/model.js';
-import type { LaunchQueueStatus, OfferRejectionCount, UnusedOffer } from '../../core/view.js';
+import type { LaunchQueueStatus, OfferRejectionCount, ServicesView, UnusedOffer } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
 import { ErrorReply, jsonReply, type Reply } from '../reply.js';
 import { writeAppVersion } from './app-json-cache.js';
@@ -17,7 +17,9 @@ export function showQueue({ query, permissions, services }: ApiRequest): Reply {
   const queue = listAppsAndPods(services.view).flatMap((app) => {
     const wait = services.view.waitOf(app.spec.id);
     if (wait === undefined || !permissions.maySee(app.spec)) return [];
-    return [write(app, wait, hasOffers ? services.view.unusedOffersOf(app.spec.id).filter(isSeen) : undefined)];
+    return [
+      write(services.view, app, wait, hasOffers ? services.view.unusedOffersOf(app.spec.id).filter(isSeen) : undefined),
+    ];
   });
   return jsonReply({ queue });
 }
@@ -36,6 +38,7 @@ export function resetDelay(request: ApiRequest, id: string): Promise<Reply> {
 }
 
 function write(
+  view: ServicesView,
   app: App,
   { count, delayLeftMs, offers, since }: LaunchQueueStatus,
   unused: readonly UnusedOffer[] | undefined,
@@ -61,7 +64,7 @@ function write(
     // Omit the default role, because strict clients do not know this field.
     ...(app.spec.role === '*' ? {} : { role: app.spec.role }),
     // Strict clients also reject `pod` and require `app`, so a pod is shown as its equivalent app.
-    app: writeAppVersion(app),
+    app: writeAppVersion(view, app),
   };
 }
 

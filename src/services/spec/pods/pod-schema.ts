@@ -135,6 +135,7 @@ export function podSchemas(factory: SchemaFactory, size: z.ZodType<number> = non
     version: app.version,
     // mesoctl extensions, with the same meaning as in apps.
     instances: app.instances,
+    allAgents: app.allAgents,
     dependencies: app.dependencies,
     rollout: app.rollout,
     files: app.files,

@@ -1,4 +1,5 @@
 /** Parses pod JSON into the canonical form, an `AppSpec` with `pod` set. Pure. */
+
 import { buildAccountDefaultsField, effectiveDefaults } from '../account-defaults.js';
 import { absoluteId } from '../app-id.js';
 import { resolveAppRoles } from '../app-roles.js';
@@ -7,6 +8,7 @@ import type { AppNetwork, AppSpec } from '../app-spec.js';
 import { isOnHostNetwork } from '../app-traits.js';
 import { completeApp, completePersistentVolume } from '../complete-app.js';
 import { podWarnings } from '../definition-warnings.js';
+import { instanceCountOf, requestsAllAgents, validateRequestedCount } from '../instance-count.js';
 import { type ReadAppOptions, readApp, resolveRolloutSpec } from '../read-app.js';
 import { validatePod, validateResidentPodChange } from '../rules/pod-rules.js';
 import { parseWithSchema } from '../schema.js';
@@ -23,11 +25,11 @@ import { writePod } from './write-pod.js';
 type Json = Readonly<Record<string, unknown>>;
 
 /** The pod fields that a partial update may change. */
-const PARTIAL_UPDATE_FIELDS: ReadonlySet<string> = new Set(['id', 'instances', 'rollout']);
+const PARTIAL_UPDATE_FIELDS: ReadonlySet<string> = new Set(['id', 'instances', 'allAgents', 'rollout']);
 
 export function readPod(
   json: unknown,
-  options: Pick<ReadAppOptions, 'defaults' | 'existing' | 'enforceRole' | 'onWarnings'> = {},
+  options: Pick<ReadAppOptions, 'defaults' | 'existing' | 'enforceRole' | 'onWarnings' | 'reportedInstancesOf'> = {},
 ): AppSpec | SpecErrors {
   const { existing, enforceRole = false } = options;
   const defaults = effectiveDefaults(options.defaults, existing);
@@ -53,7 +55,11 @@ export function readPod(
     ...buildAccountDefaultsField(whole, defaults, existing),
     rollout: resolveRolloutSpec(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }),
   };
-  const errors = [...validatePod(pod, spec, roles), ...(existing ? validateResidentPodChange(spec, existing) : [])];
+  const errors = [
+    ...validateRequestedCount(requestedCountOf(pod), options),
+    ...validatePod(pod, spec, roles),
+    ...(existing ? validateResidentPodChange(spec, existing) : []),
+  ];
   if (errors.length > 0) return new SpecErrors('rule', errors);
   options.onWarnings?.([...unknownKeyWarnings(json, pod), ...podWarnings(pod, spec)]);
   return keepStoredForm(spec, existing);
@@ -84,7 +90,7 @@ function changePod(json: Json, existing: AppSpec, options: ReadAppOptions): AppS
       }),
     );
   if (errors.length > 0) return new SpecErrors('rule', errors);
-  const instances = json.instances ?? existing.instances;
+  const instances = json.instances ?? instanceCountOf(existing);
   return readPod(
     { ...writePod(existing), ...json, id: existing.id, scaling: undefined, instances },
     { ...options, defaults: undefined },
@@ -97,6 +103,7 @@ function changePod(json: Json, existing: AppSpec, options: ReadAppOptions): AppS
  */
 function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
   const { backoff, killSelection, placement, unreachableStrategy, upgrade } = pod.scheduling ?? {};
+  const count = requestedCountOf(pod);
   const { acceptedResourceRoles = [], constraints = [] } = placement ?? {};
   const volumes = pod.volumes.flatMap(({ name, persistent }) =>
     persistent ? { containerPath: name, persistent } : [],
@@ -109,7 +116,7 @@ function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
     files: pod.files,
     networks: pod.networks,
     role: pod.role,
-    instances: pod.scaling?.instances ?? pod.instances,
+    instances: requestsAllAgents(count, existing) ? 'all' : count.instances,
     dependencies: pod.dependencies ?? [...(existing?.dependencies ?? [])],
     backoffSeconds: backoff?.backoff,
     backoffFactor: backoff?.backoffFactor,
@@ -122,6 +129,10 @@ function appKeysOf(pod: PodJson, existing: AppSpec | undefined): AppJson {
     killSelection,
     unreachableStrategy,
   };
+}
+
+function requestedCountOf({ allAgents, instances, scaling }: PodJson): Pick<AppJson, 'allAgents' | 'instances'> {
+  return { allAgents, instances: scaling?.instances ?? instances };
 }
 
 /** Gives every endpoint a host port, unless the pod is on a named container network. */

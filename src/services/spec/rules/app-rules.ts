@@ -4,6 +4,7 @@ import { DEFAULT_ROLE, validateRole } from '../../../wire/validation/roles.js';
 import { validateAppId, validateGroupId } from '../app-id.js';
 import type { AppSpec } from '../app-spec.js';
 import { hasPersistentVolumes, isSingleInstance, SINGLE_INSTANCE_LABEL } from '../app-traits.js';
+import { validateAllAgentsApp } from '../instance-count.js';
 import type { FieldError } from '../spec-errors.js';
 import { validateConstraint } from './constraint-rules.js';
 import { validateContainer } from './container-rules.js';
@@ -22,6 +23,7 @@ const MAX_INSTANCES = 100_000;
 export function validateApp(app: AppSpec, roles: readonly string[]): readonly FieldError[] {
   return [
     ...validateBasics(app),
+    ...validateAllAgentsApp(app),
     ...validateCommand(app),
     ...validateRoles(app, roles),
     ...validateEnvironment(app),

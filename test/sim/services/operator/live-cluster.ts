@@ -47,7 +47,7 @@ export interface Task {
 }
 
 /** `recovering`: the agent and its tasks are fine, but it has not re-registered with the new master yet. */
-export type AgentState = 'active' | 'lost' | 'recovering' | 'drained' | 'maintenance';
+export type AgentState = 'active' | 'lost' | 'recovering' | 'drained' | 'maintenance' | 'deactivated' | 'removed';
 
 export interface Observer {
   /** Called before the task is added to `tasks`. */
@@ -73,6 +73,7 @@ const RECOVERY_MS = 12_000;
 const MAINTENANCE_NOTICE_MS = 120_000;
 const OTHER_RESOURCES: readonly mesos.Resource[] = [
   { name: 'mem', type: 'SCALAR', scalar: { value: 100_000 } },
+  { name: 'disk', type: 'SCALAR', scalar: { value: 100_000 } },
   { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31_000, end: 31_099 }] } },
 ];
 
@@ -160,6 +161,7 @@ export class LiveCluster {
   #markUnreachable(name: AgentName): void {
     const { cluster } = this.world;
     cluster.loseAgent(name, 'unreachable');
+    this.#publish(name, { ...assertPresent(this.#facts.get(name), name), isUnreachable: true });
     const ended = [...cluster.tasks.values()].filter(({ agentId, state }) => agentId === name && isTerminal(state));
     if (ended.length > 0) cluster.reconcile(ended.map(({ agentId, id }) => ({ taskId: id, agentId })));
   }
@@ -168,6 +170,21 @@ export class LiveCluster {
     this.#setState(name, 'drained');
     this.#agent(name).standing = 'draining';
     for (const task of this.#tasksOn(name)) this.#stop(task, { reason: 'REASON_AGENT_DRAINING' });
+  }
+
+  deactivate(name: AgentName): void {
+    this.#setState(name, 'deactivated');
+    this.#agent(name).standing = 'draining';
+  }
+
+  /** Removes the agent with its tasks. `restore` then adds it as an empty agent. */
+  remove(name: AgentName): void {
+    this.#agenda.cancel(this.#transitions.get(name));
+    this.states.set(name, 'removed');
+    this.#facts.delete(name);
+    for (const { id } of this.#tasksOn(name)) this.#tasks.delete(id);
+    this.world.cluster.loseAgent(name, 'gone');
+    this.world.post({ kind: 'agents', changed: [], gone: [name], isWhole: false });
   }
 
   maintain(name: AgentName): void {
@@ -203,10 +220,14 @@ export class LiveCluster {
       id: name,
       host: name,
       attributes: this.#agent(name).attributes,
-      isDraining: state === 'drained',
+      isDraining: state === 'drained' || state === 'deactivated',
       isAway: state === 'lost' || state === 'recovering' || undefined,
       unavailableAt: state === 'maintenance' ? this.world.unixMs + MAINTENANCE_NOTICE_MS : undefined,
     };
+    this.#publish(name, facts);
+  }
+
+  #publish(name: AgentName, facts: SchedulerAgent): void {
     this.#facts.set(name, facts);
     this.jobs.setConnected(name, facts.isAway !== true);
     this.world.post({ kind: 'agents', changed: [facts], gone: [], isWhole: false });
@@ -337,7 +358,7 @@ export class LiveCluster {
   }
 }
 
-/** The fake cluster only accounts for CPUs, but the real placement also needs memory and ports. */
+/** The fake cluster only accounts for CPUs, but the real placement also needs memory, disk and ports. */
 function withOtherResources(event: ServicesEvent): ServicesEvent {
   if (event.kind !== 'offers') return event;
   const offers = event.offers.map((offer) => ({

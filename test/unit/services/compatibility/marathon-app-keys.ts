@@ -1,5 +1,6 @@
 /** Every key of `App` in Marathon's RAML, and our extensions. */
 import {
+  ALL_AGENTS,
   ARTIFACT,
   CHECK_TIMES,
   CPUS,
@@ -92,6 +93,7 @@ export const APP_KEYS: readonly KeyRow[] = [
   ...keys({ ...APP, resourceLimits: {} }, 'resourceLimits.', LIMITS),
   ...keys({ ...APP, fetch: [{ uri: '/a.tgz' }] }, 'fetch[].', ARTIFACT),
   ...keys(APP, '', { backoffSeconds: 4, backoffFactor: 3, maxLaunchDelaySeconds: 0 }, 'failures'),
+  ...keys(APP, '', { allAgents: ALL_AGENTS }, 'instances'),
   ...keys(SCALED, '', { dependencies: ['/data/db'], ...INSTANCE_POLICIES }, 'instances'),
   ...keys(SCALED, 'upgradeStrategy.', UPGRADE, 'update'),
   ...networkKeys(APP),

@@ -30,6 +30,10 @@ export const SECRET = supported('s', undefined, SECRETS);
 export const PLAIN_HTTP = 'Mesos runs such a check over HTTP only.';
 export const extension = (value: unknown) => supported(value, 'An [extension](docs/services.md#files) of mesoctl.');
 
+export const ALL_AGENTS = supported(
+  true,
+  'An extension of mesoctl, the same as `"instances": "all"`: [one instance on each agent](docs/services.md#one-instance-on-each-agent).',
+);
 export const CPUS = different(
   0,
   'A task with less than 0.001 is launched with 0.001, because the master refuses a task without resources.',

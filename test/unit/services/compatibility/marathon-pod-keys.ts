@@ -1,5 +1,6 @@
 /** Every key of `Pod` in Marathon's RAML, and our extensions. */
 import {
+  ALL_AGENTS,
   ARTIFACT,
   CHECK_TIMES,
   CPUS,
@@ -149,6 +150,7 @@ export const POD_KEYS: readonly KeyRow[] = [
     shmSize: 16,
     mode: different('PRIVATE', `${NO_IPC}, so \`SHARE_PARENT\` is refused.`),
   }),
+  ...keys(podOf({ endpoints }), '', { allAgents: ALL_AGENTS }, 'instances'),
   ...keys(SCALED, '', { instances: extension(3), dependencies: extension(['/data/db']) }, 'instances'),
   ...rolloutKeys(SCALED),
 ];

@@ -1,0 +1,144 @@
+/**
+ * The reconciler of `instances: all` apps. It reconciles the slots that have changed, and then chooses the next agent
+ * to update.
+ *
+ * Invariant: at most one agent is being updated. The next one follows when all new instances are ready, so a version
+ * that fails or does not fit affects one agent.
+ */
+import { isAgentLeaving } from '../../placement/open-offer.js';
+import { agentMeetsProfileConstraints, resourceProfileOf } from '../../placement/resource-profile.js';
+import { storeApp } from '../apps/history.js';
+import type { ServicesContext } from '../context.js';
+import type { Instance, ReconcileDecision } from '../model.js';
+import { isRolloutHeld } from '../rollouts/reconcile-app.js';
+import { type AgentSlots, NO_AGENT, type SlotState } from '../state/agent-slots.js';
+import type { AppEntry } from '../state/app-entry.js';
+import type { ServicesState } from '../state/services-state.js';
+import { type AgentAvailability, reconcileSlot, type Slot, type SlotPlan } from './reconcile-slot.js';
+
+/** A full agent sends no offer, so only a timeout detects it. This one covers a rate-limited REVIVE and the allocation. */
+const OFFER_TIMEOUT_MS = 5_000;
+
+/** Returns the decisions for at most `limit` slots, and marks the app as changed if more remain. */
+export function reconcileAllAgentsApp(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  slots: AgentSlots,
+  limit: number,
+): ReconcileDecision {
+  const { state } = context;
+  const plan = planOf(appEntry);
+  const planKey = JSON.stringify([plan, appEntry.rollout?.state, state.region, isClusterKnown(state)]);
+  if (slots.planKey !== planKey) slots.markAllDirty(state.agents.keys());
+  slots.planKey = planKey;
+
+  const launch: ReconcileDecision['launch'][number][] = [];
+  const end: ReconcileDecision['end'][number][] = [];
+  const sizeBefore = slots.size;
+  let left = limit;
+  for (const agentId of slots.dirty) {
+    if (left-- === 0) break;
+    slots.dirty.delete(agentId);
+    const slot = readSlot(state, appEntry, plan, agentId);
+    const decision = reconcileSlot(slot, plan);
+    slots.setState(agentId, decision.state);
+    if (decision.launch !== undefined) launch.push({ version: decision.launch, count: 1, agentId });
+    for (const instance of decision.end ?? [])
+      end.push({ instance, why: instance.version === plan.target ? 'surplus' : 'rollout' });
+    const waiting = slot.instances.find(({ phase }) => phase === 'waiting');
+    if (waiting !== undefined && !slot.isOverdue) startOfferTimeout(context, appEntry, waiting, agentId);
+  }
+  if (slots.size !== sizeBefore) appEntry.revision++;
+  if (slots.dirty.size === 0) advanceUpdate(context, appEntry, slots, plan);
+  if (slots.dirty.size > 0) context.changed.add(appEntry.app.spec.id);
+  return { launch, end };
+}
+
+function planOf(appEntry: AppEntry): SlotPlan {
+  const { app, rollout } = appEntry;
+  const isHeld = rollout !== undefined && isRolloutHeld(rollout);
+  return { target: app.lastConfigChangeAt, fallback: fallbackOf(appEntry), isHeld };
+}
+
+/** Vacant agents get the previous configuration until the new one is ready somewhere, and while the rollout waits. */
+function fallbackOf(appEntry: AppEntry): string | undefined {
+  const { app, instanceIndex, rollout } = appEntry;
+  if (rollout?.from === undefined || rollout.state === 'returning' || rollout.state === 'returned') return undefined;
+  const { from, instancesBefore, state, to } = rollout;
+  if (state === 'blocked') return instancesBefore > 0 ? from : undefined;
+  const hasWorked = appEntry.appOf(from)?.isUnproven === false || instanceIndex.of(from).ready.size > 0;
+  const isUntested = app.isUnproven === true && instanceIndex.of(to).ready.size === 0;
+  return hasWorked && (isUntested || state === 'paused') ? from : undefined;
+}
+
+function readSlot(state: ServicesState, appEntry: AppEntry, { fallback, target }: SlotPlan, agentId: string): Slot {
+  const { agentUpdate, rollout, slots } = appEntry;
+  const agent = state.agents.get(agentId);
+  const suits = (version: string | undefined): boolean => {
+    const spec = version === undefined ? undefined : appEntry.appOf(version)?.spec;
+    if (spec === undefined || agent === undefined) return false;
+    return agentMeetsProfileConstraints(resourceProfileOf(spec), agent, state.region);
+  };
+  const availability = availabilityOf(state, agentId);
+  const isUpdating = agentUpdate?.agentId === agentId && agentUpdate.version === target;
+  const versions = [isUpdating ? undefined : fallback, rollout?.state === 'blocked' ? undefined : target];
+  return {
+    availability,
+    instances: slots?.instancesOn(agentId) ?? [],
+    isEligible: suits(target),
+    launchVersion: availability === 'active' ? versions.find(suits) : undefined,
+    isUpdating,
+    isOverdue: slots?.overdue.has(agentId) === true,
+  };
+}
+
+function isClusterKnown({ framework, hasAgentList }: ServicesState): boolean {
+  return hasAgentList && framework.isConnected;
+}
+
+function availabilityOf(state: ServicesState, agentId: string): AgentAvailability {
+  const agent = state.agents.get(agentId);
+  if (agent?.isUnreachable === true) return 'unreachable';
+  if (agentId !== NO_AGENT && (!isClusterKnown(state) || agent?.isAway === true)) return 'disconnected';
+  if (agent === undefined) return 'unlisted';
+  return isAgentLeaving(agent, state.unixMs) ? 'unschedulable' : 'active';
+}
+
+/** Marks the slot as overdue unless its instance is placed in time. Time spent in launch backoff does not count. */
+function startOfferTimeout(context: ServicesContext, appEntry: AppEntry, waiting: Instance, agentId: string): void {
+  const backoffMs = () => appEntry.backoffLeftMsOf(waiting, context.now.monotonicMs);
+  context.setInstanceTimer(waiting.id, backoffMs() + OFFER_TIMEOUT_MS, () => {
+    // The slot is reconciled again when the agent or the scheduler reconnects.
+    if (availabilityOf(context.state, agentId) !== 'active') return;
+    if (backoffMs() === 0) appEntry.slots?.overdue.add(agentId);
+    appEntry.slots?.dirty.add(agentId);
+    context.changed.add(waiting.appId);
+  });
+}
+
+/** The states of an agent whose update has begun, but has not finished. */
+const UNFINISHED: readonly SlotState[] = ['pending', 'full', 'broken', 'unconfirmed'];
+
+/** Ends the update of the current agent if it has finished, and begins that of the next one. */
+function advanceUpdate(context: ServicesContext, appEntry: AppEntry, slots: AgentSlots, plan: SlotPlan): void {
+  const { state } = context;
+  const { broken, excluded, full, outdated, pending, ready } = slots.byState;
+  slots.blocker = isClusterKnown(state) ? undefined : 'the scheduler has not received the list of agents';
+  if (slots.blocker !== undefined) return;
+  const current = appEntry.agentUpdate?.version === plan.target ? appEntry.agentUpdate.agentId : undefined;
+  if (current !== undefined && UNFINISHED.some((name) => slots.byState[name].has(current))) {
+    if (full.has(current)) slots.blocker = `the new instance does not fit on ${state.agents.get(current)?.host}`;
+    return;
+  }
+  let [next] = plan.isHeld || pending.size > 0 ? [] : ([broken, outdated, excluded].find(({ size }) => size > 0) ?? []);
+  // A mistyped constraint must not stop the app everywhere.
+  if (next !== undefined && excluded.has(next) && ready.size === 0 && appEntry.app.isUnproven === true) {
+    slots.blocker = 'no agent that meets the new constraints can run the app';
+    next = undefined;
+  }
+  if (next === undefined && appEntry.agentUpdate === undefined) return;
+  appEntry.agentUpdate = next === undefined ? undefined : { agentId: next, version: plan.target };
+  appEntry.progress.reset();
+  storeApp(context, appEntry);
+  if (next !== undefined) slots.dirty.add(next);
+}
