@@ -162,4 +162,40 @@ const ENVIRONMENT_TOPIC: HelpTopic = {
   ],
 };
 
-export const HELP_TOPICS: readonly HelpTopic[] = [FLAGS_TOPIC, FILTERS_TOPIC, EXIT_CODES_TOPIC, ENVIRONMENT_TOPIC];
+const SECRETS_TOPIC: HelpTopic = {
+  name: 'secrets',
+  summary: 'secrets and configuration files for apps, jobs and tasks',
+  blocks: [
+    {
+      text: "The masters store secrets encrypted, and definitions hold only their names. Any account that may run a task in one of a secret's roles can read it. Configuration files are part of a definition, and are not encrypted.",
+    },
+    {
+      commands: [
+        'mesoctl secret set shop/db',
+        'mesoctl app run web --secret DB_PASSWORD=shop/db --config-file site.conf=./site.conf -- ./serve',
+      ],
+    },
+    {
+      text: 'These flags of app run, app set, job run, job schedule and task launch correspond to keys of definition files:',
+    },
+    {
+      terms: [
+        ['--secret NAME=SECRET', 'env: {NAME: {secret: SECRET}}'],
+        ['--secret-file PATH=SECRET', 'files: {PATH: {secret: SECRET}}'],
+        ['--config-file PATH=FILE', 'files: {PATH: {from: FILE}}'],
+        ['--pull-secret SECRET', 'pull_secret: SECRET'],
+      ],
+    },
+    {
+      text: 'A relative PATH is in the sandbox, and an absolute one needs an image. SECRET@3 selects version 3. Otherwise a new value restarts the apps that use it, in a rolling update. For the commands, see mesoctl secret --help.',
+    },
+  ],
+};
+
+export const HELP_TOPICS: readonly HelpTopic[] = [
+  FLAGS_TOPIC,
+  FILTERS_TOPIC,
+  SECRETS_TOPIC,
+  EXIT_CODES_TOPIC,
+  ENVIRONMENT_TOPIC,
+];

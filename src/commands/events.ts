@@ -4,7 +4,7 @@ import { Flags } from '../cli/oclif.js';
 
 /** Streams cluster events. */
 export default class Events extends BaseCommand {
-  static override summary = 'Stream cluster events: agents, frameworks, tasks, offers and roles.';
+  static override summary = 'Stream cluster events: agents, frameworks, tasks, offers, roles and secrets.';
   static override description = [
     'Past events are not replayed. Offers and other detailed events appear only when selected with --kind. With -o',
     "json, prints one extension API event per line, each with the object's full current state; see",
@@ -23,7 +23,7 @@ export default class Events extends BaseCommand {
   static override baseFlags = clientFlagsWithTimeout;
   static override flags = {
     kind: Flags.option({
-      options: ['agent', 'framework', 'task', 'offer', 'role', 'master'] as const,
+      options: ['agent', 'framework', 'task', 'offer', 'role', 'secret', 'master'] as const,
       multiple: true,
       delimiter: ',',
       summary: 'show only these kinds of events',

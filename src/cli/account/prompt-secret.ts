@@ -20,11 +20,18 @@ export async function promptNewPassword(user: string, console: Console): Promise
 
 /** Prompts for a secret on a terminal, or otherwise reads one line of stdin. Throws BAD_INPUT if the input is empty. */
 export async function promptSecret(question: string, console: Console): Promise<string> {
-  // Turn off echo before printing the prompt.
-  const answer = console.canPrompt ? console.readSecret() : console.readLine();
-  if (console.canPrompt) console.writeStderr(question);
-  const secret = await answer;
-  if (console.canPrompt) console.writeStderr('\n');
+  const input = await (console.canPrompt ? promptHiddenLine(question, console) : console.readLine());
+  const secret = input?.split('\n', 1)[0];
   if (secret !== undefined && secret !== '') return secret;
   throw new MesoError('BAD_INPUT', `${question.replace(/: $/, '')}: the input is empty`);
+}
+
+/** Prompts without echo. Resolves to undefined at EOF, and to several lines if the user pasted them. */
+export async function promptHiddenLine(question: string, console: Console): Promise<string | undefined> {
+  // Turn off echo before printing the prompt.
+  const input = console.readSecret();
+  console.writeStderr(question);
+  const text = await input;
+  console.writeStderr('\n');
+  return text;
 }

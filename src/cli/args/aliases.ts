@@ -8,6 +8,7 @@
 const NOUNS: Readonly<Record<string, string>> = {
   apps: 'app',
   jobs: 'job',
+  secrets: 'secret',
   tasks: 'task',
   agents: 'agent',
   frameworks: 'framework',
@@ -50,6 +51,7 @@ const VERBS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   '': { ls: 'list', inspect: 'show', describe: 'show', status: 'show' },
   app: { ps: 'list', get: 'show', info: 'show', log: 'logs' },
   job: { ps: 'list', get: 'show', info: 'show', log: 'logs', history: 'show' },
+  secret: { get: 'show', history: 'show' },
   task: { run: 'launch', ps: 'list', stop: 'kill' },
   agent: { start: 'join', cordon: 'deactivate', uncordon: 'reactivate' },
 };
@@ -114,6 +116,11 @@ const VERB_SUGGESTIONS: Readonly<Record<string, typeof SUGGESTIONS>> = {
     enable: ['mesoctl job resume JOB'],
     restart: ['mesoctl job retry JOB'],
     why: ['mesoctl why job JOB'],
+  },
+  secret: {
+    ...each(['create', 'add', 'new', 'put', 'update', 'edit', 'rotate'], ['mesoctl secret set SECRET']),
+    ...each(['read', 'reveal', 'cat'], ['mesoctl secret show SECRET --reveal']),
+    ...each(['rm', 'remove', 'destroy'], ['mesoctl secret delete SECRET']),
   },
 };
 

@@ -104,6 +104,13 @@ async function fetchNames(
       const { fetchAppOrJobNames } = await import('../services/services-names.js');
       return { known: await fetchAppOrJobNames(client, access, kind, signal), isWhole: true };
     }
+    if (kind === 'SECRETS') {
+      const secrets = await client.listSecrets({ prefix: reference }, { signal });
+      return {
+        known: secrets.map(({ name, version }) => ({ names: [name], description: `version ${version}` })),
+        isWhole: true,
+      };
+    }
     if (kind === 'MASTERS') return { known: mastersOf(await client.members({ signal })), isWhole: true };
     const accounts = await accountNames(client, kind, signal);
     if (accounts !== undefined) return { known: accounts, isWhole: true };
@@ -122,7 +129,7 @@ async function fetchNames(
 
 type Findable = Exclude<
   EntityCompletionQuery['kind'],
-  'APPS' | 'JOBS' | 'MACHINES' | 'MASTERS' | 'SANDBOX_PATHS' | 'USERS' | 'TOKENS' | 'NODES'
+  'APPS' | 'JOBS' | 'MACHINES' | 'MASTERS' | 'SANDBOX_PATHS' | 'SECRETS' | 'USERS' | 'TOKENS' | 'NODES'
 >;
 
 /** Returns the users, tokens or nodes of a secured cluster, or undefined for any other `kind`. */

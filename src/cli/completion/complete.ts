@@ -29,6 +29,7 @@ export type DynamicCompletionKind =
   | 'NODES'
   | 'APPS'
   | 'JOBS'
+  | 'SECRETS'
   | 'SANDBOX_PATHS';
 
 export interface Completion {
@@ -106,6 +107,7 @@ const LIVE_KINDS: Readonly<Record<string, DynamicCompletionKind>> = {
   NODE: 'NODES',
   APP: 'APPS',
   JOB: 'JOBS',
+  SECRET: 'SECRETS',
 };
 const FILE_KINDS = new Set(['FILE', 'PATH', 'DIR']);
 
@@ -302,6 +304,10 @@ function completeFlagValue(
       fields.map((field) => `${sign}${field}`),
       { head, typed },
     );
+  }
+  if (name.endsWith('=SECRET')) {
+    const [key, value] = splitAtEquals(typed);
+    return value === undefined ? NOTHING : completeValue('SECRET', undefined, { head: `${head}${key}=`, typed: value });
   }
   if (name === 'FILTER')
     return completeValue(

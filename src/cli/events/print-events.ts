@@ -7,6 +7,7 @@ import { formatLocalDateTime, formatTimeOfDay } from '../../base/text/format.js'
 import { severityGlyph } from '../../views/fields/health/glyphs.js';
 import type { EventRow } from '../../views/fields/rows.js';
 import { type EventFormatContext, type EventLine, formatEventLines } from '../../views/model/format-events.js';
+import { replaceControlChars } from '../../views/text/width.js';
 import { Event, type Kind } from '../../wire/gen/mesoctl-api.js';
 import { encodeJson } from '../../wire/json/json.js';
 import type { ClusterSession } from '../cluster/session.js';
@@ -14,7 +15,9 @@ import { InterruptSignalListener } from '../input/interrupts.js';
 import { followClusterEvents, formatReconnectNotice, printListeningNotice } from '../list/follow.js';
 import { colorText } from '../output/severity-color.js';
 
-export type EventKind = EventRow['kind'];
+export type EventKind = EventRow['kind'] | 'secret';
+
+type PrintedLine = Omit<EventLine, 'key' | 'kind'> & { readonly kind: EventKind };
 
 export interface PrintEventsOptions {
   readonly format: 'table' | 'wide' | 'json';
@@ -37,6 +40,7 @@ const STREAM_KINDS: Readonly<
   task: { reported: ['TASKS'], named: ['FRAMEWORKS', 'AGENTS'] },
   offer: { reported: ['OFFERS'], named: ['FRAMEWORKS', 'AGENTS'] },
   role: { reported: ['ROLES'], named: [] },
+  secret: { reported: ['SECRETS'], named: [] },
   master: { reported: ['AGENTS'], named: [] },
 };
 
@@ -59,9 +63,9 @@ export async function printEvents(options: PrintEventsOptions, session: ClusterS
   const format = options.format === 'json' ? formatWireEvent : createEventFormatter(options, console.color);
   let lines: readonly string[] = [];
   let left = options.limit === 0 ? Number.POSITIVE_INFINITY : options.limit;
-  try {
-    await followClusterEvents(session, {
-      kinds: kindsOf(options),
+  const follow = (kinds: readonly Kind[]) =>
+    followClusterEvents(session, {
+      kinds,
       what: 'the event stream',
       signal: AbortSignal.any([interrupts.stage(0), enough.signal]),
       beforeEvent: (event, model, isLive) => {
@@ -76,6 +80,12 @@ export async function printEvents(options: PrintEventsOptions, session: ClusterS
         printListeningNotice(console, options.kinds.length === 0 ? 'events' : `${options.kinds.join(', ')} events`),
       onLost: (reason, retryInMs) => console.printMessage(formatReconnectNotice(reason, retryInMs)),
     });
+  try {
+    await follow(kindsOf(options)).catch((error: unknown) => {
+      // A leader of an earlier release rejects the kind SECRETS. An empty list selects all the kinds that it has.
+      if (options.kinds.length === 0 && error instanceof MesoError && error.details.status === 400) return follow([]);
+      throw error;
+    });
     return interrupts.first === undefined ? 0 : 128 + interrupts.first.signal;
   } finally {
     interrupts.close();
@@ -83,7 +93,8 @@ export async function printEvents(options: PrintEventsOptions, session: ClusterS
 }
 
 function kindsOf({ kinds, format }: PrintEventsOptions): readonly Kind[] {
-  const all = kinds.flatMap((kind) => {
+  const selected = kinds.length > 0 ? kinds : (Object.keys(STREAM_KINDS) as EventKind[]);
+  const all = selected.flatMap((kind) => {
     const { reported, named } = STREAM_KINDS[kind];
     return format === 'json' ? reported : [...reported, ...named];
   });
@@ -105,15 +116,33 @@ export function createEventFormatter(
   isColored: boolean,
 ): EventFormatter {
   const fits = createWordFilter(filter);
-  const isWanted = ({ kind, weight, text }: EventLine) =>
+  const isWanted = ({ kind, weight, text }: PrintedLine) =>
     (kinds.length === 0 ? weight !== 'detail' : kinds.includes(kind)) && fits(text);
   return (event, model) =>
-    formatEventLines(model, event)
+    [...formatEventLines(model, event), ...formatSecretLines(event)]
       .filter(isWanted)
       .map(({ time, severity, text }) => {
         const at = format === 'wide' ? formatLocalDateTime(time) : formatTimeOfDay(time);
         return `${at} ${colorText(`${severityGlyph(severity)} ${text}`, severity, isColored)}`;
       });
+}
+
+/** Formats SECRETS_UPDATED, which the cluster model does not track. */
+function formatSecretLines({
+  secrets_updated: { removed = [], secrets = [] } = {},
+  time,
+}: Event): readonly PrintedLine[] {
+  const updated = secrets.map(({ name, roles = [], version, versions: [newest] = [] }) => {
+    const author = newest?.created_by === undefined ? '' : ` by ${newest.created_by}`;
+    return `secret ${name} updated: version ${version}${author}${newest?.lost === true ? ' (lost)' : ''}, roles ${roles.join(',')}`;
+  });
+  return [...updated, ...removed.map((name) => `secret ${name} removed`)].map((text) => ({
+    time,
+    kind: 'secret',
+    severity: 'normal',
+    weight: 'main',
+    text: replaceControlChars(text),
+  }));
 }
 
 /** Returns a case-insensitive predicate: every word of `filter` must occur in the text, and no `!word` may. */

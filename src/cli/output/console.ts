@@ -31,7 +31,7 @@ export interface Console {
   writeStderr(text: string): void;
   /** Reads the next line of stdin. Resolves to undefined at EOF. */
   readLine(): Promise<string | undefined>;
-  /** Reads the next line of stdin with echo turned off. */
+  /** Reads the next line of stdin with echo turned off. If several lines are pasted at once, it returns all of them. */
   readSecret(): Promise<string | undefined>;
 }
 
@@ -100,6 +100,9 @@ async function readLine(): Promise<string | undefined> {
   });
 }
 
+/** Silence after a line that marks the end of a paste. Unread lines of a secret would reach the shell and its history. */
+const PASTE_END_MS = 50;
+
 async function readSecret(): Promise<string | undefined> {
   // Turn off echo before the first await, so that input that a program sends immediately is hidden too.
   if (process.stdin.isTTY) process.stdin.setRawMode(true);
@@ -113,10 +116,16 @@ async function readSecret(): Promise<string | undefined> {
       lines.close();
       process.kill(process.pid, 'SIGINT');
     });
-    lines.once('line', (line) => {
-      resolve(line);
-      lines.close();
+    const received: string[] = [];
+    let timer: NodeJS.Timeout | undefined;
+    lines.on('line', (line) => {
+      received.push(line);
+      clearTimeout(timer);
+      timer = setTimeout(() => lines.close(), PASTE_END_MS);
     });
-    lines.once('close', () => resolve(undefined));
+    lines.once('close', () => {
+      clearTimeout(timer);
+      resolve(received.length === 0 ? undefined : [...received, lines.line].join('\n').replace(/\n+$/, ''));
+    });
   });
 }

@@ -3,7 +3,7 @@ import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import { type Address, parseAddresses } from '../../net/address.js';
-import { lookUpSchedulerAddress, waitForSchedulerAddress } from '../../services/client/find-services.js';
+import { hasScheduler, lookUpSchedulerAddress, waitForSchedulerAddress } from '../../services/client/find-services.js';
 import { ServicesClient } from '../../services/client/services-client.js';
 import { MAX_MESSAGE_CHARS } from '../../services/http/change-message.js';
 import { invalidFlagError } from '../args/bad-flag.js';
@@ -23,7 +23,7 @@ export interface ServicesSessionFlags extends SessionFlags {
 export interface ServicesSession {
   readonly services: ServicesClient;
   /** The session with the masters. */
-  readonly cluster: ClusterSession<ClusterClient & Pick<OperatorClient, 'why'>>;
+  readonly cluster: ClusterSession<ClusterClient & Pick<OperatorClient, 'listSecrets' | 'why'>>;
   readonly console: ClusterSession['console'];
   readonly nowMs: () => number;
 }
@@ -44,19 +44,42 @@ export function withServicesSession<T>(
   const { message } = flags;
   if (message !== undefined && message.length > MAX_MESSAGE_CHARS)
     throw invalidFlagError('--message', `${message.length} characters exceed the limit of ${MAX_MESSAGE_CHARS}`);
-  return withSession(flags, async (cluster) => {
-    const findMs = Math.min(cluster.timeoutMs, FIND_MS);
-    const address =
-      given ??
-      (await withinTimeout(findMs, 'the address of the services API', (signal) =>
-        waitForSchedulerAddress(cluster.client, signal, findMs * STARTUP_WAIT_FRACTION),
-      ));
-    const lookUpAddress =
-      given === undefined ? (signal: AbortSignal) => lookUpSchedulerAddress(cluster.client, signal) : undefined;
-    const waitsForTakeover = given === undefined;
-    const services = new ServicesClient({ address, access: cluster.access, message, lookUpAddress, waitsForTakeover });
-    return run({ services, cluster, console: cluster.console, nowMs: cluster.nowMs });
-  });
+  return withSession(flags, async (cluster) => run(await connect(cluster, given, message)));
+}
+
+/**
+ * Connects to the scheduler for a command that also works without one. Returns undefined if the cluster has no
+ * scheduler. Throws NO_LEADER if it has one that is not running.
+ */
+export async function findServicesSession(
+  flags: ServicesSessionFlags,
+  cluster: ClusterSession<OperatorClient>,
+): Promise<ServicesSession | undefined> {
+  const given = addressFrom(flags.services ?? process.env.MESOCTL_SERVICES);
+  const exists =
+    given !== undefined ||
+    (await withinTimeout(Math.min(cluster.timeoutMs, FIND_MS), 'the address of the services API', (signal) =>
+      hasScheduler(cluster.client, signal),
+    ));
+  return exists ? connect(cluster, given, flags.message) : undefined;
+}
+
+async function connect(
+  cluster: ClusterSession<OperatorClient>,
+  given: Address | undefined,
+  message: string | undefined,
+): Promise<ServicesSession> {
+  const findMs = Math.min(cluster.timeoutMs, FIND_MS);
+  const address =
+    given ??
+    (await withinTimeout(findMs, 'the address of the services API', (signal) =>
+      waitForSchedulerAddress(cluster.client, signal, findMs * STARTUP_WAIT_FRACTION),
+    ));
+  const lookUpAddress =
+    given === undefined ? (signal: AbortSignal) => lookUpSchedulerAddress(cluster.client, signal) : undefined;
+  const waitsForTakeover = given === undefined;
+  const services = new ServicesClient({ address, access: cluster.access, message, lookUpAddress, waitsForTakeover });
+  return { services, cluster, console: cluster.console, nowMs: cluster.nowMs };
 }
 
 function addressFrom(text: string | undefined): Address | undefined {

@@ -5,6 +5,7 @@ import type { Change } from '../../wire/gen/mesoctl-store.js';
 import { MAX_READ_KEYS, MAX_VALUE_BYTES, SERVICES_NAMESPACE } from '../../wire/validation/store-call.js';
 import { fetchClusterDisplayName } from '../cluster/cluster-name.js';
 import { confirm } from '../input/confirm.js';
+import { readStreamUpTo } from '../input/read-bytes.js';
 import { formatJsonOrYaml } from '../output/output-format.js';
 import { keyNotFoundError, readEntries, type StoreKey, type StoreSession } from './read-store.js';
 
@@ -88,17 +89,11 @@ async function confirmChange(
 
 /** Reads the value, and stops at the size limit because the input may be endless. */
 async function readValue(input: AsyncIterable<Uint8Array>): Promise<Buffer> {
-  const parts: Uint8Array[] = [];
-  let size = 0;
-  for await (const part of input) {
-    size += part.length;
-    if (size > MAX_VALUE_BYTES)
-      throw new MesoError('BAD_INPUT', `the value on stdin exceeds the limit of ${MAX_VALUE_BYTES / 1024} KiB`, {
-        suggestions: ['compress the value, or split it across several keys'],
-      });
-    parts.push(part);
-  }
-  return Buffer.concat(parts);
+  const value = await readStreamUpTo(input, MAX_VALUE_BYTES);
+  if (value !== undefined) return value;
+  throw new MesoError('BAD_INPUT', `the value on stdin exceeds the limit of ${MAX_VALUE_BYTES / 1024} KiB`, {
+    suggestions: ['compress the value, or split it across several keys'],
+  });
 }
 
 /** Writes the changes and returns the new revision. */

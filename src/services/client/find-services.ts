@@ -7,6 +7,8 @@ import { type Address, parseAddresses } from '../../net/address.js';
 import { SERVICES_NAMESPACE } from '../../wire/validation/store-call.js';
 
 const LEASE = { namespace: SERVICES_NAMESPACE, name: 'scheduler' };
+/** The framework name. Dashboards and Mesos-DNS names depend on it. */
+export const SERVICES_FRAMEWORK_NAME = 'marathon';
 const POLL_INTERVAL_MS = 200;
 
 /** Returns the scheduler's address, or undefined if no scheduler is running. */
@@ -17,6 +19,20 @@ export async function lookUpSchedulerAddress(
   const { lease } = await client.callExtension({ type: 'LEASE_GET', lease_get: LEASE }, { signal });
   const addresses = lease?.value === undefined ? undefined : parseAddresses(lease.value);
   return addresses === undefined || isRejection(addresses) ? undefined : addresses[0];
+}
+
+/** Whether a scheduler is running or expected to return. During a takeover its lease is free, but its framework remains. */
+export async function hasScheduler(
+  client: Pick<OperatorClient, 'callExtension' | 'find'>,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if ((await lookUpSchedulerAddress(client, signal)) !== undefined) return true;
+  const { matches = [] } = await client.find({ kind: 'FRAMEWORKS', reference: SERVICES_FRAMEWORK_NAME }, { signal });
+  // A connected framework of that name without the lease is a real Marathon.
+  return matches.some(
+    ({ framework }) =>
+      framework?.name === SERVICES_FRAMEWORK_NAME && ['DISCONNECTED', 'RECOVERED'].includes(framework.state),
+  );
 }
 
 /** Returns the scheduler's address, waiting up to `waitMs` for one to start. Throws NO_LEADER if there is none. */

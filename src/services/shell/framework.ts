@@ -16,6 +16,7 @@ import { SchedulerClient, type SchedulerClientOptions } from '../../client/sched
 import type { SchedulerEvent } from '../../client/scheduler-events.js';
 import { sameList } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { SERVICES_FRAMEWORK_NAME } from '../client/find-services.js';
 import type { ServicesEvent } from '../core/protocol.js';
 import { FRAMEWORK_ID_PREFIX } from '../placement/reserved-resources.js';
 import type { ShellEffect } from './event-loop.js';
@@ -56,8 +57,6 @@ export type FrameworkEffect = Extract<
   }
 >;
 
-/** The framework name. Dashboards and Mesos-DNS names depend on it. */
-const NAME = 'marathon';
 /** One year, so that tasks keep running while no scheduler is connected. To stop them, tear down the framework. */
 const FAILOVER_TIMEOUT_SECONDS = 365 * 24 * 3600;
 const CAPABILITIES = ['PARTITION_AWARE', 'MULTI_ROLE', 'REGION_AWARE', 'GPU_RESOURCES'] as const;
@@ -194,7 +193,7 @@ export class FrameworkConnection {
     if (unlisted.length > 0)
       logger.warn({ roles: unlisted }, 'cannot launch apps and jobs whose roles are missing from --roles');
     return {
-      name: NAME,
+      name: SERVICES_FRAMEWORK_NAME,
       user,
       hostname,
       webui_url: url,

@@ -99,11 +99,16 @@ export class RolloutWait {
   }
 
   /** Waits until the app is fully deleted. Returns undefined if interrupted. */
-  async gone(id: string): Promise<true | undefined> {
+  gone(id: string): Promise<true | undefined> {
+    return this.until(id, (report) => (report === undefined ? true : undefined));
+  }
+
+  /** Waits until `check` returns a result for the app's report. Returns undefined if interrupted. */
+  until<Result>(id: string, check: (report: AppReport | undefined) => Result | undefined): Promise<Result | undefined> {
     let last: AppReport | undefined;
-    const evaluate = ({ report }: AppObservation): true | undefined => {
+    const evaluate = ({ report }: AppObservation): Result | undefined => {
       last = report;
-      return report === undefined ? true : undefined;
+      return check(report);
     };
     return this.#show(
       id,

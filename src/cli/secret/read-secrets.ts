@@ -1,0 +1,144 @@
+/** Implements `secret list` and `secret show`. */
+import { isUtf8 } from 'node:buffer';
+import { MesoError } from '../../base/error.js';
+import { formatAgeSince, formatCountWithNoun, formatTimeAndAge } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
+import { parseSecretReference, type SecretReference } from '../../security/secrets/secret-rules.js';
+import type { SecretUse } from '../../services/http/reports.js';
+import type { SecretInfo } from '../../wire/gen/mesoctl-secrets.js';
+import { withSession } from '../cluster/session.js';
+import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
+import { formatTable } from '../output/table.js';
+import type { ServicesSessionFlags } from '../services/services-session.js';
+import { formatDetailFields } from '../show/detail-fields.js';
+import { formatSecretUsers, secretToJson } from './secret-records.js';
+import {
+  callSecretsApi,
+  fetchSecret,
+  fetchSecretUsage,
+  type SecretSession,
+  unwrapSecretName,
+} from './secret-session.js';
+
+interface ReadSecretFlags extends ServicesSessionFlags {
+  readonly json: boolean;
+  readonly output?: Exclude<OutputFormat, 'wide'> | undefined;
+}
+
+const USERS_IN_LIST = 3;
+const ON_CHANGE = { restart: 'restarts', none: 'new tasks only', fixed: 'fixed version' } as const;
+
+export function listSecrets(prefix: string | undefined, flags: ReadSecretFlags): Promise<void> {
+  const format = resolveOutputFormat(flags);
+  return withSession(flags, async (session) => {
+    const { client, console, nowMs } = session;
+    const secrets = await callSecretsApi(session, (options) => client.listSecrets({ prefix }, options));
+    if (secrets.length === 0) console.printMessage(prefix ? `No secret starts with ${prefix}.` : 'No secrets.');
+    if (format === 'name') return console.print(secrets.map(({ name }) => `${name}\n`).join(''));
+    const uses = secrets.length === 0 ? [] : await fetchUsesOrWarn(undefined, flags, session);
+    const usesByName = uses && new Map(secrets.map(({ name }): [string, SecretUse[]] => [name, []]));
+    for (const use of uses ?? []) usesByName?.get(use.name)?.push(use);
+    if (format === 'json' || format === 'yaml') {
+      const records = secrets.map((secret) => secretToJson(secret, usesByName?.get(secret.name)));
+      return console.print(await formatJsonOrYaml(format, records));
+    }
+    if (secrets.length === 0) return console.hint('Create one: mesoctl secret set NAME');
+    const rows = secrets.map((secret) => listRow(secret, usesByName?.get(secret.name), nowMs() / 1000));
+    const heads = ['NAME', 'VERSION', 'ROLES', { head: 'CHANGED', align: 'right' }, 'BY', 'USED BY'] as const;
+    return console.print(`${formatTable(heads, rows).join('\n')}\n`);
+  });
+}
+
+function listRow(secret: SecretInfo, uses: readonly SecretUse[] | undefined, now: number): readonly string[] {
+  const { name, roles = [], version, versions: [newest] = [] } = secret;
+  return [
+    name,
+    `${version}${newest?.lost === true ? '(lost)' : ''}`,
+    roles.join(','),
+    formatAgeSince(newest?.created_at, now),
+    newest?.created_by ?? '',
+    uses === undefined ? 'unknown' : formatSecretUsers(uses, USERS_IN_LIST),
+  ];
+}
+
+export function showSecret(text: string, flags: ReadSecretFlags & { readonly reveal: boolean }): Promise<void> {
+  const format = resolveOutputFormat(flags);
+  const reference = unwrapSecretName(parseSecretReference(text));
+  const { name } = reference;
+  if (flags.reveal && format === 'name')
+    throw new MesoError('BAD_INPUT', '--reveal and -o name cannot be used together');
+  if (!flags.reveal && reference.version !== undefined)
+    throw new MesoError('BAD_INPUT', 'NAME@VERSION requires --reveal', {
+      suggestions: [sh`mesoctl secret show ${name}`],
+    });
+  return withSession(flags, async (session) => {
+    if (flags.reveal) return reveal(reference, format, session);
+    const { console, nowMs } = session;
+    const secret = await fetchSecret(name, session);
+    if (format === 'name') return console.print(`${name}\n`);
+    const uses = await fetchUsesOrWarn(name, flags, session);
+    if (format === 'json' || format === 'yaml')
+      return console.print(await formatJsonOrYaml(format, secretToJson(secret, uses)));
+    return console.print(describeSecret(secret, uses, nowMs() / 1000));
+  });
+}
+
+async function reveal(reference: SecretReference, format: OutputFormat, session: SecretSession): Promise<void> {
+  const { client, console } = session;
+  const { name, value, version } = await callSecretsApi(session, (options) => client.readSecret(reference, options));
+  const bytes = Buffer.from(value);
+  const text = isUtf8(bytes) ? bytes.toString() : null;
+  if (format === 'json' || format === 'yaml')
+    return console.print(
+      await formatJsonOrYaml(format, { name, version, value: text, base64: bytes.toString('base64') }),
+    );
+  if (console.columns === undefined) return console.print(bytes);
+  if (text === null)
+    throw new MesoError('REFUSED', `the value of ${name} is binary: redirect it to a file, or add --json for base64`);
+  return console.print(text.endsWith('\n') ? text : `${text}\n`);
+}
+
+function describeSecret(secret: SecretInfo, uses: readonly SecretUse[] | undefined, now: number): string {
+  const { name, roles = [], version, versions = [] } = secret;
+  const versionRows = versions.map(({ created_at, created_by = '', from_version, lost, version: number }) => [
+    String(number),
+    formatTimeAndAge(created_at, now),
+    created_by,
+    lost === true ? 'lost' : from_version === undefined ? '' : `rollback to ${from_version}`,
+  ]);
+  const useRows = (uses ?? []).map((use) => [
+    formatSecretUsers([use]),
+    use.role,
+    ON_CHANGE[use.onChange],
+    use.running.map((one) => `version ${one.version} in ${formatCountWithNoun(one.instances, 'instance')}`).join(', '),
+    use.unavailable === undefined ? ((use.update && `update ${use.update.state}`) ?? '') : 'new tasks wait',
+  ]);
+  const lostText = `the masters cannot decrypt the value. Set it again: ${sh`mesoctl secret set ${name}`}`;
+  return formatDetailFields(
+    `${name} version ${version}`,
+    [
+      ['problem', versions[0]?.lost === true ? lostText : undefined],
+      ['roles', roles.join(', ')],
+      ['used by', uses?.length === 0 ? 'no app or job' : undefined],
+    ],
+    [
+      { title: 'Versions', lines: formatTable(['VERSION', 'CREATED', 'BY', 'NOTE'], versionRows) },
+      {
+        title: 'Used by',
+        lines: useRows.length === 0 ? [] : formatTable(['NAME', 'ROLE', 'ON CHANGE', 'RUNNING', 'NOTE'], useRows),
+      },
+    ],
+  );
+}
+
+/** Returns undefined after a warning if the scheduler cannot be queried, because the secrets are still worth printing. */
+async function fetchUsesOrWarn(
+  name: string | undefined,
+  flags: ServicesSessionFlags,
+  session: SecretSession,
+): Promise<readonly SecretUse[] | undefined> {
+  const usage = await fetchSecretUsage(name, flags, session);
+  if (!(usage instanceof MesoError)) return usage?.uses ?? [];
+  session.console.printMessage(`warning: cannot list the apps and jobs that use secrets: ${usage.message}`);
+  return undefined;
+}
