@@ -9,10 +9,12 @@ import { type ImageInput, parseImageOptions } from '../launch/request/image-requ
 import { parseEnvironment } from '../launch/request/task-request.js';
 import { parseVolumeName } from '../launch/request/task-volume.js';
 import { parseCpus } from '../launch/task-resources.js';
+import { withAppSecrets } from '../secret/secret-edit.js';
+import { loadSecretInput, type TaskSecretFlags } from '../secret/secret-input.js';
 import { buildAppCommandFields, parseGracePeriodSeconds } from './app-request.js';
 import { applyVolumeFlags, type VolumeInput } from './volume-request.js';
 
-export interface AppEditInput extends ImageInput, VolumeInput {
+export interface AppEditInput extends ImageInput, VolumeInput, TaskSecretFlags {
   /** The new command. An empty list leaves it unchanged. */
   readonly words: readonly string[];
   readonly image?: string | undefined;
@@ -45,6 +47,7 @@ export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): Ap
   if (empty !== undefined) throw invalidFlagError(`--${empty}`, 'must not be empty');
   const env = (input.env ?? []).map((text) => removalOf(text) ?? variableOf(text, ownEnv));
   const labels = (input.label ?? []).map((text) => removalOf(text) ?? labelOf(text));
+  const secrets = loadSecretInput(input, { canRemove: true });
   const imageSemantics = input.imageSemantics ?? (image === undefined ? undefined : 'auto');
   const changesContainer =
     (image ?? input.volumes) !== undefined || definedImageOptionKeys(parseImageOptions(input, true)).length > 0;
@@ -58,19 +61,20 @@ export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): Ap
     ...(gpus === undefined ? {} : { gpus }),
     ...(user === undefined ? {} : { user }),
   };
-  if (Object.keys(plain).length + env.length + labels.length + words.length === 0 && !changesContainer)
+  if (Object.keys(plain).length + env.length + labels.length + words.length === 0 && !changesContainer && !secrets)
     throw new MesoError('BAD_INPUT', 'nothing to set: specify a change, such as --mem 512 or --env MODE=fast', {
       suggestions: ['mesoctl app set --help'],
     });
   return (spec) => {
     const container = editContainer(spec, input);
-    return {
+    const change = {
       ...plain,
       ...(words.length === 0 ? {} : buildAppCommandFields(words, container.docker?.parameters ?? [])),
       ...(changesContainer ? { container } : {}),
       ...(env.length === 0 ? {} : { env: withSettings(spec.env, env) }),
       ...(labels.length === 0 ? {} : { labels: withSettings(spec.labels, labels) }),
     };
+    return withAppSecrets(change, secrets, spec);
   };
 }
 

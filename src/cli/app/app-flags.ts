@@ -1,6 +1,7 @@
 /** The flags of `app run` that describe the app. */
 import { taskFlags } from '../launch/request/task-flags.js';
 import { Flags } from '../oclif.js';
+import { taskSecretFlags } from '../secret/secret-flags.js';
 import { userFlag } from '../services/services-flags.js';
 
 // An app has its name as an argument; the other omitted flags apply only to single tasks.
@@ -17,6 +18,7 @@ const {
 export const appFlags = {
   ...shared,
   ...userFlag,
+  ...taskSecretFlags(),
   port: Flags.string({
     summary: 'named host port, with an optional fixed number: http, http:8080',
     helpValue: 'NAME[:NUMBER]',

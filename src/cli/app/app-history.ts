@@ -5,6 +5,7 @@ import { sh } from '../../base/text/shell-word.js';
 import type { App } from '../../services/core/model.js';
 import { describeSecretChanges } from '../../services/core/secrets/secret-messages.js';
 import { withinTimeout } from '../cluster/session.js';
+import { formatFileDiff } from '../config-files/describe-files.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
 import { formatTable } from '../output/table.js';
 import { withServicesSession } from '../services/services-session.js';
@@ -12,7 +13,7 @@ import { appDisplayName, findApp } from './app-name.js';
 import { formatAppSpecDiff } from './describe-change.js';
 import type { AppShowFlags } from './show-app.js';
 
-export function showHistory(name: string, flags: AppShowFlags): Promise<void> {
+export function showHistory(name: string, flags: AppShowFlags & { readonly diff: boolean }): Promise<void> {
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async ({ cluster, console, nowMs, services }) => {
     const { id, versions } = await withinTimeout(cluster.timeoutMs, 'the history', async (signal) => {
@@ -30,7 +31,11 @@ export function showHistory(name: string, flags: AppShowFlags): Promise<void> {
       message === change ? '' : (message ?? ''),
     ]);
     const heads = ['VERSION', { head: 'AGE', align: 'right' }, 'BY', 'CHANGE', 'MESSAGE'] as const;
-    await console.print(`${formatTable(heads, rows).join('\n')}\n`);
+    const [header, ...lines] = formatTable(heads, rows);
+    const body = lines.map((line, i) => `${line}\n${flags.diff ? (records[i]?.file_diff ?? '') : ''}`);
+    await console.print(`${header}\n${body.join('')}`);
+    if (!flags.diff && records.some(({ file_diff }) => file_diff !== null))
+      console.hint(`\nChanged lines of files: ${sh`mesoctl app history ${appDisplayName(id)} --diff`}`);
     if (records.length > 1) console.hint(`\nRoll back: ${sh`mesoctl app rollback ${appDisplayName(id)} VERSION`}`);
   });
 }
@@ -43,8 +48,14 @@ function historyRecords(versions: readonly App[]) {
     message: app.by?.message ?? null,
     change: changeText(versions[at + 1], app),
     secret_versions: app.secretVersions ?? {},
+    file_diff: fileDiffText(versions[at + 1], app),
     definition: app.spec,
   }));
+}
+
+function fileDiffText(before: App | undefined, { spec }: App): string | null {
+  const lines = before === undefined ? [] : formatFileDiff(before.spec, spec);
+  return lines.length === 0 ? null : `${lines.join('\n')}\n`;
 }
 
 function changeText(before: App | undefined, { lastConfigChangeAt, secretVersions, spec, version }: App): string {

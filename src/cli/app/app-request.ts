@@ -10,6 +10,7 @@ import type { HealthInput } from '../launch/request/health-request.js';
 import { parseImageOptions } from '../launch/request/image-request.js';
 import { parseDockerParamFlag } from '../launch/request/runtime-request.js';
 import { parseTaskRequest, type TaskRequest, type TaskRequestInput } from '../launch/request/task-request.js';
+import { withAppSecrets } from '../secret/secret-edit.js';
 import { commandFromArgs } from '../task/command-args.js';
 import { applyVolumeFlags, type VolumeInput } from './volume-request.js';
 
@@ -52,7 +53,7 @@ export function buildAppDefinition(id: string, input: AppDefinitionInput, env: N
     parseImageOptions(input, hasImage),
   );
   const { cpus, disk, gpus = 0, mem } = request.amounts;
-  return withoutEmpty({
+  const app = withoutEmpty({
     id,
     ...buildAppCommandFields(input.words, parameters),
     instances,
@@ -81,6 +82,7 @@ export function buildAppDefinition(id: string, input: AppDefinitionInput, env: N
     ),
     taskKillGracePeriodSeconds: parseGracePeriodSeconds(input.grace),
   });
+  return withAppSecrets(app, input.secrets);
 }
 
 function parsePort(text: string): NamedPort {

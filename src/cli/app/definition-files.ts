@@ -2,16 +2,23 @@
  * Reads app and job definitions from YAML or JSON files. A file's errors are reported together, with line and column,
  * before the cluster is contacted.
  */
+import { dirname } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { type AppOrJobDefinition, parseDefinitionDocument } from '../../services/spec/read-files.js';
 import type { FieldPath } from '../../services/spec/spec-errors.js';
 import { formatWarning } from '../../services/spec/warnings.js';
+import { FileInliner } from '../config-files/inline-files.js';
 import { readFlagInput, STDIN } from '../input/flag-file.js';
 import { type ParsedYamlDocument, parseYamlDocuments, yamlErrorAtOffset } from '../input/yaml-text.js';
 import { isMap, isScalar, isSeq, type Node, type YAMLMap } from '../yaml.js';
 
+export type LocatedDefinition = AppOrJobDefinition & {
+  /** Prefixes a message with the position of the first of `paths` that the file has, or else of the definition. */
+  readonly locate: (paths: readonly FieldPath[], message: string) => string;
+};
+
 export interface DefinitionWithFile {
-  readonly definition: AppOrJobDefinition;
+  readonly definition: LocatedDefinition;
   /** File name for messages. */
   readonly file: string;
 }
@@ -30,7 +37,7 @@ export async function readDefinitionFiles(
   const found: DefinitionWithFile[] = [];
   for (const path of paths) {
     const file = path === STDIN ? 'stdin' : path;
-    const definitions = parseDefinitions(await readFlagInput('FILE', path), file, warn);
+    const definitions = parseDefinitions(await readFlagInput('FILE', path), file, warn, baseDirectoryOf(path));
     if (definitions.length === 0) throw new MesoError('BAD_INPUT', `${file} defines no apps or jobs`);
     found.push(...definitions.map((definition) => ({ definition, file })));
   }
@@ -43,25 +50,42 @@ export async function readDefinitionFiles(
   return found;
 }
 
-/** Parses the app and job definitions in a YAML file. Throws BAD_INPUT if any is invalid. */
-export function parseDefinitions(text: string, file: string, warn?: Warn): readonly AppOrJobDefinition[] {
-  const definitions: AppOrJobDefinition[] = [];
+/** Returns the directory that `from` is relative to. For stdin and for a pipe such as `<(COMMAND)`, it is the current one. */
+function baseDirectoryOf(path: string): string {
+  return path === STDIN || /^\/(dev\/(stdin$|fd\/)|proc\/self\/fd\/)/.test(path) ? '.' : dirname(path);
+}
+
+/** Parses the app and job definitions in a YAML file, and reads the files that they name from `directory`. Throws BAD_INPUT if any is invalid. */
+export function parseDefinitions(
+  text: string,
+  file: string,
+  warn?: Warn,
+  directory = '.',
+): readonly LocatedDefinition[] {
+  const definitions: LocatedDefinition[] = [];
   const errors: MesoError[] = [];
   let errorCount = 0;
   for (const written of parseYamlDocuments(text, file)) {
     const { lines } = written;
-    const textAt = (location: FieldPath) => textOf(nodeAt(written, location));
-    const read = parseDefinitionDocument(plainValue(written, file), textAt);
-    definitions.push(...read.definitions);
+    const inliner = new FileInliner(directory);
+    const textAt = (location: FieldPath) => textOf(nodeAt(written, inliner.writtenPath(location)));
+    const read = parseDefinitionDocument(inliner.inline(plainValue(written, file)), textAt);
     const locate = (at: FieldPath, why: string) =>
-      yamlErrorAtOffset({ file, lines }, nodeAt(written, at, true)?.range?.[0] ?? 0, why);
+      yamlErrorAtOffset({ file, lines }, nodeAt(written, inliner.writtenPath(at), true)?.range?.[0] ?? 0, why);
+    const exists = (at: FieldPath) => nodeAt(written, at) !== nodeAt(written, at.slice(0, -1));
+    for (const definition of read.definitions) {
+      const firstOf = (paths: readonly FieldPath[]) => paths.map((path) => [...definition.at, ...path]).find(exists);
+      definitions.push({ ...definition, locate: (paths, why) => locate(firstOf(paths) ?? definition.at, why).message });
+    }
     for (const warning of read.warnings) warn?.(locate(warning.at, formatWarning(warning)).message);
-    errorCount += read.errors.length;
-    for (const { at, why } of read.errors.slice(0, MAX_REPORTED_ERRORS - errors.length)) errors.push(locate(at, why));
+    const found = [...inliner.errors, ...read.errors];
+    errorCount += found.length;
+    for (const { at, why } of found.slice(0, MAX_REPORTED_ERRORS - errors.length)) errors.push(locate(at, why));
   }
   const [first] = errors;
   if (first === undefined) return definitions;
-  const shown = errors.map(({ message }) => message);
+  // An error in the entry of a directory is found once for each of its files.
+  const shown = [...new Set(errors.map(({ message }) => message))];
   if (errorCount > MAX_REPORTED_ERRORS) shown.push(`and ${errorCount - MAX_REPORTED_ERRORS} more`);
   throw new MesoError('BAD_INPUT', shown.join('\n'), { details: first.details });
 }

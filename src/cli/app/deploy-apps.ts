@@ -2,10 +2,14 @@
 
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
+import { hasFiles } from '../../services/spec/secrets/file-map.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
+import { formatFileDiff } from '../config-files/describe-files.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
+import { requireUsableSecrets } from '../secret/require-secrets.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import { fetchAppDefaults } from './app-defaults.js';
 import { appDisplayName } from './app-name.js';
 import { appToJson } from './app-rows.js';
 import { readDefinitionFiles } from './definition-files.js';
@@ -29,17 +33,18 @@ export async function deployApps(paths: readonly string[], flags: AppDeployFlags
   return withServicesSession(flags, async (session) => {
     for (const warning of warnings) session.console.printMessage(`warning: ${replaceControlChars(warning)}`);
     const { timeoutMs } = session.cluster;
-    const reports = await withinTimeout(timeoutMs, 'the list of apps', (signal) => session.services.apps(signal));
-    const reportsById = new Map(reports.map((report) => [report.id, report]));
-    const defaults = await withinTimeout(timeoutMs, 'the defaults of your account', (signal) =>
-      session.services.accountDefaults(signal),
+    const ids = apps.map(({ definition }) => definition.id);
+    const reports = await withinTimeout(timeoutMs, 'the list of apps', (signal) => fetchReports(ids, session, signal));
+    const { defaults, enforcesRole } = await fetchAppDefaults(ids, session);
+    const plans = apps.map((app) => planAppDeploy(app, reports, defaults, enforcesRole(app.definition.id)));
+    const jobModule = jobs.length > 0 ? await import('../job/deploy-jobs.js') : undefined;
+    const jobPlans = (await jobModule?.planJobs(jobs, session, defaults)) ?? [];
+    await requireUsableSecrets(
+      [...plans, ...jobPlans.map(({ locate, spec }) => ({ locate, spec: spec.run }))],
+      session.cluster,
     );
-    const plans = apps.map((app) => planAppDeploy(app, reportsById, defaults));
-    for (const { id, text } of plans) session.console.printMessage(`${appDisplayName(id)}: ${text}`);
-    if (jobs.length > 0) {
-      const { deployJobs } = await import('../job/deploy-jobs.js');
-      await deployJobs(jobs, session, { defaults, isDry: flags['dry-run'] });
-    }
+    printPlans(plans, session, flags);
+    await jobModule?.deployJobs(jobPlans, session, flags['dry-run']);
     const changed = plans.filter(({ hasChanges }) => hasChanges).map(({ json }) => json);
     if (flags['dry-run'] && changed.length > 0)
       await withinTimeout(timeoutMs, 'the response', (signal) =>
@@ -58,6 +63,28 @@ export async function deployApps(paths: readonly string[], flags: AppDeployFlags
       interrupts.close();
     }
   });
+}
+
+/** Returns the reports of all apps by id. Those in `ids` include the contents of their files, which the list omits. */
+async function fetchReports(
+  ids: readonly string[],
+  { services }: ServicesSession,
+  signal: AbortSignal,
+): Promise<ReadonlyMap<string, AppReport>> {
+  const reports = new Map((await services.apps(signal)).map((report) => [report.id, report]));
+  for (const id of ids.filter((one) => hasFiles(reports.get(one)?.spec ?? {}))) {
+    const report = await services.app(id, signal);
+    if (report === undefined) reports.delete(id);
+    else reports.set(id, report);
+  }
+  return reports;
+}
+
+function printPlans(plans: readonly AppDeployPlan[], { console }: ServicesSession, flags: AppDeployFlags): void {
+  for (const { before, id, spec, text } of plans) {
+    console.printMessage(`${appDisplayName(id)}: ${text}`);
+    if (flags['dry-run']) for (const line of formatFileDiff(before?.spec, spec)) console.printMessage(line);
+  }
 }
 
 function activeDeploymentOf(report: AppReport | undefined): string | undefined {

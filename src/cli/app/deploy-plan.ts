@@ -6,16 +6,19 @@ import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { buildInstanceCountRequest, type InstanceCount, instanceCountOf } from '../../services/spec/instance-count.js';
 import { readAppOrPod } from '../../services/spec/pods/read-pod.js';
+import { hasFiles } from '../../services/spec/secrets/file-map.js';
 import { withoutShortPortLabels } from '../../services/spec/short-forms.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { appDisplayName } from './app-name.js';
-import type { DefinitionWithFile } from './definition-files.js';
+import type { DefinitionWithFile, LocatedDefinition } from './definition-files.js';
 import { canUpdateWithoutRestart, describeChange } from './describe-change.js';
 
 export interface AppDeployPlan {
   readonly id: string;
   readonly json: object;
   readonly before: AppReport | undefined;
+  readonly spec: AppSpec;
+  readonly locate: LocatedDefinition['locate'];
   readonly text: string;
   readonly hasChanges: boolean;
 }
@@ -25,17 +28,20 @@ export function planAppDeploy(
   { definition, file }: DefinitionWithFile,
   reports: ReadonlyMap<string, AppReport>,
   defaults?: AccountDefaults,
+  enforceRole = false,
 ): AppDeployPlan {
-  const { id, json } = definition;
+  const { id, json, locate } = definition;
   const report = reports.get(id);
   const before = report?.state === 'deleting' ? undefined : report;
   const withInstances = before === undefined ? json : withExplicitCount(json, before.spec);
-  const whole =
-    before?.spec.rollout !== undefined && json.rollout === undefined
-      ? { ...withInstances, rollout: null }
-      : withInstances;
+  // The API keeps these keys if a request omits them, but a file is the whole definition.
+  const whole = {
+    ...withInstances,
+    ...(before?.spec.rollout !== undefined && { rollout: json.rollout ?? null }),
+    ...(before !== undefined && hasFiles(before.spec) && { files: json.files ?? null }),
+  };
   const read = (fields: typeof json): AppSpec => {
-    const spec = readAppOrPod(fields, { existing: before?.spec, isPartial: false, defaults });
+    const spec = readAppOrPod(fields, { existing: before?.spec, isPartial: false, defaults, enforceRole });
     if (!isSpecErrors(spec)) return spec;
     const why = spec.details.map(({ errors, path }) => `${path}: ${errors.join('; ')}`).join('\n');
     throw new MesoError('BAD_INPUT', `${file}: ${appDisplayName(id)}: ${why}`);
@@ -45,7 +51,8 @@ export function planAppDeploy(
   const staysUnlabelled =
     before !== undefined && unlabelled !== undefined && canUpdateWithoutRestart(before.spec, read(unlabelled));
   const sent = staysUnlabelled ? unlabelled : whole;
-  return { id, json: sent, before, ...describeChange(before, read(sent)) };
+  const spec = read(sent);
+  return { id, json: sent, before, spec, locate, ...describeChange(before, spec) };
 }
 
 /** Keeps the current instance count if the file omits it, because it is often set manually or by an autoscaler. */

@@ -13,7 +13,7 @@ import { replaceControlChars, truncateEnd } from '../../views/text/width.js';
 const MAX_CHANGES = 6;
 const MAX_VALUE = 40;
 /** Map fields, whose changes are listed by key without values. */
-const MAPS: ReadonlySet<string> = new Set(['env', 'labels', 'containers']);
+const MAPS: ReadonlySet<string> = new Set(['env', 'labels', 'containers', 'files', 'secrets']);
 const DERIVED_POD_FIELDS: ReadonlySet<string> = new Set<keyof AppSpec>([
   'cpus',
   'mem',
@@ -129,7 +129,7 @@ function restartText({ wanted }: AppReport, spec: AppSpec): string {
 }
 
 function describeField(key: string, before: unknown, after: unknown): string {
-  if (MAPS.has(key)) return `${key} ${namesOf(before as object, after as object)}`;
+  if (MAPS.has(key)) return `${key} ${namesOf(before ?? {}, after ?? {})}`;
   if (key === 'image') return `image ${imageText(before)} -> ${imageText(after)}`;
   if (isPlain(before) && isPlain(after)) return `${key} ${plain(before)} -> ${plain(after)}`;
   return key;

@@ -4,10 +4,14 @@ import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { absoluteId, validateAppId } from '../../services/spec/app-id.js';
-import { readApp } from '../../services/spec/read-app.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { type ReadAppOptions, readApp } from '../../services/spec/read-app.js';
+import { secretReferencesOf } from '../../services/spec/secrets/secret-references.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { withinTimeout } from '../cluster/session.js';
+import { requireUsableSecrets } from '../secret/require-secrets.js';
 import type { ServicesSessionFlags } from '../services/services-session.js';
+import { fetchAppDefaults } from './app-defaults.js';
 import { appDisplayName } from './app-name.js';
 import { type AppDefinitionInput, buildAppDefinition } from './app-request.js';
 import { appToJson } from './app-rows.js';
@@ -25,13 +29,25 @@ export async function runApp(name: string, input: AppDefinitionInput, flags: App
   const invalid = validateAppId(id);
   if (invalid !== undefined) throw new MesoError('BAD_INPUT', `"${name}": ${invalid}`);
   const app = buildAppDefinition(id, input, process.env);
-  const spec = readApp(app, { isPartial: false });
+  const hasSecrets = secretReferencesOf(validateApp(app)).length > 0;
+  return withChangeSession(flags, async (change) => {
+    if (hasSecrets) {
+      const { defaults, enforcesRole } = await fetchAppDefaults([id], change.session);
+      const spec = validateApp(app, { defaults, enforceRole: enforcesRole(id) });
+      await requireUsableSecrets([{ spec }], change.session.cluster);
+    }
+    return run(id, app, change, flags);
+  });
+}
+
+function validateApp(app: object, options: Pick<ReadAppOptions, 'defaults' | 'enforceRole'> = {}): AppSpec {
+  const spec = readApp(app, { ...options, isPartial: false });
   if (isSpecErrors(spec))
     throw new MesoError(
       'BAD_INPUT',
       spec.details.map(({ errors, path }) => `${path.slice(1)}: ${errors.join('; ')}`).join('\n'),
     );
-  return withChangeSession(flags, (change) => run(id, app, change, flags));
+  return spec;
 }
 
 async function run(id: string, app: object, change: ChangeSession, flags: AppRunFlags): Promise<number> {

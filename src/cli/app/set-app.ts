@@ -1,7 +1,10 @@
 /** Implements `app set`: updates fields of an app from flags, reports what restarts, and waits for the deployment. */
 import { MesoError } from '../../base/error.js';
 import { readApp } from '../../services/spec/read-app.js';
+import { hasFiles } from '../../services/spec/secrets/file-map.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
+import { formatFileDiff } from '../config-files/describe-files.js';
+import { requireUsableSecrets } from '../secret/require-secrets.js';
 import { type AppEditInput, parseAppEdit } from './app-edit.js';
 import { appDisplayName } from './app-name.js';
 import { type AppChangeFlags, changeAppAndWait } from './change-apps.js';
@@ -14,7 +17,10 @@ export interface AppSetFlags extends AppChangeFlags {
 /** Updates an app from the flags of `app set` and returns the exit status. */
 export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): Promise<number> {
   const edit = parseAppEdit(input, process.env);
-  return changeAppAndWait(name, flags, async (report, { console, services }, signal) => {
+  return changeAppAndWait(name, flags, async (listed, { cluster, console, services }, signal) => {
+    // The list of apps omits the contents of files.
+    const report = hasFiles(listed.spec) ? await services.app(listed.id, signal) : listed;
+    if (report === undefined) throw new MesoError('NOT_FOUND', `${appDisplayName(listed.id)} was deleted`);
     const { id, spec, state, version } = report;
     const shown = appDisplayName(id);
     if (state === 'deleting') throw new MesoError('NOT_FOUND', `${shown} is being deleted`);
@@ -28,10 +34,12 @@ export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): P
       const why = after.errors.map(({ at, why }) => `${at.join('.')}: ${why}`).join('\n');
       throw new MesoError('BAD_INPUT', `${shown}: ${why}`);
     }
+    await requireUsableSecrets([{ spec: after }], cluster);
     const { hasChanges, text } = describeChange(report, after);
     console.printMessage(`${shown}: ${text}`);
     if (!hasChanges) return undefined;
     if (flags['dry-run']) {
+      for (const line of formatFileDiff(spec, after)) console.printMessage(line);
       await services.checkApps([{ ...change, id }], { force: flags.force, isPartial: true }, signal);
       return undefined;
     }

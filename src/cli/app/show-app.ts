@@ -14,6 +14,7 @@ import type { AppReport } from '../../services/http/reports.js';
 import { suggestCommandForProblem } from '../../views/fields/health/problems.js';
 import { isOutdated, outdatedText } from '../../views/fields/services/app.js';
 import { withinTimeout } from '../cluster/session.js';
+import { formatFileTable } from '../config-files/describe-files.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
 import { formatTable } from '../output/table.js';
 import { buildImageDetailFields, effectiveImageSemantics } from '../services/image-fields.js';
@@ -92,6 +93,7 @@ export function describeApp(report: AppReport, now: number): string {
   const headline = `${appDisplayName(report.id)} ${state}, ${ready} of ${wanted} ready`;
   const sections: DetailSection[] = [
     { title: 'Instances', lines: instanceLines(instances, now) },
+    { title: 'Files', lines: formatFileTable(spec) },
     { title: 'Volumes', lines: formatVolumeTable(report) },
     { title: 'Secrets', lines: formatSecretTable(report.secrets, spec.role) },
   ];

@@ -1,38 +1,61 @@
 /** Submits the jobs in the files of `app deploy`. Unlike apps, they have no deployment to wait for. */
 import { MesoError } from '../../base/error.js';
 import { isDeepEqual } from '../../services/core/apps/configuration.js';
+import type { JobReport } from '../../services/http/reports.js';
 import { nextJobDueTime } from '../../services/jobs/due-times.js';
+import type { JobSpec } from '../../services/jobs/job-spec.js';
 import { nextDue } from '../../services/jobs/schedule/next-due.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import { jobWarnings } from '../../services/spec/jobs/job-warnings.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { formatWarning } from '../../services/spec/warnings.js';
 import { dueTimeText } from '../../views/fields/services/job.js';
-import type { DefinitionWithFile } from '../app/definition-files.js';
+import type { DefinitionWithFile, LocatedDefinition } from '../app/definition-files.js';
 import { withinTimeout } from '../cluster/session.js';
+import { formatFileDiff } from '../config-files/describe-files.js';
 import type { ServicesSession } from '../services/services-session.js';
 import { normalizeJobDefinition } from './normalize-job.js';
 
-export async function deployJobs(
+interface JobDeployPlan extends Pick<LocatedDefinition, 'id' | 'json' | 'locate'> {
+  readonly known: JobReport | undefined;
+  readonly spec: JobSpec;
+}
+
+/** Validates the jobs against their stored definitions, and changes nothing. */
+export async function planJobs(
   found: readonly DefinitionWithFile[],
   { cluster, console, nowMs, services }: ServicesSession,
-  { defaults, isDry }: { readonly defaults: AccountDefaults; readonly isDry: boolean },
-): Promise<void> {
-  const request = <T>(send: (signal: AbortSignal) => Promise<T>) =>
-    withinTimeout(cluster.timeoutMs, 'the response', send);
-  const jobs = [];
-  for (const {
-    definition: { id, json },
-    file,
-  } of found) {
-    const known = await request((signal) => services.job(id, signal));
+  defaults: AccountDefaults,
+): Promise<readonly JobDeployPlan[]> {
+  const jobs: JobDeployPlan[] = [];
+  for (const { definition, file } of found) {
+    const { id, locate } = definition;
+    const known = await withinTimeout(cluster.timeoutMs, 'the response', (signal) => services.job(id, signal));
+    const { files, pullSecret } = known?.spec.run ?? {};
+    // The API keeps these keys if a request omits them, but a file is the whole definition.
+    const run = {
+      ...(files && { files: null }),
+      ...(pullSecret && { pull_secret: null }),
+      ...(definition.json.run as object),
+    };
+    const json = { ...definition.json, run };
     const spec = normalizeJobDefinition(json, nowMs(), { before: known?.spec, defaults });
     if (isSpecErrors(spec))
       throw new MesoError('BAD_INPUT', `${file}: ${id}: ${spec.errors.map(({ why }) => why).join('; ')}`);
     for (const warning of jobWarnings(json, spec))
       console.printMessage(`warning: ${file}: ${id}: ${formatWarning(warning)}`);
-    jobs.push({ id, json, known, spec });
+    jobs.push({ id, json, known, locate, spec });
   }
+  return jobs;
+}
+
+export async function deployJobs(
+  jobs: readonly JobDeployPlan[],
+  { cluster, console, nowMs, services }: ServicesSession,
+  isDry: boolean,
+): Promise<void> {
+  const request = <T>(send: (signal: AbortSignal) => Promise<T>) =>
+    withinTimeout(cluster.timeoutMs, 'the response', send);
   for (const { id, json, known, spec } of jobs) {
     const hasChanged = known === undefined || !isDeepEqual(known.spec, spec);
     const what = known === undefined ? 'new job' : hasChanged ? 'changed job' : 'no changes';
@@ -41,5 +64,6 @@ export async function deployJobs(
     const dueAt = isDry && hasChanged ? nextJobDueTime(spec, nowMs(), nextDue) : report?.nextDueAt;
     const next = dueAt === undefined ? '' : `, next at ${dueTimeText(dueAt, spec.schedules)}`;
     console.printMessage(`${id}: ${what}${next}.`);
+    if (isDry) for (const line of formatFileDiff(known?.spec.run, spec.run)) console.printMessage(line);
   }
 }

@@ -1,6 +1,7 @@
 /** Flags that describe a job's task: those of `task launch`, minus the ones that do not apply to jobs. */
 import { taskFlags } from '../launch/request/task-flags.js';
 import { Flags } from '../oclif.js';
+import { taskSecretFlags } from '../secret/secret-flags.js';
 import { userFlag } from '../services/services-flags.js';
 
 const {
@@ -22,6 +23,7 @@ const {
 export const jobFlags = {
   ...flags,
   ...userFlag,
+  ...taskSecretFlags(),
   role: Flags.string({
     summary: 'role to allocate resources from (*, or the only role of your account)',
     helpValue: 'ROLE',

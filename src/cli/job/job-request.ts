@@ -5,6 +5,7 @@ import { invalidFlagError } from '../args/bad-flag.js';
 import { parseImageOptions } from '../launch/request/image-request.js';
 import type { TaskRequestInput } from '../launch/request/task-request.js';
 import { parseVolumeName } from '../launch/request/task-volume.js';
+import { withJobSecrets } from '../secret/secret-edit.js';
 
 export interface JobInput extends TaskRequestInput {
   /** Number of retries after a failure. */
@@ -17,7 +18,7 @@ type Json = Readonly<Record<string, unknown>>;
 const AMOUNTS = ['cpus', 'mem', 'disk', 'gpus'] as const;
 
 /** Builds the `run` section of a job. Throws BAD_INPUT that names the flag. */
-export function buildJobRunSpec({ killAfter, retries, ...input }: JobInput, env: NodeJS.ProcessEnv): Json {
+export function buildJobRunSpec({ killAfter, retries, secrets, ...input }: JobInput, env: NodeJS.ProcessEnv): Json {
   if (input.volumes?.some((text) => parseVolumeName(text) !== undefined))
     throw invalidFlagError(
       '--volume',
@@ -28,7 +29,7 @@ export function buildJobRunSpec({ killAfter, retries, ...input }: JobInput, env:
   const { docker, type, volumes } = (container ?? {}) as { docker?: Json; type?: string; volumes?: readonly Json[] };
   if (type !== 'DOCKER' && (input.dockerParams ?? []).length > 0)
     throw invalidFlagError('--docker-param', 'requires a container of type DOCKER in a job: add --runtime docker');
-  return {
+  const built = {
     ...run,
     artifacts: fetch,
     ...(docker === undefined
@@ -41,6 +42,7 @@ export function buildJobRunSpec({ killAfter, retries, ...input }: JobInput, env:
     ...(retries === undefined ? {} : { retries }),
     ...(killAfter === undefined ? {} : { timeout: killAfter }),
   };
+  return withJobSecrets(built, secrets);
 }
 
 /**
@@ -63,12 +65,12 @@ export function updateJobRunSpec(run: Json, input: JobInput, ownEnv: NodeJS.Proc
   const keepsHostUser =
     (stored.docker ?? stored.ucr) !== undefined && (input.hostUser ?? input.imageSemantics) === undefined;
   const { args, cmd, docker, env, hostUser, ucr, ...others } = buildJobRunSpec(
-    { ...input, image, words: hasWords ? input.words : ['true'] },
+    { ...input, image, secrets: undefined, words: hasWords ? input.words : ['true'] },
     ownEnv,
   );
   const isDefault = (key: string) => AMOUNTS.some((amount) => amount === key && input[amount] === undefined);
   const isEmpty = (value: unknown) => value === undefined || (Array.isArray(value) && value.length === 0);
-  return {
+  const updated = {
     ...run,
     ...(hasWords ? { args, cmd } : {}),
     ...(keepsHostUser || hostUser === undefined ? {} : { hostUser }),
@@ -76,6 +78,7 @@ export function updateJobRunSpec(run: Json, input: JobInput, ownEnv: NodeJS.Proc
     ...Object.fromEntries(Object.entries(others).filter(([key, value]) => !isDefault(key) && !isEmpty(value))),
     env: { ...(run.env as Json), ...(env as Json | undefined) },
   };
+  return withJobSecrets(updated, input.secrets, run);
 }
 
 /** Returns the arguments for one run of an existing job. A single word with whitespace runs under `/bin/sh`. */

@@ -26,6 +26,7 @@ import { streamTaskLogs, type TaskLogSink } from '../task/task-logs.js';
 import { checkJobId, findRun, parseJobRunReference } from './job-name.js';
 import { buildJobRunSpec, type JobInput, jobRunArgs } from './job-request.js';
 import { jobRunToJson, RUN_OUTCOME_PHRASES } from './job-rows.js';
+import { requireJobSecrets } from './job-secrets.js';
 import { remedyForRun } from './run-remedy.js';
 import { fetchJob } from './show-job.js';
 
@@ -51,8 +52,11 @@ export function runJob(id: string, input: JobInput, given: readonly string[], fl
         suggestions: [sh`mesoctl job run ${id} -- COMMAND`, 'mesoctl job list'],
       });
     return followNewRun(session, flags, async () => {
-      if (known === undefined)
-        await request((signal) => services.putJob(id, { id, run: buildJobRunSpec(input, process.env) }, signal));
+      if (known === undefined) {
+        const job = { id, run: buildJobRunSpec(input, process.env) };
+        if (input.secrets !== undefined) await requireJobSecrets(job, undefined, session);
+        await request((signal) => services.putJob(id, job, signal));
+      }
       const how =
         known === undefined
           ? {}

@@ -13,6 +13,7 @@ import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { checkJobId } from './job-name.js';
 import { buildJobRunSpec, type JobInput, updateJobRunSpec } from './job-request.js';
+import { requireJobSecrets } from './job-secrets.js';
 
 export interface JobScheduleFlags extends ServicesSessionFlags {
   readonly cron: string;
@@ -28,7 +29,8 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
   checkJobId(id);
   const invalid = validateSchedule({ cron: flags.cron, timezone: flags.timezone ?? 'UTC' }, Date.now());
   if (invalid !== undefined) throw new MesoError('BAD_INPUT', invalid.message);
-  return withServicesSession(flags, async ({ cluster, console, services }) => {
+  return withServicesSession(flags, async (session) => {
+    const { cluster, console, services } = session;
     const { timeoutMs } = cluster;
     const known = await withinTimeout(timeoutMs, 'the response', (signal) => services.job(id, signal));
     const hasCommand = input.words.length > 0 || input.image !== undefined;
@@ -41,6 +43,7 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
       ? updateJobRunSpec(stored.run as Record<string, unknown>, input, process.env)
       : buildJobRunSpec(input, process.env);
     const job = { id, ...stored, run, schedules: [scheduleFrom(flags, known?.spec.schedules[0])] };
+    if (input.secrets !== undefined) await requireJobSecrets(job, known?.spec, session);
     const report = await withinTimeout(timeoutMs, 'the response', (signal) => services.putJob(id, job, signal));
     if (isSuspended(report))
       console.printMessage(`${id} stays suspended. After ${sh`mesoctl job resume ${id}`} it runs at:`);

@@ -9,6 +9,7 @@ import { dueTimeText, scheduleText } from '../../views/fields/services/job.js';
 import type { AppLogFlags } from '../app/app-logs.js';
 import type { AppShowFlags } from '../app/show-app.js';
 import { withinTimeout } from '../cluster/session.js';
+import { formatFileTable } from '../config-files/describe-files.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
 import { formatTable } from '../output/table.js';
 import { buildImageDetailFields, effectiveImageSemantics } from '../services/image-fields.js';
@@ -78,7 +79,10 @@ export function describeJob({ nextDueAt, runs, spec }: JobReport, nowMs: number)
     { head: 'AGE', align: 'right' },
     'MESSAGE',
   ] as const;
-  const sections: DetailSection[] = [{ title: 'Runs', lines: rows.length === 0 ? [] : formatTable(heads, rows) }];
+  const sections: DetailSection[] = [
+    { title: 'Files', lines: formatFileTable(spec.run) },
+    { title: 'Runs', lines: rows.length === 0 ? [] : formatTable(heads, rows) },
+  ];
   return formatDetailFields(
     `${spec.id} ${last === undefined ? 'has not run yet' : `last run ${last.state}`}`,
     [

@@ -1,4 +1,4 @@
-/** Queries agents for capabilities that offers do not show: the containerizer for `--runtime`, and named networks. */
+/** Queries agents for capabilities that offers do not show: the containerizer for `--runtime`, named networks and secrets. */
 import { type AgentClient, addressOfOffer } from '../../client/agent-client.js';
 import { type AgentEndpoint, createAgentClient } from '../../client/agent-endpoint.js';
 import type { OperatorClient } from '../../client/operator-client.js';
@@ -14,6 +14,7 @@ export interface RequiredAgentCapabilities {
   readonly runtime: Runtime | undefined;
   /** Names of the container networks that the agent must provide. */
   readonly networks: readonly string[];
+  readonly secrets?: boolean | undefined;
 }
 
 type CapabilityCheck = (agent: AgentEndpoint, required: RequiredAgentCapabilities) => Promise<boolean>;
@@ -29,9 +30,12 @@ const FLAG = 'containerizers';
 export function getRequiredAgentCapabilities({
   network,
   runtime,
-}: Pick<TaskRequest, 'network' | 'runtime'>): RequiredAgentCapabilities | undefined {
+  usesSecrets: secrets,
+}: Pick<TaskRequest, 'network' | 'runtime' | 'usesSecrets'>): RequiredAgentCapabilities | undefined {
   const networks = runtime?.name === 'docker' ? [] : network.names;
-  return runtime === undefined && networks.length === 0 ? undefined : { runtime: runtime?.name, networks };
+  return runtime === undefined && networks.length === 0 && !secrets
+    ? undefined
+    : { runtime: runtime?.name, networks, secrets };
 }
 
 /**
@@ -61,7 +65,7 @@ export async function chooseOfferFromCapableAgent(
 }
 
 /** Returns a capability check that queries each agent only once for identical tasks. */
-export function cachedCapabilityCheck(cluster: Pick<OperatorClient, 'accessToAgent'>): CapabilityCheck {
+export function cachedCapabilityCheck(cluster: Pick<OperatorClient, 'accessToAgent' | 'find'>): CapabilityCheck {
   const results = new Map<string, Promise<boolean>>();
   return (agent, required) => {
     const key = `${formatAddress(agent)} ${JSON.stringify(required)}`;
@@ -114,12 +118,13 @@ function endpointOfAgent({ agent_info, pid }: master.Response_GetAgents_Agent): 
 
 /** Whether the agent has the capabilities. Returns false if it does not respond. */
 async function hasCapabilities(
-  cluster: Pick<OperatorClient, 'accessToAgent'>,
+  cluster: Pick<OperatorClient, 'accessToAgent' | 'find'>,
   agent: AgentEndpoint,
-  { networks, runtime }: RequiredAgentCapabilities,
+  { networks, runtime, secrets }: RequiredAgentCapabilities,
 ): Promise<boolean> {
   const client = createAgentClient(cluster, agent, { timeoutMs: TIMEOUT_MS });
   try {
+    if (secrets && !(await supportsSecrets(cluster, agent))) return false;
     if (runtime !== undefined && !(await findRuntimes(client)).includes(runtime)) return false;
     if (networks.length === 0) return true;
     const offered = await findNetworks(client);
@@ -129,6 +134,11 @@ async function hasCapabilities(
   } finally {
     client.close();
   }
+}
+
+async function supportsSecrets(cluster: Pick<OperatorClient, 'find'>, { agentId }: AgentEndpoint): Promise<boolean> {
+  const { matches = [] } = await cluster.find({ kind: 'AGENTS', reference: agentId }, { timeoutMs: TIMEOUT_MS });
+  return matches.some(({ agent }) => agent?.agent_id.value === agentId && agent.supports_secrets === true);
 }
 
 async function findRuntimes(client: AgentClient): Promise<readonly string[]> {

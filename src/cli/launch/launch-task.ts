@@ -9,6 +9,7 @@ import { InterruptSignalListener, SIGPIPE_NUMBER } from '../input/interrupts.js'
 import { createTaskOutputWriter } from '../task/output.js';
 import type { LaunchSpec } from './launch-part.js';
 import { combineTaskExitStatuses, describePlacements } from './report-result.js';
+import { withTaskSecrets } from './request/secret-request.js';
 import { parseTaskRequest, type TaskRequestInput } from './request/task-request.js';
 import { buildLaunchSpec } from './requested-launch.js';
 import { type ConsoleFlags, openTaskConsole, type TaskConsole } from './task-console.js';
@@ -30,7 +31,10 @@ const INTERRUPT_STAGES = 2;
 /** Launches the task that the flags describe and returns the exit status. */
 export function launchTask(input: TaskRequestInput, options: LaunchOptions): Promise<number> {
   const { instances, interactive, tty } = options;
-  const request = parseTaskRequest(input, { userName: currentUserName(), env: process.env });
+  const request = withTaskSecrets(
+    parseTaskRequest(input, { userName: currentUserName(), env: process.env }),
+    input.secrets,
+  );
   if (instances !== undefined && (interactive || tty))
     throw invalidFlagError('--instances', 'cannot be used with -i or -t, which attach to a single task');
   return run((console) => buildLaunchSpec(request, { console, instances }), {

@@ -54,10 +54,11 @@ function portsOf(others: Resources | undefined): readonly number[] {
 
 /** Describes the required containerizer and networks, which the master does not track. */
 function requirementsText(request: PlacementRequirements): string {
-  const { networks = [], runtime } = getRequiredAgentCapabilities(request) ?? {};
+  const { networks = [], runtime, secrets } = getRequiredAgentCapabilities(request) ?? {};
   const wanted = [
     ...(runtime === undefined ? [] : [`--containerizers=${runtime}`]),
     ...networks.map((name) => `the network ${name}`),
+    ...(secrets ? ['support for secrets'] : []),
   ];
   return wanted.length === 0 ? '' : ` on an agent with ${wanted.join(' and ')}`;
 }

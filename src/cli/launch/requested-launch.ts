@@ -37,6 +37,11 @@ function instanceOf(request: TaskRequest, number: number): TaskRequest {
 
 function planOf(request: TaskRequest, console: TaskConsole | undefined): TaskPlan {
   const { command, dockerSemantics, image, name, network, useRevocable } = request;
+  const labels = [
+    ...(console?.task.labels?.labels ?? []),
+    ...(dockerSemantics ? dockerSemanticsLabels(dockerSemantics) : []),
+    ...(request.labels ?? []),
+  ];
   return {
     label: name,
     wanted: buildRequestedResources(request, useRevocable),
@@ -50,9 +55,7 @@ function planOf(request: TaskRequest, console: TaskConsole | undefined): TaskPla
       kill_policy: request.killPolicy,
       max_completion_time: request.maxCompletionTime,
       ...console?.task,
-      ...(dockerSemantics && {
-        labels: { labels: [...(console?.task.labels?.labels ?? []), ...dockerSemanticsLabels(dockerSemantics)] },
-      }),
+      ...(labels.length > 0 && { labels: { labels } }),
       container: buildTaskContainerInfo(request, hostPorts, console?.task.container),
     }),
   };

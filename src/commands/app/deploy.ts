@@ -9,7 +9,7 @@ export default class AppDeploy extends BaseCommand {
   static override description = [
     'A YAML or JSON file can define multiple apps, pods or groups, using Marathon fields or their short forms.',
     'First prints what will change and restart. If "instances" is omitted, an app keeps its current count. Ctrl-C',
-    'only stops waiting.',
+    'only stops waiting. --dry-run also prints a diff of the configuration files.',
   ].join('\n');
   static override examples = [
     'mesoctl app deploy web.yaml',
@@ -20,7 +20,7 @@ export default class AppDeploy extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app show APP · mesoctl app rollback APP',
     exits:
-      '1 failed or rolled back · 2 bad file · 5 no services · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
+      '1 failed or rolled back · 2 bad file · 3 no such secret · 5 no services · 6 another rollout is in progress · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;

@@ -1,5 +1,6 @@
 import { showFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
+import { Flags } from '../../cli/oclif.js';
 import { appArgs, servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Lists the versions of an app. */
@@ -16,7 +17,10 @@ export default class AppHistory extends BaseCommand {
   };
   static override baseFlags = servicesFlags;
   static override args = appArgs;
-  static override flags = showFlags;
+  static override flags = {
+    diff: Flags.boolean({ summary: 'print the changed lines of configuration files below each version' }),
+    ...showFlags,
+  };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(AppHistory);

@@ -18,13 +18,13 @@ export default class AppRun extends BaseCommand {
     "mesoctl app run hello --port http -- 'python3 -m http.server $PORT'",
     "mesoctl app run web --port http --health-http /health -n 3 -- './serve --port $PORT_HTTP'",
     'mesoctl app run cache --image redis:7 --publish 6379 --mem 1G',
-    'mesoctl app run db --image postgres:16 -e POSTGRES_PASSWORD -v pgdata:/var/lib/postgresql/data',
+    'mesoctl app run db --image postgres:16 --secret POSTGRES_PASSWORD=db -v pgdata:/var/lib/postgresql/data',
   ];
   static override usage = 'NAME [flags] -- COMMAND [ARG...]';
   static override helpExtras = {
     next: 'mesoctl app logs -f NAME · mesoctl app scale NAME N · mesoctl app delete NAME',
     exits:
-      '1 it never ran, or keeps exiting · 2 bad flag · 5 no services · 6 the name is taken · 7 not placed or not ready within --timeout (the rollout continues)',
+      '1 it never ran, or keeps exiting · 2 bad flag · 3 no such secret · 5 no services · 6 the name is taken · 7 not placed or not ready within --timeout (the rollout continues)',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;

@@ -3,13 +3,14 @@ import { membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { imageFlags, imageInputFromFlags, taskFlags } from '../../cli/launch/request/task-flags.js';
 import { Flags } from '../../cli/oclif.js';
+import { taskSecretFlags } from '../../cli/secret/secret-flags.js';
 import { appArgs, rolloutFlags, servicesFlags } from '../../cli/services/services-flags.js';
 
 const settings = { helpValue: 'NAME=VALUE', multiple: true, multipleNonGreedy: true } as const;
 
 /** Updates an app from flags instead of a definition file. */
 export default class AppSet extends BaseCommand {
-  static override summary = 'Update an app: image, command, resources, environment or labels.';
+  static override summary = 'Update an app: image, command, resources, environment, secrets, files or labels.';
   static override description = [
     'Omitted settings are unchanged. Prints what will change and restart, then waits until the app is ready; Ctrl-C',
     "only stops waiting. The next app deploy resets the app to its file's definition.",
@@ -23,7 +24,7 @@ export default class AppSet extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl app history APP · mesoctl app rollback APP',
     exits:
-      '1 failed or rolled back · 2 bad flag · 3 no such app, or ambiguous · 5 no services · 6 another rollout is in progress, or it is a pod · 7 not ready within --timeout (the rollout continues)',
+      '1 failed or rolled back · 2 bad flag · 3 no such app or secret, or ambiguous · 5 no services · 6 another rollout is in progress, or it is a pod · 7 not ready within --timeout (the rollout continues)',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = servicesFlags;
@@ -49,6 +50,7 @@ export default class AppSet extends BaseCommand {
       summary: 'set an environment variable; NAME alone copies your value, NAME- removes it',
     }),
     label: Flags.string({ ...settings, summary: 'set a label; NAME- removes it' }),
+    ...taskSecretFlags({ canRemove: true }),
     ...rolloutFlags,
     ...membershipFlags,
   };

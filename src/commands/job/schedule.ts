@@ -3,6 +3,7 @@ import { BaseCommand } from '../../cli/base-command.js';
 import { jobFlags } from '../../cli/job/job-flags.js';
 import { loadTaskInputFromFlags } from '../../cli/launch/request/task-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
+import { taskSecretFlags } from '../../cli/secret/secret-flags.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Creates a scheduled job or changes its schedule. */
@@ -19,13 +20,14 @@ export default class JobSchedule extends BaseCommand {
   static override usage = 'NAME --cron PATTERN [flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {
     next: 'mesoctl job show NAME · mesoctl job run NAME',
-    exits: '2 bad pattern or zone · 3 no such job · 5 no services',
+    exits: '2 bad pattern or zone · 3 no such job or secret · 5 no services',
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = { job: Args.string({ description: 'job name (a-z, 0-9, "-" and ".")', required: true }) };
   static override flags = {
     ...jobFlags,
+    ...taskSecretFlags({ canRemove: true }),
     cron: Flags.string({
       summary: 'minute, hour, day of the month, month, day of the week',
       helpValue: 'PATTERN',
@@ -42,7 +44,7 @@ export default class JobSchedule extends BaseCommand {
   async run(): Promise<void> {
     const { before, after } = splitAtDoubleDash(this.argv);
     const { args, flags } = await this.parse(JobSchedule, [...before]);
-    const input = await loadTaskInputFromFlags(flags, after ?? []);
+    const input = await loadTaskInputFromFlags(flags, after ?? [], { canRemove: true });
     const { scheduleJob } = await import('../../cli/job/schedule-job.js');
     await scheduleJob(args.job, { ...input, role: flags.role, retries: flags.retries }, flags);
   }

@@ -3,6 +3,7 @@ import { clientFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
 import { loadTaskInputFromFlags, taskFlags } from '../../cli/launch/request/task-flags.js';
 import { Flags } from '../../cli/oclif.js';
+import { taskSecretFlags } from '../../cli/secret/secret-flags.js';
 
 /** Runs tasks on the cluster, in the foreground by default. */
 export default class TaskLaunch extends BaseCommand {
@@ -33,6 +34,7 @@ export default class TaskLaunch extends BaseCommand {
   static override baseFlags = clientFlags;
   static override flags = {
     ...taskFlags,
+    ...taskSecretFlags(),
     file: Flags.string({
       char: 'f',
       summary: 'task, task list or task group in mesos-execute format; JSON or YAML, - for stdin',

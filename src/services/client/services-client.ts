@@ -133,7 +133,7 @@ export class ServicesClient {
 
   /** Returns the settings of all groups, including groups that have only defaults. */
   async groups(signal: AbortSignal): Promise<readonly GroupSettings[]> {
-    return flattenGroups((await this.#request({ path: '/v2/groups' }, signal)) as GroupJson);
+    return flattenGroups((await this.#request({ path: '/v2/groups?embed=group.groups' }, signal)) as GroupJson);
   }
 
   /** Updates a group. Anything that `note` omits, including the group's apps, is unchanged. */

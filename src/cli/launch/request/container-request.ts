@@ -30,7 +30,12 @@ function imageOf(
   hostPorts: readonly number[],
 ): Partial<mesos.ContainerInfo> {
   if (image === undefined) return {};
-  return runtime === undefined ? { mesos: { image } } : { docker: buildDockerInfo(runtime, image, network, hostPorts) };
+  if (runtime === undefined) return { mesos: { image } };
+  // DockerInfo has no field for a pull secret, so the agent reads it from the Mesos image.
+  return {
+    docker: buildDockerInfo(runtime, image, network, hostPorts),
+    ...(image.docker?.config && { mesos: { image } }),
+  };
 }
 
 /** Builds the network infos. For Docker they name only user-defined networks, and the ports go into DockerInfo. */

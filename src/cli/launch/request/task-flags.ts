@@ -3,6 +3,7 @@ import { isRejection } from '../../../base/rejection.js';
 import { invalidFlagError } from '../../args/bad-flag.js';
 import { invalidFlagFileError, readFlagInput, STDIN } from '../../input/flag-file.js';
 import { Flags } from '../../oclif.js';
+import { loadSecretInput, type TaskSecretFlags } from '../../secret/secret-input.js';
 import { DEFAULT_CPUS, DEFAULT_DISK, DEFAULT_MEM } from '../task-resources.js';
 import { parseEnvFile } from './env-file.js';
 import type { HealthInput } from './health-request.js';
@@ -164,7 +165,7 @@ export function imageInputFromFlags(flags: ImageFlags): ImageInput {
   };
 }
 
-interface TaskFlags extends ImageFlags {
+interface TaskFlags extends ImageFlags, TaskSecretFlags {
   readonly args?: boolean | undefined;
   readonly image?: string | undefined;
   readonly 'image-secret-file'?: string | undefined;
@@ -198,10 +199,11 @@ interface TaskFlags extends ImageFlags {
   readonly 'health-start-period'?: string | undefined;
 }
 
-/** Builds the task input from flags, reading the files of `--env-file` and `--image-secret-file`. Throws BAD_INPUT. */
+/** Builds the task input from flags, reading the files that they name. `canRemove` is for updates of a definition. Throws BAD_INPUT. */
 export async function loadTaskInputFromFlags(
   flags: TaskFlags,
   words: readonly string[],
+  { canRemove = false } = {},
 ): Promise<Omit<TaskRequestInput, 'role'>> {
   const { name, cpus, mem, disk, resources, env, image, network: networks, publish, uri, user, volume } = flags;
   checkStdin(flags);
@@ -213,6 +215,7 @@ export async function loadTaskInputFromFlags(
     words,
     image,
     imageSecret,
+    secrets: loadSecretInput(flags, { canRemove }),
     mustPull: flags.pull === 'always',
     runtime: flags.runtime,
     dockerParams: flags['docker-param'],

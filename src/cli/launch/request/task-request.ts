@@ -10,6 +10,7 @@ import type { DockerSemantics } from '../../../wire/docker-semantics.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { validateRole } from '../../../wire/validation/roles.js';
 import { unwrapParsedFlag } from '../../args/bad-flag.js';
+import type { SecretInput } from '../../secret/secret-input.js';
 import { type ProcessInput, parseTaskProcess } from '../task-process.js';
 import { parseTaskResources, type RequestedResources, type ResourceInput } from '../task-resources.js';
 import { type HealthInput, parseHealthCheck } from './health-request.js';
@@ -27,6 +28,9 @@ export interface TaskRequest extends RequestedResources {
   /** The external container runtime. Undefined selects the agent's built-in containerizer. */
   readonly runtime?: RuntimeRequest | undefined;
   readonly volumes?: readonly mesos.Volume[] | undefined;
+  readonly labels?: readonly mesos.Label[] | undefined;
+  /** Whether the task has secrets or files, which agents of earlier releases do not support. */
+  readonly usesSecrets?: boolean | undefined;
   readonly network: TaskNetwork;
   /** Whether the task's CPUs and memory are revocable. */
   readonly useRevocable?: boolean | undefined;
@@ -43,6 +47,8 @@ export interface TaskRequestInput extends NetworkInput, ResourceInput, ProcessIn
   readonly image?: string | undefined;
   /** Contents of a Docker configuration file with registry credentials. */
   readonly imageSecret?: string | undefined;
+  /** Secrets and files. `parseTaskRequest` ignores them, because tasks, apps and jobs each have their own form. */
+  readonly secrets?: SecretInput | undefined;
   /** Whether to check the registry even if the agent has the image. */
   readonly mustPull?: boolean | undefined;
   /** Values of `--volume`; see `parseTaskVolume`. */

@@ -1,0 +1,55 @@
+/** Formats the `files` of an app, a pod or a job as a table, and their changes as a unified diff. Pure. */
+import { formatCountWithNoun } from '../../base/text/format.js';
+import type { FileMap } from '../../services/spec/common-spec.js';
+import { defaultModeOf, fileBytesOf } from '../../services/spec/secrets/file-map.js';
+import { type SpecWithSecrets, secretSourceOf } from '../../services/spec/secrets/secret-references.js';
+import { formatTable } from '../output/table.js';
+import { diffLines } from './line-diff.js';
+import { isText } from './local-files.js';
+
+interface DescribedFile {
+  readonly mode: string;
+  /** The secret's name, or the kind and size of the content. */
+  readonly summary: string;
+  readonly bytes: Buffer;
+  readonly isText: boolean;
+}
+
+/** Returns a table of the files, or no lines if there are none. */
+export function formatFileTable(spec: SpecWithSecrets): readonly string[] {
+  const files = [...describeFiles(spec)].sort(([left], [right]) => (left < right ? -1 : 1));
+  const rows = files.map(([path, { mode, summary }]) => [path, mode, summary]);
+  return rows.length === 0 ? [] : formatTable(['PATH', 'MODE', 'CONTENT'], rows);
+}
+
+/** Returns the lines of a diff of all files that differ. `before` is undefined for a new app or job. */
+export function formatFileDiff(before: SpecWithSecrets | undefined, after: SpecWithSecrets): readonly string[] {
+  const [oldFiles, newFiles] = [before && describeFiles(before), describeFiles(after)];
+  return [...new Set([...(oldFiles?.keys() ?? []), ...newFiles.keys()])].sort().flatMap((path) => {
+    const [old, now] = [oldFiles?.get(path), newFiles.get(path)];
+    const label = (file: DescribedFile | undefined) =>
+      file ? `${path} (${file.summary}, mode ${file.mode})` : '/dev/null';
+    if (old !== undefined && now !== undefined && label(old) === label(now) && old.bytes.equals(now.bytes)) return [];
+    // A file that becomes a secret probably contained one, so its old content is not printed either.
+    const hasLines = old?.isText !== false && now?.isText !== false;
+    const hunks = hasLines ? diffLines(old?.bytes.toString() ?? '', now?.bytes.toString() ?? '') : [];
+    return [`--- ${label(old)}`, `+++ ${label(now)}`, ...hunks];
+  });
+}
+
+/** Returns the files by path. A file of one container of a pod has the path `CONTAINER:PATH`. */
+function describeFiles(spec: SpecWithSecrets): ReadonlyMap<string, DescribedFile> {
+  const describe = (prefix: string, files: FileMap = {}) =>
+    Object.entries(files).map(([path, file]): [string, DescribedFile] => {
+      const { mode = defaultModeOf(file), secret } = file;
+      const bytes = Buffer.from(fileBytesOf(file));
+      const hasText = secret === undefined && isText(bytes);
+      const size = `${hasText ? '' : 'binary, '}${formatCountWithNoun(bytes.length, 'byte')}`;
+      const summary = secret === undefined ? size : `secret ${secretSourceOf(spec, secret)}`;
+      return [`${prefix}${path}`, { mode, summary, bytes, isText: hasText }];
+    });
+  return new Map([
+    ...describe('', spec.files),
+    ...(spec.pod?.containers ?? []).flatMap(({ files, name }) => describe(`${name}:`, files)),
+  ]);
+}

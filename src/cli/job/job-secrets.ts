@@ -1,0 +1,18 @@
+/** Checks the secrets of a job that flags describe. */
+import type { JobSpec } from '../../services/jobs/job-spec.js';
+import { isSpecErrors } from '../../services/spec/spec-errors.js';
+import { fetchAppDefaults } from '../app/app-defaults.js';
+import { requireUsableSecrets } from '../secret/require-secrets.js';
+import type { ServicesSession } from '../services/services-session.js';
+import { normalizeJobDefinition } from './normalize-job.js';
+
+/** Throws NOT_FOUND if a run could not get one of its secrets. The scheduler reports any other error in the definition. */
+export async function requireJobSecrets(
+  job: object,
+  before: JobSpec | undefined,
+  session: ServicesSession,
+): Promise<void> {
+  const { defaults } = await fetchAppDefaults([], session);
+  const spec = normalizeJobDefinition(job, session.nowMs(), { before, defaults });
+  if (!isSpecErrors(spec)) await requireUsableSecrets([{ spec: spec.run }], session.cluster);
+}
