@@ -13,6 +13,7 @@ export {
   type Node,
   parseAllDocuments,
   parseDocument,
+  visit,
   YAMLMap,
 } from 'yaml';
 

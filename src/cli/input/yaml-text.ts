@@ -1,7 +1,7 @@
 /** Parses hand-written or pasted YAML and JSON, and reports errors with their line and column. */
 
 import { MesoError } from '../../base/error.js';
-import { type Document, isScalar, LineCounter, parseAllDocuments, parseDocument } from '../yaml.js';
+import { type Document, isPair, isScalar, LineCounter, parseAllDocuments, parseDocument, visit } from '../yaml.js';
 import { resolveAliases } from './yaml-aliases.js';
 
 export interface ParsedYamlDocument {
@@ -19,18 +19,44 @@ export function parseYamlDocument(text: string, file: string): ParsedYamlDocumen
 
 /** Parses all non-empty documents, with `<<` merge keys enabled and aliases resolved. Throws BAD_INPUT. */
 export function parseYamlDocuments(text: string, file: string): readonly ParsedYamlDocument[] {
-  const lines = new LineCounter();
-  const options = { lineCounter: lines, merge: true, prettyErrors: false, uniqueKeys: false };
   // Files joined with `cat` may each have a byte order mark, which the parser would treat as content.
   const unmarked = text.replaceAll('\n\uFEFF', '\n');
-  const documents = parseAllDocuments(unmarked.replaceAll('\u00A0', ' '), options);
-  // Empty input has no documents.
-  if (!Array.isArray(documents)) return [];
+  const { documents, lines } = parseKeepingFileContents(unmarked);
   for (const { errors } of documents)
     for (const error of errors) throw yamlErrorAtOffset({ file, lines }, error.pos[0], error.message);
   resolveIn(documents, { file, lines });
   const isEmpty = ({ contents }: Document) => contents === null || (isScalar(contents) && contents.value === null);
   return documents.filter((document) => !isEmpty(document)).map((document) => ({ document, lines }));
+}
+
+/** Reads non-breaking spaces as spaces, except in the `content` of a definition's `files`, which must keep every character. */
+function parseKeepingFileContents(text: string) {
+  const parse = (source: string) => {
+    const lines = new LineCounter();
+    const options = { lineCounter: lines, merge: true, prettyErrors: false, uniqueKeys: false };
+    return { documents: [...parseAllDocuments(source, options)], lines };
+  };
+  const spaced = text.replaceAll('\u00A0', ' ');
+  const parsed = parse(spaced);
+  if (spaced === text) return parsed;
+  const hasKey = (pair: unknown, key: string) => isPair(pair) && isScalar(pair.key) && pair.key.value === key;
+  let restored = '';
+  for (const document of parsed.documents)
+    visit(document, {
+      Scalar(side, { range }, ancestors) {
+        if (
+          range &&
+          side === 'value' &&
+          hasKey(ancestors.at(-1), 'content') &&
+          ancestors.some((one) => hasKey(one, 'files'))
+        )
+          restored += spaced.slice(restored.length, range[0]) + text.slice(range[0], range[1]);
+      },
+    });
+  if (restored === '') return parsed;
+  const exact = parse(restored + spaced.slice(restored.length));
+  // Errors mean that the content is indented with non-breaking spaces, so it was pasted from a web page.
+  return exact.documents.every(({ errors }) => errors.length === 0) ? exact : parsed;
 }
 
 /** Parses a document without normalizing it, so that it can be written back. `merge` enables `<<` merge keys. */
