@@ -21,6 +21,7 @@ const VERBS = ['launch', 'run', 'deploy', 'list', 'show', 'logs', 'scale', 'watc
 const SINGLE_COMMANDS = ['top', 'ui', 'why', 'events', 'dev', 'simulate', 'emulate', 'doctor', 'completion'];
 /** Auxiliary and rarely used command groups, which share one line at the end of root help. */
 const TOOL_NOUNS: ReadonlySet<string> = new Set([
+  'role',
   'offer',
   'image',
   'services',
@@ -46,7 +47,7 @@ export class MesoctlHelp extends Help {
       ...columns([...this.#nounRows(), ...singleRows(this.#commands())]),
       '',
       'GLOBAL  -c CONTEXT  --master HOST:PORT[,...]  --json  --timeout DUR  --color WHEN  --debug',
-      `MORE    mesoctl COMMAND --help · mesoctl help ${HELP_TOPICS.map(({ name }) => name).join('|')} · man mesoctl`,
+      `MORE    COMMAND --help · mesoctl help ${HELP_TOPICS.map(({ name }) => name).join('|')} · man mesoctl`,
     ].join('\n');
   }
 
@@ -151,7 +152,7 @@ function singleRows(all: readonly Command.Loadable[]): Row[] {
   const commands = all.filter(({ id }) => !id.includes(':'));
   const tools = [...new Set(all.map(({ id }) => id.split(':')[0] ?? ''))].filter((noun) => TOOL_NOUNS.has(noun));
   const words = [commands.map(({ id }) => id), tools].filter((row) => row.length > 0).map((row) => row.join(' '));
-  return words.map((row, i): Row => [row, i === words.length - 1 ? 'more, each with --help' : '']);
+  return words.map((row, i): Row => [row, i === words.length - 1 ? 'more commands' : '']);
 }
 
 /** Rewraps a description, ignoring the line breaks within its paragraphs. */

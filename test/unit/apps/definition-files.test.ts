@@ -85,10 +85,11 @@ describe('app and job definition files', () => {
 
   test('tolerate CRLF, non-breaking spaces, empty documents and loosely typed values', () => {
     const text = sample('web.yaml');
-    const clean = parseDefinitions(text, 'web.yaml');
-    expect(parseDefinitions(text.replaceAll('\n', '\r\n'), 'web.yaml')).toEqual(clean);
-    expect(parseDefinitions(text.replaceAll(': ', ':\u00A0'), 'web.yaml')).toEqual(clean);
-    expect(parseDefinitions(`${text}\n---\n`, 'web.yaml')).toEqual(clean);
+    const read = (source: string) => parseDefinitions(source, 'web.yaml').map(({ locate: _, ...data }) => data);
+    const clean = read(text);
+    expect(read(text.replaceAll('\n', '\r\n'))).toEqual(clean);
+    expect(read(text.replaceAll(': ', ':\u00A0'))).toEqual(clean);
+    expect(read(`${text}\n---\n`)).toEqual(clean);
     const [app] = parseDefinitions('{"id": " web ", "cmd": "x", "cpus": "0.5", "env": {"A": null}}', 'web.json');
     expect(app?.json).toMatchObject({ id: '/web', cpus: 0.5, env: { A: '' } });
   });

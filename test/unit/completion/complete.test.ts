@@ -100,7 +100,7 @@ describe('complete', () => {
     ['x', []],
     ['task ', ['kill', 'launch', 'list']],
     ['task frob ', []],
-    ['help ', ['completion', 'master', 'task', 'why', 'flags', 'filters', 'exit-codes', 'environment']],
+    ['help ', ['completion', 'master', 'task', 'why', 'flags', 'filters', 'secrets', 'exit-codes', 'environment']],
     ['help task k', ['kill']],
     ['completion ', ['bash', 'zsh', 'fish']],
     ['completion f', ['fish']],

@@ -1,6 +1,7 @@
 /** The data keys that encrypt the values of secrets. In a secured cluster, each is sealed with a CA key. */
 import { randomBytes } from 'node:crypto';
 import { type Rejection, reject } from '../../../base/rejection.js';
+import { sh } from '../../../base/text/shell-word.js';
 import type { CertificateAuthority } from '../../../security/certificates/certificate.js';
 import { sealDataKey, unsealDataKey } from '../../../security/certificates/seal.js';
 import { AES_KEY_BYTES, decrypt, encrypt } from '../../../security/secrets/aes-gcm.js';
@@ -86,7 +87,7 @@ export class DataKeys {
         : 'is damaged: its ciphertext fails the integrity check';
     return reject(
       'conflict',
-      `version ${version} of secret ${name} ${cause}. Set it again with: mesoctl secret set ${name}`,
+      `version ${version} of secret ${name} ${cause}. Set it again with: ${sh`mesoctl secret set ${name}`}`,
     );
   }
 
