@@ -1,11 +1,23 @@
 /** Task volumes and secrets on a real agent: what the task sees, and what APIs and logs reveal. */
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { agentOf, callAgent, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { SecretDirectory } from '../../src/runtime/state/secret-directory.js';
+import { fileModesLabels } from '../../src/wire/file-modes.js';
+import { agentOf, callAgent, Framework, startAgentCluster, Task } from '../e2e/agent-fixture.js';
 import { mesoctl } from '../e2e/cli-process.js';
-import { get, postJson } from '../harness/api.mjs';
+import { get, postJson, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
+import { commandTask, FakeDriver } from '../harness/fake-driver.js';
+import { until } from '../harness/process.mjs';
+import {
+  commandWithSecrets,
+  filesContaining,
+  secretReference,
+  secretVolume,
+  setSecret,
+} from '../harness/secret-messages.js';
 
 describe('task volumes', () => {
   let cluster: Cluster;
@@ -61,5 +73,160 @@ describe('task volumes', () => {
     await task.ended();
     await framework.tearDown();
     expect(readFileSync('/proc/self/mountinfo', 'utf8')).not.toContain(data);
+  });
+
+  describe('with secret references', () => {
+    const PASSWORD = 'plugh-plover';
+    const ALL_BYTES = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
+    const PW = secretReference('shop/db');
+    const HAS_PASSWORD = `[ \${#PW} = ${PASSWORD.length} ]`;
+    const hasValues = () =>
+      existsSync(new SecretDirectory(realpathSync(join(agentOf(cluster).workDir, 'runtime')), 'secret-values').path);
+
+    beforeAll(async () => {
+      const { url } = cluster.master;
+      await setSecret(url, 'shop/db', PASSWORD);
+      await setSecret(url, 'bytes', ALL_BYTES);
+      await setSecret(url, 'json', '{"user": "ann"}');
+      await setSecret(url, 'foreign', 'x', ['db']);
+    });
+
+    async function subscribe(): Promise<Framework> {
+      const framework = await Framework.subscribe(cluster, { user: 'nobody' });
+      onTestFinished(async () => void (await framework.tearDown()));
+      return framework;
+    }
+
+    it('keep values for checks and exec across an agent crash, only in memory and only while the task runs', async () => {
+      const framework = await subscribe();
+      const agent = agentOf(cluster);
+      const check = commandWithSecrets(`[ -e go ] && ${HAS_PASSWORD} && [ $NAME = ann ]`, {
+        NAME: secretReference('json', 'user'),
+      });
+      const info = {
+        container: {
+          type: 'MESOS',
+          volumes: [secretVolume('conf/pw', PW), secretVolume('bytes', secretReference('/bytes@1'))],
+        },
+        labels: { labels: fileModesLabels(new Map([['bytes', 0o440]])) },
+        health_check: {
+          type: 'COMMAND',
+          command: check,
+          delay_seconds: 0,
+          interval_seconds: 0.5,
+          grace_period_seconds: 600,
+        },
+      };
+      const script = `${HAS_PASSWORD} && stat -c '%a %U' conf/pw bytes; base64 -w0 bytes; echo ' ready'; sleep 1000`;
+      const task = await framework.start(commandWithSecrets(script, { PW }), { info });
+      await task.reaches('TASK_RUNNING');
+      await task.prints('ready');
+      expect(task.stdout).toBe(`400 nobody\n440 nobody\n${ALL_BYTES.toString('base64')} ready\n`);
+
+      await agent.kill();
+      await agent.restart();
+      writeFileSync(join(task.sandbox, 'go'), '');
+      await until('the check succeeds', async () => {
+        await framework.acknowledgeAll();
+        return task.statuses().some(({ healthy }) => healthy);
+      });
+      const exec = await mesoctl([
+        'task',
+        'exec',
+        '--master',
+        cluster.master.address,
+        task.id,
+        '--',
+        'echo $PW; cat conf/pw',
+      ]);
+      expect(exec.stdout, exec.stderr).toBe(`${PASSWORD}\n${PASSWORD}`);
+
+      expect(await get(`${agent.url}/files/download?path=${task.sandbox}/conf/pw`)).toMatchObject({
+        status: 200,
+        text: '',
+      });
+      for (const { url } of [cluster.master, agent])
+        for (const { text } of [await get(`${url}/state`), await postJson(`${url}/api/v1`, { type: 'GET_STATE' })]) {
+          expect(text).toContain('shop/db');
+          expect(text + cluster.logs()).not.toMatch(new RegExp(`${PASSWORD}|${btoa(PASSWORD)}`));
+        }
+      expect([filesContaining(cluster.scratchDir, PASSWORD), hasValues()]).toEqual([[], true]);
+      await task.kill();
+      await task.ended();
+      expect(hasValues()).toBe(false);
+    });
+
+    it('give each task of a group its own secrets', async () => {
+      const framework = await subscribe();
+      const resources = scalars({ cpus: 0.1, mem: 32, disk: 1 });
+      const executor = {
+        type: 'DEFAULT',
+        executor_id: { value: 'pod' },
+        framework_id: framework.scheduler.frameworkId,
+        resources,
+      };
+      const members = {
+        variable: { command: commandWithSecrets(`${HAS_PASSWORD} && [ ! -e bytes ]`, { PW }) },
+        file: {
+          command: {
+            value: `[ "$PW$(stat -c %a%U bytes; base64 -w0 bytes)" = "400nobody\n${ALL_BYTES.toString('base64')}" ]`,
+          },
+          container: { type: 'MESOS', volumes: [secretVolume('bytes', secretReference('bytes'))] },
+        },
+      };
+      await framework.accept(({ agent_id }) => {
+        const tasks = Object.entries(members).map(([name, own]) => ({
+          name,
+          task_id: { value: name },
+          agent_id,
+          resources,
+          ...own,
+        }));
+        return [{ type: 'LAUNCH_GROUP', launch_group: { executor, task_group: { tasks } } }];
+      });
+      for (const id of Object.keys(members))
+        expect(await new Task(framework, id).ended()).toMatchObject({ state: 'TASK_FINISHED' });
+      expect(hasValues()).toBe(false);
+    });
+
+    it('carry 100 files of the largest size, and leave nothing if the launch fails', async () => {
+      const framework = await subscribe();
+      await setSecret(cluster.master.url, 'large', 'x'.repeat(65_536));
+      const names = Array.from({ length: 100 }, (_, i) => `F${i}`);
+      const large = secretReference('large');
+      const container = { type: 'MESOS', volumes: names.map((name) => secretVolume(name, large)) };
+      expect((await framework.run('cat F* | wc -c', { info: { container } })).task.stdout).toBe('6553600\n');
+      const { end } = await framework.run(
+        commandWithSecrets('true', Object.fromEntries(names.map((name) => [name, large]))),
+      );
+      expect(end).toMatchObject({ state: 'TASK_FAILED', message: expect.stringContaining('environment') });
+      expect(hasValues()).toBe(false);
+    });
+
+    it.each([
+      ['no secret foreign for role *', secretReference('foreign')],
+      ['nokey', secretReference('json', 'nokey')],
+      ['NUL byte', secretReference('bytes')],
+    ])('fail with TASK_ERROR and the reason: %s', async (reason, secret) => {
+      const { end } = await (await subscribe()).run(commandWithSecrets('true', { A: secret }));
+      expect(end).toMatchObject({
+        state: 'TASK_ERROR',
+        reason: 'REASON_TASK_INVALID',
+        message: expect.stringContaining(reason),
+      });
+    });
+
+    it('work for a scheduler on the old driver', async () => {
+      const driver = await (await FakeDriver.start(cluster.master.address)).register();
+      onTestFinished(() => driver.close());
+      const offer = await driver.offer();
+      const taskWith = (key: string) => ({
+        ...commandTask(offer, key, ''),
+        command: commandWithSecrets(`${HAS_PASSWORD} && [ $NAME = ann ]`, { PW, NAME: secretReference('json', key) }),
+      });
+      driver.launch([offer], [taskWith('nokey'), taskWith('user')]);
+      await driver.update('nokey', 'TASK_ERROR');
+      await driver.update('user', 'TASK_FINISHED');
+    });
   });
 });

@@ -91,6 +91,39 @@ describe.skipIf(!isCheckoutReadable)(
       });
     });
 
+    it.each([
+      ['host', 'conf/key', undefined],
+      ['image', '/run/secrets/key', { type: 'DOCKER', docker: { image: IMAGE } }],
+    ])(
+      'provides secrets and files on the file system of the %s, and hides the stored values',
+      async (id, path, image) => {
+        const call = JSON.stringify({ type: 'SET_SECRET', set_secret: { name: 'db', value: btoa('xyzzy') } });
+        host.run('curl', ['-sf', '--noproxy', '*', '--json', call, '127.0.0.1:5050/api/mesoctl/v1']);
+        const files = { [path]: { secret: 'db' }, 'site.conf': { content: 'hello' } };
+        const container = {
+          type: 'MESOS',
+          ...image,
+          volumes: [{ hostPath: '/dev/shm', containerPath: 'shm', mode: 'RO' }],
+        };
+        const app = {
+          id,
+          cmd: 'busybox sleep 1000',
+          cpus: 0.1,
+          mem: 32,
+          env: { PW: { secret: 'db' } },
+          files,
+          container,
+        };
+        writeFileSync(join(dir, 'app.json'), JSON.stringify(app));
+        const ran = await mesoctl('app', 'deploy', join(dir, 'app.json'));
+        expect(ran.status, ran.stderr).toBe(0);
+        const store = `shm/mesoctl-private-${NOBODY}`;
+        const script = `cd $MESOS_SANDBOX; echo $PW $(busybox cat ${path} site.conf) $(busybox stat -c %a ${path} site.conf); busybox ls ${store}`;
+        expect((await mesoctl('app', 'exec', id, '--', script)).stdout).toBe('xyzzy xyzzyhello 400 444\n');
+        expect(host.run('ls', [`/dev/${store}`])).toContain('secret-values');
+      },
+    );
+
     const publish = (name: string) =>
       mesoctl(
         'app',

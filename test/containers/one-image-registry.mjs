@@ -1,4 +1,5 @@
 // A registry on 127.0.0.1:5000 that serves one image under any name. The argument is the tar file of the image's only layer.
+// An optional second argument, USER:PASSWORD, makes the image private.
 import { createHash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -19,6 +20,11 @@ const mediaType = 'application/vnd.oci.image.manifest.v1+json';
 const manifest = JSON.stringify({ schemaVersion: 2, mediaType, config, layers: [layer] });
 
 createServer((request, response) => {
+  if (process.argv[3] !== undefined && request.headers.authorization !== `Basic ${btoa(process.argv[3])}`) {
+    response.writeHead(401, { 'www-authenticate': 'Basic realm="test"', 'content-type': 'application/json' });
+    response.end(JSON.stringify({ errors: [{ code: 'UNAUTHORIZED', message: 'authentication required' }] }));
+    return;
+  }
   const blob = blobs.get(request.url.split('/').at(-1));
   response.setHeader('Content-Type', blob === undefined ? mediaType : 'application/octet-stream');
   response.end(blob ?? manifest);

@@ -1,11 +1,14 @@
-/** Marathon apps with private images under our own containerizer: logins delivered by `fetch`, and the agent's credential helper. */
+/** Marathon apps with private images under our own containerizer: logins delivered by `fetch` or a pull secret, and the agent's credential helper. */
+
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { afterAll, beforeAll, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { Framework } from '../e2e/agent-fixture.js';
 import { requestApi, running } from '../e2e/services-fixture.js';
 import { type Cluster, freePorts, startCluster } from '../harness/cluster.mjs';
+import { filesContaining, secretReference, setSecret } from '../harness/secret-messages.js';
 import { tar } from '../unit/fetcher/archives.js';
 import { FakeRegistry } from '../unit/images/fake-registry.js';
 
@@ -20,7 +23,7 @@ beforeAll(async () => {
     { path: 'bin/busybox', data: readFileSync('/bin/busybox'), mode: 0o755 },
     { path: 'bin/sh', type: '2', linkPath: 'busybox' },
   ]);
-  for (const repository of ['task', 'helper']) registry.putImage(repository, '1', [layer]);
+  for (const repository of ['task', 'helper', 'stored']) registry.putImage(repository, '1', [layer]);
   // Each repository admits only the user of the same name.
   registry.guard = ({ headers, url = '' }, response) => {
     const [, root, repository] = url.split('/');
@@ -63,4 +66,34 @@ test('pulls with a login that is among the fetched files', async () => {
 
 test("pulls with the credentials of the agent's helper", async () => {
   await expectRunning('helper', []);
+});
+
+test('pulls with a pull secret, and reports a wrong password without revealing it', async () => {
+  const setLogin = (password: string) =>
+    setSecret(
+      cluster.master.url,
+      'login',
+      JSON.stringify({ auths: { [registry.name]: { auth: btoa(`stored:${password}`) } } }),
+    );
+  await setLogin('mistaken');
+  const framework = await Framework.subscribe(cluster);
+  const image = { type: 'DOCKER', docker: { name: `${registry.name}/stored:1`, config: secretReference('login') } };
+  const { end } = await framework.run('true', { info: { container: { type: 'MESOS', mesos: { image } } } });
+  await framework.tearDown();
+  expect(end.message).toContain(`check the credentials for ${registry.name}`);
+  expect(end.message + cluster.logs()).not.toMatch(new RegExp(`mistaken|${btoa('stored:mistaken')}`));
+
+  await setLogin('secret');
+  const container = { type: 'MESOS', docker: { image: image.docker.name, pullConfig: { secret: 'pull' } } };
+  const secrets = { pull: { source: 'login' } };
+  await requestApi(api, '/v2/apps', {
+    id: '/stored',
+    cmd: 'busybox sleep 600',
+    cpus: 0.1,
+    mem: 32,
+    container,
+    secrets,
+  });
+  await running(api, '/stored', 1);
+  expect(filesContaining(cluster.scratchDir, 'stored:secret')).toEqual([]);
 });

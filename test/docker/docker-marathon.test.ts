@@ -2,15 +2,27 @@
  * A task of type DOCKER as Marathon launches it: bridge network, a port from the offer, parameters, a health check,
  * environment variables and a volume.
  */
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+
+import { once } from 'node:events';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { Readable } from 'node:stream';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { fileModesLabels } from '../../src/wire/file-modes.js';
 import { startDocker } from '../contract/docker/engines.js';
 import { Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 import { until } from '../harness/process.mjs';
+import {
+  commandWithSecrets,
+  filesContaining,
+  secretReference,
+  secretVolume,
+  setSecret,
+} from '../harness/secret-messages.js';
+import { tar } from '../unit/fetcher/archives.js';
 
 const HOST_PORT = 31_007;
 const PORT = 8080;
@@ -64,7 +76,74 @@ describe('a Marathon Docker task', () => {
     // The default command is a shell, which exits because it has no input.
     expect((await framework.run({ shell: false }, { info })).end).toMatchObject({ state: 'TASK_FINISHED' });
   });
+
+  it("gets secrets as the image's user, and does not reveal them in its status", async () => {
+    await docker.docker.ask(
+      'POST',
+      `/images/create?${new URLSearchParams({ fromSrc: '-', repo: 'app', changes: 'USER app' })}`,
+      {},
+      appLayer(),
+    );
+    const bytes = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
+    await setSecret(cluster.master.url, 'bytes', bytes);
+    await setSecret(cluster.master.url, 'db', 'plugh-plover');
+    const PW = secretReference('db');
+    const volumes = [
+      secretVolume('/run/secrets/bytes', secretReference('bytes')),
+      secretVolume('/data/pw', PW),
+      { container_path: '/data', host_path: 'data', mode: 'RW' },
+    ];
+    const info = {
+      container: { type: 'DOCKER', docker: { image: 'app' }, volumes },
+      labels: { labels: fileModesLabels(new Map([['/data/pw', 0o440]])) },
+    };
+    const script = `[ $PW = $(busybox cat /data/pw) ] && busybox stat -c '%a %u %g' /data/pw /run/secrets/bytes; busybox base64 -w0 /run/secrets/bytes`;
+    const { task } = await framework.run(commandWithSecrets(script, { PW }), { info });
+    expect(task.stdout.trim()).toBe(`440 1234 50\n400 1234 50\n${bytes.toString('base64')}`);
+    const inspection = atob((await task.reaches('TASK_RUNNING')).data);
+    expect(inspection).toContain('MESOS_TASK_ID=');
+    expect(inspection).not.toContain('plugh-plover');
+    expect(filesContaining(cluster.scratchDir, 'plugh-plover')).toEqual([]);
+  });
+
+  it('pulls a private image with its pull secret', async () => {
+    writeFileSync(join(data, 'layer.tar'), appLayer());
+    const program = join(import.meta.dirname, '../containers/one-image-registry.mjs');
+    const registry = docker.host.start(process.execPath, [program, join(data, 'layer.tar'), 'me:right']);
+    onTestFinished(() => void registry.kill());
+    await once(registry.stdout as Readable, 'data');
+    const name = '127.0.0.1:5000/private:1';
+    const image = { type: 'DOCKER', docker: { name, config: secretReference('login') } };
+    const runWith = async (login: string) => {
+      await setSecret(
+        cluster.master.url,
+        'login',
+        JSON.stringify({ auths: { '127.0.0.1:5000': { auth: btoa(login) } } }),
+      );
+      return (
+        await framework.run('true', {
+          info: { container: { type: 'DOCKER', docker: { image: name }, mesos: { image } } },
+        })
+      ).end;
+    };
+    const { message } = await runWith('me:mistaken');
+    expect(message).toContain('check the credentials for 127.0.0.1:5000');
+    expect(message).not.toContain('mistaken');
+    const end = await runWith('me:right');
+    expect(end.state, end.message).toBe('TASK_FINISHED');
+  });
 });
+
+/** A layer with a shell and the user `app`. As in images built with Nix, /etc/passwd is a link. */
+function appLayer(): Buffer {
+  return tar([
+    { path: 'bin/', type: '5', mode: 0o755 },
+    { path: 'bin/busybox', data: readFileSync('/bin/busybox'), mode: 0o755 },
+    { path: 'bin/sh', type: '2', linkPath: 'busybox' },
+    { path: 'accounts', data: 'app:x:1234:50::/:/bin/sh\n' },
+    { path: 'etc/passwd', type: '2', linkPath: '../accounts' },
+  ]);
+}
 
 const VARIABLES = {
   MARATHON_APP_ID: '/shop/web',
