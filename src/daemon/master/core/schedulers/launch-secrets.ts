@@ -57,7 +57,7 @@ function listValidReferences(
       'invalid',
       `a task or executor may have at most ${max} secret references, but this one has ${uses.length}`,
     );
-  // An older agent would start a Docker container without its secret files, and ignores modes.
+  // An older agent fails a task with references, so it must not get the values. It would silently ignore modes.
   if (agent.supportsSecrets || (uses.length === 0 && modes === undefined)) return uses;
   const feature = uses.length > 0 ? 'secret references' : 'file modes';
   return reject('invalid', `agent ${agent.info.hostname} is too old for ${feature}: upgrade it, or use another agent`);
