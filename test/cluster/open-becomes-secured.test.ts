@@ -1,8 +1,10 @@
 /** Secures an open cluster with the steps of docs/security.md#from-an-open-cluster while its tasks keep running. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import Sqlite from 'better-sqlite3';
 import { afterAll, beforeAll, describe, expect } from 'vitest';
-import { bearer, type mesos, takeScalars } from '../../src/client/index.js';
+import { bearer, type mesos, OperatorClient, takeScalars } from '../../src/client/index.js';
+import { DATA_KEY_RECORDS } from '../../src/daemon/master/secrets/secret-records.js';
 import { CommandHost } from '../e2e/cli-process.js';
 import { SdkScheduler } from '../e2e/sdk-scheduler.js';
 import { type Cluster, type Daemon, startCluster } from '../harness/cluster.mjs';
@@ -21,6 +23,7 @@ const CLI_POLL = { pollMs: 200 };
 let cluster: Cluster;
 let masters: string;
 let framework: SdkScheduler;
+let unsealedKey: Buffer;
 /** The environment of a user who has never logged in. */
 let anonymousEnv: Readonly<Record<string, string>>;
 /** The environment of root on the first master. */
@@ -60,6 +63,23 @@ async function expectTasksToRun(env: Readonly<Record<string, string>>): Promise<
   await Promise.all(TASKS.map(check));
 }
 
+/** Sets a secret anonymously, always to the same value. Its version stays 1 unless the leader cannot decrypt it. */
+async function setSecret() {
+  const client = new OperatorClient({ masters });
+  const set = () => client.setSecret({ name: 'db', value: Buffer.from('example') }).catch(() => undefined);
+  return until('the secret is set', set, CLI_POLL).finally(() => client.close());
+}
+
+/** Saves a snapshot, and returns its bytes and its data keys. */
+async function saveSnapshot() {
+  const file = join(cluster.scratchDir, 'snapshot');
+  await must(['master', 'snapshot', 'save', file, '--force']);
+  const database = new Sqlite(file, { readonly: true });
+  const rows = database.prepare<[], Buffer>("SELECT value FROM secrets WHERE kind = 'secret-key'").pluck().all();
+  database.close();
+  return { bytes: readFileSync(file), keys: rows.flatMap((row) => DATA_KEY_RECORDS.decode(row) ?? []) };
+}
+
 async function restartAll(daemons: readonly Daemon[], args: readonly string[] = []): Promise<void> {
   for (const daemon of daemons) await daemon.restart(args);
 }
@@ -97,6 +117,7 @@ describe('securing an open cluster', () => {
   });
 
   step('secures the masters one by one, and still accepts and reports unauthenticated clients', async () => {
+    await setSecret();
     const file = join(cluster.scratchDir, 'cluster.pem');
     await must(['security', 'init', '--out', file], anonymousEnv);
     const args = ['--security', 'optional', '--security-file', file];
@@ -120,6 +141,9 @@ describe('securing an open cluster', () => {
       },
       { ...CLI_POLL, explain: () => cluster.logs() },
     );
+    // The other masters could not use a sealed key yet.
+    expect(await setSecret()).toMatchObject({ secret: { version: 1 }, unsealed: true });
+    unsealedKey = Buffer.from((await saveSnapshot()).keys[0]?.key ?? []);
     await restartAll(others, args);
     await until(
       'only the agents and the framework are reported as unauthenticated',
@@ -130,6 +154,13 @@ describe('securing an open cluster', () => {
       CLI_POLL,
     );
     await expectTasksToRun(anonymousEnv);
+  });
+
+  step('re-encrypts secrets with a sealed key, and leaves the unsealed one out of snapshots', async () => {
+    const isSealed = async () => (await saveSnapshot()).keys.every(({ sealed_by }) => sealed_by !== undefined);
+    await until('the unsealed key is deleted', isSealed, CLI_POLL);
+    expect((await saveSnapshot()).bytes.includes(unsealedKey)).toBe(false);
+    expect(await setSecret()).toMatchObject({ secret: { version: 1 }, unsealed: false });
   });
 
   step('secures the agents with a join token', async () => {
