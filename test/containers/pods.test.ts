@@ -1,11 +1,17 @@
-/** The lifecycle of a pod on a real agent, through the `app` commands and the Marathon API. */
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+/** The lifecycle of a pod, and secrets and files, on a real agent, through the `app` commands and the Marathon API. */
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { assertPresent } from '../../src/base/assert.js';
 import { mesoctl } from '../e2e/cli-process.js';
-import { requestApi, type ServicesCluster, startServicesCluster } from '../e2e/services-fixture.js';
+import {
+  killServices,
+  requestApi,
+  type ServicesCluster,
+  setSecret,
+  startServicesCluster,
+} from '../e2e/services-fixture.js';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 
@@ -48,8 +54,12 @@ interface SeenPod {
   readonly terminationHistory: readonly { readonly message: string }[];
 }
 
-let cluster: ServicesCluster | undefined;
+let cluster: ServicesCluster;
 const directory = mkdtempSync(join(tmpdir(), 'mesoctl-pods-'));
+
+beforeAll(async () => {
+  cluster = await startServicesCluster();
+});
 
 afterAll(async () => {
   await cluster?.stop();
@@ -57,7 +67,6 @@ afterAll(async () => {
 });
 
 test('a pod shares files, restarts as a whole when a container fails, and can be deleted', async () => {
-  cluster = await startServicesCluster();
   const { apis, logs, master } = cluster;
   const api = assertPresent(apis[0], 'there is a master');
   const app = (...args: string[]) => mesoctl(['app', ...args], { MESOCTL_MASTER: master.address });
@@ -100,4 +109,64 @@ test('a pod shares files, restarts as a whole when a container fails, and can be
   expect(await app('scale', 'site', '0')).toMatchObject({ status: 0 });
   expect(await app('delete', 'site')).toMatchObject({ status: 0 });
   expect(await (await requestApi(api, '/v2/pods/::status')).json()).toEqual([]);
+});
+
+test('an app, a pod and a job get the exact bytes, modes and owner of their secrets and files after a takeover', async () => {
+  const {
+    apis: [api = ''],
+    logs,
+    master,
+  } = cluster;
+  const out = join(directory, 'reports');
+  mkdirSync(out);
+  chmodSync(out, 0o777);
+  chmodSync(directory, 0o755);
+  const [password, key] = ['pä$$ "word"', 'line 1\nline 2\n'];
+  await setSecret(cluster, 'shop/db', password);
+  await setSecret(cluster, 'shop/key', key);
+  const allBytes = Buffer.from(Array.from({ length: 256 }, (_, i) => i)).toString('base64');
+  const env = { PASSWORD: { secret: 'shop/db' } };
+  const files = {
+    'tls/key': { secret: 'shop/key' },
+    shared: { secret: 'shop/key', mode: '0440' },
+    binary: { content: allBytes, encoding: 'base64' },
+    empty: { content: '' },
+  };
+  const describeFiles = `for f in ${Object.keys(files).join(' ')}; do chmod u+w $f; echo $(stat -c '%a %U' $f) $(base64 -w0 $f); done`;
+  const report = (name: string) =>
+    `(echo "$PASSWORD"; ${describeFiles}) > ${out}/.${name}; mv ${out}/.${name} ${out}/${name}; sleep 1000`;
+  const resources = { cpus: 0.1, mem: 32 };
+  const common = { user: 'nobody', files };
+  const definitions = [
+    { id: 'app', instances: 0, cmd: report('app'), env, ...resources, ...common },
+    {
+      id: 'pod',
+      instances: 0,
+      environment: env,
+      containers: [{ name: 'a', resources, exec: { command: { shell: report('pod') } } }],
+      ...common,
+    },
+    { id: 'job', run: { cmd: report('job'), env, ...resources, ...common } },
+  ];
+  const file = join(directory, 'secrets.json');
+  writeFileSync(file, JSON.stringify(definitions));
+  const { status, stderr } = await mesoctl(['app', 'deploy', file], { MESOCTL_MASTER: master.address });
+  expect(status, stderr).toBe(0);
+
+  await killServices(master);
+  await requestApi(api, '/v2/apps/app?force=true', { instances: 1 }, 'PUT');
+  const pod = (await (await requestApi(api, '/v2/pods/pod')).json()) as object;
+  await requestApi(api, '/v2/pods/pod?force=true', { ...pod, scaling: { instances: 1 } }, 'PUT');
+  await requestApi(api, '/v1/jobs/job/runs', {});
+  for (const { id } of definitions) {
+    await until(`${id} has reported its files`, () => existsSync(join(out, id)), { explain: logs });
+    expect(readFileSync(join(out, id), 'utf8').split('\n'), id).toEqual([
+      password,
+      `400 nobody ${btoa(key)}`,
+      `440 nobody ${btoa(key)}`,
+      `444 nobody ${allBytes}`,
+      '444 nobody',
+      '',
+    ]);
+  }
 });
