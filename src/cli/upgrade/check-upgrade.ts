@@ -7,12 +7,14 @@ import { isVersion } from '../../base/release.js';
 import { pause } from '../../base/system/pause.js';
 import { formatElapsedMs } from '../../base/text/format.js';
 import { readProductVersion } from '../../daemon/http/version.js';
+import { DEFINITION_FEATURE_LEVEL } from '../../services/spec/definition-features.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { type ClusterSession, type SessionFlags, withinTimeout, withSession } from '../cluster/session.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
 import { Progress } from '../output/progress.js';
 import { evaluateUpgrade } from './evaluate-upgrade.js';
-import { fetchClusterReleases, findMasterOrAgent, type ReleasesClient } from './read-releases.js';
+import { storageFormatsForVersion } from './formats.js';
+import { fetchClusterReleases, fetchUsedFeatures, findMasterOrAgent, type ReleasesClient } from './read-releases.js';
 import { formatUpgradeReport, type UpgradeReport, upgradeReportToJson } from './upgrade-report.js';
 
 export interface UpgradeCheckFlags extends SessionFlags {
@@ -41,10 +43,13 @@ export function checkUpgrade(name: string | undefined, flags: UpgradeCheckFlags)
       },
     );
   const own = readProductVersion();
+  // A release's newest registry format equals its feature level.
+  const targetLevel = storageFormatsForVersion(to ?? own, own)?.registry ?? DEFINITION_FEATURE_LEVEL;
   return withSession(flags, async (session) => {
     const { client, console, timeoutMs } = session;
     const check: UpgradeCheck = async (signal) => {
-      const cluster = await fetchClusterReleases(client, signal);
+      const definitions = targetLevel < DEFINITION_FEATURE_LEVEL ? await fetchUsedFeatures(session, signal) : undefined;
+      const cluster = { ...(await fetchClusterReleases(client, signal)), definitions };
       const machine = name === undefined ? undefined : await findMasterOrAgent(client, name, { cluster, signal });
       return { cluster, machine, evaluation: evaluateUpgrade(cluster, { own, to, machine }) };
     };

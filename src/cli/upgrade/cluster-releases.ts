@@ -1,6 +1,7 @@
 /** The input of an upgrade check: the releases that masters and agents run, and which machines are unavailable. */
 import { compareVersions } from '../../base/release.js';
 import type { AgentVersionGroup } from '../../base/release-groups.js';
+import type { UsedFeaturesReport } from '../../services/http/reports.js';
 import type { MemberRow } from '../../views/fields/cluster/member-rows.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 
@@ -18,6 +19,8 @@ export interface ClusterReleases {
   readonly masters: readonly MemberRow[];
   /** Undefined if no leader responds. */
   readonly agents: AgentReleases | undefined;
+  /** The new features that stored apps and jobs use. Read only for a target release that lacks them; `unknown` if no scheduler responds. */
+  readonly definitions?: UsedFeaturesReport | 'unknown' | undefined;
   /** Format and contents of the registry. Undefined if no leader responds or it is too old to report them. */
   readonly registry:
     | { readonly format: number; readonly contents: readonly api.Response_Releases_Content[] }

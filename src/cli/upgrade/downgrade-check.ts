@@ -40,7 +40,7 @@ const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = 
 /** The data that a release cannot read, by its newest registry format. */
 const UNREADABLE_CONTENTS: Readonly<Partial<Record<number, string>>> = {
   3: 'accounts, apps, drivers, secrets or a store',
-  4: 'secrets',
+  4: 'secrets, or apps or jobs with new keys such as files',
 };
 const SAME_FORMAT = 'the storage format is unchanged';
 const TOO_NEW = 'this client is older than the cluster';
@@ -59,6 +59,14 @@ export function checkMasterDowngrade(cluster: ClusterReleases, { own, target }: 
   if (registry !== undefined && registry.format > reads) {
     const contents = registry.contents.map((content) => CONTENT_LABELS[content]).join(', ');
     const reason = `the registry has format ${registry.format}${contents && ` (${contents})`}, ${to} reads up to ${reads}`;
+    return { to, isPossible: false, isPermanent: false, reason };
+  }
+  const { definitions } = cluster;
+  if (definitions === 'unknown' && registry?.contents.includes('STORE') === true)
+    return unknown(to, 'no services scheduler reports which features the apps and jobs use');
+  if (typeof definitions === 'object' && definitions.features.length > 0) {
+    const examples = definitions.examples.join(', ');
+    const reason = `stored versions of apps or jobs${examples && ` (${examples})`} use ${definitions.features.join(' and ')}, which ${to} does not support`;
     return { to, isPossible: false, isPermanent: false, reason };
   }
   const writes = storageFormatsForVersion(target, own)?.registry;

@@ -2,6 +2,7 @@
 import { MesoError } from '../../base/error.js';
 import { AgentVersionGroups } from '../../base/release-groups.js';
 import type { OperatorClient } from '../../client/operator-client.js';
+import { findServicesClient, type ServicesLookupOptions } from '../../services/client/find-client.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import { AGENT_REFERENCE_KIND, resolveReference } from '../cluster/resolve-reference.js';
 import { fetchMemberRowsWithVersions } from '../master/member-releases.js';
@@ -21,6 +22,20 @@ export async function fetchClusterReleases(client: ReleasesClient, signal: Abort
   const masters = await fetchMemberRowsWithVersions(client, seen, signal);
   const isSameLeader = seen.isLeader && seen.members.term === first.members.term;
   return isSameLeader && led !== undefined ? { masters, ...led } : { masters, agents: undefined, registry: undefined };
+}
+
+/** Fetches the features of stored apps and jobs, which the registry format does not reflect. */
+export async function fetchUsedFeatures(
+  session: ServicesLookupOptions,
+  signal: AbortSignal,
+): Promise<ClusterReleases['definitions']> {
+  try {
+    const services = await findServicesClient(session, signal);
+    return (await services?.usedFeatures(signal)) ?? 'unknown';
+  } catch (error) {
+    if (error instanceof MesoError && !signal.aborted) return 'unknown';
+    throw error;
+  }
 }
 
 /** Fetches the agents' releases and the registry format. Returns undefined if there is no longer a leader. */

@@ -11,6 +11,7 @@ import { type FlagTable, toMesosFlagName } from '../../../src/base/flags/flag.js
 import { runMigrateCheck } from '../../../src/cli/migrate/run-migrate-check.js';
 import { masterStartCommands, translateMasterFlags } from '../../../src/cli/migrate/start-commands.js';
 import { StreamingJsonParser } from '../../../src/cli/migrate/streaming-json.js';
+import { TaskFeatureAnalyzer } from '../../../src/cli/migrate/task-features.js';
 import { translateMesosFlags } from '../../../src/cli/migrate/translate-flags.js';
 import { AGENT_FLAGS } from '../../../src/daemon/config/agent-flags.js';
 import { loadAgentConfig, loadMasterConfig } from '../../../src/daemon/config/load-config.js';
@@ -438,4 +439,12 @@ describe('migrate check input', () => {
     writeFileSync(path, text);
     expect(await failure(path)).toEqual(['PROTOCOL', expect.stringMatching(expected), expect.any(String)]);
   });
+});
+
+it('reports that a task with a secret reference needs that secret in the new cluster', () => {
+  const source = { type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: '/db' } } };
+  const container = { type: 'MESOS', volumes: [{ container_path: 'key', mode: 'RO', source }] };
+  expect(new TaskFeatureAnalyzer().of({ container })).toMatchObject([
+    { what: 'secrets as files', verdict: 'otherwise', hint: expect.stringContaining('mesoctl secret set') },
+  ]);
 });

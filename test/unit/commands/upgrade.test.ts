@@ -189,3 +189,13 @@ describe('the report', () => {
     expect(text).not.toContain('\u001b');
   });
 });
+
+it.each<[ClusterReleases['definitions'], boolean | undefined, string]>([
+  [{ features: ['files'], examples: ['/web'] }, false, '(/web) use files'],
+  [{ features: [], examples: [] }, true, 'the storage format is unchanged'],
+  ['unknown', undefined, 'no services scheduler reports'],
+])('evaluates a downgrade when the features of definitions are %j', (definitions, isPossible, reason) => {
+  const { back, verdict } = check(cluster([NEW], [], { registry: RAISED, definitions }), { to: BEFORE_SECRETS });
+  expect(back.masters).toMatchObject({ isPossible, reason: expect.stringContaining(reason) });
+  expect(verdict === 'REFUSED').toBe(isPossible === false);
+});
