@@ -116,6 +116,9 @@ const extensionCalls: Payloads = ({ agentId, member, role, spareFrameworkId, tas
     LEASE_TAKE: { ...lease, holder: 'h', ttl_ms: 5000 },
     LEASE_RELEASE: { ...lease, token: 1 },
     LEASE_GET: lease,
+    SET_SECRET: { name: `secret-${role}`, value: '', dry_run: true },
+    READ_SECRET: { name: `secret-${role}` },
+    DELETE_SECRET: { name: `secret-${role}`, dry_run: true },
   };
 };
 
@@ -188,6 +191,7 @@ const markers: Markers = ({ containerId, role, spareFrameworkId, taskId }) => ({
     ['GET_STATE', 'GET_TASKS', 'FIND', '/state', '/tasks', '/frameworks'].map((name) => [name, taskId]),
   ),
   ...Object.fromEntries(['GET_ROLES', '/roles'].map((name) => [name, `"${role}"`])),
+  ...Object.fromEntries(['LIST_SECRETS', 'READ_SECRET', 'DELETE_SECRET'].map((name) => [name, `"secret-${role}"`])),
   GET_FRAMEWORKS: `"${role}"`,
   GET_CONTAINERS: containerId,
   '/containers': containerId,

@@ -160,6 +160,8 @@ beforeAll(async () => {
       backoffSeconds: 0,
     };
     await prepare('services', 'POST', '/v2/apps', running);
+    const set_secret = { name: `secret-${role}`, value: '', roles: [role] };
+    await prepare('master', 'POST', '/api/mesoctl/v1', { type: 'SET_SECRET', set_secret });
     const ids = { APP: `${role}/app`, POD: `${role}/pod`, GROUP: role, JOB: `job-${role}`, TASK: 'none.instance-0' };
     const unknownYet = { taskId: '', containerId: '', spareFrameworkId: '' };
     targets.set(role, { ...unknownYet, role, agentId, member, frameworkId, ids: { ...ids, RUNNING: running.id } });
