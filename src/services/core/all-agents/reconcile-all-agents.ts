@@ -27,7 +27,7 @@ export function reconcileAllAgentsApp(
   limit: number,
 ): ReconcileDecision {
   const { state } = context;
-  const plan = planOf(appEntry);
+  const plan = planOf(state, appEntry);
   const planKey = JSON.stringify([plan, appEntry.rollout?.state, state.region, isClusterKnown(state)]);
   if (slots.planKey !== planKey) slots.markAllDirty(state.agents.keys());
   slots.planKey = planKey;
@@ -54,10 +54,16 @@ export function reconcileAllAgentsApp(
   return { launch, end };
 }
 
-function planOf(appEntry: AppEntry): SlotPlan {
+function planOf(state: ServicesState, appEntry: AppEntry): SlotPlan {
   const { app, rollout } = appEntry;
-  const isHeld = rollout !== undefined && isRolloutHeld(rollout);
-  return { target: app.lastConfigChangeAt, fallback: fallbackOf(appEntry), isHeld };
+  const [target, previous] = [app.lastConfigChangeAt, fallbackOf(appEntry)];
+  const isHeld = (rollout !== undefined && isRolloutHeld(rollout)) || lacksSecret(state, appEntry, target);
+  const fallback = previous === undefined || lacksSecret(state, appEntry, previous) ? undefined : previous;
+  return { target, fallback, isHeld };
+}
+
+function lacksSecret({ secrets }: ServicesState, appEntry: AppEntry, version: string): boolean {
+  return secrets.findUnavailable((appEntry.appOf(version) ?? appEntry.app).spec) !== undefined;
 }
 
 /** Vacant agents get the previous configuration until the new one is ready somewhere, and while the rollout waits. */
@@ -104,13 +110,14 @@ function availabilityOf(state: ServicesState, agentId: string): AgentAvailabilit
   return isAgentLeaving(agent, state.unixMs) ? 'unschedulable' : 'active';
 }
 
-/** Marks the slot as overdue unless its instance is placed in time. Time spent in launch backoff does not count. */
+/** Marks the slot as overdue unless its instance is placed in time. Waiting for a backoff or a secret does not count. */
 function startOfferTimeout(context: ServicesContext, appEntry: AppEntry, waiting: Instance, agentId: string): void {
   const backoffMs = () => appEntry.backoffLeftMsOf(waiting, context.now.monotonicMs);
   context.setInstanceTimer(waiting.id, backoffMs() + OFFER_TIMEOUT_MS, () => {
     // The slot is reconciled again when the agent or the scheduler reconnects.
     if (availabilityOf(context.state, agentId) !== 'active') return;
-    if (backoffMs() === 0) appEntry.slots?.overdue.add(agentId);
+    if (backoffMs() === 0 && !lacksSecret(context.state, appEntry, waiting.version))
+      appEntry.slots?.overdue.add(agentId);
     appEntry.slots?.dirty.add(agentId);
     context.changed.add(waiting.appId);
   });

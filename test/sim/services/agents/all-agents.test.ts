@@ -149,6 +149,22 @@ describe('updates', () => {
     expect(cluster.taskOn(ID, 'n3').build).toBe(1);
   });
 
+  it('stops nothing for a version whose secret is missing, and rolls out each new value', async () => {
+    const cluster = await deployed();
+    await cluster.put(ID, { env: { BUILD: '2', KEY: { secret: 'key' } }, secrets: { key: { source: 'key' } } });
+    expect([cluster.layoutOf(ID), cluster.count('kill')]).toEqual([V1, 0]);
+    const minReady = cluster.trackMinReady(ID);
+    for (const value of ['first', 'second']) {
+      cluster.world.secrets.set('key', value);
+      cluster.advance(3 * MINUTE);
+    }
+    expect([cluster.layoutOf(ID), cluster.count('kill'), minReady()]).toEqual([V2, 8, 3]);
+    cluster.world.secrets.delete('key');
+    cluster.crash(cluster.taskOn(ID, 'n1'));
+    cluster.advance(MINUTE);
+    expect(cluster.view.waitOf(ID)).toMatchObject({ count: 1, fullAgents: undefined });
+  });
+
   it('moves to the agents that new constraints select before it leaves the others', async () => {
     const cluster = await deployed({ constraints: [['rack', 'IS', 'r1']] });
     const minReady = cluster.trackMinReady(ID);
