@@ -4,6 +4,7 @@
  *
  * @duration 90s
  */
+
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -11,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CLIENTS } from '../failover/network.js';
 import { createSteps } from '../harness/steps.js';
 import { AGENTS, IMAGE, INTRANET, MASTERS, MultihostCluster, PORTS, type User } from './cluster.js';
+import { declareDrainSteps } from './drain-steps.js';
 
 const EXIT = { notFound: 3, notAllowed: 4 } as const;
 const SMALL = ['--cpus', '0.1', '--mem', '32'];
@@ -217,6 +219,8 @@ describe('a health check on the bridge network', () => {
     await cluster.output('bob', 'app', 'delete', '/private', '--yes');
   });
 });
+
+describe('agent drain', () => declareDrainSteps(() => cluster));
 
 describe('failures of masters', () => {
   const step = createSteps();

@@ -21,14 +21,14 @@ export class Load {
   readonly answers = new Map<string, number>();
   /** Failed requests, grouped by backend and error message. */
   readonly failures = new Map<string, Failure>();
-  readonly #balancer: Balancer;
+  readonly #balancer: Pick<Balancer, 'next'>;
   readonly #perSecond: number;
   readonly #underWay = new Set<Promise<void>>();
   #startedMs = 0;
   #sent = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(balancer: Balancer, perSecond: number) {
+  constructor(balancer: Pick<Balancer, 'next'>, perSecond: number) {
     this.#balancer = balancer;
     this.#perSecond = perSecond;
   }

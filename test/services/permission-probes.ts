@@ -376,6 +376,8 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['GET /mesoctl/v1/features'],
   ['GET /mesoctl/v1/features/used'],
   ['POST /mesoctl/v1/rollouts/APP', () => ({ action: 'promote' })],
+  ['GET /mesoctl/v1/evacuations/AGENT'],
+  ['POST /mesoctl/v1/evacuations/AGENT', () => ({ action: 'move' })],
   ['GET /mesoctl/v1/jobs', 'JOB'],
   ['GET /mesoctl/v1/jobs/JOB'],
   ['PUT /mesoctl/v1/jobs/JOB', job],

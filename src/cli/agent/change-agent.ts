@@ -1,7 +1,7 @@
 /**
  * Implements `agent drain`, `deactivate`, `reactivate` and `gone`. A drain that kills tasks needs a y/N confirmation;
  * permanent removal requires typing the agent's name. The master validates and persists the change, so a drain
- * continues after the command exits.
+ * continues after the command exits. Before a drain, the command waits for apps to move (`evacuation.ts`).
  */
 
 import { MesoError } from '../../base/error.js';
@@ -15,9 +15,16 @@ import { sendChange } from '../cluster/send-change.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { confirm, confirmByName } from '../input/confirm.js';
 import { warnAboutDrain } from './drain-warning.js';
+import { type EvacuationOptions, type EvacuationOutcome, planEvacuation } from './evacuation.js';
 
 export type AgentStateChange =
-  | { readonly kind: 'drain'; readonly maxGraceMs: number | undefined; readonly markGone: boolean }
+  | {
+      readonly kind: 'drain';
+      readonly maxGraceMs: number | undefined;
+      readonly markGone: boolean;
+      /** How to move apps first. Undefined with `--now`. */
+      readonly evacuation?: EvacuationOptions | undefined;
+    }
   | { readonly kind: 'deactivate' | 'reactivate' | 'gone' };
 
 export interface ChangeAgentOptions {
@@ -30,6 +37,8 @@ export interface ChangeAgentOptions {
   readonly confirm: string | undefined;
 }
 
+type MessageOptions = ChangeAgentOptions & { readonly movesApps: boolean };
+
 /** JSON output, specified by docs/schemas/agent-drain.json. */
 interface ChangeResult {
   readonly id: string;
@@ -38,6 +47,8 @@ interface ChangeResult {
   /** Number of live tasks on the agent before the change. */
   readonly tasks: number;
   readonly dry_run: boolean;
+  /** Set if the drain waited for apps or jobs. */
+  readonly deadline_expired?: boolean | undefined;
 }
 
 /** Applies a state change to an agent and returns the exit status. */
@@ -55,9 +66,21 @@ export async function changeAgentState(
   );
   if (agent === undefined) throw new MesoError('PROTOCOL', 'the FIND response contains no agent');
   const { dryRun } = options;
-  if (change.kind === 'drain') await warnAboutDrain(agent, session);
-  if (!dryRun && !(await confirmChange(agent, change, options, session))) return 1;
   const verifyCommand = sh`mesoctl agent show ${agent.agent_id.value}`;
+  if (change.kind === 'drain') await warnAboutDrain(agent, session);
+  const evacuation =
+    change.kind === 'drain' && change.evacuation !== undefined
+      ? await planEvacuation(agent, change.evacuation, session)
+      : undefined;
+  const movesApps = evacuation?.movesApps === true;
+  if (!dryRun && !(await confirmChange(agent, change, { ...options, movesApps }, session))) return 1;
+  let outcome: EvacuationOutcome | undefined;
+  if (evacuation !== undefined && !dryRun) {
+    // Nothing moves for a drain that the master is going to refuse.
+    await sendChange(callOf(agent, change), { dryRun: true, verifyCommand }, session);
+    outcome = await evacuation.run();
+    if (outcome.interruptedBy !== undefined) return 128 + outcome.interruptedBy;
+  }
   await sendChange(callOf(agent, change), { dryRun, verifyCommand }, session);
   const result: ChangeResult = {
     id: agent.agent_id.value,
@@ -65,8 +88,13 @@ export async function changeAgentState(
     change: change.kind,
     tasks: agent.usage?.tasks ?? 0,
     dry_run: dryRun,
+    deadline_expired: outcome?.isDeadlineExpired,
   };
-  await console.print(options.json ? `${JSON.stringify(result, null, 2)}\n` : textOf(agent, change, options));
+  await console.print(
+    options.json
+      ? `${JSON.stringify(result, null, 2)}\n`
+      : textOf(outcome?.agent ?? agent, change, { ...options, movesApps }),
+  );
   return 0;
 }
 
@@ -78,13 +106,14 @@ function isIrreversible(change: AgentStateChange): boolean {
 async function confirmChange(
   agent: Agent,
   change: AgentStateChange,
-  options: ChangeAgentOptions,
+  options: MessageOptions,
   session: ClusterSession,
 ): Promise<boolean> {
   const tasks = agent.usage?.tasks ?? 0;
   if (!isIrreversible(change) && (change.kind !== 'drain' || tasks === 0)) return true;
   const cluster = await fetchClusterDisplayName(session);
-  const consequences = tasks === 0 ? [] : [`${formatCountWithNoun(tasks, 'task')} will be killed`];
+  const consequences =
+    tasks === 0 ? [] : [`${formatCountWithNoun(tasks, 'task')} will be ${options.movesApps ? 'moved or ' : ''}killed`];
   if (!isIrreversible(change))
     return confirm({ text: `Drain ${nameOf(agent)} on ${cluster}?`, items: consequences }, options, session);
   const text = `${change.kind === 'gone' ? 'Mark' : 'Drain and mark'} ${nameOf(agent)} on ${cluster} gone?`;
@@ -119,7 +148,7 @@ function durationOf(ms: number): { readonly seconds: number; readonly nanos: num
   return { seconds, nanos: Math.round((ms - seconds * 1000) * 1e6) };
 }
 
-function textOf(agent: Agent, change: AgentStateChange, { dryRun }: ChangeAgentOptions): string {
+function textOf(agent: Agent, change: AgentStateChange, { dryRun, movesApps }: MessageOptions): string {
   const name = nameOf(agent);
   const tasks = agent.usage?.tasks ?? 0;
   const runOn = tasks === 0 ? '' : `; ${formatCountWithNoun(tasks, 'task')} still running`;
@@ -127,7 +156,7 @@ function textOf(agent: Agent, change: AgentStateChange, { dryRun }: ChangeAgentO
     case 'drain': {
       const after = change.markGone ? '; it will then be marked gone' : '';
       if (dryRun)
-        return `would drain ${name}, kill ${formatCountWithNoun(tasks, 'task')}${change.markGone ? ' and mark it gone' : ''}\n`;
+        return `would drain ${name}, ${movesApps ? 'move or ' : ''}kill ${formatCountWithNoun(tasks, 'task')}${change.markGone ? ' and mark it gone' : ''}\n`;
       return tasks === 0
         ? `Draining ${name}: no tasks left${after}\n`
         : `Draining ${name}: ${formatCountWithNoun(tasks, 'task')} left${after}\n`;

@@ -87,8 +87,10 @@ async function explainPlaced(
   return impaired === undefined ? explanation : { ...impaired, summary: `${explanation.summary} ${impaired.summary}` };
 }
 
-/** Mentions upcoming maintenance, for which replacements may be waiting although all instances are ready. */
+/** Mentions an upcoming drain or maintenance, for which replacements may be waiting although all instances are ready. */
 function maintenanceText({ instances = [] }: AppReport): string {
+  const drained = instances.find(({ isEvacuating, phase }) => isEvacuating && phase !== 'stopping')?.place;
+  if (drained !== undefined) return `The app is moving off ${drained.host}, which is about to be drained. `;
   const times = instances.flatMap(({ leavingAt, phase }) => (phase === 'stopping' ? [] : (leavingAt ?? [])));
   if (times.length === 0) return '';
   const first = formatLocalDateTime(times.reduce((a, b) => Math.min(a, b)) / 1000);

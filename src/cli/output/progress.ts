@@ -37,6 +37,12 @@ export class Progress {
     if (this.#isPainted && this.#nowMs() - this.#paintedMs >= MIN_REPAINT_INTERVAL_MS) this.#paint();
   }
 
+  /** Prints a message on its own line. The indicator continues below it. */
+  printAbove(message: string): void {
+    if (this.#isPainted) this.#console.writeStderr(ERASE_LINE);
+    this.#console.printMessage(message);
+  }
+
   /** Stops the indicator and erases its line. */
   end(): void {
     clearTimeout(this.#timer);

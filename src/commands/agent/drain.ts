@@ -8,23 +8,30 @@ import {
 import { BaseCommand } from '../../cli/base-command.js';
 import { Flags } from '../../cli/oclif.js';
 
-/** Drains an agent: kills its tasks and stops offering its resources. */
+/** Drains an agent: moves its apps, kills its other tasks and stops offering its resources. */
 export default class AgentDrain extends BaseCommand {
-  static override summary = 'Drain an agent: stop offering its resources and kill its tasks.';
+  static override summary = 'Drain an agent: move its apps to other agents, then kill its remaining tasks.';
   static override examples = [
-    'mesoctl agent drain node-17 --dry-run                preview the tasks to be killed',
+    'mesoctl agent drain node-17 --dry-run                preview what moves and what is killed',
+    'mesoctl agent drain node-17 --now                    kill the tasks without waiting',
     "mesoctl agent drain node-17 --max-grace 10mins       limit each task's grace period",
     'mesoctl agent drain S17 --mark-gone --confirm node-17',
   ];
   static override helpExtras = {
     next: 'mesoctl agent show AGENT · mesoctl task list --filter host=HOST · mesoctl agent reactivate AGENT',
     exits:
-      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such agent, or ambiguous · 6 it cannot drain (maintenance) · 8 outcome unknown',
+      '1 confirmation declined · 2 cannot prompt for confirmation · 3 no such agent, or ambiguous · 6 it cannot drain (maintenance), or was reactivated · 8 outcome unknown',
   };
   static override changes = 'unless --dry-run' as const;
   static override baseFlags = clientFlagsWithTimeout;
   static override args = agentArgs;
   static override flags = {
+    deadline: Flags.string({
+      summary: 'how long to wait for apps to move and job runs to finish (10mins)',
+      helpValue: 'DURATION',
+      exclusive: ['now'],
+    }),
+    now: Flags.boolean({ summary: 'kill the tasks at once, without moving apps first' }),
     'max-grace': Flags.string({
       summary: "maximum grace period per task (default: the task's own)",
       helpValue: 'DURATION',
@@ -38,12 +45,18 @@ export default class AgentDrain extends BaseCommand {
     const { args, flags } = await this.parse(AgentDrain);
     const { withSession } = await import('../../cli/cluster/session.js');
     const { changeAgentState } = await import('../../cli/agent/change-agent.js');
+    const { findServicesSession } = await import('../../cli/services/services-session.js');
     const { confirm, yes, json } = flags;
     const grace = flags['max-grace'];
     const maxGraceMs = grace === undefined ? undefined : parseDurationFlag('--max-grace', grace);
+    const deadlineMs = parseDurationFlag('--deadline', flags.deadline ?? '10mins');
     const change = { kind: 'drain', maxGraceMs, markGone: flags['mark-gone'] } as const;
     const common = { noInput: flags['no-input'], dryRun: flags['dry-run'] };
     const options = { reference: args.agent, confirm, yes, json, ...common };
-    process.exitCode = await withSession(flags, (session) => changeAgentState(change, options, session));
+    process.exitCode = await withSession(flags, (session) => {
+      const findScheduler = async () => (await findServicesSession(flags, session))?.services;
+      const evacuation = flags.now ? undefined : { deadlineMs, maxGraceMs, findScheduler };
+      return changeAgentState({ ...change, evacuation }, options, session);
+    });
   }
 }

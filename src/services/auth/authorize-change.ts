@@ -54,6 +54,7 @@ export function jobIdInChange(change: JobChange): string {
 export function appIdsInChange(view: ServicesView, change: ServicesChange): readonly string[] {
   if (change.type === 'apps') return change.apps.map(({ id }) => id);
   if (change.type === 'delete-orphan') return [appIdFromInstanceId(change.instanceId)];
+  if (change.type === 'evacuate') return [];
   if (change.type === 'kill') return [...new Set(change.instances.map(appIdFromInstanceId))];
   return change.type === 'cancel' ? (view.deployments.get(change.deploymentId)?.affectedApps ?? []) : [change.appId];
 }
@@ -94,6 +95,8 @@ class AppChecks {
         const app = view.apps.get(change.appId);
         return [app && permissions.whyNotRun(app.spec)];
       }
+      case 'evacuate':
+        return [permissions.whyNotDrainAgents()];
       case 'reset-delay':
         return [];
       case 'rollout': {

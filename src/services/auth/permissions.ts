@@ -73,6 +73,13 @@ export class Permissions {
     return `${this.#name} may not ${verb} apps and jobs: level ${needed} is required, but the account has level ${this.caller.level}`;
   }
 
+  /** Authorizes moving all instances off an agent. A caller who may drain it could kill them anyway. */
+  whyNotDrainAgents(): string | undefined {
+    return this.#may('drain_agents')
+      ? undefined
+      : `${this.#name} may not drain agents: level admin and drain_agents are required`;
+  }
+
   whyNotReadMetrics(): string | undefined {
     const isAllowed = this.#may('get_endpoints', { value: '/metrics/snapshot' });
     return isAllowed ? undefined : `${this.#name} may not read metrics: level view and get_endpoints are required`;

@@ -2,11 +2,14 @@
  * HTTP client of the services scheduler. It uses Marathon's API for changes and `/mesoctl/v1` for reports. Error
  * responses become errors with a suggested fix.
  */
+
 import { MesoError } from '../../base/error.js';
+import type { EvacuationAction } from '../core/protocol.js';
 import type {
   AppHistory,
   AppListPage,
   AppReport,
+  EvacuationReport,
   JobReport,
   ProblemsReport,
   SecretUse,
@@ -170,6 +173,26 @@ export class ServicesClient {
    */
   controlRollout(id: string, action: RolloutControlAction, signal: AbortSignal): Promise<Partial<DeploymentRef>> {
     return this.#change({ path: `/mesoctl/v1/rollouts${pathOf(id)}`, json: { action } }, signal);
+  }
+
+  /** Returns the tasks of apps and jobs on an agent. Rejects with REFUSED if the scheduler predates this route. */
+  async evacuation(agentId: string, signal: AbortSignal): Promise<EvacuationReport> {
+    return (await this.#requestEvacuation(agentId, signal)) as EvacuationReport;
+  }
+
+  /** Moves or withdraws the instances on an agent. Rejects with REFUSED unless the agent is deactivated. */
+  async evacuate(agentId: string, action: EvacuationAction, signal: AbortSignal): Promise<void> {
+    await this.#requestEvacuation(agentId, signal, { json: { action } });
+  }
+
+  async #requestEvacuation(agentId: string, signal: AbortSignal, more?: Partial<SchedulerRequest>): Promise<unknown> {
+    const response = await this.#requestOptional(
+      `/mesoctl/v1/evacuations/${encodeURIComponent(agentId)}`,
+      signal,
+      more,
+    );
+    if (response === undefined) throw new MesoError('REFUSED', 'the services scheduler runs an earlier release');
+    return response;
   }
 
   /** Returns the scheduler's framework id, or undefined if it has not subscribed yet. */

@@ -95,6 +95,8 @@ export class ServicesContext {
   readonly incrementalWork = new IncrementalWork();
   /** Ids of agents whose maintenance has become imminent or was cancelled. */
   readonly leavingAgents = new Set<string>();
+  /** Ids of agents that may have instances with `isEvacuating`. */
+  readonly evacuatingAgents = new Set<string>();
   /** Job records buffered during loading, because the job scheduler loads them all at once. */
   readonly jobRecords: JobRecord[] = [];
   /** The newest version among the loaded apps that an earlier release stored; '' if there is none. */

@@ -126,6 +126,8 @@ export interface Instance {
   readonly readiness?: ReadinessResult | undefined;
   /** Start of the imminent maintenance of the instance's agent, in Unix ms. */
   readonly leavingAt?: number | undefined;
+  /** True if the instance is to be replaced because its agent is about to be drained. Persisted. */
+  readonly isEvacuating?: true | undefined;
 }
 
 /** The agent, ports and volumes assigned to an instance. Stored before its task is launched. */

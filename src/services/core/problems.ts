@@ -121,22 +121,32 @@ interface AppSnapshot {
  * finished.
  */
 export function appStatusOf(view: ServicesView, app: App, now: number, isInDeployment = false): AppStatus {
+  const snapshot = snapshotOf(view, app, now);
+  const { outdated, ready, rollout } = snapshot;
+  if (app.isDeleting) return { state: 'deleting', ready, outdated: 0, problem: undefined };
+  const diagnosis = diagnoseCapacity(snapshot) ?? diagnoseDeployment(snapshot) ?? diagnoseWarnings(snapshot);
+  const state = isInDeployment || isActive(rollout) ? 'deploying' : steadyStateOf(snapshot);
+  return { state, ready, outdated, problem: diagnosis && toProblem('app', app.spec.id, diagnosis) };
+}
+
+/** Explains why some instances of the app are not ready, even if enough others are. Undefined if no cause is known. */
+export function describeMissingInstances(view: ServicesView, app: App, now: number): string | undefined {
+  return causeOfShortage(snapshotOf(view, app, now))?.slice(0, MAX_CAUSE_LENGTH);
+}
+
+function snapshotOf(view: ServicesView, app: App, now: number): AppSnapshot {
   const { id } = app.spec;
   const live = [...view.instancesOf(id).values()].filter(
     ({ phase }) => phase !== 'stopping' && !(phase === 'unreachable' && app.spec.allAgents === true),
   );
   const ready = live.filter((one) => one.isReady && one.phase === 'running' && !isInstanceStateUnknown(view, one, now));
-  if (app.isDeleting) return { state: 'deleting', ready, outdated: 0, problem: undefined };
   const rollout = view.rolloutOf(id);
   const isRollingOut = isActive(rollout);
   // An `instances: all` app updates the agents that its deployment skipped as soon as they are available.
   const isCatchingUp = app.spec.allAgents === true && (rollout === undefined || rollout.state === 'returned');
   const wanted = desiredInstancesOf(view, app.spec);
   const outdated = isRollingOut || isCatchingUp ? 0 : live.filter((instance) => isOutdated(instance, app)).length;
-  const snapshot = { view, app, now, wanted, live, ready, outdated, rollout, wait: view.waitOf(id) };
-  const diagnosis = diagnoseCapacity(snapshot) ?? diagnoseDeployment(snapshot) ?? diagnoseWarnings(snapshot);
-  const state = isInDeployment || isRollingOut ? 'deploying' : steadyStateOf(snapshot);
-  return { state, ready, outdated, problem: diagnosis && toProblem('app', id, diagnosis) };
+  return { view, app, now, wanted, live, ready, outdated, rollout, wait: view.waitOf(id) };
 }
 
 /** Whether a blocked rollout has lost its deployment and will never start. Such a rollout has a `reason`. */

@@ -165,6 +165,12 @@ export interface AppChange {
 
 export type GroupChange = Omit<Group, 'version'> | { readonly id: string; readonly isGone: true };
 
+/**
+ * The steps before the drain of a deactivated agent. `move` replaces its instances elsewhere. `withdraw` stops those that
+ * remain, if their requests can go to other instances.
+ */
+export type EvacuationAction = 'move' | 'withdraw';
+
 export type ServicesChange =
   /** Changes apps and groups in one deployment. */
   | {
@@ -216,6 +222,7 @@ export type ServicesChange =
       readonly action: 'begin' | 'finish' | 'cancel';
       readonly insteadOf?: string | undefined;
     }
+  | { readonly type: 'evacuate'; readonly agentId: string; readonly action: EvacuationAction }
   | { readonly type: 'reset-delay'; readonly appId: string }
   | { readonly type: 'rollout'; readonly appId: string; readonly action: 'promote' | 'pause' | 'resume' | 'abort' };
 

@@ -8,6 +8,7 @@ import type { AppSpec } from '../spec/app-spec.js';
 import type { AppEvent } from './events/app-event.js';
 import type { EndedTask } from './instances/ended-tasks.js';
 import type { App, ArchiveEntry, Deployment, Group, Instance, Reservation, Rollout, TaskFailure } from './model.js';
+import type { SchedulerAgent } from './protocol.js';
 import type { SecretCatalogView } from './secrets/secret-catalog.js';
 
 export interface ServicesView {
@@ -18,6 +19,11 @@ export interface ServicesView {
   readonly areHealthKillsHeld: boolean;
   /** True if most health checks fail at once and no single agent explains it, so the likely cause is the scheduler's network. */
   readonly isProberCutOff: boolean;
+  /** The agents by id. Empty until `hasAgentList` is true. */
+  readonly agents: ReadonlyMap<string, SchedulerAgent>;
+  readonly hasAgentList: boolean;
+  /** Fault-domain region of the leading master. */
+  readonly region: string | undefined;
   /** Apps and pods by id. */
   readonly apps: ReadonlyMap<string, App>;
   readonly groups: ReadonlyMap<string, Group>;

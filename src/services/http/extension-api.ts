@@ -1,8 +1,10 @@
 /** Route table of `/mesoctl/v1`, the extension API for everything that Marathon's lacks. The CLI and the UIs use it. */
+
 import { absoluteId } from '../spec/app-id.js';
 import { supportedDefinitionFeatures } from '../spec/definition-features.js';
 import type { ApiRequest } from './api-request.js';
 import { listApps, listProblems, showApp, showHistory } from './extension-apps.js';
+import { controlEvacuation, showEvacuation } from './extension-evacuations.js';
 import { listUsedFeatures } from './extension-features.js';
 import { listJobs, putJob, retryRun, setJobSchedulesEnabled, showJob, startRun } from './extension-jobs.js';
 import { listSecretUses } from './extension-secrets.js';
@@ -20,6 +22,7 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^apps\/(.+)$/, { get: (request, id) => showApp(request, absoluteId(id)) }],
   [/^histories\/(.+)$/, { get: (request, id) => showHistory(request, absoluteId(id)) }],
   [/^rollouts\/(.+)$/, { post: (request, id) => controlRollout(request, absoluteId(id)) }],
+  [/^evacuations\/([^/]+)$/, { get: showEvacuation, post: controlEvacuation }],
   [/^problems$/, { get: listProblems }],
   [/^secret-uses$/, { get: listSecretUses }],
   [/^defaults$/, { get: ({ permissions: { defaults } }) => jsonReply({ role: defaults.role, user: defaults.user }) }],

@@ -1,5 +1,6 @@
 /** Response types of the `/mesoctl/v1` API, used by `mesoctl app`, `mesoctl job`, `top` and the web UI. */
 
+import type { StayReason } from '../core/agents/evacuation-plan.js';
 import type { AppEvent } from '../core/events/app-event.js';
 import type { EndedTask } from '../core/instances/ended-tasks.js';
 import type { App, ChangeAuthorAndMessage, Instance, Rollout, TaskFailure } from '../core/model.js';
@@ -83,6 +84,21 @@ export interface UsedFeaturesReport {
   /** Ids of a few apps and jobs that use them and that the caller may see. */
   readonly examples: readonly string[];
 }
+
+/** Response of GET /mesoctl/v1/evacuations/AGENT_ID: the instances and job runs on that agent. */
+export interface EvacuationReport {
+  readonly tasks: readonly EvacuatedTask[];
+}
+
+/** `id` is that of the app or job. It is undefined if the caller may not see it. */
+export type EvacuatedTask = { readonly id?: string | undefined } & (
+  | { readonly state: 'movable' | 'job' }
+  /** `cause` explains why no replacement is ready yet. */
+  | { readonly state: 'moving'; readonly cause?: string | undefined }
+  /** The instance has left service discovery. `killInMs` is negative once its KILL is due. */
+  | { readonly state: 'stopping'; readonly killInMs: number }
+  | { readonly state: 'staying'; readonly reason: StayReason }
+);
 
 /** Response of GET /mesoctl/v1/histories/ID: the app's versions, newest first. */
 export interface AppHistory {

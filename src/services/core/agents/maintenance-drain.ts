@@ -5,15 +5,20 @@
  *
  * A window that had already begun when the scheduler learned of it forces no stop, because such entries often outlive
  * the maintenance.
+ *
+ * An evacuation moves the instances of a deactivated agent in the same way, on request. It forces no stop, because the
+ * drain that follows does. Reactivating the agent cancels it.
  */
 
 import { effectiveKillGraceSeconds } from '../../spec/app-traits.js';
 import { followAgents } from '../all-agents/follow-agents.js';
 import type { ServicesContext } from '../context.js';
-import { put, stopInstance } from '../instances/instances.js';
+import { recordInstanceEvent } from '../events/record-events.js';
+import { drainMsOf, put, stopInstance } from '../instances/instances.js';
 import { type Instance, MAINTENANCE_LEAD_MS } from '../model.js';
-import type { SchedulerAgent } from '../protocol.js';
+import type { AppChangeResult, EvacuationAction, SchedulerAgent } from '../protocol.js';
 import type { AppEntry } from '../state/app-entry.js';
+import { appsOnAgent, findStayReason } from './evacuation-plan.js';
 
 /** The agents' default kill grace period, assumed if the app sets none. */
 const DEFAULT_GRACE_SECONDS = 5;
@@ -33,11 +38,15 @@ export function applyAgentUpdates(
     const awaySince = agent.isAway === true ? (before?.awaySince ?? context.now.unixMs) : undefined;
     agents.set(agent.id, { ...agent, awaySince });
     if (before?.unavailableAt !== agent.unavailableAt) scheduleDrain(context, agent);
+    if (isActive(agent)) cancelEvacuation(context, agent.id);
     if (mayHaveBecomeUsable(before, agent)) context.offerManager.reconsiderOffers();
     else if (agent.lacksSecretSupport === false && before?.lacksSecretSupport !== false)
       context.offerManager.reconsiderOffersForSecrets();
   }
-  for (const id of event.gone) agents.delete(id);
+  for (const id of event.gone) {
+    agents.delete(id);
+    context.evacuatingAgents.delete(id);
+  }
   context.state.hasAgentList ||= event.isWhole;
   if (context.state.slotsByApp.size === 0) return;
   const gone = event.isWhole ? [...known.keys()].filter((id) => !agents.has(id)) : event.gone;
@@ -106,4 +115,57 @@ export function markForMaintenance(context: ServicesContext, appEntry: AppEntry,
     if (current?.incarnation === instance.incarnation && current.leavingAt === leavingAt)
       stopInstance(context, appEntry, { ...current, isRetired: true }, 0);
   });
+}
+
+/** The state of a disconnected agent does not show whether it is deactivated. */
+function isActive({ isAway, isDraining }: SchedulerAgent): boolean {
+  return !isDraining && isAway !== true;
+}
+
+export function evacuateAgent(context: ServicesContext, agentId: string, action: EvacuationAction): AppChangeResult {
+  const { state } = context;
+  const agent = state.agents.get(agentId);
+  if (agent === undefined || isActive(agent))
+    return { type: 'refused', status: 409, message: `cannot evacuate ${agentId}: it is not a deactivated agent` };
+  context.evacuatingAgents.add(agentId);
+  for (const found of appsOnAgent(state, agentId)) {
+    const appEntry = state.appEntry(found.app.spec.id);
+    if (appEntry === undefined) continue;
+    if (action === 'withdraw') withdraw(context, appEntry, found.instances, agentId);
+    else if (findStayReason(state, found, agentId, state.unixMs) === undefined)
+      for (const instance of found.instances) setEvacuating(context, appEntry, instance, true);
+  }
+  return { type: 'done' };
+}
+
+function cancelEvacuation(context: ServicesContext, agentId: string): void {
+  if (!context.evacuatingAgents.delete(agentId)) return;
+  for (const { app, instances } of appsOnAgent(context.state, agentId)) {
+    const appEntry = context.state.appEntry(app.spec.id);
+    if (appEntry !== undefined) for (const instance of instances) setEvacuating(context, appEntry, instance, undefined);
+  }
+}
+
+function setEvacuating(
+  context: ServicesContext,
+  appEntry: AppEntry,
+  before: Instance,
+  isEvacuating: true | undefined,
+): void {
+  if (before.isEvacuating === isEvacuating) return;
+  context.outbox.put({ kind: 'instance', instance: put(context, appEntry, { ...before, isEvacuating }) });
+  if (isEvacuating && before.phase !== 'stopping') appEntry.losses++;
+}
+
+/** Stops the instances after their app's drain time. A drain would kill them while load balancers still use them. */
+function withdraw(context: ServicesContext, appEntry: AppEntry, instances: readonly Instance[], agentId: string): void {
+  const { allAgents, healthChecks } = appEntry.app.spec;
+  const drainMs = drainMsOf(appEntry);
+  const hasPeer = [...appEntry.instances.values()].some(({ isReady, place }) => isReady && place?.agentId !== agentId);
+  // Load balancers need health checks. Without them, an `instances: all` app serves its own agent, up to the drain.
+  if (drainMs === 0 || !hasPeer || (allAgents === true && healthChecks.length === 0)) return;
+  for (const instance of instances.filter(({ isReady }) => isReady)) {
+    recordInstanceEvent(context, instance, 'stopped', 'its agent is being drained');
+    stopInstance(context, appEntry, { ...instance, isRetired: instance.isEvacuating }, drainMs);
+  }
 }

@@ -1,6 +1,7 @@
 /** Handles one change request. The response is sent after the change is stored. */
 
 import { unreachable } from '../../../base/assert.js';
+import { evacuateAgent } from '../agents/maintenance-drain.js';
 import type { ServicesContext } from '../context.js';
 import { recordInstanceEvent } from '../events/record-events.js';
 import { stopInstance } from '../instances/instances.js';
@@ -34,6 +35,8 @@ export function handleChangeRequest(
       return createReservation(context, change);
     case 'import':
       return controlImport(context, change);
+    case 'evacuate':
+      return evacuateAgent(context, change.agentId, change.action);
     case 'reset-delay':
       return resetDelay(context, change.appId);
     case 'rollout':

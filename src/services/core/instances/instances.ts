@@ -31,6 +31,9 @@ export function put(context: ServicesContext, appEntry: AppEntry, instance: Inst
     before === undefined ||
     before.version !== instance.version ||
     instanceStatusOf(before) !== instanceStatusOf(instance) ||
+    // The status 'leaving' covers ready, unready and unconfirmed instances.
+    (instanceStatusOf(instance) === 'leaving' &&
+      (before.isReady !== instance.isReady || before.task !== instance.task)) ||
     (appEntry.slots?.dirty.size ?? 0) > 0
   )
     context.changed.add(instance.appId);

@@ -167,7 +167,7 @@ function handleRunning(
   else updateReadiness(context, appEntry, running);
 }
 
-/** Moves an instance to `running` and starts its health checks, plus its readiness check during a rollout. */
+/** Moves an instance to `running` and starts its health checks, plus its readiness check during a rollout or move. */
 function becomeRunning(context: ServicesContext, appEntry: AppEntry, before: Instance, after: Instance): Instance {
   context.cancelInstanceTimer(after.id);
   appEntry.launchBackoff.ran(after.version);
@@ -176,8 +176,12 @@ function becomeRunning(context: ServicesContext, appEntry: AppEntry, before: Ins
   const [readiness] = app?.spec.readinessChecks ?? [];
   const isDeploying =
     app?.isUnproven === true || (appEntry.rollout?.to === after.version && !hasRolloutEnded(appEntry.rollout));
+  const isMoving = appEntry.instanceIndex.of(after.version).leaving.size > 0;
   const isAwaited =
-    readiness !== undefined && isDeploying && after.readiness === undefined && after.hasBeenReady !== true;
+    readiness !== undefined &&
+    (isDeploying || isMoving) &&
+    after.readiness === undefined &&
+    after.hasBeenReady !== true;
   const running = put(context, appEntry, {
     ...after,
     phase: 'running',

@@ -19,7 +19,7 @@ export type InstanceStatus =
   | 'unconfirmed'
   /** Its agent is unreachable. */
   | 'unreachable'
-  /** Its agent is about to enter maintenance. It runs until a replacement is ready. */
+  /** Its agent is about to enter maintenance or to be drained. It runs until a replacement is ready. */
   | 'leaving'
   /** Unreachable, and a replacement has been started. */
   | 'replaced'
@@ -38,6 +38,7 @@ export const LIVE_STATUSES: readonly InstanceStatus[] = [
 ];
 
 export function instanceStatusOf(instance: Instance): InstanceStatus {
+  const isLeaving = instance.leavingAt !== undefined || instance.isEvacuating === true;
   switch (instance.phase) {
     case 'waiting':
     case 'replaced':
@@ -47,9 +48,9 @@ export function instanceStatusOf(instance: Instance): InstanceStatus {
       return 'unreachable';
     case 'placed':
     case 'starting':
-      return instance.leavingAt === undefined ? 'starting' : 'leaving';
+      return isLeaving ? 'leaving' : 'starting';
     case 'running':
-      if (instance.leavingAt !== undefined) return 'leaving';
+      if (isLeaving) return 'leaving';
       if (instance.task === undefined) return 'unconfirmed';
       return instance.isReady ? 'ready' : 'unready';
   }

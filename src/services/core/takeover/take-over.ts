@@ -119,6 +119,7 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
   const hasBeenReady = isReady || stored.hasBeenReady;
   if (!keepsPhase && hasBeenReady === true && checks.some(isSchedulerCheck)) context.state.probed.inherit(id);
   if (phase === 'unreachable' || phase === 'replaced') appEntry.storedAsUnreachable.add(id);
+  if (stored.isEvacuating === true && place !== undefined) context.evacuatingAgents.add(place.agentId);
   appEntry.replace({
     id,
     appId,
@@ -131,6 +132,7 @@ function loadInstance(context: ServicesContext, stored: Instance): void {
     notBefore,
     isReplacement,
     isRetired: stored.isRetired,
+    isEvacuating: stored.isEvacuating,
     pinnedAgentId: stored.pinnedAgentId,
     health: isReady ? checks.map(() => ASSUMED_HEALTHY) : [],
     isHealthy: isReady || undefined,

@@ -1,8 +1,11 @@
 /** A simulated cluster with the real routes, for `instances: all` and drains. n1 and n3 are in rack r1, n2 is in r2, and n4 has 1.5 CPUs. */
+
 import { assertPresent } from '../../../../src/base/assert.js';
 import type { ServicesEffect } from '../../../../src/services/core/protocol.js';
+import type { EvacuatedTask } from '../../../../src/services/http/reports.js';
 import { LiveCluster, type Task } from '../operator/live-cluster.js';
 import { OperatorApi, type Response } from '../operator/operator-api.js';
+import type { AgentName } from '../operator/scenario.js';
 
 export const MINUTE = 60_000;
 
@@ -48,6 +51,17 @@ export class AgentCluster extends LiveCluster {
     const { json, status } = await this.send(id, { ...defaults, ...fields });
     if (status >= 300) throw new Error(JSON.stringify(json));
     this.advance(thenMs);
+  }
+
+  /** Does what `agent drain` does first. */
+  async evacuate(agent: AgentName): Promise<void> {
+    this.deactivate(agent);
+    const { status } = await this.api.extension(`evacuations/${agent}`, { action: 'move' });
+    if (status !== 200) throw new Error(`the evacuation of ${agent} failed with ${status}`);
+  }
+
+  async evacuationOf(agent: AgentName): Promise<readonly EvacuatedTask[]> {
+    return (await this.api.extension(`evacuations/${agent}`)).json.tasks as EvacuatedTask[];
   }
 
   /** The agent and build of each task, such as "n1:v1 n2:v2". */

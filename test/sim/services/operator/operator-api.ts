@@ -47,8 +47,13 @@ export class OperatorApi {
     return responseOf(await handleMarathonRequest({ request, jsonCache, about: {} as SchedulerInfo }, path));
   }
 
-  async steer(id: string, action: 'promote' | 'pause' | 'resume' | 'abort'): Promise<Response> {
-    return responseOf(await handleExtensionRequest(this.#request('POST', { action }, ''), `rollouts${id}`));
+  steer(id: string, action: 'promote' | 'pause' | 'resume' | 'abort'): Promise<Response> {
+    return this.extension(`rollouts${id}`, { action });
+  }
+
+  /** Sends an extension API request: a POST with a body, and a GET without one. `path` is relative to /mesoctl/v1. */
+  async extension(path: string, body?: object): Promise<Response> {
+    return responseOf(await handleExtensionRequest(this.#request(body === undefined ? 'GET' : 'POST', body, ''), path));
   }
 
   /** `mesoctl app rollback`. Resolves to undefined if the command finds no version to go back to. */

@@ -77,6 +77,12 @@ function DrainDialog({ id, name, tasks, cluster, onClose }: DialogProps) {
       onClose={onClose}
     >
       <p>The agent will accept no new tasks. {killedTasksText(tasks)} Frameworks may start replacements elsewhere.</p>
+      {tasks > 0 && (
+        <p>
+          This does not wait for apps to move. To replace their instances first, run{' '}
+          <code>mesoctl agent drain {id}</code>.
+        </p>
+      )}
       <label>
         Maximum kill grace period
         <input

@@ -1,0 +1,114 @@
+/** How `agent drain` waits for apps, with a scripted scheduler. Each progress report takes ten seconds of a fake clock. */
+import { expect, it } from 'vitest';
+import { MesoError } from '../../../src/base/error.js';
+import { type ChangeAgentOptions, changeAgentState } from '../../../src/cli/agent/change-agent.js';
+import type { EvacuationOptions } from '../../../src/cli/agent/evacuation.js';
+import type { EvacuatedTask } from '../../../src/services/http/reports.js';
+import { schemaErrors } from '../../harness/schemas.js';
+import { agentOf, FakeCluster } from './support/fake-cluster.js';
+import { FakeConsole } from './support/fake-console.js';
+
+const MOVABLE: EvacuatedTask = { id: '/web', state: 'movable' };
+const MOVING: EvacuatedTask = { id: '/web', state: 'moving', cause: '2 of 2 offers had too few cpus' };
+const DATABASE: EvacuatedTask = { id: '/db', state: 'staying', reason: 'persistent-volumes' };
+const stopping = (killInMs: number): EvacuatedTask => ({ id: '/web', state: 'stopping', killInMs });
+
+type Report = readonly EvacuatedTask[] | MesoError | 'reactivate' | 'interrupt';
+
+/** The last report repeats. `log` has the calls to the master and the scheduler, with a dot for each report. */
+function setUp(...reports: Report[]) {
+  const agent = { ...agentOf(1, { usage: { agent_id: agentOf(1).agent_id, tasks: 2 } }) };
+  const cluster = new FakeCluster({ agents: [agent] });
+  const console = new FakeConsole();
+  const log: string[] = [];
+  let now = 0;
+  cluster.call = async ({ type = '' }) => {
+    log.push(type);
+    agent.state = 'DEACTIVATED';
+    return {};
+  };
+  const scheduler = {
+    evacuate: async (_: string, action: string) => void log.push(action),
+    async evacuation() {
+      const report = (reports.length > 1 ? reports.shift() : reports[0]) ?? [];
+      log.push('.');
+      now += 10_000;
+      if (report instanceof MesoError) throw report;
+      if (report === 'reactivate') agent.state = 'ACTIVE';
+      if (report === 'interrupt') process.listeners('SIGINT').at(-1)?.('SIGINT');
+      return { tasks: typeof report === 'string' ? [MOVING] : report };
+    },
+  };
+  const run = (flags: Partial<ChangeAgentOptions> = {}, more: Partial<EvacuationOptions> = {}) => {
+    const evacuation = {
+      deadlineMs: 600_000,
+      maxGraceMs: undefined,
+      pollMs: 0,
+      findScheduler: async () => scheduler,
+      ...more,
+    };
+    return changeAgentState(
+      { kind: 'drain', maxGraceMs: undefined, markGone: false, evacuation },
+      { reference: 'node-1', dryRun: false, json: false, yes: true, noInput: true, confirm: undefined, ...flags },
+      { client: cluster, console, timeoutMs: 60_000, nowMs: () => now },
+    );
+  };
+  return { cluster, console, run, calls: () => log.join(' ') };
+}
+
+it('drains once the instances have exited and the runs have finished, across a failover', async () => {
+  const failover = new MesoError('NO_LEADER', 'no scheduler');
+  const { calls, run } = setUp([MOVABLE], [MOVING], failover, [stopping(-1)], [{ state: 'job' }], []);
+  expect(await run()).toBe(0);
+  expect(calls()).toBe('. DEACTIVATE_AGENT move . . . . . . DRAIN_AGENT');
+});
+
+it('explains the wait, and withdraws the instance from load balancers when the deadline expires', async () => {
+  const { calls, console, run } = setUp([MOVABLE], [MOVING], [MOVING], [stopping(5_000)], [stopping(-1)]);
+  expect(await run({ json: true }, { deadlineMs: 20_000 })).toBe(0);
+  expect(calls()).toBe('. DEACTIVATE_AGENT move . . withdraw . . DRAIN_AGENT');
+  expect(console.stderr).toContain(
+    'web has no ready replacement: 2 of 2 offers had too few cpus\nmesoctl: warning: --deadline 20s has expired',
+  );
+  expect(JSON.parse(console.stdout)).toMatchObject({ change: 'drain', tasks: 2, deadline_expired: true });
+  expect(schemaErrors('agent-drain', JSON.parse(console.stdout))).toEqual([]);
+});
+
+it('waits neither for an instance that stays, nor for an exit beyond --max-grace', async () => {
+  const { calls, run } = setUp([DATABASE, stopping(-2_000)]);
+  await run({}, { maxGraceMs: 1_000 });
+  expect(calls()).toBe('. DEACTIVATE_AGENT . withdraw . DRAIN_AGENT');
+});
+
+it('prints the plan and changes nothing in a dry run, or if the master would refuse the drain', async () => {
+  const { calls, cluster, console, run } = setUp([MOVABLE, DATABASE]);
+  await run({ dryRun: true });
+  expect(console.stderr).toBe(
+    'The drain waits up to 10m for 1 instance to move.\ndb cannot move: its persistent volumes are on this agent\n',
+  );
+  cluster.validateCall = () => Promise.reject(new MesoError('BAD_INPUT', 'in the maintenance schedule'));
+  await expect(run()).rejects.toMatchObject({ code: 'REFUSED' });
+  expect(calls()).toBe('. .');
+});
+
+it('does not drain an agent that was reactivated', async () => {
+  const { calls, run } = setUp([MOVABLE], 'reactivate');
+  await expect(run()).rejects.toMatchObject({ code: 'REFUSED', message: expect.stringContaining('reactivated') });
+  expect(calls()).not.toContain('DRAIN');
+});
+
+it('does not drain after Ctrl-C, and says how to continue', async () => {
+  const { calls, console, run } = setUp([MOVABLE], 'interrupt');
+  expect(await run()).toBe(130);
+  expect(calls()).not.toContain('DRAIN');
+  expect(console.stderr).toContain('Repeat the command to finish, or cancel with: mesoctl agent reactivate');
+});
+
+it('drains at once without services, and with a warning if the scheduler cannot move apps', async () => {
+  const { calls, console, run } = setUp(new MesoError('REFUSED', 'an earlier release'));
+  await run({}, { findScheduler: async () => undefined });
+  expect(console.stderr).not.toContain('warning');
+  await run();
+  expect(console.stderr).toContain('cannot move apps first, so the drain kills their instances: an earlier release');
+  expect(calls()).toBe('DRAIN_AGENT . DRAIN_AGENT');
+});
