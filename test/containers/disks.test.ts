@@ -163,7 +163,8 @@ describe.skipIf(missing !== undefined)(
       it('is counted once for its role, regardless of the number of tasks', async () => {
         const { text } = await get(`${cluster.master.url}/roles`);
         const role = JSON.parse(text).roles.find(({ name }: Json) => name === ROLE);
-        expect(role.resources.disk).toBe(64);
+        // `resources` also includes any offer that is outstanding at this moment.
+        expect(role.allocated.disk).toBe(64);
       });
 
       it('cannot be destroyed by a framework or an operator while it is in use', async () => {

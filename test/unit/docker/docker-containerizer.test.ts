@@ -1,5 +1,14 @@
 /** The lifecycle of Docker containers, including restarts of the agent, the Docker daemon and the machine. */
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -87,6 +96,14 @@ afterEach(async () => {
   // A container that a test took away from the engine can still write its exit record.
   await rm(dir, { recursive: true, maxRetries: 5 });
 });
+
+/** Launches a shell and waits until it has set its trap, because an earlier signal would kill it. */
+async function launchWithTrap(trap: string, more: Partial<ContainerSpec> = {}) {
+  const marker = join(dir, `trapped-${randomUuid()}`);
+  const launched = await agent.launch(`trap ${trap}; : >${marker}; while :; do sleep 0.05; done`, more);
+  await until('the trap is set', () => existsSync(marker));
+  return launched;
+}
 
 /** Saves the container's init process, as the agent does for a process that is in its container's cgroup. */
 async function noteProcess(containerId: string): Promise<void> {
@@ -178,8 +195,8 @@ describe('a Docker container', () => {
   });
 
   it('receives SIGTERM when signalled and SIGKILL when destroyed', async () => {
-    const polite = await agent.launch('trap "exit 7" TERM; while :; do sleep 0.05; done');
-    const stubborn = await agent.launch('trap "" TERM; while :; do sleep 0.05; done');
+    const polite = await launchWithTrap('"exit 7" TERM');
+    const stubborn = await launchWithTrap('"" TERM');
     for (const { containerId } of [polite, stubborn]) await agent.containers.signal(containerId, SIGTERM);
     expect(await agent.end(polite.containerId)).toMatchObject({ waitStatus: 7 << 8 });
     await agent.containers.destroy(stubborn.containerId);
@@ -189,7 +206,7 @@ describe('a Docker container', () => {
   it('receives its configured stop signal instead of SIGTERM', async () => {
     const parameters = [{ key: 'stop-signal', value: 'SIGUSR1' }];
     const containerInfo = { type: 'DOCKER', docker: { image: 'test', parameters } } as const;
-    const { containerId } = await agent.launch('trap "exit 8" USR1; while :; do sleep 0.05; done', { containerInfo });
+    const { containerId } = await launchWithTrap('"exit 8" USR1', { containerInfo });
     await agent.containers.signal(containerId, SIGTERM);
     expect(await agent.end(containerId)).toMatchObject({ waitStatus: 8 << 8 });
   });
@@ -370,7 +387,7 @@ describe('a Docker daemon outage', () => {
   });
 
   it('does not prevent delivery of the stop signal', async () => {
-    const { checkpoint, containerId } = await agent.launch('trap "exit 7" USR1; while :; do sleep 0.05; done', {
+    const { checkpoint, containerId } = await launchWithTrap('"exit 7" USR1', {
       containerInfo: { type: 'DOCKER', docker: { image: 'test', parameters: [{ key: 'stop-signal', value: 'USR1' }] } },
     });
     await noteProcess(containerId);

@@ -143,6 +143,8 @@ describe('after a leader change', () => {
     const [a, b, c] = await startThree();
     const agent = await up(new FakeAgent([a, c], { noticeTimeoutMs: 60_000 }), 'up 1');
     await until('the watch', () => c.held.watching === 1);
+    // If the link was slow to connect, the watch has tried this master too.
+    const socketsBefore = [...a.sockets.links];
     await pong(agent, a);
     agent.client.send(1, { pong: {} });
     b.lead(2);
@@ -152,7 +154,7 @@ describe('after a leader change', () => {
     await up(agent, 'up 2 carried');
     await pong(agent, b);
     expect(b.frames.map(({ frame }) => frame)).toMatchObject([{ term: 2, sequence: 1 }]);
-    expect(a.sockets.links).toHaveLength(1);
+    expect(a.sockets.links).toEqual(socketsBefore);
     await until('the watch has ended', () => c.held.watching === 0);
     expect(a.held.carried).toBe(1);
   });
