@@ -114,8 +114,16 @@ export const SYSTEM_TIERS = [
   {
     name: 'commands',
     summary: 'the command line against real daemons',
-    needs: ['root'],
-    sources: ['src/cli/', 'src/commands/', 'src/daemon/dev/', 'src/daemon/emulator/', 'src/services/', 'src/client/'],
+    needs: ['root', 'rsyslog'],
+    sources: [
+      'docs/logs.md',
+      'src/cli/',
+      'src/commands/',
+      'src/daemon/dev/',
+      'src/daemon/emulator/',
+      'src/services/',
+      'src/client/',
+    ],
     seconds: 95,
   },
   {

@@ -83,6 +83,36 @@ test('logs and results of terminal tasks survive a restart of the master and the
     expect((await mesoctl(...command, taskId)).stdout).toContain('exit 3');
 });
 
+test('the logs and the event of a crash survive a restart of the master while the next task runs', async () => {
+  api = await waitForScheduler(cluster.master);
+  const cmd = 'case $MESOS_TASK_ID in *.1) echo crashing; exit 3;; esac; echo running; exec sleep 1000';
+  await send('POST', '/v2/apps', { id: '/crash', cmd, cpus: 0.1, mem: 32 });
+  await send('POST', '/v2/apps', { id: '/idle', cmd, instances: 0 });
+  const logs = (...flags: string[]) => mesoctl('app', 'logs', 'crash', ...flags);
+  await until('the second task runs', async () => (await logs()).stdout === 'running\n', API_POLL);
+
+  await cluster.master.restart();
+  await until('the agent has returned', async () => (await logs()).stdout === 'running\n', API_POLL);
+  expect(await logs('--previous')).toMatchObject({
+    status: 0,
+    stdout: 'crashing\n',
+    stderr: expect.stringMatching(/terminated \S+ ago: .*status 3/),
+  });
+  expect((await mesoctl('app', 'show', 'crash')).stdout).toMatch(
+    /^Events\n.* changed [ -]+created.* exited .*status 3/ms,
+  );
+  expect(await mesoctl('app', 'logs', 'idle', '--previous')).toMatchObject({
+    status: 3,
+    stderr: expect.stringContaining('idle has no recently terminated task'),
+  });
+
+  await mesoctl('app', 'scale', 'crash', '0', '--force');
+  expect(await logs('--previous')).toMatchObject({
+    stdout: 'running\n',
+    stderr: expect.stringMatching(/another task failed \S+ ago: mesoctl task logs crash\S+\.1 /),
+  });
+});
+
 test('the task of a deleted job is found on its agent after a restart of the master', async () => {
   api = await waitForScheduler(cluster.master);
   expect(await mesoctl('job', 'run', 'gone', '--', 'echo bye; exit 4')).toMatchObject({ status: 4 });

@@ -48,6 +48,7 @@ const PACKAGES = {
   'python3-marathon': '/usr/lib/python3/dist-packages/marathon',
   'qemu-system-x86': 'qemu-system-x86_64',
   'qemu-user-static': 'qemu-aarch64-static',
+  rsyslog: '/usr/sbin/rsyslogd',
   'redis-server': '/usr/bin/redis-server',
   tmux: 'tmux',
   wget: 'wget',
