@@ -168,6 +168,26 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'repeat-put', app: 'a', force: true, thenSeconds: 60 },
     ],
   },
+  'completes a slow first launch that is paused and resumed after its group deployment has failed': {
+    policy: {
+      ...TWO_PER_RACK,
+      placement: 'anywhere',
+      minimumHealthCapacity: 1,
+      maximumOverCapacity: 0,
+      onFailure: 'pause',
+      stopSeconds: 70,
+      waitsForUnreachable: false,
+    },
+    instances: 1,
+    checks: 'http+command',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'deploy', app: 'a', program: 'good', force: true, thenSeconds: 60 },
+      { do: 'slow-pull', thenSeconds: 1 },
+      { do: 'put-group', edits: { a: 'good', b: 'keep', c: 'good' }, force: true, thenSeconds: 8 },
+      { do: 'abort', app: 'a', thenSeconds: 3 },
+    ],
+  },
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {

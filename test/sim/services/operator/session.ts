@@ -356,9 +356,11 @@ export class Session {
     const { state, reason } = this.#view.rolloutOf(idOf(app)) ?? {};
     if (!isGood(definition.release) || !this.#invariants.canRun(app, definition)) return;
     if (state === 'awaiting' && this.#scenario.policy.canary === 'manual') await this.#promote(app);
-    else if (state === 'paused' && (this.#held.has(app) || this.#scenario.policy.onFailure === 'pause'))
+    else if (state === 'paused' && (this.#held.has(app) || this.#scenario.policy.onFailure === 'pause')) {
       await this.#api.steer(idOf(app), 'resume');
-    else if (state === 'cancelled' || state === 'failed' || (state === 'blocked' && reason !== undefined))
+      // Like a `resume` step of the scenario, this restarts the deployment's grace period in the problem list.
+      this.#lastStepMs = this.#cluster.nowMs;
+    } else if (state === 'cancelled' || state === 'failed' || (state === 'blocked' && reason !== undefined))
       await this.#put(app, definition, false);
   }
 
