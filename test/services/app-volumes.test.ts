@@ -48,13 +48,23 @@ function dataOn(agent: Daemon): Record<string, readonly string[]> {
   return Object.fromEntries(ids.map((id) => [id, linesIn(join(volumesOf(agent), id, 'tasks'))]));
 }
 
-async function hasReservations(): Promise<boolean> {
-  const agents = (await operator?.getAgents()) ?? [];
-  const resources = agents.flatMap(({ total_resources = [] }) => total_resources);
-  return resources.some(({ reservations = [] }) => reservations.length > 0);
+/** Returns the reserved scalars and volumes, such as "mem 32". */
+async function reservedAmounts(): Promise<readonly string[]> {
+  const scalars = (await reservedResources()).filter(({ scalar }) => scalar !== undefined);
+  return scalars.map(({ disk, name, scalar }) => `${disk?.persistence?.id ?? name} ${scalar?.value}`).sort();
 }
 
-test('a volume is created on a working agent, outlives tasks and the scheduler, and is freed by wipe and delete', async () => {
+async function hasReservations(): Promise<boolean> {
+  return (await reservedResources()).length > 0;
+}
+
+async function reservedResources() {
+  const agents = (await operator?.getAgents()) ?? [];
+  const resources = agents.flatMap(({ total_resources = [] }) => total_resources);
+  return resources.filter(({ reservations = [] }) => reservations.length > 0);
+}
+
+test('a volume is created on a working agent, outlives tasks and the scheduler, grows, and is freed by wipe and delete', async () => {
   cluster = await startServicesCluster();
   operator = new OperatorClient({ masters: [{ host: cluster.master.ip, port: cluster.master.port }] });
   const {
@@ -96,6 +106,30 @@ test('a volume is created on a working agent, outlives tasks and the scheduler, 
   await requestApi(api, '/v2/apps/db?force=true', { instances: 1, env: { VERSION: '2' } }, 'PUT');
   await written(3);
   expect(dataOn(agent)).toEqual({ [volume]: [1, 2, 3].map((task) => `${instance}._app.${task}`) });
+
+  // A quota blocks the resize at first. The old task keeps running until the quota is lifted.
+  const limitMemory = (value: number) =>
+    operator?.call({
+      type: 'UPDATE_QUOTA',
+      update_quota: { force: true, quota_configs: [{ role: 'marathon', limits: { mem: { value } } }] },
+    });
+  await limitMemory(40);
+  const set = await mesoctl(['app', 'set', 'db', '--mem', '64', '--volume-size', '20', '--force', '--detach'], env);
+  expect(set.status, set.stderr).toBe(0);
+  await until(
+    'a blocked resize',
+    async () => (await report()).reservations?.some(({ resize }) => resize?.missing),
+    API_POLL,
+  );
+  expect((await mesoctl(['why', 'app', 'db'], env)).stdout.replaceAll(/\s+/g, ' ')).toMatch(
+    /which lacks 24M mem\. Quota withholds/,
+  );
+  expect((await report()).instances).toMatchObject([{ incarnation: 3 }]);
+  await limitMemory(1000);
+  await written(4);
+  expect(await reservedAmounts()).toEqual(['cpus 0.01', `${volume} 20`, 'mem 64']);
+  await requestApi(api, '/v2/apps/db?force=true', { mem: 48, rollout: null }, 'PUT');
+  await until('the surplus is released', async () => (await reservedAmounts()).includes('mem 48'), API_POLL);
 
   const wiped = await mesoctl(['app', 'wipe', `db/${volume.slice('db#data#'.length)}`, '--confirm', 'db'], env);
   expect(wiped.status, wiped.stderr).toBe(0);

@@ -3,6 +3,7 @@
 import { MesoError } from '../../base/error.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
+import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { definedImageOptionKeys, withImageOptions } from '../../services/spec/images/image-options.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { type ImageInput, parseImageOptions } from '../launch/request/image-request.js';
@@ -50,7 +51,8 @@ export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): Ap
   const secrets = loadSecretInput(input, { canRemove: true });
   const imageSemantics = input.imageSemantics ?? (image === undefined ? undefined : 'auto');
   const changesContainer =
-    (image ?? input.volumes) !== undefined || definedImageOptionKeys(parseImageOptions(input, true)).length > 0;
+    (image ?? input.volumes ?? input.volumeSize) !== undefined ||
+    definedImageOptionKeys(parseImageOptions(input, true)).length > 0;
   const plain = {
     ...(imageSemantics && { imageSemantics }),
     ...(hostUser && { hostUser }),
@@ -105,10 +107,10 @@ function editContainer({ container }: AppSpec, input: AppEditInput) {
   const parameters = withImageOptions(container?.docker?.parameters ?? [], options);
   const existing = container?.volumes ?? [];
   const names = (input.volumes ?? []).flatMap((text) => parseVolumeName(text) ?? []);
-  if (!names.every((name) => existing.some((volume) => 'persistent' in volume && volume.containerPath === name)))
+  if (names.length > 0 && !hasPersistentVolumes({ container }))
     throw invalidFlagError(
       '--volume',
-      'a persistent volume cannot be added to an existing app: create the app again with app run -v',
+      'a persistent volume cannot be added to an existing app that has none: create the app again with app run -v',
     );
   return {
     type: 'MESOS',

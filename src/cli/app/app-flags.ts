@@ -53,7 +53,7 @@ export const appFlags = {
     multipleNonGreedy: true,
   }),
   'volume-size': Flags.string({
-    summary: 'size of each persistent volume; it cannot change later (1G)',
+    summary: 'size of each persistent volume (1G)',
     helpValue: 'MB',
   }),
 };

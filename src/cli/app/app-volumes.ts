@@ -2,6 +2,7 @@
 
 import { formatCountWithNoun, formatMegabytes } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
+import { describeResize } from '../../services/core/volumes/reservation-messages.js';
 import type { AppReport } from '../../services/http/reports.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
 import { formatTable } from '../output/table.js';
@@ -37,8 +38,11 @@ export function volumeState({ isSpare, state }: Reservation): string {
 export function formatVolumeTable({ reservations = [] }: AppReport): readonly string[] {
   if (reservations.length === 0) return [];
   const rows = reservations.map((reservation) => {
-    const { obstacle, place, reason } = reservation;
-    const note = reason ?? (obstacle === undefined ? '' : `the agent ${BLOCKING_REASONS[obstacle].text}`);
+    const { obstacle, place, reason, resize } = reservation;
+    const note =
+      reason ??
+      (resize && describeResize(reservation, resize)) ??
+      (obstacle === undefined ? '' : `the agent ${BLOCKING_REASONS[obstacle].text}`);
     return [shortInstanceId(reservation), volumeState(reservation), place.host, note];
   });
   return formatTable(['INSTANCE', 'STATE', 'AGENT', 'NOTE'], rows);
@@ -67,6 +71,14 @@ export function explainVolumeWait(report: AppReport): WhyExplanation | undefined
   if (first === undefined || (first.obstacle === undefined && (report.wait?.delayLeftMs ?? 0) > 0))
     return explainFailure(report);
   const { obstacle, place } = first;
+  if (obstacle === undefined && first.isImporting === true)
+    return {
+      summary: `Instance ${shortInstanceId(first)} of ${name} is waiting, because an import into its volumes on ${place.host} has not finished.`,
+      first_step: 'Wait for the import. If it has failed, repeat it or delete those volumes.',
+      commands: [sh`mesoctl volume list ${name}`],
+    };
+  // `explainResizeWait` explains a reservation that is too small.
+  if (obstacle === undefined && first.resize !== undefined) return undefined;
   const { text, step } = obstacle === undefined ? NOT_OFFERED : BLOCKING_REASONS[obstacle];
   // The data on a drained agent, or on one in maintenance, is intact: wiping it is never the remedy.
   const mayBeLost = obstacle !== 'draining' && obstacle !== 'maintenance';

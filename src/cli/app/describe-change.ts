@@ -4,7 +4,7 @@ import { formatCountWithNoun } from '../../base/text/format.js';
 import { isDeepEqual, needsNewTasks } from '../../services/core/apps/configuration.js';
 import type { AppReport } from '../../services/http/reports.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
-import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
+import { hasPersistentVolumes, persistentVolumesOf } from '../../services/spec/app-traits.js';
 import { instanceCountOf } from '../../services/spec/instance-count.js';
 import type { PodSpec } from '../../services/spec/pods/pod-spec.js';
 import { outdatedText } from '../../views/fields/services/app.js';
@@ -78,7 +78,7 @@ function comparedFieldsOf(spec: AppSpec): Readonly<Record<string, unknown>> {
   return { ...withImageApart(spec), instances: instanceCountOf(spec), allAgents: undefined };
 }
 
-/** Moves the image to a top-level key for comparison, because it is the most common change. */
+/** Moves the image and the volume sizes to top-level keys for comparison, so that their values are shown. */
 function withImageApart({
   accountDefaults: _defaults,
   container,
@@ -88,11 +88,18 @@ function withImageApart({
 }: AppSpec): Readonly<Record<string, unknown>> {
   if (pod !== undefined) return keysOfPod(spec, pod);
   const docker = container?.docker && { ...container.docker, image: undefined };
+  const volumes = container?.volumes.map((one) =>
+    'persistent' in one ? { ...one, persistent: { ...one.persistent, size: 0 } } : one,
+  );
+  const sizes = persistentVolumesOf({ container }).map(
+    ({ containerPath, persistent }) => [`volume ${containerPath}`, persistent.size] as const,
+  );
   return {
     image: container?.docker?.image,
     ...spec,
     imageSemantics: spec.imageSemantics ?? 'mesos',
-    container: container && { ...container, docker },
+    container: container && { ...container, docker, volumes },
+    ...Object.fromEntries(sizes),
   };
 }
 

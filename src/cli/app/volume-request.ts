@@ -6,7 +6,7 @@ import { parseTaskVolume } from '../launch/request/task-volume.js';
 
 export interface VolumeInput {
   readonly volumes?: readonly string[] | undefined;
-  /** The size of each new persistent volume. */
+  /** The size of the persistent volumes that `volumes` names, or of the app's only one. */
   readonly volumeSize?: string | undefined;
 }
 
@@ -25,11 +25,15 @@ export function applyVolumeFlags(
   const given = volumes.map((text) =>
     unwrapParsedFlag('--volume', parseTaskVolume(text, { hasImage, allowsNames: true })),
   );
-  if (volumeSize !== undefined && given.every(({ source }) => source === undefined))
-    throw invalidFlagError('--volume-size', 'requires a persistent volume: add --volume NAME:PATH');
+  const named = given.flatMap(({ source }) => source?.docker_volume?.name ?? []);
+  const resized = volumeSize === undefined || named.length > 0 ? named : [onlyVolumeOf(existing)];
   if (new Set(given.map(({ container_path }) => container_path)).size < given.length)
     throw invalidFlagError('--volume', 'two volumes are mounted at the same path: remove one');
-  const all = [...existing];
+  const all = existing.map((one) =>
+    volumeSize !== undefined && 'persistent' in one && resized.includes(one.containerPath)
+      ? { ...one, persistent: { ...one.persistent, size } }
+      : one,
+  );
   for (const { container_path: containerPath, host_path, mode, source } of given) {
     const name = source?.docker_volume?.name;
     // A persistent volume is a sandbox directory, so it needs a second entry only to be mounted at another path.
@@ -43,6 +47,18 @@ export function applyVolumeFlags(
     if (!isInPlace) setMount(all, { containerPath, hostPath: name ?? host_path ?? '', mode });
   }
   return all;
+}
+
+function onlyVolumeOf(volumes: readonly AppVolume[]): string {
+  const names = volumes.filter((one) => 'persistent' in one).map(({ containerPath }) => containerPath);
+  if (names[0] === undefined)
+    throw invalidFlagError('--volume-size', 'requires a persistent volume: add --volume NAME:PATH');
+  if (names.length > 1)
+    throw invalidFlagError(
+      '--volume-size',
+      `the app has the volumes ${names.join(', ')}: select one with --volume NAME:PATH`,
+    );
+  return names[0];
 }
 
 function setMount(volumes: AppVolume[], mount: AppVolume): void {

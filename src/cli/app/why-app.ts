@@ -9,7 +9,6 @@ import { formatFailedCheckCause } from '../../services/core/health/failed-check.
 import { isLaunchTimeoutMessage } from '../../services/core/instances/launch-timeout.js';
 import { liveTaskIds } from '../../services/core/model.js';
 import type { AppReport } from '../../services/http/reports.js';
-import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { outdatedText, rolloutText } from '../../views/fields/services/app.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -22,6 +21,7 @@ import { formatWhyExplanation, type WhyExplanation, whyExplanationToJson } from 
 import { parseWhySubject, rejectInapplicableTaskFlags, type TaskFlags } from '../why/why-request.js';
 import { appDisplayName, findApp } from './app-name.js';
 import { explainVolumeWait } from './app-volumes.js';
+import { explainResizeWait } from './explain-resize.js';
 import { explainAppPlacement } from './rollout/explain-wait.js';
 import { findUnresponsiveAgentIds } from './rollout/silent-agents.js';
 import { collectTaskWarnings, coverageWarning } from './rollout/task-warnings.js';
@@ -60,7 +60,7 @@ function whyApp(name: string, flags: WhyAppFlags): Promise<void> {
 async function explainApp(report: AppReport, session: ServicesSession, signal: AbortSignal): Promise<WhyExplanation> {
   const { id, wait } = report;
   if (report.awaitedSecret !== undefined) return explainAppState(report);
-  const ofVolumes = explainVolumeWait(report);
+  const ofVolumes = explainVolumeWait(report) ?? (await explainResizeWait(report, session.cluster.client, signal));
   if (ofVolumes !== undefined) return ofVolumes;
   if (wait === undefined || wait.delayLeftMs > 0 || report.spec.allAgents === true)
     return explainPlaced(report, session, signal);
@@ -163,11 +163,6 @@ function explainFailure(report: AppReport, summary: string): WhyExplanation | un
   const remedy = suggestFailureRemedy(cause, { ...spec, host });
   if (cause !== 'memory-limit' && cause !== 'disk-limit')
     return toExplanation(summary, remedy, sh`mesoctl agent show ${host}`);
-  if (hasPersistentVolumes(spec))
-    return toExplanation(
-      summary,
-      `${remedy} With persistent volumes, this requires a new app and a copy of the data.${cause === 'memory-limit' ? ' "resourceLimits.mem" raises the limit without that.' : ''}`,
-    );
   const key = cause === 'memory-limit' ? 'mem' : 'disk';
   if (spec.pod !== undefined)
     return toExplanation(summary, `Raise "resources.${key}" of that container in the pod's file.`);

@@ -110,7 +110,7 @@ function planOf(options: RestoreOptions, migrations: Parameters<typeof readSnaps
 }
 
 const LATER_APPS =
-  'app instances created after the snapshot are killed and their persistent volumes deleted: to copy those first, start the master with --no-services';
+  'app instances created after the snapshot are killed; their persistent volumes are retained: mesoctl volume list --orphaned';
 
 /** Lists the consequences of the restore, one per line. */
 function dropTexts({ snapshot, name }: Plan): readonly string[] {

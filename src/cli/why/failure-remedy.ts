@@ -14,7 +14,7 @@ export function suggestFailureRemedy(cause: FailureCause, { disk, host = 'its ag
     case 'memory-limit':
       return `It ran out of memory: raise --mem ("mem" in a file), now ${formatMegabytes(mem)}.`;
     case 'disk-limit':
-      return `It exceeded a disk limit: raise --disk ("disk" in a file), now ${formatMegabytes(disk)}, or the size of its volume.`;
+      return `It exceeded a disk limit: raise --disk ("disk" in a file), now ${formatMegabytes(disk)}.`;
     case 'pids-limit':
       return `It reached the limit of processes and threads: start fewer, or raise --pids-limit of the agent on ${host}.`;
     case 'docker-engine':

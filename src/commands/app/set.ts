@@ -41,9 +41,10 @@ export default class AppSet extends BaseCommand {
     volume: Flags.string({
       ...settings,
       char: 'v',
-      summary: "mount a host path or one of the app's persistent volumes",
+      summary: 'mount a host path, or add or mount a persistent volume',
       helpValue: 'SOURCE:PATH',
     }),
+    'volume-size': Flags.string({ summary: 'size of the volumes in --volume, or of the only one', helpValue: 'MB' }),
     env: Flags.string({
       ...settings,
       char: 'e',
@@ -60,6 +61,6 @@ export default class AppSet extends BaseCommand {
     const { args, flags } = await this.parse(AppSet, [...before]);
     const { setApp } = await import('../../cli/app/set-app.js');
     const input = { ...flags, ...imageInputFromFlags(flags), volumes: flags.volume, words: after ?? [] };
-    process.exitCode = await setApp(args.app, input, flags);
+    process.exitCode = await setApp(args.app, { ...input, volumeSize: flags['volume-size'] }, flags);
   }
 }

@@ -1,5 +1,7 @@
 import { expect, it } from 'vitest';
+import { parseAppEdit } from '../../../src/cli/app/app-edit.js';
 import { explainVolumeWait } from '../../../src/cli/app/app-volumes.js';
+import { formatAppSpecDiff } from '../../../src/cli/app/describe-change.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import type { ReservationStatus } from '../../../src/services/core/view.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
@@ -70,4 +72,19 @@ it('warns of data loss before an app with volumes is deleted in top or the web U
   expect(appChangePrompt(appRow(reportOf({})), { action: 'delete' }).description).toContain(
     'All data in its persistent volumes',
   );
+});
+
+it('explains that an instance waits for an unfinished import', () => {
+  expect(explainVolumeWait(reportOf({ isImporting: true }))?.summary).toContain('an import into its volumes on node-1');
+});
+
+it('grows and adds volumes with the flags of app set', () => {
+  const diffOf = (volumes: Record<string, number>, flags: object) => {
+    const spec = residentSpec('/db', {}, { volumes });
+    return formatAppSpecDiff(spec, { ...spec, ...parseAppEdit({ words: [], ...flags }, {})(spec) });
+  };
+  expect(diffOf({ data: 100 }, { volumeSize: '2G' })).toBe('volume data 100 -> 2048');
+  expect(diffOf({ data: 100, log: 10 }, { volumeSize: '20', volumes: ['log:log'] })).toBe('volume log 10 -> 20');
+  expect(diffOf({ data: 100 }, { volumes: ['log:log'] })).toMatch(/^container[^,]*, volume log .*1024$/);
+  expect(() => diffOf({ data: 100, log: 10 }, { volumeSize: '2G' })).toThrow('the app has the volumes data, log');
 });

@@ -12,7 +12,7 @@ import {
   needsDockerSemantics,
 } from '../../../services/placement/docker-requirements.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
-import { persistentVolumesOf } from '../../../services/spec/app-traits.js';
+import { hasPersistentVolumes, persistentVolumesOf } from '../../../services/spec/app-traits.js';
 import { usesSecretsOrFiles } from '../../../services/spec/secrets/secret-references.js';
 import { offerRejectionText } from '../../../views/fields/services/app.js';
 import type * as extension from '../../../wire/gen/mesoctl-api.js';
@@ -21,6 +21,7 @@ import type { ServicesSession } from '../../services/services-session.js';
 import { requestPlacementExplanation } from '../../why/explain-unplaced.js';
 import { buildWhyCall } from '../../why/why-request.js';
 import { explainVolumeWait } from '../app-volumes.js';
+import { explainResizeWait } from '../explain-resize.js';
 
 export async function explainAppPlacement(
   { cluster }: Pick<ServicesSession, 'cluster'>,
@@ -114,6 +115,16 @@ export async function summarizePlacementWait(
   const { agents = 1 } = reason;
   if (agents === 1) return `the agent has ${reasonText} (${formatAmount(name, has)}).`;
   return `${formatCountWithNoun(agents, 'agent')} have ${reasonText} (at most ${formatAmount(name, has)}).`;
+}
+
+/** Explains a pending resize, if any. The report is fetched again, because a blocked resize causes no event. */
+export async function summarizeResizeWait(
+  { cluster, services }: ServicesSession,
+  { id, spec }: AppReport,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  const report = hasPersistentVolumes(spec) ? await services.app(id, signal) : undefined;
+  return report && (await explainResizeWait(report, cluster.client, signal))?.summary;
 }
 
 const SIGNS = { IS: '=', LIKE: '~' } as const;

@@ -15,7 +15,7 @@ import { Progress } from '../../output/progress.js';
 import { appDisplayName } from '../app-name.js';
 import { type AppObservation, AppWatch } from '../app-watch.js';
 import type { ChangeSession } from '../change-session.js';
-import { summarizePlacementWait } from './explain-wait.js';
+import { summarizePlacementWait, summarizeResizeWait } from './explain-wait.js';
 import { addFailedTaskLogToError } from './failure-report.js';
 import { RolloutEvaluator, rolloutTimeoutError } from './rollout-evaluator.js';
 import { collectTaskWarnings, formatTaskWarning } from './task-warnings.js';
@@ -153,24 +153,23 @@ export class RolloutWait {
     return undefined;
   }
 
-  /** Prints why the app is waiting for a secret or an agent. */
+  /** Prints why the app is waiting for a secret, a resize or an agent. */
   async #explain(report: AppReport | undefined, progress: Progress): Promise<void> {
-    if (report?.awaitedSecret !== undefined) {
-      progress.end();
-      const cause = describeUnavailableSecret(report.awaitedSecret);
-      return this.#options.session.console.printMessage(
-        `${appDisplayName(report.id)} is waiting for a secret: ${cause}.`,
-      );
-    }
-    if (report?.wait === undefined || report.wait.delayLeftMs > 0) return;
-    // The explanation covers the whole cluster, which misleads if only some agents of an `instances: all` app are full.
-    if (report.spec.allAgents === true && report.wait.count < report.wanted) return;
-    const why = await summarizePlacementWait(this.#options.session, report, this.#deadline.signal).catch(
-      () => undefined,
-    );
+    const why = report && (await this.#describeWait(report).catch(() => undefined));
     if (why === undefined || this.#deadline.signal.aborted) return;
     progress.end();
-    this.#options.session.console.printMessage(`${appDisplayName(report.id)} is waiting for a suitable agent: ${why}`);
+    this.#options.session.console.printMessage(why);
+  }
+
+  async #describeWait(report: AppReport): Promise<string | undefined> {
+    const [{ session }, { signal }] = [this.#options, this.#deadline];
+    if (report.awaitedSecret !== undefined)
+      return `${appDisplayName(report.id)} is waiting for a secret: ${describeUnavailableSecret(report.awaitedSecret)}.`;
+    const resize = await summarizeResizeWait(session, report, signal);
+    if (resize !== undefined || report.wait === undefined || report.wait.delayLeftMs > 0) return resize;
+    // The explanation covers the whole cluster, which misleads if only some agents of an `instances: all` app are full.
+    if (report.spec.allAgents === true && report.wait.count < report.wanted) return undefined;
+    return `${appDisplayName(report.id)} is waiting for a suitable agent: ${await summarizePlacementWait(session, report, signal)}`;
   }
 }
 

@@ -1,0 +1,78 @@
+/** Explains why the reservation of an app with persistent volumes has not been enlarged yet. */
+import { formatCountWithNoun } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
+import type { OperatorClient } from '../../client/operator-client.js';
+import type { ReservationStatus, ResizeObstacle } from '../../services/core/view.js';
+import { describeResize } from '../../services/core/volumes/reservation-messages.js';
+import type { AppReport } from '../../services/http/reports.js';
+import { requestPlacementExplanation } from '../why/explain-unplaced.js';
+import type { WhyExplanation } from '../why/why-output.js';
+import { buildWhyCall } from '../why/why-request.js';
+import { appDisplayName } from './app-name.js';
+import { shortInstanceId } from './app-volumes.js';
+
+const MOVE_DATA = 'with volume export and volume import';
+
+const OBSTACLE_STEPS: Readonly<Record<ResizeObstacle['kind'], string>> = {
+  'mount-disk': `Keep its size, or move the data to a larger disk ${MOVE_DATA}.`,
+  'other-principal': `Keep its size, or move the data to new volumes ${MOVE_DATA}.`,
+  'volume-missing': 'Export its other volumes, then wipe the instance: its replacement starts with empty volumes.',
+  unlisted: 'Check that all masters are upgraded, and that the agent still has the reservation.',
+  'growth-failed': 'Fix the cause, then try again with app restart --force.',
+};
+
+/** Returns undefined if no resize is pending. */
+export async function explainResizeWait(
+  report: AppReport,
+  client: Pick<OperatorClient, 'why'>,
+  signal: AbortSignal,
+): Promise<WhyExplanation | undefined> {
+  const { id, instances = [], reservations = [], rollout } = report;
+  const [first, ...others] = reservations.filter(({ resize }) => resize !== undefined);
+  if (first?.resize === undefined) return undefined;
+  const name = appDisplayName(id);
+  const isRunning = instances.some((one) => one.id === first.instanceId && one.phase === 'running');
+  const quota = await findQuotaReason(first, client, signal);
+  const sentences = [
+    `Instance ${shortInstanceId(first)} of ${name} ${isRunning ? 'keeps running its old definition' : 'cannot start its definition yet'}: ${describeResize(first, first.resize)}.`,
+    quota && `Quota withholds the resources: ${quota}.`,
+    others.length > 0 && `${formatCountWithNoun(others.length, 'other reservation')} must also grow.`,
+  ];
+  const mayAbort = rollout?.state === 'rolling' && rollout.from !== undefined && rollout.from !== rollout.to;
+  return {
+    summary: sentences.filter(Boolean).join(' '),
+    first_step: quota === undefined ? firstStepFor(first) : `Raise the quota of role ${first.role}, or request less.`,
+    commands: [
+      quota === undefined ? sh`mesoctl agent show ${first.place.host}` : 'mesoctl quota list',
+      ...(mayAbort ? [sh`mesoctl app abort ${name}`] : []),
+    ],
+  };
+}
+
+function firstStepFor({ obstacle, place, resize = {} }: ReservationStatus): string {
+  if (obstacle !== undefined) return `Return ${place.host} to service, or move the data ${MOVE_DATA}.`;
+  if (resize.obstacle !== undefined) return OBSTACLE_STEPS[resize.obstacle.kind];
+  if (resize.failure !== undefined && resize.missing === undefined) return 'Fix the cause. The resize is retried.';
+  if (resize.needed === undefined) return 'Wait.';
+  return `Free these resources on ${place.host}, request less, or move the data to another agent ${MOVE_DATA}.`;
+}
+
+/** Queries the master, because an offer does not show whether quota or other tasks have made it small. */
+async function findQuotaReason(
+  { obstacle, place, resize = {}, role }: ReservationStatus,
+  client: Pick<OperatorClient, 'why'>,
+  signal: AbortSignal,
+): Promise<string | undefined> {
+  if (resize.needed === undefined || (obstacle ?? resize.obstacle) !== undefined) return undefined;
+  const { cpus, disk, gpus, mem } = resize.needed;
+  if (cpus + disk + gpus + mem === 0) return undefined;
+  const amounts = {
+    cpus: cpus > 0 ? String(cpus) : undefined,
+    mem: String(mem),
+    disk: String(disk),
+    gpus: String(gpus),
+  };
+  const call = buildWhyCall({ ...amounts, role, where: [`hostname=${place.host}`] });
+  const { reasons = [] } = await requestPlacementExplanation(client, call, undefined, signal);
+  return reasons.find(({ code }) => code === 'QUOTA_LIMIT' || code === 'HEADROOM')?.message;
+}

@@ -1,0 +1,59 @@
+/** Resizing an app with persistent volumes through the real routes and core. */
+import { expect, it } from 'vitest';
+import { explainResizeWait } from '../../../../src/cli/app/explain-resize.js';
+import { serviceProblemList } from '../../../../src/views/fields/health/problems.js';
+import { startSimulatedPort, WEB } from './simulated-port.js';
+
+function withVolumes(sizes: Readonly<Record<string, number>>) {
+  const volumes = Object.entries(sizes).map(([containerPath, size]) => ({
+    containerPath,
+    mode: 'RW',
+    persistent: { size },
+  }));
+  return { container: { type: 'MESOS', volumes } };
+}
+
+async function startDatabase() {
+  const port = await startSimulatedPort();
+  const put = async (body: object, path = '/v2/apps/shop/db') => {
+    const response = await port.ask('PUT', path, body);
+    port.world.advance(60_000);
+    port.report('TASK_RUNNING');
+    return response;
+  };
+  const { version } = (await put({ ...WEB, id: '/shop/db', ...withVolumes({ data: 100 }) })).json;
+  return { get: port.get, put, version, show: () => port.get('/mesoctl/v1/apps/shop/db') };
+}
+
+it.each(['/v2/apps/shop/db', '/v2/groups/shop'])(
+  'retains grown and added volumes in a rollback of %s',
+  async (path) => {
+    const { get, put, show, version } = await startDatabase();
+    await put({ mem: 512, ...withVolumes({ data: 200, log: 50 }) });
+    const shrunk = await put(withVolumes({ data: 100, log: 50 }));
+    expect([shrunk.status, shrunk.json.message]).toEqual([422, expect.stringContaining('cannot shrink')]);
+
+    expect((await put({ version }, path)).status).toBe(200);
+    const { reservations, spec, state } = await show();
+    expect([state, spec.mem]).toEqual(['running', 128]);
+    expect(reservations[0].volumes.map(({ size }: { size: number }) => size).sort()).toEqual([200, 50]);
+    expect(serviceProblemList(await get('/mesoctl/v1/problems')).first).toMatchObject([
+      {
+        text: expect.stringMatching(/^volume \/shop\/db\/\d+:log on a1 is orphaned$/),
+        details: ['Cause: the definition of /shop/db no longer names log', 'Next: mesoctl volume list --orphaned'],
+      },
+    ]);
+  },
+);
+
+it('explains what a blocked resize lacks on which agent', async () => {
+  const { put, show } = await startDatabase();
+  await put({ mem: 5120 });
+  const why = async () => ({ summary: '' });
+  expect(await explainResizeWait(await show(), { why }, new AbortController().signal)).toMatchObject({
+    summary: expect.stringContaining(
+      'keeps running its old definition: its reservation must grow by 4.9G mem on a1, which lacks 1G mem.',
+    ),
+    commands: ['mesoctl agent show a1', 'mesoctl app abort shop/db'],
+  });
+});
