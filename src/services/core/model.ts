@@ -188,7 +188,7 @@ export interface Reservation {
   readonly cpus?: number | undefined;
   /** True while an import is unfinished. No task starts on the reservation meanwhile. */
   readonly isImporting?: true | undefined;
-  /** True if the reservation may differ from the resources of its last task, so that no offer shows whether it is complete. */
+  /** True once resources may have been added or freed. Only the inventory then shows whether any are left. */
   readonly mayBeSplit?: true | undefined;
   /** The container paths of orphaned volumes that an operator has deleted, until they are destroyed. */
   readonly releasedVolumes?: readonly string[] | undefined;

@@ -211,15 +211,12 @@ export type ServicesChange =
       readonly agentId: string;
       readonly insteadOf?: string | undefined;
     }
-  /**
-   * `begin` keeps tasks off a reservation, and `cancel` admits them again. `finish` also makes it the first spare to be
-   * used, and the reservation `insteadOf` the last.
-   */
+  /** Ends an import. Its reservation becomes the first spare to be used, and the reservation `insteadOf` the last. */
   | {
       readonly type: 'import';
       readonly appId: string;
       readonly instanceId: string;
-      readonly action: 'begin' | 'finish' | 'cancel';
+      readonly action: 'finish';
       readonly insteadOf?: string | undefined;
     }
   | { readonly type: 'evacuate'; readonly agentId: string; readonly action: EvacuationAction }

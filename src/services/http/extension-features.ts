@@ -22,7 +22,7 @@ export async function listUsedFeatures({ permissions, services: { jobs, view } }
     ...Array.from(view.archive.values(), ({ versions }) => versions),
   ];
   await forEachInTimeSlices(histories, (versions) => {
-    for (const { spec } of versions) add(spec.id, spec, newFeaturesOfApp(spec));
+    for (const [i, { spec }] of versions.entries()) add(spec.id, spec, newFeaturesOfApp(spec, versions[i + 1]?.spec));
   });
   await forEachInTimeSlices(jobs.jobs.values(), (job) => {
     for (const { spec } of [job, ...jobs.runsOf(job.spec.id)]) add(spec.id, spec.run, newFeaturesOfJob(spec.run));

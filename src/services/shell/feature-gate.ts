@@ -4,7 +4,7 @@
  */
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
-import type { AppChange } from '../core/protocol.js';
+import type { AppChange, ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobSpec } from '../jobs/job-spec.js';
 import type { JobsView } from '../jobs/protocol.js';
@@ -33,8 +33,14 @@ export class FeatureGate {
     this.#options = options;
   }
 
+  checkChange(change: ServicesChange): PendingCheck | undefined {
+    // An earlier scheduler would start a task on the reservation before its import has finished.
+    if (change.type === 'create-reservation') return this.#checkMasters(change.appId, ['an import into new volumes']);
+    return change.type === 'apps' ? this.#checkApps(change.apps) : undefined;
+  }
+
   /** Returns undefined at once if no app starts to use a feature. An app that already uses one can therefore always be scaled or restarted. */
-  checkApps(changes: readonly AppChange[]): PendingCheck | undefined {
+  #checkApps(changes: readonly AppChange[]): PendingCheck | undefined {
     const [stranded] = changes.flatMap((change) => this.#checkVolumeAgents(change) ?? []);
     if (stranded !== undefined) return Promise.resolve(stranded);
     for (const { id, spec } of changes) {
@@ -96,8 +102,9 @@ export class FeatureGate {
   #hasPassedBefore(): boolean {
     const { jobs, view } = this.#options.machine;
     return (
-      [...view.apps.values()].some(({ spec }) => newFeaturesOfApp(spec).length > 0) ||
-      [...jobs.jobs.values()].some(({ spec }) => newFeaturesOfJob(spec.run).length > 0)
+      [...view.apps.keys()].some((id) =>
+        view.versionsOf(id).some(({ spec }, i, all) => newFeaturesOfApp(spec, all[i + 1]?.spec).length > 0),
+      ) || [...jobs.jobs.values()].some(({ spec }) => newFeaturesOfJob(spec.run).length > 0)
     );
   }
 }

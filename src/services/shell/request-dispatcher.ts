@@ -86,7 +86,7 @@ export class RequestDispatcher implements ActiveScheduler {
       const message = validateWhitelistedRole(listed, id, spec?.role, this.view.apps.get(id)?.spec.role);
       if (message !== undefined) return { type: 'refused', status: 422, message };
     }
-    const check = change.type === 'apps' ? this.#options.gate?.checkApps(change.apps) : undefined;
+    const check = this.#options.gate?.checkChange(change);
     const conflict = check === undefined ? undefined : await check;
     if (conflict !== undefined) return { type: 'refused', status: 409, message: conflict };
     const cost = costOfChange(change, this.view, this.#isContentStored);

@@ -20,7 +20,7 @@
  *   abort /db   pause /db   add a1 mem:1024        `add` gives the agent more resources
  *   hold   confirm                                 delays the agents' confirmation of resizes, and ends the delay
  *   snapshot   restore   purge i1                  saves and restores the store; `purge` deletes an orphan
- *   prepare /db a2   import i2 finish i1           creates volumes for an import; begins, cancels or finishes it
+ *   prepare /db a2   imported i2 i1                creates volumes for an import; finishes it, in place of i1
  *   wait 30s   show /db   disks   sizes   orphans
  *
  * Instances are numbered in order of creation. A volume is named after its instance.
@@ -83,9 +83,9 @@ export class VolumesScript implements GoldenScript {
     if (verb === 'abort' || verb === 'pause') return { type: 'rollout', appId: id, action: verb };
     if (verb === 'prepare') return { type: 'create-reservation', appId: id, agentId: words[0] ?? '' };
     if (verb === 'purge') return { type: 'delete-orphan', instanceId: this.#idOf(id), agentId: 'a1' };
-    if (verb === 'import') {
-      const [instanceId, action, insteadOf] = [this.#idOf(id), words[0] as 'begin', words[1] && this.#idOf(words[1])];
-      return { type: 'import', appId: appIdFromInstanceId(instanceId), instanceId, action, insteadOf };
+    if (verb === 'imported') {
+      const [instanceId, insteadOf] = [this.#idOf(id), words[0] && this.#idOf(words[0])];
+      return { type: 'import', appId: appIdFromInstanceId(instanceId), instanceId, action: 'finish', insteadOf };
     }
     if (verb !== 'stop' && verb !== 'wipe') return undefined;
     return { type: 'kill', instances: [this.#idOf(id)], scale: false, wipe: verb === 'wipe', force: false };
@@ -302,7 +302,14 @@ function withWord(spec: AppSpec, word: string): AppSpec {
   if (key === 'auto')
     return {
       ...spec,
-      rollout: { onFailure: 'rollback', canary: 0, autoPromote: false, minHealthySeconds: 0, deadlineSeconds: 60 },
+      rollout: {
+        onFailure: 'rollback',
+        canary: 0,
+        drainSeconds: 0,
+        autoPromote: false,
+        minHealthySeconds: 0,
+        deadlineSeconds: 60,
+      },
     };
   if (key === 'ports') {
     const { portDefinitions, requirePorts } = residentSpec(spec.id, {}, { ports: value?.split(',').map(Number) ?? [] });

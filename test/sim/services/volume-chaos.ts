@@ -1,160 +1,48 @@
-/**
- * A seeded chaos simulation of apps with persistent volumes. It independently tracks which data users have asked to
- * delete, and checks every DESTROY and every new volume against that record.
- */
+/** A seeded chaos simulation of apps with persistent volumes: random requests and faults, checked by `VolumeRules`. */
+
 import { type Random, seededRandom } from '../../../src/base/random.js';
-import { appIdFromInstanceId, parseTaskId } from '../../../src/services/core/instances/instance-id.js';
-import { liveTaskIds } from '../../../src/services/core/model.js';
-import type { ServicesChange, ServicesEffect } from '../../../src/services/core/protocol.js';
-import { isTerminal } from '../../../src/wire/task-state.js';
+import type { App } from '../../../src/services/core/model.js';
+import type { ServicesChange } from '../../../src/services/core/protocol.js';
+import { persistentVolumesOf } from '../../../src/services/spec/app-traits.js';
 import { Violation } from './chaos.js';
-import { volumeIdsIn } from './reserving-cluster.js';
-import { ResidentSimulation, residentPodSpec, residentSpec } from './resident-simulation.js';
+import { resourcesOf } from './reserving-cluster.js';
+import { type Footprint, type ResidentSimulation, residentPodSpec, residentSpec } from './resident-simulation.js';
 import type { ServicesSimulationOptions } from './services-simulation.js';
+import { VolumeRules } from './volume-rules.js';
 
 const AGENTS = ['a0', 'a1', 'a2', 'a3'];
 const APPS = ['/db', '/shop/unique', '/pod'];
 const ROUNDS = 50;
+/** A run that needs more core steps is in a loop, such as declining and reviving the same offers. */
+const MAX_STEPS = 5_000;
 const RECOVERY_ROUNDS = 25;
-
-/** Returns the id of the instance that a volume was created for. */
-function instanceOf(volumeId: string): string {
-  const [app, , uuid] = volumeId.split('#');
-  return `${app}.instance-${uuid}`;
-}
-
-/** Checks the volume invariants at each effect and in the steady state. */
-export class VolumeRules {
-  readonly world: ResidentSimulation;
-  /** Instances whose data a user has asked to delete. */
-  readonly #doomed = new Set<string>();
-  /** The highest instance count that each app has requested. */
-  readonly #most = new Map<string, number>();
-
-  constructor(options: ServicesSimulationOptions) {
-    this.world = new ResidentSimulation({ ...options, onEffect: (effect) => this.#check(effect) });
-  }
-
-  ask(change: ServicesChange): void {
-    if (change.type === 'kill' && change.wipe) for (const id of change.instances) this.#doomed.add(id);
-    if (change.type === 'apps')
-      for (const { id, spec } of change.apps)
-        this.#most.set(id, Math.max(this.#most.get(id) ?? 0, spec?.instances ?? 0));
-    this.world.ask(change);
-  }
-
-  /** Moves every staging task to TASK_RUNNING. */
-  startStagingTasks(): void {
-    this.world.settle();
-    for (const { id, state } of [...this.world.cluster.tasks.values()])
-      if (state === 'TASK_STAGING') this.world.cluster.update(id, 'TASK_RUNNING');
-  }
-
-  #check(effect: ServicesEffect): void {
-    if (effect.type === 'persist') {
-      if (effect.kind === 'put' && effect.record.kind === 'app' && effect.record.app.isDeleting)
-        this.#doom(effect.record.app.spec.id);
-      if (effect.kind === 'remove' && effect.name.kind === 'app') this.#doom(effect.name.id);
-      if (effect.kind === 'remove' && effect.name.kind === 'reservation') this.#checkForgotten(effect.name.id);
-      return;
-    }
-    if (effect.kind !== 'accept') return;
-    for (const { create, destroy, launch, launch_group: group } of effect.operations) {
-      for (const id of volumeIdsIn(destroy?.volumes)) this.#checkDestroy(id);
-      for (const id of volumeIdsIn(create?.volumes)) this.#checkCreate(id);
-      for (const { resources, task_id } of launch?.task_infos ?? group?.task_group.tasks ?? []) {
-        const taskId = task_id.value;
-        if (this.world.cluster.launches.has(taskId)) throw new Violation(`${taskId} is launched twice`);
-        if (
-          volumeIdsIn(group?.executor.resources ?? resources)
-            .map(instanceOf)
-            .join() !== parseTaskId(taskId)?.instanceId
-        )
-          throw new Violation(`${taskId} starts without its volume`);
-      }
-    }
-  }
-
-  #doom(appId: string): void {
-    for (const id of this.world.cluster.users.keys())
-      if (appIdFromInstanceId(instanceOf(id)) === appId) this.#doomed.add(instanceOf(id));
-  }
-
-  #stateOf(volumeId: string): string | undefined {
-    const record = this.world.stored.get(`reservation ${instanceOf(volumeId)}`);
-    return record?.kind === 'reservation' ? record.reservation.state : undefined;
-  }
-
-  /**
-   * A reservation record must outlive its volume, or the scheduler would never request the offer needed to destroy it.
-   */
-  #checkForgotten(instanceId: string): void {
-    if (volumeIdsIn(this.world.cluster.reserved().toWire()).map(instanceOf).includes(instanceId))
-      throw new Violation(`${instanceId} is removed, but its volume still exists`);
-  }
-
-  #checkDestroy(id: string): void {
-    if (!this.#doomed.has(instanceOf(id))) throw new Violation(`${id} is destroyed without a request`);
-    const state = this.#stateOf(id) ?? 'released';
-    if (state !== 'released') throw new Violation(`${id} is destroyed, and the store says ${state}`);
-  }
-
-  /**
-   * Checks a new volume. Starting an instance on an empty volume while its data exists elsewhere amounts to data loss.
-   */
-  #checkCreate(id: string): void {
-    if (this.#stateOf(id) === undefined) throw new Violation(`${id} is created before it is stored`);
-    const appId = appIdFromInstanceId(instanceOf(id));
-    const others = this.#wanted().filter((other) => appIdFromInstanceId(instanceOf(other)) === appId);
-    if (others.length >= (this.#most.get(appId) ?? 0))
-      throw new Violation(`${id} is created in addition to ${others.join()}`);
-  }
-
-  #wanted(): readonly string[] {
-    return volumeIdsIn(this.world.cluster.reserved().toWire()).filter((id) => !this.#doomed.has(instanceOf(id)));
-  }
-
-  /** Checks that exactly the desired tasks run, and that the agents' reservations match those of the apps. */
-  checkConverged(): void {
-    const { cluster, core } = this.world;
-    const running = [...cluster.tasks.values()].filter(({ state }) => !isTerminal(state)).map(({ id }) => id);
-    const kept: string[] = [];
-    const wanted: string[] = [];
-    for (const { isDeleting, spec } of core.view.apps.values()) {
-      const instances = [...core.view.instancesOf(spec.id).values()];
-      if (isDeleting || instances.length !== spec.instances || instances.some(({ isReady }) => !isReady))
-        throw new Violation(`${spec.id} wants ${spec.instances}: ${JSON.stringify(instances)}`);
-      wanted.push(...instances.flatMap(liveTaskIds));
-      const homes = core.view.reservationsOf(spec.id).filter(({ state }) => state === 'created');
-      kept.push(...homes.map(({ instanceId }) => instanceId));
-      const hosts = new Set(homes.map(({ place }) => place.host));
-      if (spec.constraints.length > 0 && hosts.size < homes.length) throw new Violation(`${spec.id} is not UNIQUE`);
-    }
-    const reserved = cluster.reserved().toWire();
-    const owners = new Set(reserved.map(({ reservations }) => reservations?.[0]?.labels?.labels?.[1]?.value ?? ''));
-    expectSame('tasks', running, wanted);
-    expectSame('reservations', [...owners], kept);
-    expectSame('volumes', volumeIdsIn(reserved).map(instanceOf), kept);
-    if (core.view.deployments.size > 0) throw new Violation('a deployment never ends');
-  }
-}
-
-function expectSame(what: string, found: readonly string[], wanted: readonly string[]): void {
-  const [a, b] = [[...found].sort().join(), [...wanted].sort().join()];
-  if (a !== b) throw new Violation(`${what}: agents have ${a}, apps have ${b}`);
-}
+/** Every this many seeds, the master is of an earlier release, under which nothing is resized. */
+const EARLIER_MASTER_PERIOD = 4;
+const AUTOMATIC_ROLLBACK = {
+  onFailure: 'rollback',
+  canary: 0,
+  drainSeconds: 0,
+  autoPromote: false,
+  minHealthySeconds: 0,
+  deadlineSeconds: 200,
+} as const;
 
 export class VolumeChaos {
   readonly #random: Random;
   readonly #rules: VolumeRules;
   readonly #world: ResidentSimulation;
   #hasFaults = true;
+  #steps = 0;
 
   constructor(seed: number, world?: Partial<ServicesSimulationOptions>) {
     this.#random = seededRandom(seed);
     this.#rules = new VolumeRules({
       seed,
       splitsWrites: true,
+      onStep: (step) => {
+        if (++this.#steps > MAX_STEPS) throw new Violation('the scheduler never becomes idle');
+        step();
+      },
       crashes: () => this.#hasFaults && this.#random.next() < 0.006,
       fateOfAccept: () =>
         this.#hasFaults && this.#random.next() < 0.15
@@ -164,6 +52,12 @@ export class VolumeChaos {
     });
     this.#world = this.#rules.world;
     this.#world.cluster.dying = new Set();
+    this.#world.reportsReservations = seed % EARLIER_MASTER_PERIOD !== 0;
+    this.#world.cluster.duplicates = () => this.#hasFaults && this.#random.next() < 0.1;
+    this.#world.cluster.selectOffered = (free) =>
+      this.#hasFaults && this.#world.reportsReservations && this.#random.next() < 0.1
+        ? free.filter(() => this.#random.next() < 0.7)
+        : free;
     for (const id of AGENTS) this.#world.addAgent(id);
   }
 
@@ -171,6 +65,7 @@ export class VolumeChaos {
     const world = this.#world;
     for (let round = 0; round < ROUNDS; round++) {
       this.#disturb();
+      if (world.reportsReservations) this.#disturbResizes();
       this.#live();
       world.advance(this.#pick([0, 10, 1000, 5000, 60_000, 300_000]));
     }
@@ -178,11 +73,74 @@ export class VolumeChaos {
     for (const id of AGENTS) world.cluster.returnAgent(id);
     world.cluster.broken.clear();
     world.cluster.dying = undefined;
+    world.cluster.delaysResizes = false;
+    world.isStreamStalled = false;
+    for (const [id, total] of world.cluster.totals)
+      world.cluster.totals.set(id, total.add(resourcesOf('cpus:100;mem:100000;disk:100000')));
     for (let round = 0; round < RECOVERY_ROUNDS; round++) {
+      if (round % 5 === 1) this.#unblock();
       this.#rules.startStagingTasks();
       world.advance(60_000);
     }
     this.#rules.checkConverged();
+  }
+
+  /** Resolves what waits for an operator by design: imports, pauses, port conflicts, and volumes that failed to grow. */
+  #unblock(): void {
+    const { view } = this.#world.core;
+    this.#rules.finishImports();
+    for (const { isDeleting, spec, version } of view.apps.values()) {
+      const { id, instances, constraints } = spec;
+      if (view.rolloutOf(id)?.state === 'paused') this.#rules.ask({ type: 'rollout', appId: id, action: 'resume' });
+      const isBlocked =
+        view
+          .reservationsOf(id)
+          .some(({ resize }) => resize?.obstacle?.kind === 'growth-failed' || resize?.missing?.ports.length) ||
+        view.waitOf(id)?.offers.rejects.some(({ declined, reason }) => reason === 'InsufficientPorts' && declined > 0);
+      if (isDeleting || !isBlocked) continue;
+      const next = specFactoryOf(id)(id, { instances, constraints }, { volumes: volumeSizesOf({ spec }) });
+      this.#rules.ask({ type: 'apps', apps: [{ id, spec: next, basedOn: version, restarts: true }], force: true });
+    }
+  }
+
+  #disturbResizes(): void {
+    const world = this.#world;
+    if (this.#random.next() < 0.3) world.cluster.losePendingOperations();
+    world.cluster.delaysResizes = this.#random.next() < 0.3;
+    world.isStreamStalled = !world.isStreamStalled && !world.cluster.delaysResizes && this.#random.next() < 0.1;
+    const appId = this.#pick(APPS);
+    const reservation = this.#pick([undefined, ...world.core.view.reservationsOf(appId)]);
+    const dice = this.#random.next();
+    if (dice < 0.15)
+      this.#rules.ask({ type: 'rollout', appId, action: this.#pick(['abort', 'abort', 'pause', 'resume']) });
+    else if (dice < 0.22) this.#rollBack(appId);
+    else if (dice < 0.28) this.#rules.ask({ type: 'create-reservation', appId, agentId: this.#pick(AGENTS) });
+    else if (dice < 0.36) this.#rules.finishImports(reservation?.instanceId);
+    else if (dice < 0.44) this.#rules.deleteOrphans();
+    else if (dice < 0.48 && reservation?.state === 'created') this.#rules.forget(reservation.instanceId);
+  }
+
+  /** Restores any earlier version, as the rollback of an app or a group does. */
+  #rollBack(id: string): void {
+    const [current, ...older] = this.#world.core.view.versionsOf(id);
+    if (current === undefined || older.length === 0) return;
+    this.#rules.ask({
+      type: 'apps',
+      apps: [{ id, spec: this.#pick(older).spec, basedOn: current.version, isRollback: true }],
+      force: true,
+    });
+  }
+
+  /** Returns a random size. Some exceed every agent, and some shrink a volume, which must be refused. */
+  #footprint(app: App | undefined): Footprint {
+    if (app === undefined || !this.#world.reportsReservations) return {};
+    const volumes = volumeSizesOf(app);
+    const name = this.#pick(['data', 'data', 'log']);
+    return {
+      mem: this.#pick([32, 64, 256, 512, 1024, 5000]),
+      ports: this.#pick([[], [0], [0], [0, 0], [31_050, 0]]),
+      volumes: { ...volumes, [name]: (volumes[name] ?? 50) + this.#pick([0, 0, 20, 20, 100, -1]) },
+    };
   }
 
   #disturb(): void {
@@ -224,15 +182,35 @@ export class VolumeChaos {
       const instances = ids.length === 0 ? [] : [this.#pick(ids)];
       return { type: 'kill', instances, scale: mode === 'scale', wipe: mode === 'wipe', force: true };
     }
-    const spec = (id === '/pod' ? residentPodSpec : residentSpec)(id, {
-      instances: Math.floor(this.#random.next() * 4),
-      env: app !== undefined && dice < 0.7 ? app.spec.env : { VERSION: String(dice) },
-      constraints: id === '/shop/unique' ? [['hostname', 'UNIQUE']] : [],
-    });
+    const instances = Math.floor(this.#random.next() * 4);
+    if (app !== undefined && dice < 0.6)
+      return { type: 'apps', apps: [{ id, spec: { ...app.spec, instances }, basedOn }], force: true };
+    const spec = specFactoryOf(id)(
+      id,
+      {
+        instances: dice < 0.8 ? instances : (app?.spec.instances ?? instances),
+        env: { VERSION: String(dice) },
+        constraints: id === '/shop/unique' ? [['hostname', 'UNIQUE']] : [],
+        rollout: this.#pick([undefined, AUTOMATIC_ROLLBACK]),
+        ...(id === '/db' &&
+          this.#world.reportsReservations && { cpus: this.#pick([0.25, 0.5, 1]), disk: this.#pick([0, 30]) }),
+      },
+      this.#footprint(app),
+    );
     return { type: 'apps', apps: [{ id, spec, basedOn }], force: true };
   }
 
   #pick<const T>(items: readonly T[]): T {
     return items[Math.floor(this.#random.next() * items.length)] as T;
   }
+}
+
+function specFactoryOf(id: string): typeof residentSpec {
+  return id === '/pod' ? residentPodSpec : residentSpec;
+}
+
+function volumeSizesOf({ spec }: Pick<App, 'spec'>): Readonly<Record<string, number>> {
+  return Object.fromEntries(
+    persistentVolumesOf(spec).map(({ containerPath, persistent }) => [containerPath, persistent.size]),
+  );
 }

@@ -3,7 +3,8 @@ import { describe, expect, it } from 'vitest';
 import { commitSeed } from '../../harness/commit-seed.js';
 import { budgetedRuns } from '../../harness/random-budget.js';
 import { residentSpec } from './resident-simulation.js';
-import { VolumeChaos, VolumeRules } from './volume-chaos.js';
+import { VolumeChaos } from './volume-chaos.js';
+import { VolumeRules } from './volume-rules.js';
 
 const SEEDS = 40;
 const DB = '/db';

@@ -3,17 +3,16 @@ import { describe, expect, it } from 'vitest';
 import { isReservationRetained } from '../../../src/services/core/state/reservation-index.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { bug, plant } from './planted-bugs.js';
-import { residentPodSpec, residentSpec } from './resident-simulation.js';
-import { VolumeChaos, VolumeRules } from './volume-chaos.js';
+import { type Footprint, residentPodSpec, residentSpec } from './resident-simulation.js';
+import { VolumeChaos } from './volume-chaos.js';
+import { VolumeRules } from './volume-rules.js';
 
 const DEADLINE_MS = 300_000;
 const SEEDS = 150;
 const DB = '/db';
 
-/**
- * Runs an app's full lifecycle with one crash before effect number `crashAt`. Returns true if that effect was reached.
- */
-function live(specOf: typeof residentSpec, crashAt: number): boolean {
+/** Starts a simulation with two agents, whose scheduler crashes once, before effect number `crashAt`. */
+function start(specOf: typeof residentSpec, crashAt: number) {
   let effects = 0;
   const rules = new VolumeRules({ splitsWrites: true, crashes: () => ++effects === crashAt });
   const { world } = rules;
@@ -31,15 +30,22 @@ function live(specOf: typeof residentSpec, crashAt: number): boolean {
     rest();
     rules.checkConverged();
   };
-  const want = (given: Partial<AppSpec> | null): void =>
-    twice(() => {
-      const basedOn = world.core.view.apps.get(DB)?.version ?? null;
-      rules.ask({ type: 'apps', apps: [{ id: DB, spec: given && specOf(DB, given), basedOn }], force: true });
-    });
+  const submit = (given: Partial<AppSpec> | null, footprint?: Footprint): void => {
+    const basedOn = world.core.view.apps.get(DB)?.version ?? null;
+    rules.ask({ type: 'apps', apps: [{ id: DB, spec: given && specOf(DB, given, footprint), basedOn }], force: true });
+    world.settle();
+  };
+  const want = (given: Partial<AppSpec> | null, footprint?: Footprint): void => twice(() => submit(given, footprint));
   const homes = () => world.core.view.reservationsOf(DB).filter(isReservationRetained);
   const ids = () => homes().map(({ instanceId }) => instanceId);
 
   for (const id of ['a1', 'a2']) world.addAgent(id);
+  return { homes, ids, rest, rules, submit, twice, want, world, hasCrashed: () => effects >= crashAt };
+}
+
+type Scenario = ReturnType<typeof start>;
+
+function runLifecycle({ homes, ids, rules, twice, want, world }: Scenario): void {
   world.cluster.broken.add('a1');
   want({ instances: 2 });
   const before = ids().sort();
@@ -57,7 +63,48 @@ function live(specOf: typeof residentSpec, crashAt: number): boolean {
 
   want(null);
   expect(world.cluster.reserved().isEmpty).toBe(true);
-  return effects >= crashAt;
+}
+
+function runResizes({ homes, ids, rules, submit, twice, want, world }: Scenario): void {
+  const sizes = () =>
+    Object.fromEntries(homes()[0]?.volumes?.map(({ containerPath, size }) => [containerPath, size]) ?? []);
+  want({});
+  const before = ids();
+
+  // The second change replaces one that no agent can hold. It grows a volume and releases memory.
+  submit({}, { mem: 9000, volumes: { data: 5000 } });
+  want({}, { mem: 32, ports: [0, 31_050], volumes: { data: 200 } });
+  expect(sizes()).toEqual({ data: 200 });
+
+  // The new task never becomes ready, and the update is aborted.
+  for (let attempt = 0; attempt < 2; attempt++) submit({}, { mem: 512, volumes: { data: 300, log: 50 } });
+  world.advance(40_000);
+  twice(() => rules.ask({ type: 'rollout', appId: DB, action: 'abort' }));
+  expect(sizes()).toEqual({ data: 300, log: 50 });
+
+  twice(() => rules.deleteOrphans());
+  expect([ids(), sizes()]).toEqual([before, { data: 300 }]);
+  want(null);
+  expect(world.cluster.reserved().isEmpty).toBe(true);
+}
+
+function runImport({ homes, ids, rest, rules, twice, want, world }: Scenario): void {
+  want({});
+  const [old = ''] = ids();
+  want({ instances: 0 });
+  for (let attempt = 0; attempt < 2 && homes().length === 1; attempt++) {
+    rules.ask({ type: 'create-reservation', appId: DB, agentId: 'a2' });
+    rest();
+  }
+  twice(() => rules.finishImports(old));
+  want({});
+  expect([...world.core.view.instancesOf(DB).keys()]).toEqual(ids().filter((id) => id !== old));
+
+  rules.forget(old);
+  world.advance(3_600_000);
+  expect(world.core.view.orphans()).toMatchObject([{ instanceId: old }]);
+  twice(() => rules.deleteOrphans());
+  expect(world.core.view.orphans()).toEqual([]);
 }
 
 const BUGS = [
@@ -85,17 +132,50 @@ const BUGS = [
     'isPartlyOffered(reservation, resources) ||',
     '',
   ),
+  bug(
+    'the old task stops before the agent confirms the resize',
+    'volumes/resize-rollout.ts',
+    'volumes.resizer.isSettled(context, reservation) && ',
+    '',
+  ),
+  bug(
+    'surplus is released while a rollback needs it',
+    'volumes/resize-plan.ts',
+    '?.version, from, healthy]',
+    '?.version]',
+  ),
+  bug('surplus is never released', 'volumes/resize-plan.ts', 'surplusOf(sizing)', 'undefined'),
+  bug(
+    'orphans are destroyed',
+    'volumes/reservation-reconciler.ts',
+    'if (reservation === undefined) return [];',
+    'if (reservation === undefined) return buildUnreserveOperations(resources);',
+  ),
+  bug('a task starts during an import', 'offers/demand.ts', ' && reservation.isImporting !== true', ''),
+  bug(
+    'a lost operation is never repeated',
+    'volumes/reservation-resizer.ts',
+    ' && now.monotonicMs < attempt.untilMs',
+    '',
+  ),
 ];
 
 describe('persistent volumes', () => {
   it.each([
-    ['an app', residentSpec],
-    ['a pod', residentPodSpec],
+    ['the lifecycle of an app', residentSpec, runLifecycle],
+    ['the lifecycle of a pod', residentPodSpec, runLifecycle],
+    ['resizes of an app', residentSpec, runResizes],
+    ['resizes of a pod', residentPodSpec, runResizes],
+    ['an import and the deletion of an orphan', residentSpec, runImport],
   ])(
-    'of %s survive a scheduler crash before any single effect',
-    (_kind, specOf) => {
-      let crashAt = 1;
-      while (live(specOf, crashAt)) crashAt++;
+    'survive a scheduler crash before any single effect of %s',
+    (_name, specOf, run) => {
+      let crashAt = 0;
+      let scenario: Scenario;
+      do {
+        scenario = start(specOf, ++crashAt);
+        expect(() => run(scenario), `crash before effect ${crashAt}`).not.toThrow();
+      } while (scenario.hasCrashed());
       expect(crashAt).toBeGreaterThan(100);
     },
     DEADLINE_MS,

@@ -12,7 +12,7 @@ import { beginRollback, isRolloutHalted, setRollout } from '../rollouts/rollouts
 import type { AppEntry } from '../state/app-entry.js';
 import { isReservationRetained } from '../state/reservation-index.js';
 import { releaseReservation } from '../volumes/reservations.js';
-import { controlImport, createReservation, deleteOrphan } from '../volumes/volume-requests.js';
+import { createReservation, deleteOrphan, finishImport } from '../volumes/volume-requests.js';
 import { changeApps } from './changes.js';
 import { findLastHealthyVersion, withInstanceCount } from './releases.js';
 import { buildAppRevertChanges, buildGroupRevertChanges } from './revert.js';
@@ -34,7 +34,7 @@ export function handleChangeRequest(
     case 'create-reservation':
       return createReservation(context, change);
     case 'import':
-      return controlImport(context, change);
+      return finishImport(context, change);
     case 'evacuate':
       return evacuateAgent(context, change.agentId, change.action);
     case 'reset-delay':

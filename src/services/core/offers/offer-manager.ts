@@ -328,7 +328,6 @@ function countLaunching({ state, options }: ServicesContext): number {
 
 function isStillWanted({ state, options }: ServicesContext, { instanceId, taskId, version }: PlacedTask): boolean {
   if (parseTaskId(taskId) === undefined) return options.jobs?.isWaiting(taskId) === true;
-  if (version !== undefined && state.reservations.get(instanceId)?.isImporting === true) return false;
   const instance = state.instance(instanceId);
   return (
     instance?.phase === 'waiting' && taskIdOf(instance) === taskId && (version ?? instance.version) === instance.version

@@ -68,7 +68,7 @@ function handleFreeing(
   { message, state }: mesos.OperationStatus,
 ): void {
   if (reservation.state !== 'released') return;
-  if (state === 'OPERATION_FINISHED') deleteReservationRecord(context, reservation);
+  if (state === 'OPERATION_FINISHED' && reservation.mayBeSplit !== true) deleteReservationRecord(context, reservation);
   else if (isOperationFailure(state))
     context.outbox.log('warn', 'failed to unreserve resources', { instance: reservation.instanceId, reason: message });
 }

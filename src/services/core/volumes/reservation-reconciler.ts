@@ -118,8 +118,14 @@ export class ReservationReconciler implements ReservationHandler {
       !this.#claimAttempt(context, id, resources)
     )
       return [];
-    // The inventory shows when the last part is gone (`isFreed`).
-    if (reservation.mayBeSplit === true) return buildUnreserveOperations(resources);
+    if (reservation.mayBeSplit === true || context.state.inventory.of(reservation) !== undefined) {
+      // The inventory shows when the last part is gone (`isFreed`). The id serves only to log a failure.
+      if (reservation.mayBeSplit !== true) putReservation(context, { ...reservation, mayBeSplit: true });
+      return buildUnreserveOperations(
+        resources,
+        resources.some(isVolume) ? formatOperationId('unreserve', id) : undefined,
+      );
+    }
     // While a task that got no volumes is exiting, the disk is offered alone. The offer with the CPUs holds all the
     // rest.
     const isLast = reservation.state === 'released' && resources.some(({ name }) => name === 'cpus');

@@ -165,8 +165,10 @@ export class ReservationResizer implements ResizeHandler {
       if (appEntry === undefined || !this.isSettled(context, reservation)) continue;
       const progress = this.#progressOf(appEntry, reservation.instanceId);
       const plan = planResize(appEntry, reservation, entry.contents, state.principal);
+      const { missing } = progress;
       const operations = buildOperations(context, offer, { entry, plan, progress, reservation });
-      context.changed.add(reservation.appId);
+      // Reconciling the app can revive offers, so doing it for every declined offer would loop.
+      if (operations.length > 0 || !isDeepEqual(missing, progress.missing)) context.changed.add(reservation.appId);
       if (operations.length > 0) return beginAttempt(context, operations, { entry, plan, progress, reservation });
     }
     return [];

@@ -1,7 +1,7 @@
 /**
  * Handles the requests behind `mesoctl volume`: deleting an orphan, and preparing a reservation for an import.
  *
- * Invariant: no task starts on a reservation whose import has begun and not ended.
+ * Invariant: no task starts on a reservation that was created for an import, until the import has finished.
  */
 import { assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -185,9 +185,9 @@ export function reserveForImport(
   }).operations;
 }
 
-export function controlImport(
+export function finishImport(
   context: ServicesContext,
-  { action, appId, insteadOf, instanceId }: Request<'import'>,
+  { appId, insteadOf, instanceId }: Request<'import'>,
 ): AppChangeResult {
   const { state } = context;
   const reservation = state.reservations.get(instanceId);
@@ -196,19 +196,21 @@ export function controlImport(
     return { type: 'unknown', what: `${appId} has no such volumes` };
   if (reservation.state !== 'created')
     return refuse(`cannot import into the volumes of ${instanceId}: their state is ${reservation.state}`);
-  const idle = { begin: reservation, finish: replaced, cancel: undefined }[action];
-  if (idle !== undefined && (state.instance(idle.instanceId)?.phase ?? 'waiting') !== 'waiting')
+  if (replaced !== undefined && (state.instance(replaced.instanceId)?.phase ?? 'waiting') !== 'waiting')
     return refuse(
-      `cannot ${action} the import: a task of ${idle.instanceId} may be using its volumes. Scale ${appId} to 0 first`,
+      `cannot finish the import: a task of ${replaced.instanceId} may be using its volumes. Scale ${appId} to 0 first`,
     );
-  if (action === 'finish') finishImport(context, reservation, replaced);
-  else putReservation(context, { ...reservation, isImporting: action === 'begin' || undefined });
+  preferReservation(context, reservation, replaced);
   requestNewOffers(context, appId);
   return DONE;
 }
 
 /** Makes `reservation` the first spare to be used, and `replaced` the last. */
-function finishImport(context: ServicesContext, reservation: Reservation, replaced: Reservation | undefined): void {
+function preferReservation(
+  context: ServicesContext,
+  reservation: Reservation,
+  replaced: Reservation | undefined,
+): void {
   const { now, state } = context;
   const usedUntil = Math.max(
     now.unixMs,
