@@ -203,6 +203,11 @@ export class RollingCluster {
     }
   }
 
+  /** Sends a call of the extension API to the leader. */
+  async callExtension(type: string, payload?: Json): Promise<Json> {
+    return this.#client.callExtension(await this.leader(), type, payload);
+  }
+
   /** Runs a command of that version; resolves with its stdout. */
   run(age: Age, ...args: readonly string[]): Promise<string> {
     return this.#client.run(age === 'new' ? mesoctlPath : this.#released.binPath, args);
