@@ -1,6 +1,6 @@
 /** Finds the secrets that an app, a pod or a job uses. Pure. */
 import type { AppSpec } from '../app-spec.js';
-import type { FileMap, SecretReference } from '../common-spec.js';
+import type { FileMap } from '../common-spec.js';
 import type { FieldPath } from '../spec-errors.js';
 import { hasFiles } from './file-map.js';
 
@@ -55,9 +55,4 @@ export function secretSourceOf({ secrets }: Pick<AppSpec, 'secrets'>, key: strin
 /** Whether the definition's tasks need an agent that supports secrets. Configuration files use the same mechanism. */
 export function usesSecretsOrFiles(spec: SpecWithSecrets): boolean {
   return hasFiles(spec) || secretReferencesOf(spec).length > 0;
-}
-
-/** Formats an environment variable's value for display: its text, or `secret NAME`. */
-export function formatEnvValue(spec: Pick<AppSpec, 'secrets'>, value: string | SecretReference): string {
-  return typeof value === 'string' ? value : `secret ${secretSourceOf(spec, value.secret)}`;
 }

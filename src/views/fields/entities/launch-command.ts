@@ -30,9 +30,7 @@ export function buildRelaunchCommandLine(
     ...processFlags(task, command),
     ...containerFlags(task.container),
     ...(command.uris ?? []).flatMap((uri) => flag('uri', uriText(uri))),
-    ...(command.environment?.variables ?? []).flatMap(({ name, value }) =>
-      value === undefined ? [] : flag('env', `${name}=${value}`),
-    ),
+    ...(command.environment?.variables ?? []).flatMap(variableFlag),
     ...healthFlags(task.health_check),
     ...flag('grace', grace === undefined ? undefined : formatDuration(Number(grace) / NS_PER_MS)),
   ];
@@ -183,7 +181,7 @@ function omittedSettings(
     ({ key }) => IMAGE_FLAGS.has(key) || key === 'init',
   );
   const restored = dockerSemanticsLabels({ parameters, usesImageHealthCheck: true });
-  const secrets = (command.environment?.variables ?? []).filter(({ value }) => value === undefined);
+  const secrets = (command.environment?.variables ?? []).filter((variable) => variableFlag(variable).length === 0);
   const volumes = (container?.volumes ?? []).filter((volume) => volumeText(volume) === undefined);
   return [
     ...secrets.map(({ name }) => `the secret ${name}`),
@@ -195,4 +193,11 @@ function omittedSettings(
       ? []
       : ['the labels']),
   ];
+}
+
+/** Returns no flag for a redacted value or for a member of a secret, which `--secret` cannot express. */
+function variableFlag({ name, secret, value }: mesos.Environment_Variable): readonly string[] {
+  if (value !== undefined) return flag('env', `${name}=${value}`);
+  const reference = secret?.reference;
+  return reference === undefined || reference.key !== undefined ? [] : flag('secret', `${name}=${reference.name}`);
 }

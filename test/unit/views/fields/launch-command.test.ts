@@ -84,6 +84,19 @@ describe('the relaunch command of a task', () => {
     expect(buildRelaunchCommandLine(taskOf(asked), asked.command, '*').program).toBe('ls -l /');
   });
 
+  test('names the secret that a variable refers to', async () => {
+    const task = taskOf(await requestOf(['--', 'run', 'it']));
+    const secret: mesos.Secret = { type: 'REFERENCE', reference: { name: 'shop/db' } };
+    const command: mesos.CommandInfo = {
+      value: 'run',
+      environment: { variables: [{ name: 'PW', type: 'SECRET', secret }] },
+    };
+    expect(buildRelaunchCommandLine(task, command, '*')).toMatchObject({
+      lacks: [],
+      text: expect.stringContaining('--secret PW=shop/db'),
+    });
+  });
+
   test('lists the secrets and labels that it cannot reproduce', async () => {
     const task = taskOf(await requestOf(['--', 'run', 'it']));
     const secret: mesos.Environment_Variable = { name: 'TOKEN', type: 'SECRET', secret: { type: 'VALUE' } };
