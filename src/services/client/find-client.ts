@@ -7,7 +7,7 @@ import { ServicesClient } from './services-client.js';
 export interface ServicesLookupOptions {
   /** Client of the masters, used to look up the scheduler's address. */
   readonly client: Pick<OperatorClient, 'callExtension'>;
-  readonly access: Access | undefined;
+  readonly access?: Access | undefined;
 }
 
 /** Returns a client of the active scheduler, or undefined if the cluster has none. */
