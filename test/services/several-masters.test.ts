@@ -1,10 +1,15 @@
 /**
  * Apps in a cluster of three masters, while masters, agents and the scheduling process fail.
- * @duration 50s
+ * @duration 60s
  */
-import { afterEach, expect, test } from 'vitest';
+
+import { chmod, mkdtemp, readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { OperatorClient } from '../../src/client/operator-client.js';
 import { Store } from '../../src/client/store.js';
+import type { AppReport } from '../../src/services/http/reports.js';
 import {
   API_POLL,
   idsOf,
@@ -74,34 +79,77 @@ test('replaces the tasks of a machine with the leader and an agent without waiti
   expect(after).not.toEqual(before);
 });
 
-test('the same scheduler finishes a rolling update across a change of the leading master', async () => {
-  cluster = await startServicesCluster({ masters: 3 });
-  const { apis, masters } = cluster;
-  const [api = ''] = apis;
-  await requestApi(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 4 });
-  const before = idsOf(await running(api, '/web', 4));
-  const leader = (await requestApi(api, '/v2/apps')).headers.get('x-marathon-leader');
-  // Instances are replaced one at a time.
-  const upgradeStrategy = { minimumHealthCapacity: 1, maximumOverCapacity: 0.25 };
-  await requestApi(api, '/v2/apps/web', { cmd: 'sleep 2000', upgradeStrategy }, 'PUT');
-  await until('half of the update', async () => {
-    const { app } = (await (await requestApi(api, '/v2/apps/web')).json()) as { readonly app: ReportedApp };
-    return idsOf(app).some((id) => !before.includes(id));
+describe('rolling updates', () => {
+  let shared: ServicesCluster;
+  beforeAll(async () => {
+    shared = await startServicesCluster({ masters: 3 });
   });
-  const client = new OperatorClient({ masters: masters.map(({ address }) => address).join() });
-  const { members } = await client.members();
-  const next = members.members?.find((member) => !member.leader)?.name;
-  await client.changeMembers({ type: 'TRANSFER_LEADERSHIP', transfer_leadership: { name: next } });
-  const after = await until('the end of the update', async () => {
-    const ids = idsOf(await running(api, '/web', 4));
-    return ids.every((id) => !before.includes(id)) && ids;
+  afterAll(() => shared?.stop());
+
+  test('the same scheduler finishes a rolling update across a change of the leading master', async () => {
+    const { apis, masters } = shared;
+    const [api = ''] = apis;
+    await requestApi(api, '/v2/apps', { ...SLEEP, id: '/web', instances: 4 });
+    const before = idsOf(await running(api, '/web', 4));
+    const leader = (await requestApi(api, '/v2/apps')).headers.get('x-marathon-leader');
+    // Instances are replaced one at a time.
+    const upgradeStrategy = { minimumHealthCapacity: 1, maximumOverCapacity: 0.25 };
+    await requestApi(api, '/v2/apps/web', { cmd: 'sleep 2000', upgradeStrategy }, 'PUT');
+    await until('half of the update', async () => {
+      const { app } = (await (await requestApi(api, '/v2/apps/web')).json()) as { readonly app: ReportedApp };
+      return idsOf(app).some((id) => !before.includes(id));
+    });
+    const client = new OperatorClient({ masters: masters.map(({ address }) => address).join() });
+    const { members } = await client.members();
+    const next = members.members?.find((member) => !member.leader)?.name;
+    await client.changeMembers({ type: 'TRANSFER_LEADERSHIP', transfer_leadership: { name: next } });
+    const after = await until('the end of the update', async () => {
+      const ids = idsOf(await running(api, '/web', 4));
+      return ids.every((id) => !before.includes(id)) && ids;
+    });
+    const { completed_tasks: completed = [], tasks = [] } = await client.getTasks();
+    client.close();
+    // Nothing of the new version was started twice.
+    const started = [...completed, ...tasks].map(({ task_id: { value } }) => value);
+    expect(started.filter((id) => !before.includes(id)).sort()).toEqual(after);
+    expect((await requestApi(api, '/v2/apps')).headers.get('x-marathon-leader')).toBe(leader);
   });
-  const { completed_tasks: completed = [], tasks = [] } = await client.getTasks();
-  client.close();
-  // Nothing of the new version was started twice.
-  const started = [...completed, ...tasks].map(({ task_id: { value } }) => value);
-  expect(started.filter((id) => !before.includes(id)).sort()).toEqual(after);
-  expect((await requestApi(api, '/v2/apps')).headers.get('x-marathon-leader')).toBe(leader);
+
+  test('a secret is rolled out exactly once although the leader and the scheduler are killed right after it is set', async ({
+    onTestFinished,
+  }) => {
+    const { apis, masters } = shared;
+    const client = new OperatorClient({ masters: masters.map(({ address }) => address).join() });
+    onTestFinished(() => client.close());
+    const { master } = await client.members();
+    const leader = masters.find(({ port }) => port === master.port);
+    const schedulerApi = (await requestApi(apis[0] ?? '', '/v2/apps')).headers.get('x-marathon-leader') ?? '';
+    const schedulerPid = await waitForServicesPid(masters[apis.indexOf(schedulerApi)] ?? { pid: 0 });
+    const api = apis.find((it, at) => it !== schedulerApi && masters[at] !== leader) ?? '';
+    const report = async () => (await (await requestApi(api, '/mesoctl/v1/apps/db')).json()) as AppReport;
+    const folder = await mkdtemp(join(tmpdir(), 'mesoctl-secret-'));
+    onTestFinished(() => rm(folder, { recursive: true }));
+    await chmod(folder, 0o777);
+    const received = () => readFile(join(folder, 'received'), 'utf8').catch(() => '');
+
+    const cmd = `echo "$PW" >> ${folder}/received; exec sleep 1000`;
+    const usesSecret = { env: { PW: { secret: 'pw' } }, secrets: { pw: { source: 'shop/db' } } };
+    await requestApi(api, '/v2/apps', { ...SLEEP, id: '/db', cmd, instances: 2, ...usesSecret });
+    await until('the app waits for its secret', async () => (await report()).awaitedSecret?.reason === 'missing');
+    await client.setSecret({ name: 'shop/db', value: Buffer.from('old') });
+    await running(api, '/db', 2);
+    await until('both tasks have the first value', async () => (await received()) === 'old\nold\n');
+
+    await client.setSecret({ name: 'shop/db', value: Buffer.from('new') });
+    process.kill(schedulerPid, 'SIGKILL');
+    await leader?.kill();
+    await until('both tasks have the second value', async () => (await received()).endsWith('new\nnew\n'), API_POLL);
+    await running(api, '/db', 2);
+    const { secrets, versions } = await report();
+    expect(secrets).toMatchObject([{ version: 2, running: [{ version: 2, instances: 2 }] }]);
+    expect(versions.map(({ by }) => by?.message)).toEqual(['secret shop/db: 1 to 2', undefined]);
+    expect(await received()).toBe('old\nold\nnew\nnew\n');
+  });
 });
 
 test('a stopped scheduler is replaced, and only forwards requests after it continues', async () => {
