@@ -9,6 +9,7 @@ import type { ChangeAuthorAndMessage, Instance, Reservation } from '../model.js'
 import type { AppChange, AppChangeResult, ServicesChange } from '../protocol.js';
 import { cancelDeployment } from '../rollouts/deployments.js';
 import { beginRollback, isRolloutHalted, setRollout } from '../rollouts/rollouts.js';
+import { addDueSecretUpdate } from '../secrets/secret-updates.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { isReservationRetained } from '../state/reservation-index.js';
 import { releaseReservation } from '../volumes/reservations.js';
@@ -147,9 +148,11 @@ function controlRollout(
   else if (action === 'pause' && (state === 'rolling' || state === 'awaiting'))
     setRollout(context, appEntry, { ...rollout, state: 'paused', pausedFrom: state });
   else if (action === 'resume' && state === 'paused') {
-    const { pausedFrom = 'rolling', reason: _, ...rest } = rollout;
+    const { pausedFrom = 'rolling', reason, ...rest } = rollout;
     appEntry.launchBackoff.reset();
     setRollout(context, appEntry, { ...rest, state: pausedFrom, progressAt });
+    // A secret that was corrected since the failure may have caused it.
+    if (reason !== undefined) addDueSecretUpdate(context, appEntry, rollout.deploymentId);
   } else if (action !== 'abort' || !['rolling', 'awaiting', 'paused'].includes(rollout.state)) return refusal;
   else if (!beginRollback(context, appEntry, rollout, 'aborted', by.principal)) return refuseAbort(appId);
   return { type: 'done' };

@@ -8,8 +8,8 @@ import { isDeepEqual, needsNewTasks } from '../apps/configuration.js';
 import { storeApp } from '../apps/history.js';
 import type { ServicesContext } from '../context.js';
 import { publishEvent } from '../events/publish.js';
-import type { ChangeAuthorAndMessage, Rollout } from '../model.js';
-import { beginRollout, isRolloutHalted, MAX_FAILED_LAUNCHES, STALLED_MS, setRollout } from '../rollouts/rollouts.js';
+import type { App, ChangeAuthorAndMessage, Deployment, Rollout } from '../model.js';
+import { beginRollout, hasRolloutEnded, MAX_FAILED_LAUNCHES, STALLED_MS, setRollout } from '../rollouts/rollouts.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from './pinned-versions.js';
 import { type SecretListChange, secretsNamedBy } from './secret-catalog.js';
@@ -75,48 +75,71 @@ function pinVersions(context: ServicesContext, appEntry: AppEntry): boolean {
   return true;
 }
 
+/**
+ * Starts the update that is due, or leaves it queued behind the app's deployment. A deployment that is stuck gets the
+ * update instead: it may never end, possibly because of the old value.
+ */
 function deployDueVersions(context: ServicesContext, appEntry: AppEntry): boolean {
   const { state } = context;
   const { app, rollout } = appEntry;
   const { id } = app.spec;
-  const due = dueSecretVersions(state.secrets, app);
-  if (due === undefined || isSecretUpdateHeld(state.versionsOf(id), rollout)) return false;
-  const by = { message: describeSecretChanges(app.secretVersions, due) };
-  if (rollout !== undefined && rollout.state !== 'returned' && !isRolloutHalted(rollout))
-    return rescueRollout(context, appEntry, rollout, by);
-  if (state.lockOf(id) !== undefined) return false;
+  const by = dueUpdateOf(context, app);
+  if (by === undefined || isSecretUpdateHeld(state.versionsOf(id), rollout)) return false;
+  if (rollout !== undefined && !hasRolloutEnded(rollout)) return updateStuckRollout(context, appEntry, rollout);
+  const deployment = state.deployments.get(state.lockOf(id) ?? '');
+  if (deployment !== undefined)
+    return isStalledByOtherApps(context, id, deployment) && addDueSecretUpdate(context, appEntry, deployment.id);
   beginRestartDeployment(context, app, by);
   if (rollout !== undefined) storeApp(context, state.setApp({ ...appEntry.app, precedingRollout: rollout }));
   return true;
 }
 
+/** Returns the history message of the update that is due, or undefined if there is none. */
+function dueUpdateOf({ state }: ServicesContext, app: App): ChangeAuthorAndMessage | undefined {
+  const due = dueSecretVersions(state.secrets, app);
+  return due && { message: describeSecretChanges(app.secretVersions, due) };
+}
+
 /**
- * Gives the newest versions to a rollout that is stuck. It may be stuck because of the old value, and then an update that
- * is queued behind it would wait forever. Its deployment continues, because that may include other apps.
+ * Rolls out the due versions within an existing deployment, and returns false if none are due. Replacing the deployment
+ * would cancel the rollouts of its other apps.
  */
-function rescueRollout(
-  context: ServicesContext,
-  appEntry: AppEntry,
-  rollout: Rollout,
-  by: ChangeAuthorAndMessage,
-): boolean {
-  const { appId, deploymentId, progressAt, state } = rollout;
-  if (state === 'blocked') return false;
-  const stallsInMs = Math.floor(progressAt + STALLED_MS - context.now.unixMs);
-  if (stallsInMs > 0 && !isFailing(appEntry, rollout) && !isObsoleteSecretUpdate(appEntry, rollout)) {
-    const user = context.state.secretUsers.get(appId);
-    if (user !== undefined) user.stallTimer = context.after(stallsInMs, () => context.changed.add(appId));
-    return false;
-  }
-  if (state === 'returning') {
-    // The deployment must not end as a success. It fails, and the update follows in its own deployment.
-    setRollout(context, appEntry, { ...rollout, state: 'failed' });
-    return true;
-  }
-  const restart = { appId, spec: appEntry.app.spec, restarts: true, restores: undefined };
-  changeApp(context, { ...restart, version: context.newVersion(), by, deploymentId, previous: rollout });
+export function addDueSecretUpdate(context: ServicesContext, appEntry: AppEntry, deploymentId: string): boolean {
+  const { app, rollout: previous } = appEntry;
+  const by = dueUpdateOf(context, app);
+  if (by === undefined) return false;
+  const restart = { appId: app.spec.id, spec: app.spec, restarts: true, restores: undefined };
+  changeApp(context, { ...restart, version: context.newVersion(), by, deploymentId, previous });
   if (appEntry.rollout !== undefined) beginRollout(context, appEntry, appEntry.rollout);
   return true;
+}
+
+function updateStuckRollout(context: ServicesContext, appEntry: AppEntry, rollout: Rollout): boolean {
+  const { appId, deploymentId, progressAt, state } = rollout;
+  if (state === 'blocked') return false;
+  const isStuck =
+    isFailing(appEntry, rollout) || isObsoleteSecretUpdate(appEntry, rollout) || checkStall(context, appId, progressAt);
+  if (!isStuck) return false;
+  if (state !== 'returning') return addDueSecretUpdate(context, appEntry, deploymentId);
+  // A deployment that is rolling back must not end as a success. It fails, and the update follows in its own.
+  setRollout(context, appEntry, { ...rollout, state: 'failed' });
+  return true;
+}
+
+function isStalledByOtherApps(context: ServicesContext, appId: string, { step, steps }: Deployment): boolean {
+  const rollouts = (steps[step] ?? []).flatMap(({ app }) => context.state.rolloutOf(app) ?? []);
+  // Without an active rollout, or with a failed one, the deployment is about to advance or end.
+  const isChanging = rollouts.length === 0 || rollouts.some(hasRolloutEnded);
+  const progressAt = rollouts.reduce((latest, it) => Math.max(latest, it.progressAt), 0);
+  return checkStall(context, appId, isChanging ? context.now.unixMs : progressAt);
+}
+
+/** Returns whether `STALLED_MS` has passed since `progressAt`. If not, schedules a reconciliation of the app for then. */
+function checkStall(context: ServicesContext, appId: string, progressAt: number): boolean {
+  const leftMs = Math.floor(progressAt + STALLED_MS - context.now.unixMs);
+  const user = context.state.secretUsers.get(appId);
+  if (leftMs > 0 && user !== undefined) user.stallTimer = context.after(leftMs, () => context.changed.add(appId));
+  return leftMs <= 0;
 }
 
 function isFailing({ launchBackoff }: AppEntry, { reason, state, to }: Rollout): boolean {

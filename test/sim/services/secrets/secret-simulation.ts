@@ -53,6 +53,8 @@ export class SecretSimulation {
   constructor() {
     this.world.addAgent('a1', 100);
     this.world.settle();
+    // A takeover delivers the complete agent list, for which `instances: all` waits.
+    this.takeOver();
   }
 
   /** Returns a simulation in which /web runs with version 1 of its secret. */

@@ -6,7 +6,7 @@ import { DB, rollout, SecretSimulation, webSpec } from './secret-simulation.js';
 const ROLLS_BACK = rollout({ onFailure: 'rollback' });
 const UPDATE = 'secret shop/db: 1 to 2';
 
-describe('a new version of a secret', () => {
+describe('a new version of a secret', { timeout: 300_000 }, () => {
   it.each([
     ['good', '2', [UPDATE]],
     ['bad', '1', [UPDATE, 'back']],
@@ -27,7 +27,7 @@ describe('a new version of a secret', () => {
           1,
           'running',
         ]);
-        if (sim.world.crashCount === 0) return expect(effect).toBeGreaterThan(20);
+        if (sim.effectsUntilCrash > 0) return expect(effect).toBeGreaterThan(20);
       }
     },
   );

@@ -131,13 +131,14 @@ describe('a new version during another deployment', () => {
     expect([sim.run().taskVersions, sim.messages]).toEqual(['2 2', [UPDATE]]);
   });
 
-  it('follows a deployment in which only another app is unfinished', () => {
+  it.each(['finishes', 'stalls'])('waits until another app of the same deployment %s', (outcome) => {
     const sim = new SecretSimulation().set('good');
     const specs = [webSpec(), webSpec({ id: '/other', cpus: 200, instances: 1, ...using() })];
     sim.ask({ type: 'apps', apps: specs.map((spec) => ({ id: spec.id, spec, basedOn: null })), force: false });
     expect(sim.run().set('good').run().update).toEqual({ state: 'queued' });
-    sim.world.addAgent('large', 300);
-    expect(sim.run().taskVersions).toBe('- 2 2');
+    if (outcome === 'finishes') sim.world.addAgent('large', 300);
+    else sim.world.advance(300_000);
+    expect(sim.run().report.secrets?.[0]?.running).toEqual([{ version: 2, instances: 2 }]);
   });
 
   it('does not hide the failure of that deployment from the command that waits for it', () => {
@@ -185,6 +186,21 @@ describe('a new version during another deployment', () => {
       .put(webSpec(rollout({ onFailure })))
       .run();
     expect([sim.set('good').run().taskVersions, sim.report.state]).toEqual(['2 2', 'running']);
+  });
+
+  it('is taken when the operator resumes a change that the old value has paused', () => {
+    const sim = running(webSpec(rollout({ onFailure: 'pause' })))
+      .set('bad')
+      .change({ cmd: 'next' })
+      .run();
+    expect(sim.set('good').update).toEqual({ state: 'held', by: 'rollout' });
+    expect([sim.control('resume').run(1).taskVersions, sim.report.state]).toEqual(['3 3', 'running']);
+  });
+
+  it('follows a rollback that fails because the old value no longer works', () => {
+    const sim = new SecretSimulation().set('bad').put(webSpec()).change({ cmd: 'next' }).control('abort').run();
+    expect(sim.report.rollout?.state).toBe('returning');
+    expect([sim.set('good').run().taskVersions, sim.report.precedingRollout?.state]).toEqual(['2 2', 'failed']);
   });
 
   it('joins a deployment that has made no progress for five minutes', () => {

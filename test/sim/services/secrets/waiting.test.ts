@@ -79,6 +79,7 @@ describe('an app whose secret is unavailable', () => {
 describe.each([
   ['stop-first', webSpec({ instances: 1, ...STOP_FIRST })],
   ['single-instance', webSpec({ instances: 1, labels: { MARATHON_SINGLE_INSTANCE_APP: 'true' }, ...STOP_FIRST })],
+  ['one-per-agent', webSpec({ instances: 1, allAgents: true, ...STOP_FIRST })],
   ['stateful', residentSpec('/web', using(DB))],
 ])('a %s app', (_, spec) => {
   it.each([{ cmd: 'next' }, { mem: 128 }])('is not stopped for the change %j while its secret is deleted', (fields) => {
