@@ -15,6 +15,7 @@ export interface Definition {
 }
 
 export const GROUP = '/shop';
+export const SECRET = 'shop/db';
 export const WRONG_PATH = '/typo';
 export const WRONG_COMMAND = 'false';
 export const CHECK_TIMING = {
@@ -81,11 +82,12 @@ const PLACEMENT_FIELDS: Readonly<Record<Policy['placement'], object>> = {
 };
 
 export function jsonOf(app: AppName, { instances, release }: Definition, policy: Policy): object {
-  const { canary, maximumOverCapacity, minimumHealthCapacity, onFailure } = policy;
+  const { canary, maximumOverCapacity, minimumHealthCapacity, onFailure, onSecretChange } = policy;
   return {
     id: idOf(app),
     cmd: release.program,
-    env: { BUILD: String(release.build) },
+    env: { BUILD: String(release.build), ...(onSecretChange && { PASSWORD: { secret: 'password' } }) },
+    secrets: onSecretChange && { password: { source: SECRET } },
     instances,
     cpus: 1,
     portDefinitions: [{ port: 0, name: 'http' }],
@@ -105,6 +107,7 @@ export function jsonOf(app: AppName, { instances, release }: Definition, policy:
       deadlineSeconds: DEADLINE_SECONDS,
       drainSeconds: 2,
       onFailure,
+      onSecretChange,
     },
   };
 }

@@ -8,6 +8,7 @@ const PLAIN_POLICY: Partial<Policy> = {
   canary: 'none',
   onFailure: 'none',
   stopSeconds: 0,
+  onSecretChange: undefined,
   waitsForUnreachable: false,
   hasDependency: false,
 };

@@ -5,6 +5,7 @@ import { type Definition, definitionOf, idOf, isGood, isSameRelease, nameOfRelea
 import type { LiveCluster, Observer, Task } from './live-cluster.js';
 import { brokenConstraint, hasCapacity, minimumReady, type ReferenceModel, Violation } from './reference-model.js';
 import { AGENT_NAMES, type AgentName, type AppName, type Policy } from './scenario.js';
+import { SecretModel } from './secret-model.js';
 
 /** A fault can make a good update miss its deadline for this long after it is over. */
 const AFTERMATH_MS = 150_000;
@@ -14,6 +15,7 @@ const FLAP_AFTERMATH_MS = 5_000;
 export class Invariants implements Observer {
   /** True while a request is in flight. The model learns of its effect from the response. */
   isSuspended = false;
+  readonly secret: SecretModel;
   /** Tasks that the operator has killed since the last change of a definition. */
   readonly killed = new Set<string>();
   /** Tasks of a deleted app. They cannot hold back a new app with the same id. */
@@ -31,15 +33,18 @@ export class Invariants implements Observer {
     private readonly policy: Policy,
     private readonly model: ReferenceModel,
     private readonly getCluster: () => LiveCluster,
-  ) {}
+  ) {
+    this.secret = new SecretModel(policy, getCluster);
+  }
 
   /** Records a fault that excuses the failure of a good update. */
   disturb(): void {
     this.#disturbedAtMs = this.getCluster().nowMs;
   }
 
-  /** Whether the app's instances can all be placed now. */
+  /** Whether the app's instances can all be placed now, with a good secret. */
   canRun(app: AppName, definition: Definition): boolean {
+    if (this.secret.value !== 'good') return false;
     const cluster = this.getCluster();
     const usable = AGENT_NAMES.filter((name) => cluster.states.get(name) === 'active');
     // Even if the task of a single-instance app has ended on a lost agent, the scheduler cannot know that.
@@ -56,6 +61,7 @@ export class Invariants implements Observer {
       if (app === undefined || app.isDeleting) throw new Violation('definitions', `${name} should exist, but does not`);
       if (!this.canRun(name, definition) || this.getCluster().tasksOf(app.spec.id).some(isDelayed)) this.disturb();
       if (this.#seen.get(name) !== app) this.#checkDefinition(name, definition, definitionOf(app.spec));
+      if (this.#seen.get(name) !== app) this.secret.checkVersion(app);
       this.#seen.set(name, app);
       this.#checkFailure(name);
       this.#checkMinimum(name);
@@ -129,7 +135,9 @@ export class Invariants implements Observer {
       if (phase === 'stopping' && !this.#hasOwnReasonToStop(task)) stopped = task;
     }
     if (stopped === undefined || definition === undefined) return;
-    const minimum = minimumReady(this.policy, definition);
+    // Without the secret, no replacement can start.
+    const policy = this.secret.value === 'deleted' ? { ...this.policy, minimumHealthCapacity: 1 } : this.policy;
+    const minimum = minimumReady(policy, definition);
     if (left < minimum)
       throw new Violation(
         'minimum capacity',
@@ -155,6 +163,7 @@ export class Invariants implements Observer {
   }
 
   launching(task: Task): void {
+    this.secret.checkLaunch(task);
     const cluster = this.getCluster();
     const state = cluster.states.get(task.agent);
     if (state !== 'active')
@@ -195,6 +204,6 @@ export class Invariants implements Observer {
   }
 }
 
-function isDelayed({ isPulling }: Task): boolean {
-  return isPulling === true;
+function isDelayed({ hasBadSecret, isPulling }: Task): boolean {
+  return isPulling === true || hasBadSecret;
 }

@@ -19,6 +19,7 @@ import { matchOffersInTimeSlices } from '../../../../src/services/placement/matc
 import { assignServicePorts } from '../../../../src/services/placement/service-ports.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../../src/wire/task-state.js';
+import { secretVariablesOf } from '../fake-secrets.js';
 import { ServicesSimulation, type ServicesSimulationOptions } from '../services-simulation.js';
 import { CHECK_TIMING, WRONG_COMMAND, WRONG_PATH } from './definitions.js';
 import { JobTasks } from './job-tasks.js';
@@ -31,6 +32,8 @@ export interface Task {
   readonly agent: AgentName;
   readonly program: Program;
   readonly build: number;
+  readonly secretVersion: number | undefined;
+  readonly hasBadSecret: boolean;
   /** MARATHON_APP_VERSION. As in Marathon, constraints only count tasks that share it. */
   readonly configuration: string;
   /** The command of the health check that the agent runs. */
@@ -269,12 +272,15 @@ export class LiveCluster {
     const agent = agent_id.value as AgentName;
     const variable = (name: string) => command?.environment?.variables?.find((it) => it.name === name)?.value ?? '';
     const { instanceId } = assertPresent(parseTaskId(id), id);
+    const [secret] = secretVariablesOf({ command }).map((name) => this.world.secrets.resolve(name));
     const task: Task = {
       id,
       instanceId,
       appId: appIdFromInstanceId(instanceId),
       agent,
-      program: command?.value as Program,
+      program: (command?.value === 'good' ? (secret?.value ?? 'good') : command?.value) as Program,
+      secretVersion: secret?.version,
+      hasBadSecret: secret !== undefined && secret.value !== 'good',
       build: Number(variable('BUILD')),
       configuration: variable('MARATHON_APP_VERSION'),
       checkCommand: health_check?.command?.value,

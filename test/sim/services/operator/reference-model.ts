@@ -83,6 +83,7 @@ export type Invariant =
   | 'stop before start'
   | 'launch timeout'
   | 'job timeout'
+  | 'secrets'
   | 'convergence'
   | 'reports';
 

@@ -4,6 +4,9 @@ import { type Random, seededRandom } from '../../../../src/base/random.js';
 /** `crashing` never reaches TASK_RUNNING. `sick` runs, but fails every health and readiness check. */
 export type Program = 'good' | 'crashing' | 'sick';
 
+/** A bad value makes a good program behave like that program. */
+export type SecretValue = Program | 'deleted';
+
 export const CHECKS = ['none', 'http', 'other-http', 'command', 'http+command', 'readiness'] as const;
 export const WRONG_CHECKS = ['wrong-http', 'wrong-command', 'wrong-readiness'] as const;
 export type Checks = (typeof CHECKS)[number] | (typeof WRONG_CHECKS)[number];
@@ -19,6 +22,8 @@ export interface Policy {
   readonly onFailure: 'none' | 'rollback' | 'pause';
   /** How long a task takes to end after its KILL. */
   readonly stopSeconds: number;
+  /** Undefined if the apps use no secret. */
+  readonly onSecretChange?: 'restart' | 'none' | undefined;
   /** Whether an unreachable instance is replaced at once, or after 30 s and kept for an hour. */
   readonly waitsForUnreachable: boolean;
   /** App b depends on app a. The other apps ignore this. */
@@ -47,6 +52,7 @@ export type Action =
   | { readonly do: 'repeat-put' | 'restart' | 'rollback'; readonly app: AppName; readonly force: boolean }
   | { readonly do: 'abort' | 'promote' | 'pause' | 'cancel' | 'kill-task' | 'crash-task'; readonly app: AppName }
   | { readonly do: 'flap'; readonly app: AppName; readonly seconds: number }
+  | { readonly do: 'set-secret'; readonly value: SecretValue }
   | { readonly do: 'put-group'; readonly edits: Readonly<Record<AppName, GroupEdit>>; readonly force: boolean }
   | { readonly do: 'roll-back-group'; readonly changesAgo: number; readonly force: boolean }
   | { readonly do: 'lose' | 'drain' | 'maintain' | 'restore' | 'takeover-without'; readonly agent: AgentName }
@@ -76,7 +82,27 @@ export function scenarioOf(seed: number): Scenario {
     const action = random.next() < 0.15 ? ({ do: 'settle' } as const) : pick(random, kinds)(choices, random);
     steps.push({ ...action, thenSeconds: pick(random, [0, 1, 3, 8, 20, 60]) });
   }
-  return { policy, instances: pick(random, [1, 2, 3, 3, 6]), checks: pick(random, ['http', ...CHECKS]), steps };
+  const scenario = {
+    policy,
+    instances: pick(random, [1, 2, 3, 3, 6]),
+    checks: pick(random, ['http', ...CHECKS]),
+    steps,
+  };
+  return random.next() < 0.5 ? withSecret(scenario, random) : scenario;
+}
+
+/** Makes the apps use a secret, and inserts changes of it between the steps. */
+function withSecret(scenario: Scenario, random: Random): Scenario {
+  const change = (): Step => ({
+    do: 'set-secret',
+    value: pick(random, ['good', 'good', 'good', 'crashing', 'sick', 'deleted']),
+    thenSeconds: pick(random, [0, 1, 3, 20, 60, 120]),
+  });
+  return {
+    ...scenario,
+    policy: { ...scenario.policy, onSecretChange: pick(random, ['restart', 'restart', 'restart', 'none']) },
+    steps: scenario.steps.flatMap((step) => (random.next() < 0.25 ? [change(), step] : [step])),
+  };
 }
 
 function policyOf(random: Random): Policy {

@@ -64,8 +64,10 @@ export class Session {
   }
 
   async run(): Promise<void> {
+    this.#invariants.secret.set('good');
     this.#cluster.advance(0);
     for (const step of this.#scenario.steps) {
+      if ('force' in step) this.#invariants.secret.forgetUpdates();
       await this.#do(step);
       this.#lastStepMs = this.#cluster.nowMs;
       this.#wait(step.thenSeconds * 1000);
@@ -97,6 +99,7 @@ export class Session {
     else if ('app' in action) await this.#changeApp(action);
     else if (action.do === 'put-group') await this.#putGroup(action);
     else if (action.do === 'roll-back-group') await this.#rollBackGroup(action.changesAgo, action.force);
+    else if (action.do === 'set-secret') this.#invariants.secret.set(action.value);
     else if (action.do === 'takeover') this.#cluster.takeOver();
     else if (action.do === 'slow-pull') this.#cluster.hasSlowPull = true;
     else if (action.do === 'run-job') this.#cluster.jobs.startRun();
@@ -355,13 +358,16 @@ export class Session {
     const definition = assertPresent(this.#model.definitions.get(app), app);
     const { state, reason } = this.#view.rolloutOf(idOf(app)) ?? {};
     if (!isGood(definition.release) || !this.#invariants.canRun(app, definition)) return;
-    if (state === 'awaiting' && this.#scenario.policy.canary === 'manual') await this.#promote(app);
+    if (this.#invariants.secret.needsRestart(idOf(app))) await this.#restart(app, true);
+    else if (state === 'awaiting' && this.#scenario.policy.canary === 'manual') await this.#promote(app);
     else if (state === 'paused' && (this.#held.has(app) || this.#scenario.policy.onFailure === 'pause')) {
       await this.#api.steer(idOf(app), 'resume');
       // Like a `resume` step of the scenario, this restarts the deployment's grace period in the problem list.
       this.#lastStepMs = this.#cluster.nowMs;
     } else if (state === 'cancelled' || state === 'failed' || (state === 'blocked' && reason !== undefined))
       await this.#put(app, definition, false);
+    else if (this.#api.reports(idOf(app)).app.secrets?.[0]?.update?.state === 'failed')
+      await this.#restart(app, state === 'returning');
   }
 
   #whyUnsettled(app: AppName): string | undefined {
@@ -383,6 +389,8 @@ export class Session {
       const found = tasks.map(({ agent, build }) => `v${build} on ${agent}`).join(', ');
       return `${app} wants ${instances} of ${nameOfRelease(release)}, but has ${ready} ready of [${found}]; its rollout is ${rollout?.state}`;
     }
+    const outdated = tasks.find((task) => this.#invariants.secret.isOutdated(task));
+    if (outdated !== undefined) return `${outdated.id} keeps version ${outdated.secretVersion} of the secret`;
     const broken = brokenConstraint(
       this.#scenario.policy,
       tasks.map(({ agent }) => agent),
@@ -421,6 +429,7 @@ export class Session {
   /** Restores all agents and repairs all definitions, then checks that every app becomes healthy. */
   async #repairAll(): Promise<void> {
     for (const agent of AGENT_NAMES) this.#changeAgent('restore', agent);
+    if (this.#invariants.secret.value !== 'good') this.#invariants.secret.set('good');
     this.#lastStepMs = this.#cluster.nowMs;
     this.#wait(0);
     // An update that missed its deadline during the faults can still roll back to a bad release, which needs another repair.
