@@ -21,7 +21,7 @@ export interface SparseMap {
 }
 
 /** Maximum number of segments. The map is held in memory, which counts against the task's limit. */
-const MAX_SEGMENTS = 250_000;
+export const MAX_SPARSE_SEGMENTS = 250_000;
 const MAX_DIGITS = 16;
 const FIELD_BYTES = 12;
 
@@ -96,9 +96,9 @@ function validate(header: TarHeader, map: SparseMap): SparseMap {
 }
 
 function checkSegmentCount({ path }: TarHeader, count: number): void {
-  if (count > MAX_SEGMENTS)
+  if (count > MAX_SPARSE_SEGMENTS)
     throw new ArchiveFailure(
-      `${quoteTruncatedPath(path)} has more than ${MAX_SEGMENTS} segments: pack it without --sparse`,
+      `${quoteTruncatedPath(path)} has more than ${MAX_SPARSE_SEGMENTS} segments: pack it without --sparse`,
     );
 }
 

@@ -4,6 +4,11 @@ import { decodeRawFileName } from './raw-name.js';
 
 export const TAR_BLOCK_BYTES = 512;
 
+/** Returns the number of bytes that fill the last block of `size` bytes of data. */
+export function tarPaddingOf(size: number): number {
+  return (TAR_BLOCK_BYTES - (size % TAR_BLOCK_BYTES)) % TAR_BLOCK_BYTES;
+}
+
 export interface TarHeader {
   /** The one-character type flag. The NUL of old archives is normalized to `0`. */
   readonly type: string;

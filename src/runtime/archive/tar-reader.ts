@@ -14,6 +14,7 @@ import {
   parseTarHeader,
   TAR_BLOCK_BYTES,
   type TarHeader,
+  tarPaddingOf,
 } from './tar-header.js';
 
 /** Maximum size of an extended header, which is held in memory. */
@@ -107,6 +108,19 @@ export class TarReader {
     await this.#reader.finish(MAX_PADDING_BYTES);
   }
 
+  /**
+   * A strict `finish`, which throws unless the second block of the end marker follows, and then only zeros. `next` alone
+   * accepts an archive that was cut between two entries, or in which a header was overwritten with zeros.
+   */
+  async requireEndMarker(): Promise<void> {
+    const limit = this.position + MAX_PADDING_BYTES;
+    do {
+      const block = await this.#reader.require(TAR_BLOCK_BYTES);
+      if (this.position > limit || block.some((byte) => byte !== 0))
+        throw new ArchiveFailure('the archive is corrupt: it has data after its end marker');
+    } while (!(await this.#reader.isAtEnd()));
+  }
+
   /** Closes the source stream. */
   async close(): Promise<void> {
     await this.#reader.close();
@@ -119,7 +133,7 @@ export class TarReader {
     const hasData = !HEADER_ONLY.includes(type);
     const sparse = hasData ? await readSparseMap(header, block, attributes, this.#reader) : undefined;
     const storedBytes = sparse?.storedBytes ?? (hasData ? header.size : 0);
-    this.#unread = { bytes: storedBytes, padding: paddingOf(storedBytes) };
+    this.#unread = { bytes: storedBytes, padding: tarPaddingOf(storedBytes) };
     this.#segments = sparse?.segments ?? [0, storedBytes];
     return { ...header, type: TYPE_ALIASES[type] ?? type, size: sparse?.size ?? storedBytes, storedBytes };
   }
@@ -139,13 +153,9 @@ export class TarReader {
   async #extension({ size }: TarHeader): Promise<Buffer> {
     if (size > MAX_EXTENSION_BYTES) throw new ArchiveFailure('an extended header is too large');
     const data = await this.#reader.require(size);
-    await this.#reader.skip(paddingOf(size));
+    await this.#reader.skip(tarPaddingOf(size));
     return data;
   }
-}
-
-function paddingOf(size: number): number {
-  return (TAR_BLOCK_BYTES - (size % TAR_BLOCK_BYTES)) % TAR_BLOCK_BYTES;
 }
 
 function untilNul(data: Buffer): string {

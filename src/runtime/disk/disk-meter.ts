@@ -27,15 +27,35 @@ export class SandboxMeter implements DiskMeter {
   }
 
   /** Returns the total size in bytes. Missing paths are ignored. */
-  async sizeOf(paths: readonly string[]): Promise<number> {
-    const request = Buffer.from([...paths, ''].map((path) => `${path}\0`).join(''));
-    const [bytes] = await this.#helper.find(paths.join(', '), request);
-    return Number(bytes);
+  sizeOf(paths: readonly string[]): Promise<number> {
+    return requestSize(this.#helper, paths);
   }
 
   close(): Promise<void> {
     return this.#helper.kill();
   }
+}
+
+/** Returns a directory's usage in bytes, measured by a process of its own. Rejects after the timeout or an abort. */
+export async function measureDirectory(path: string, timeoutMs: number, signal: AbortSignal): Promise<number> {
+  signal.throwIfAborted();
+  const helper = new SystemHelper(['--disk']);
+  const stop = () => void helper.kill();
+  const timer = setTimeout(stop, timeoutMs);
+  signal.addEventListener('abort', stop, { once: true });
+  try {
+    return await requestSize(helper, [path]);
+  } finally {
+    clearTimeout(timer);
+    signal.removeEventListener('abort', stop);
+    await helper.close();
+  }
+}
+
+async function requestSize(helper: SystemHelper, paths: readonly string[]): Promise<number> {
+  const request = Buffer.from([...paths, ''].map((path) => `${path}\0`).join(''));
+  const [bytes] = await helper.find(paths.join(', '), request);
+  return Number(bytes);
 }
 
 /** Returns the sandboxes of a group's terminated tasks, which are excluded from both its quota and its usage. */

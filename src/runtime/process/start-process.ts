@@ -52,19 +52,21 @@ export function startWorkerTiedToParent(
     niceness,
     args = [],
     stderr = 'inherit',
+    stdinAndStdout = 'ignore',
   }: {
     readonly environment: Readonly<Record<string, string>>;
     readonly flags: readonly string[];
     readonly niceness: number;
     readonly args?: readonly string[];
     readonly stderr?: number | 'inherit';
+    readonly stdinAndStdout?: 'ignore' | 'pipe';
   },
 ): ChildProcess {
   requireDescriptors(name);
   const node = buildNodeArgsAndEnv(new URL(`./${name}.js`, moduleUrl), flags, environment);
   const program = [process.execPath, ...node.args, ...args];
   return spawn(getSupervisorPath(), ['--tied', String(process.pid), String(niceness), ...program], {
-    stdio: ['ignore', 'ignore', stderr, 'ipc'],
+    stdio: [stdinAndStdout, stdinAndStdout, stderr, 'ipc'],
     serialization: 'advanced',
     env: node.environment,
     cwd: '/',

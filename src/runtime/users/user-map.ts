@@ -77,6 +77,16 @@ export function isSubordinateId(id: number, hostUser: Owner): boolean {
   return id >= first && id < first + IDS;
 }
 
+/** Returns the host id of a container's nonzero id under `subordinateUserMap`, or undefined if it is not mapped. */
+export function toSubordinateId(id: number, hostUser: Owner): number | undefined {
+  return id < IDS ? firstSubordinateId(hostUser) + id : undefined;
+}
+
+/** The inverse of `toSubordinateId` for any host user. Returns undefined for an id outside all subordinate ranges. */
+export function fromSubordinateId(id: number): number | undefined {
+  return id >= SHIFT && id < SHIFT + SUBORDINATE_RANGES * IDS ? id % IDS : undefined;
+}
+
 function firstSubordinateId({ uid }: Owner): number {
   return SHIFT + (uid % SUBORDINATE_RANGES) * IDS;
 }

@@ -6,13 +6,15 @@
  * (remove-tree.ts). A mount point cannot be renamed and is emptied instead. Creation rejects a non-empty directory,
  * which may hold another user's data. See docs/protocol.md#persistent-volumes.
  */
-import { constants, type Dirent } from 'node:fs';
-import { chmod, type FileHandle, lstat, mkdir, open, readdir, rename, rmdir } from 'node:fs/promises';
+import type { Dirent } from 'node:fs';
+import { chmod, lstat, mkdir, readdir, rename, rmdir } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import type { Logger } from '../../base/system/logger.js';
 import { removeTree, removeTreeByRawName } from '../sandbox/remove-tree.js';
+import { exists, LOST_AND_FOUND, openDirectory, syncDirectory } from './directory-io.js';
 import { isMountPoint as isMounted } from './disk-roots.js';
+import { ImportStaging } from './transfer/import-staging.js';
 import {
   describeVolume,
   diskRootDirectory,
@@ -21,13 +23,12 @@ import {
   volumeDirectory,
   volumesDirectory,
 } from './volume.js';
+import { VolumeLocks } from './volume-locks.js';
 
 /** Denies other users access to a volume. */
 const VOLUME_MODE = 0o750;
 const PARENT_MODE = 0o755;
 const DESTROYED = 'destroyed';
-/** Directory that mkfs creates on a dedicated file system. File system tools expect it to exist. */
-const LOST_AND_FOUND = 'lost+found';
 
 /** The volumes that one operation creates and destroys. */
 export interface VolumeChange {
@@ -45,6 +46,7 @@ export interface VolumeDirectoriesOptions {
 }
 
 export class VolumeDirectories {
+  readonly locks = new VolumeLocks();
   readonly #options: VolumeDirectoriesOptions;
 
   constructor(options: VolumeDirectoriesOptions) {
@@ -55,10 +57,16 @@ export class VolumeDirectories {
     return volumeDirectory(this.#options.workDir, volume);
   }
 
+  stagingOf(volume: Volume): ImportStaging {
+    return new ImportStaging(this.#options.workDir, volume);
+  }
+
   /** Applies a change. On failure, throws DISK and rolls back everything except data deleted from a MOUNT disk. */
   async change({ key, create, destroy }: VolumeChange): Promise<void> {
     await this.#createAll(create);
-    await this.#destroyAll(key, destroy);
+    while (this.locks.isAnyLocked(destroy))
+      await this.locks.cancel(destroy, new Error('the volume is being destroyed'));
+    await this.locks.hold(destroy, 'deletion', () => this.#destroyAll(key, destroy));
   }
 
   /**
@@ -69,6 +77,7 @@ export class VolumeDirectories {
     const path = this.path(volume);
     try {
       await this.#requireRoot(volume.backingDisk);
+      await this.#requireNoTransfer(volume);
       // Only the operator's path of a MOUNT disk may be a symbolic link.
       const directory = await openDirectory(volume.backingDisk.kind === 'mount' ? `${path}/.` : path);
       try {
@@ -146,6 +155,13 @@ export class VolumeDirectories {
     }
   }
 
+  async #requireNoTransfer(volume: Volume): Promise<void> {
+    const activity = this.locks.activityOf(volume);
+    if (activity !== undefined) throw diskError(`it is in use by a running ${activity}`);
+    if (await this.stagingOf(volume).isPartlyReplaced())
+      throw diskError('an import into it was interrupted; restart the agent to complete the import');
+  }
+
   /** Throws if a disk is missing or unmounted, so that its volumes do not end up on another disk. */
   async #requireRoot(backingDisk: VolumeDisk): Promise<void> {
     if (backingDisk.kind === 'root') return;
@@ -166,6 +182,7 @@ export class VolumeDirectories {
     try {
       for (const { backingDisk } of volumes) await this.#requireRoot(backingDisk);
       for (const { from, to } of moves) await moveAway(from, to);
+      for (const { volume } of moves) await this.stagingOf(volume).discard();
       for (const volume of volumes) if (volume.backingDisk.kind === 'mount') await emptyDirectory(this.path(volume));
     } catch (error) {
       for (const { from, to } of moves) await moveBack(to, from);
@@ -217,16 +234,6 @@ async function moveBack(from: string, to: string): Promise<void> {
   if (!(await exists(to))) await rename(from, to).catch(() => undefined);
 }
 
-async function exists(path: string): Promise<boolean> {
-  try {
-    await lstat(path);
-    return true;
-  } catch (error) {
-    if (codeOf(error) === 'ENOENT') return false;
-    throw error;
-  }
-}
-
 async function emptyDirectory(path: string): Promise<void> {
   for (const entry of await readdir(path, { withFileTypes: true, encoding: 'buffer' })) {
     if (entry.name.toString() === LOST_AND_FOUND && entry.isDirectory()) {
@@ -237,19 +244,6 @@ async function emptyDirectory(path: string): Promise<void> {
     if (removal.state === 'failed') throw removal.error;
   }
   await syncDirectory(path);
-}
-
-async function openDirectory(path: string): Promise<FileHandle> {
-  return open(path, constants.O_RDONLY | constants.O_DIRECTORY | constants.O_NOFOLLOW);
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const directory = await openDirectory(`${path}/.`);
-  try {
-    await directory.sync();
-  } finally {
-    await directory.close();
-  }
 }
 
 async function entriesOf(path: string): Promise<readonly Dirent[]> {

@@ -55,7 +55,7 @@ export function volumeKey({ role, id, backingDisk }: Volume): string {
   return JSON.stringify([role, id, backingDisk.kind, backingDisk.kind === 'root' ? '' : backingDisk.root]);
 }
 
-export function describeVolume({ role, id }: Volume): string {
+export function describeVolume({ role, id }: Pick<Volume, 'role' | 'id'>): string {
   return `volume '${id}' of role '${role}'`;
 }
 

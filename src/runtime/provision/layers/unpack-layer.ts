@@ -52,7 +52,7 @@ async function unpackWhiteout(parent: string, name: string, tree: LayerTreeWrite
 }
 
 async function unpackNode(entry: TarEntry, reader: TarReader, tree: LayerTreeWriter): Promise<number> {
-  const metadata = metadataOf(entry);
+  const metadata = inodeMetadataOf(entry);
   switch (entry.type) {
     case '0':
       await unpackFile(entry, reader, tree, metadata);
@@ -78,7 +78,7 @@ async function unpackNode(entry: TarEntry, reader: TarReader, tree: LayerTreeWri
   }
 }
 
-async function unpackFile(
+export async function unpackFile(
   entry: TarEntry,
   reader: TarReader,
   tree: LayerTreeWriter,
@@ -116,7 +116,7 @@ async function setAttributes({ extended, path }: TarEntry, tree: LayerTreeWriter
   }
 }
 
-function metadataOf({ gid, mode, mtimeSecs, path, uid }: TarEntry): InodeMetadata {
+export function inodeMetadataOf({ gid, mode, mtimeSecs, path, uid }: TarEntry): InodeMetadata {
   const isOwned = [uid, gid].every((id) => Number.isInteger(id) && id >= 0 && id <= MAX_ID);
   if (!isOwned) throw new ArchiveFailure(`${JSON.stringify(path)} has an invalid uid or gid`);
   return { mode: mode & 0o7777, uid, gid, mtimeSecs: Math.min(Math.max(0, mtimeSecs), LATEST_SECS) };

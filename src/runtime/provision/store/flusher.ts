@@ -35,7 +35,8 @@ export class Flusher {
   }
 }
 
-function syncFileSystem(directory: string): Promise<boolean> {
+/** Flushes the file system that holds `directory`. Resolves to false on failure. */
+export function syncFileSystem(directory: string): Promise<boolean> {
   const environment = { PATH: process.env.PATH ?? '/usr/bin:/bin' };
   const child = startProcess('sync', ['-f', directory], { stdio: 'ignore', environment });
   return new Promise((resolve) => {

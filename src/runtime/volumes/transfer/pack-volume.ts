@@ -1,0 +1,197 @@
+/**
+ * Writes a directory tree as a tar stream. Every entry is opened relative to its open parent, and no link is followed.
+ * The calls are synchronous, because this code runs in a worker process.
+ */
+import {
+  type BigIntStats,
+  closeSync,
+  constants,
+  fstatSync,
+  lstatSync,
+  type OpenDirOptions,
+  opendirSync,
+  openSync,
+  readlinkSync,
+  readSync,
+} from 'node:fs';
+import { ArchiveFailure } from '../../archive/archive-failure.js';
+import { DirectoryStack } from '../../archive/directory-stack.js';
+import { MAX_DEPTH, quoteTruncatedPath } from '../../archive/entry-path.js';
+import { decodeRawFileName } from '../../archive/raw-name.js';
+import { MAX_SPARSE_SEGMENTS } from '../../archive/sparse-map.js';
+import { tarPaddingOf } from '../../archive/tar-header.js';
+import { encodeSparseTarHeader, encodeTarEnd, encodeTarHeader, type NewTarEntry } from '../../archive/tar-writer.js';
+import { hintGarbageCollection } from '../../fetcher/gc-hint.js';
+import type { Owner } from '../../sandbox/mkdir-beneath.js';
+import { describeSystemError } from '../../util/system-error.js';
+import { exportMapping, type VolumeUser } from './owner-mapping.js';
+
+export interface PackOptions {
+  readonly directory: string;
+  /** Top-level names to leave out. */
+  readonly excludedNames: readonly string[];
+  readonly user: VolumeUser | undefined;
+}
+
+interface TreeNode {
+  /** The name in the archive. */
+  readonly path: string;
+  /** A path for system calls, valid until the walk continues. */
+  readonly location: Buffer;
+  readonly stats: BigIntStats;
+}
+
+type Segment = [offset: number, length: number];
+
+const CHUNK_BYTES = 256 * 1024;
+const HOLE_BYTES = 4096;
+const STAT_BLOCK_BYTES = 512;
+const SAMPLED_OWNERS = 10_000;
+const RAW_NAMES = { encoding: 'buffer' } as unknown as OpenDirOptions;
+
+/** Yields the archive, without sockets and devices. Throws ArchiveFailure, in which case the end marker is never written. */
+export function* packVolume(options: PackOptions): Generator<Buffer> {
+  const mapOwner = exportMapping(options.user, () => sampleOwners(options));
+  const links = new HardLinks();
+  for (const node of walkTree(options)) {
+    const { path, stats } = node;
+    const mode = Number(stats.mode) & 0o7777;
+    const entry = { type: '0', path, linkPath: '', size: 0, mode, mtimeNs: stats.mtimeNs, ...mapOwner(ownerOf(stats)) };
+    try {
+      yield* packNode(node, entry, links);
+    } catch (error) {
+      throw readFailure(path, error);
+    }
+  }
+  yield encodeTarEnd();
+}
+
+function* packNode(node: TreeNode, entry: NewTarEntry, links: HardLinks): Generator<Buffer> {
+  const { location, path, stats } = node;
+  if (stats.isDirectory()) yield encodeTarHeader({ ...entry, type: '5', path: `${path}/` });
+  if (!stats.isFile() && !stats.isSymbolicLink() && !stats.isFIFO()) return;
+  const linkPath = links.findEarlierName(node);
+  if (linkPath !== undefined) yield encodeTarHeader({ ...entry, type: '1', linkPath });
+  else if (stats.isFile()) yield* packFile(node, { ...entry, size: Number(stats.size) });
+  else if (stats.isFIFO()) yield encodeTarHeader({ ...entry, type: '6' });
+  else yield encodeTarHeader({ ...entry, type: '2', linkPath: decodeRawFileName(readlinkSync(location, 'buffer')) });
+}
+
+function* packFile({ location, stats }: TreeNode, entry: NewTarEntry): Generator<Buffer> {
+  // O_NONBLOCK prevents a hang if the file was just replaced with a FIFO.
+  const file = openSync(location, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+  try {
+    requireUnchanged(file, stats);
+    const isSparse = entry.size - Number(stats.blocks) * STAT_BLOCK_BYTES >= HOLE_BYTES;
+    const segments: readonly Segment[] = isSparse ? findDataSegments(file, entry.size) : [[0, entry.size]];
+    yield isSparse ? encodeSparseTarHeader(entry, segments) : encodeTarHeader(entry);
+    for (const segment of segments) yield* readSegment(file, segment);
+    requireUnchanged(file, stats);
+    const padding = tarPaddingOf(segments.reduce((sum, [, length]) => sum + length, 0));
+    if (padding > 0) yield Buffer.alloc(padding);
+  } finally {
+    closeSync(file);
+  }
+}
+
+function* readSegment(file: number, [offset, length]: Segment): Generator<Buffer> {
+  for (let done = 0; done < length; done += CHUNK_BYTES) {
+    const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, length - done));
+    for (let filled = 0; filled < chunk.length; ) {
+      const count = readSync(file, chunk, filled, chunk.length - filled, offset + done + filled);
+      if (count === 0) throw new Error('the file shrank during the export');
+      filled += count;
+    }
+    yield chunk;
+    hintGarbageCollection(chunk.length);
+  }
+}
+
+/** Finds the nonzero parts of a file by reading it, because Node has no SEEK_HOLE. */
+function findDataSegments(file: number, size: number): readonly Segment[] {
+  const zeros = Buffer.alloc(HOLE_BYTES);
+  const segments: Segment[] = [];
+  // Smaller holes are stored as data, so that the map stays within the reader's limit.
+  const minHoleBytes = size / (MAX_SPARSE_SEGMENTS - 2);
+  let offset = 0;
+  for (const chunk of readSegment(file, [0, size]))
+    for (let at = 0; at < chunk.length; at += HOLE_BYTES, offset += HOLE_BYTES) {
+      const length = Math.min(HOLE_BYTES, chunk.length - at);
+      if (chunk.compare(zeros, 0, length, at, at + length) === 0) continue;
+      const last = segments.at(-1);
+      if (last !== undefined && offset - last[0] - last[1] < minHoleBytes) last[1] = offset + length - last[0];
+      else segments.push([offset, length]);
+    }
+  return segments;
+}
+
+function requireUnchanged(file: number, before: BigIntStats): void {
+  const { ino, mtimeNs, size } = fstatSync(file, { bigint: true });
+  if (ino !== before.ino || size !== before.size || mtimeNs !== before.mtimeNs)
+    throw new Error('the file changed during the export');
+}
+
+/** Remembers the first name of each inode until all its names have been seen. */
+class HardLinks {
+  readonly #pending = new Map<string, { readonly path: string; unseen: number }>();
+
+  findEarlierName({ path, stats: { dev, ino, nlink } }: TreeNode): string | undefined {
+    if (nlink < 2n) return undefined;
+    const key = `${dev} ${ino}`;
+    const first = this.#pending.get(key);
+    if (first === undefined) this.#pending.set(key, { path, unseen: Number(nlink) - 1 });
+    else if (--first.unseen === 0) this.#pending.delete(key);
+    return first?.path;
+  }
+}
+
+/** Yields the top directory and everything below it, parents first. */
+function* walkTree({ directory, excludedNames }: PackOptions): Generator<TreeNode> {
+  const stack = new DirectoryStack(directory);
+
+  function* visit(components: readonly string[]): Generator<TreeNode> {
+    const path = ['.', ...components].join('/');
+    try {
+      if (components.length > MAX_DEPTH) throw new Error(`the path has more than ${MAX_DEPTH} components`);
+      const location = stack.entryPath(stack.enter(components.slice(0, -1)), components.at(-1) ?? '.');
+      const stats = lstatSync(location, { bigint: true });
+      yield { path, location, stats };
+      if (!stats.isDirectory()) return;
+      for (const name of namesIn(stack.entryPath(stack.enter(components), '.')))
+        if (components.length > 0 || !excludedNames.includes(name)) yield* visit([...components, name]);
+    } catch (error) {
+      throw readFailure(path, error);
+    }
+  }
+
+  try {
+    yield* visit([]);
+  } finally {
+    stack.close();
+  }
+}
+
+function* namesIn(directory: Buffer): Generator<string> {
+  const listing = opendirSync(directory, RAW_NAMES);
+  try {
+    for (let entry = listing.readSync(); entry !== null; entry = listing.readSync())
+      yield decodeRawFileName(entry.name as unknown as Buffer);
+  } finally {
+    listing.closeSync();
+  }
+}
+
+function sampleOwners(options: PackOptions): readonly Owner[] {
+  const owners: Owner[] = [];
+  for (const { stats } of walkTree(options)) if (owners.push(ownerOf(stats)) === SAMPLED_OWNERS) break;
+  return owners;
+}
+
+function ownerOf({ gid, uid }: BigIntStats): Owner {
+  return { uid: Number(uid), gid: Number(gid) };
+}
+
+function readFailure(path: string, error: unknown): ArchiveFailure {
+  if (error instanceof ArchiveFailure) return error;
+  return new ArchiveFailure(`cannot read ${quoteTruncatedPath(path)}: ${describeSystemError(error)}`, { cause: error });
+}

@@ -1,0 +1,30 @@
+/** The worker process of one export or import. The archive passes through its stdout or stdin. */
+import { once } from 'node:events';
+import { ArchiveFailure } from '../../archive/archive-failure.js';
+import { syncFileSystem } from '../../provision/store/flusher.js';
+import { describeSystemError } from '../../util/system-error.js';
+import { packVolume } from './pack-volume.js';
+import type { TransferJob, TransferOutcome } from './transfer-process.js';
+import { unpackVolume } from './unpack-volume.js';
+
+async function run(job: TransferJob): Promise<TransferOutcome> {
+  if (job.kind === 'export') {
+    for (const chunk of packVolume(job)) if (!process.stdout.write(chunk)) await once(process.stdout, 'drain');
+    await new Promise((resolve) => process.stdout.write('', resolve));
+    return {};
+  }
+  const imported = await unpackVolume(process.stdin, job);
+  return (await syncFileSystem(job.directory)) ? { imported } : { failure: 'cannot flush the files: `sync -f` failed' };
+}
+
+function describeFailure(error: unknown): string {
+  if (error instanceof ArchiveFailure) return error.message;
+  const isZlibError = (error as NodeJS.ErrnoException).code?.startsWith('Z') === true;
+  return `${isZlibError ? 'the compressed archive is truncated or corrupt: ' : ''}${describeSystemError(error)}`;
+}
+
+process.once('message', (job: TransferJob) => {
+  void run(job)
+    .catch((error: unknown) => ({ failure: describeFailure(error) }))
+    .then((outcome) => process.send?.(outcome, () => process.exit(0)));
+});

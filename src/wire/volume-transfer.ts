@@ -1,0 +1,27 @@
+/** The JSON documents and deadlines of an agent's `/volumes` routes. See docs/extension-api.md#volumes. */
+
+/** A transfer fails if no data moves for this long. */
+export const TRANSFER_IDLE_TIMEOUT_MS = 5 * 60_000;
+/** Time for an import to reach the disk after its last byte. */
+export const TRANSFER_FLUSH_TIMEOUT_MS = 30 * 60_000;
+
+export const TAR_MEDIA_TYPE = 'application/x-tar';
+
+export interface AgentVolume {
+  readonly role: string;
+  /** The persistence id. */
+  readonly id: string;
+  readonly directory: string;
+  readonly size_bytes: number;
+  /** Set if the volume is unavailable for a transfer, such as `task web.1` or `a running export`. */
+  readonly used_by?: string | undefined;
+}
+
+export interface VolumeImportResult {
+  readonly entries: number;
+  /** Total data of all files, without their holes. */
+  readonly bytes: number;
+  readonly skipped_devices: number;
+  /** Number of files that lost their setuid or setgid bit. */
+  readonly cleared_setuid: number;
+}
