@@ -89,6 +89,10 @@ test('every agent route has the expected realm and permission', () => {
     '/files/download': 'readonly: by object access_sandboxes access_mesos_logs',
     '/files/read': 'readonly: by object access_sandboxes access_mesos_logs',
     '/monitor/statistics': 'readonly: get_endpoints /monitor/statistics',
+    '/volumes': 'readonly: filtered',
+    '/volumes/export': 'readwrite: by object access_sandboxes',
+    '/volumes/import': 'readwrite: by object access_sandboxes create_volumes destroy_volumes',
+    '/volumes/usage': 'readonly: by object view_roles',
   });
 });
 

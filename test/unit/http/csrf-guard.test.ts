@@ -127,7 +127,14 @@ const MASTER_READ_ONLY_PATHS = [
   ],
   ...['/quota', '/redirect', '/registrar(1)/registry', '/roles', '/slaves', '/state-summary', '/tasks', '/weights'],
 ];
-const AGENT_READ_ONLY_PATHS = ['/containerizer/debug', '/containers', '/fetches', '/monitor/statistics'];
+const AGENT_READ_ONLY_PATHS = [
+  '/containerizer/debug',
+  '/containers',
+  '/fetches',
+  '/monitor/statistics',
+  '/volumes',
+  '/volumes/usage',
+];
 
 describe.each([
   ['master', masterRouter, [...COMMON_READ_ONLY_PATHS, ...MASTER_READ_ONLY_PATHS]],

@@ -4,6 +4,7 @@ import type { Exchange } from '../../../http/exchange.js';
 import type { Containerizer } from '../../../runtime/containerizer.js';
 import type { Fetcher } from '../../../runtime/fetcher/fetcher.js';
 import type { FileAuthorizer, SandboxFiles } from '../../../runtime/sandbox/files.js';
+import type { VolumeTransfers } from '../../../runtime/volumes/transfer/volume-transfers.js';
 import type { Action } from '../../../security/rules/actions.js';
 import type * as executor from '../../../wire/gen/executor.js';
 import type { AgentConfig } from '../../config/agent-config.js';
@@ -44,6 +45,7 @@ export interface AgentHandlerContext {
   findUsage(containerId: string): readonly UsagePoint[];
   /** Returns a container's fetch progress, or undefined if nothing is being fetched. */
   fetchProgress: Fetcher['progressOf'];
+  readonly transfers: VolumeTransfers;
   readonly images: ContainerImages;
   /** Undefined if tasks can use only the host network. */
   readonly networks?: AgentNetworks | undefined;

@@ -18,6 +18,7 @@ import { listActiveDownloads } from './fetches.js';
 import type { AgentHandler, AgentHandlerContext } from './handler-context.js';
 import { handleContainers, handlePendingLaunches, handleState, handleStatistics } from './legacy-endpoints.js';
 import { createAgentOperatorApiRoute } from './operator-api.js';
+import { addVolumeRoutes } from './volume-routes.js';
 
 const READ_ROUTES: Readonly<Record<string, readonly [access: RouteAccess, handler: AgentHandler]>> = {
   '/state': [FILTERED_ACCESS, handleState],
@@ -51,6 +52,7 @@ export function addAgentRoutes(router: Router, context: AgentHandlerContext): vo
     { files: context.files, authorizerFor: (exchange) => context.fileAuthorizerFor(exchange) },
     { realm: 'readonly', permission: authorizedPerObject('access_sandboxes', 'access_mesos_logs') },
   );
+  addVolumeRoutes(router, context);
   addVerbosityRoute(router, context.verbosity);
   router.add('/api/v1', createAgentOperatorApiRoute(context));
   router.add('/api/mesoctl/v1', createCallApiRoute(createAgentExtensionApi(context)));

@@ -162,6 +162,7 @@ export class AgentShell {
       maxConcurrent: MAX_CONCURRENT_LAUNCHES,
       fetch: (request, signal) => this.#fetch(request, signal),
       downloads: options,
+      awaitVolumes: (request, signal) => this.#volumes.awaitTransfers(request, signal),
       prepare: (request) => this.#prepare(request),
       post: (event) => this.#onLaunchEvent(event),
     });

@@ -16,7 +16,7 @@ export function expectedVolumes({
   return volumesIn(resources).filter((volume) => !keys.has(volumeKey(volume)));
 }
 
-function volumesIn(resources: readonly mesos.Resource[]): readonly Volume[] {
+export function volumesIn(resources: readonly mesos.Resource[]): readonly Volume[] {
   return resources.flatMap((resource) => {
     const volume = parsePersistentVolume(upgradeResource(resource));
     return volume === undefined || isRejection(volume) ? [] : [volume];

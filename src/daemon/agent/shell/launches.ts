@@ -20,6 +20,7 @@ import { findNetworks } from './find-networks.js';
  * arrived.
  */
 const SLOW_LAUNCH_MS = DOWNLOAD_PROGRESS_INTERVAL_MS + 1_000;
+const VOLUME_WAIT_REPORT_MS = 500;
 
 export interface ContainerLaunchQueueOptions {
   readonly containerizer: Pick<Containerizer, 'launch' | 'destroy' | 'status'>;
@@ -28,6 +29,8 @@ export interface ContainerLaunchQueueOptions {
   fetch?(request: LaunchRequest, signal: AbortSignal): Promise<unknown> | undefined;
   /** Sources of download progress for `fetch`. */
   readonly downloads?: DownloadProgressSources | undefined;
+  /** Waits until the task's volumes are available, outside the concurrency limit. Returns undefined if they are. */
+  awaitVolumes?(request: LaunchRequest, signal: AbortSignal): Promise<void> | undefined;
   /** Creates the sandbox and returns the container spec. A rejection fails the launch. */
   prepare(request: LaunchRequest): Promise<ContainerSpec>;
   post(event: AgentEvent): void;
@@ -110,8 +113,23 @@ export class ContainerLaunchQueue {
 
   #enqueue(launch: Launch): void {
     if (this.#closed) return;
-    this.#queue.push(launch);
-    this.#next();
+    const { fetching, request } = launch;
+    const available = this.#options.awaitVolumes?.(request, fetching.signal);
+    if (available === undefined) {
+      this.#queue.push(launch);
+      this.#next();
+      return;
+    }
+    // The reports keep the scheduler's launch timeout from expiring. A stalled transfer has its own timeout.
+    const message = 'Waiting for the export or import of a persistent volume';
+    const report = () => this.#post({ kind: 'download-progress', containerId: request.containerId, message });
+    const timer = setInterval(report, VOLUME_WAIT_REPORT_MS).unref();
+    void available
+      .finally(() => clearInterval(timer))
+      .then(
+        () => this.#enqueue(launch),
+        () => this.#fail(launch, abortError(request.containerId)),
+      );
   }
 
   #next(): void {

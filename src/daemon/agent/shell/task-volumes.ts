@@ -18,6 +18,7 @@ import { isTerminal } from '../../../wire/task-state.js';
 import type { ExecutorView, TaskView } from '../core/model/view.js';
 import type { LaunchRequest, TaskVolumeRequest } from '../core/protocol.js';
 import { commandOrFrameworkUser } from './container-spec.js';
+import { volumesIn } from './expected-volumes.js';
 
 interface AttachDeps {
   readonly containerizer: Pick<Containerizer, 'updateVolumes'>;
@@ -26,12 +27,20 @@ interface AttachDeps {
 }
 
 export class TaskVolumes {
-  readonly #directories: Pick<VolumeDirectories, 'acquire'>;
+  readonly #directories: Pick<VolumeDirectories, 'acquire' | 'locks'>;
   readonly #liveTasks: () => readonly TaskView[];
 
-  constructor(directories: Pick<VolumeDirectories, 'acquire'>, liveTasks: () => readonly TaskView[]) {
+  constructor(directories: Pick<VolumeDirectories, 'acquire' | 'locks'>, liveTasks: () => readonly TaskView[]) {
     this.#directories = directories;
     this.#liveTasks = liveTasks;
+  }
+
+  /** Resolves when no export or import holds a volume of the launch. Returns undefined if none does now. */
+  awaitTransfers({ executor, task, within }: LaunchRequest, signal: AbortSignal): Promise<void> | undefined {
+    const { locks } = this.#directories;
+    if (locks.size === 0) return undefined;
+    const volumes = volumesIn([executor, task, within].flatMap((holder) => holder?.resources ?? []));
+    return locks.isAnyLocked(volumes) ? locks.untilUnlocked(volumes, signal) : undefined;
   }
 
   /**

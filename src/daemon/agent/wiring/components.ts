@@ -10,6 +10,8 @@ import type { LinuxContainerizerOptions } from '../../../runtime/linux/linux-con
 import type { ImageProvisioner } from '../../../runtime/provision/images.js';
 import { SandboxCollector } from '../../../runtime/sandbox/collector.js';
 import { SandboxFiles } from '../../../runtime/sandbox/files.js';
+import { Users } from '../../../runtime/users/users.js';
+import { VolumeTransfers } from '../../../runtime/volumes/transfer/volume-transfers.js';
 import { VolumeDirectories } from '../../../runtime/volumes/volume-directories.js';
 import type { AgentConfig } from '../../config/agent-config.js';
 import { ShutdownCoordinator } from '../../lifecycle/lifecycle.js';
@@ -52,6 +54,7 @@ export class AgentComponents {
   readonly collector: SandboxCollector;
   readonly sandboxes: Sandboxes;
   readonly volumes: VolumeDirectories;
+  readonly transfers: VolumeTransfers;
   readonly fetcher: Fetcher;
   readonly images: ContainerImages;
   readonly networks: AgentNetworks | undefined;
@@ -99,6 +102,13 @@ export class AgentComponents {
     });
     this.lifecycle.defer('sandbox collector', () => this.collector.close());
     this.volumes = new VolumeDirectories({ workDir: config.workDir, logger });
+    this.transfers = new VolumeTransfers({
+      directories: this.volumes,
+      logger,
+      idsOf: async (user) =>
+        config.switchUser && process.getuid?.() === 0 ? new Users(systemClock).resolve(user) : undefined,
+    });
+    this.lifecycle.defer('volume transfers', () => this.transfers.close());
     this.fetcher = createAgentFetcher(config, logger);
     this.images = createAgentImages(config, logger, overrides.images);
     this.networks = createAgentNetworks(config, logger);

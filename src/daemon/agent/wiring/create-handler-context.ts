@@ -32,6 +32,7 @@ export function createHandlerContext(agent: AgentComponents): AgentHandlerContex
     signal: async (containerId, signalNumber) => agent.containerizer?.signal(containerId, signalNumber),
     findUsage: (containerId) => agent.shell?.usage.find(containerId) ?? [],
     fetchProgress: (containerId) => agent.fetcher.progressOf(containerId),
+    transfers: agent.transfers,
     images: agent.images,
     networks: agent.networks,
     get sessions() {

@@ -12,17 +12,9 @@ import { isRejection, type Rejection } from '../../../../base/rejection.js';
 import { applyCheckpointed, filterCheckpointedResources } from '../../../../offers/resources/checkpointed.js';
 import { applyOperation } from '../../../../offers/resources/operations.js';
 import { Resources } from '../../../../offers/resources/resources.js';
-import { upgradeResource } from '../../../../offers/resources/validation.js';
-import {
-  describeVolume,
-  parsePersistentVolume,
-  parseVolumeUses,
-  type Volume,
-  volumeKey,
-} from '../../../../runtime/volumes/volume.js';
+import { describeVolume, parsePersistentVolume, type Volume, volumeKey } from '../../../../runtime/volumes/volume.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
-import { isTerminal } from '../../../../wire/task-state.js';
 import { MAX_WAITING_OPERATIONS } from '../limits.js';
 import {
   createOperation,
@@ -35,8 +27,8 @@ import {
 } from '../model/operation.js';
 import type { CheckpointState } from '../protocol.js';
 import { type AgentStepContext, freshUuid } from '../step/context.js';
-import { findCustomExecutorSession, liveExecutors, liveTasks } from '../step/live.js';
 import { OperationUpdates } from './operation-updates.js';
+import { findVolumeUsers } from './volume-users.js';
 
 type Waiting =
   | { readonly kind: 'operation'; readonly operation: OperationRecord }
@@ -181,26 +173,10 @@ export class OfferOperationProcessor {
 
   /** Returns an error message if a task or executor uses a volume that would be destroyed. */
   #findUser({ destroy }: VolumeDifference): string | undefined {
-    const keys = new Map(destroy.map((volume) => [volumeKey(volume), volume]));
-    if (keys.size === 0) return undefined;
-    const { state } = this.#context;
-    // The container of a custom executor outlives its tasks, and the master offers their volumes before the last update is acknowledged.
-    const tasks = liveTasks(state).filter(
-      (task) => !isTerminal(task.state) || findCustomExecutorSession(state, task.container) === undefined,
-    );
-    const users = [
-      ...tasks.map(({ info, taskId }) => ({ who: `task ${taskId}`, resources: info.resources })),
-      ...liveExecutors(state).map(({ executorId, info }) => ({
-        who: `executor ${executorId}`,
-        resources: info?.resources,
-      })),
-    ];
-    for (const { resources = [], who } of users) {
-      const uses = parseVolumeUses(resources.map(upgradeResource));
-      for (const { volume } of isRejection(uses) ? [] : uses)
-        if (keys.has(volumeKey(volume))) return `the ${describeVolume(volume)} is in use by ${who}`;
-    }
-    return undefined;
+    if (destroy.length === 0) return undefined;
+    const users = findVolumeUsers(this.#context.state);
+    const volume = destroy.find((one) => users.has(volumeKey(one)));
+    return volume && `the ${describeVolume(volume)} is in use by ${users.get(volumeKey(volume))}`;
   }
 
   #finish(operation: OperationRecord, result: Resources): void {

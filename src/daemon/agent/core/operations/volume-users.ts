@@ -1,0 +1,26 @@
+/** Finds the task or executor that keeps a persistent volume from being destroyed, exported or imported. */
+import { isRejection } from '../../../../base/rejection.js';
+import { upgradeResource } from '../../../../offers/resources/validation.js';
+import { parseVolumeUses, volumeKey } from '../../../../runtime/volumes/volume.js';
+import type * as mesos from '../../../../wire/gen/mesos.js';
+import { isTerminal } from '../../../../wire/task-state.js';
+import type { AgentView } from '../model/view.js';
+
+/** Returns one user of each volume in use, such as `task web.1`, by `volumeKey`. Launching containers count too. */
+export function findVolumeUsers({ frameworks }: Pick<AgentView, 'frameworks'>): ReadonlyMap<string, string> {
+  const users = new Map<string, string>();
+  const add = (user: string, resources: readonly mesos.Resource[] = []) => {
+    const uses = parseVolumeUses(resources.map(upgradeResource));
+    for (const { volume } of isRejection(uses) ? [] : uses)
+      if (!users.has(volumeKey(volume))) users.set(volumeKey(volume), user);
+  };
+  const executors = [...frameworks.values()].flatMap((framework) => [...framework.executors.values()]);
+  // The container of a custom executor outlives its tasks, and the master offers their volumes before the last update is acknowledged.
+  for (const { program, tasks } of executors)
+    for (const { container, info, state, taskId } of tasks.values())
+      if (container.phase !== 'over' && (program === undefined || !isTerminal(state)))
+        add(`task ${taskId}`, info.resources);
+  for (const { container, executorId, info } of executors)
+    if (container.phase !== 'over') add(`executor ${executorId}`, info?.resources);
+  return users;
+}

@@ -1,0 +1,192 @@
+/** Serves `/volumes`: the agent's persistent volumes, their usage, and their contents as tar streams. See docs/extension-api.md#volumes. */
+import { isRejection, type Rejection, reject } from '../../../base/rejection.js';
+import { type Deferred, deferred } from '../../../base/system/deferred.js';
+import { authorizedPerObject, FILTERED_ACCESS } from '../../../http/auth/access.js';
+import type { Exchange } from '../../../http/exchange.js';
+import type { Router } from '../../../http/router.js';
+import { OPERATOR_STREAM_LIMITS, type StreamWriter } from '../../../http/stream-writer.js';
+import type { ArchiveSource } from '../../../runtime/volumes/transfer/transfer-process.js';
+import type { TransferRequest } from '../../../runtime/volumes/transfer/volume-transfers.js';
+import {
+  describeVolume,
+  parsePersistentVolume,
+  type Volume,
+  volumeDirectory,
+  volumeKey,
+} from '../../../runtime/volumes/volume.js';
+import { type AgentVolume, TAR_MEDIA_TYPE, TRANSFER_IDLE_TIMEOUT_MS } from '../../../wire/volume-transfer.js';
+import {
+  findDeniedVolumeAction,
+  mayImportSetuid,
+  VOLUME_ACTIONS,
+  type VolumeAccess,
+} from '../../auth/agent/volume-rules.js';
+import type { AgentView } from '../core/model/view.js';
+import { findVolumeUsers } from '../core/operations/volume-users.js';
+import type { AgentHandlerContext } from './handler-context.js';
+import { NOT_RECOVERED_REJECTION } from './operator-api.js';
+
+interface KnownVolume extends Volume {
+  readonly sizeBytes: number;
+  readonly creator: string | undefined;
+  readonly usedBy: string | undefined;
+}
+
+const MIB = 1024 ** 2;
+const MAX_AUDITED_CHARS = 600;
+const EXPORT_LIMITS = {
+  ...OPERATOR_STREAM_LIMITS,
+  stallMs: TRANSFER_IDLE_TIMEOUT_MS,
+  endDeadlineMs: TRANSFER_IDLE_TIMEOUT_MS,
+};
+
+export function addVolumeRoutes(router: Router, context: AgentHandlerContext): void {
+  router.add('/volumes', {
+    methods: ['GET'],
+    isExact: true,
+    access: FILTERED_ACCESS,
+    handle: (exchange) => listVolumes(context, exchange),
+  });
+  router.add('/volumes/usage', {
+    methods: ['GET'],
+    access: { realm: 'readonly', permission: authorizedPerObject(...VOLUME_ACTIONS.view) },
+    handle: (exchange) => measureVolume(context, exchange),
+  });
+  // An export is a POST because it locks the volume.
+  router.add('/volumes/export', {
+    methods: ['POST'],
+    access: { realm: 'readwrite', permission: authorizedPerObject(...VOLUME_ACTIONS.export) },
+    handle: (exchange) => exportVolume(context, exchange),
+  });
+  router.add('/volumes/import', {
+    methods: ['PUT'],
+    access: { realm: 'readwrite', permission: authorizedPerObject(...VOLUME_ACTIONS.replace) },
+    handle: (exchange) => importVolume(context, exchange),
+  });
+}
+
+function listVolumes(context: AgentHandlerContext, exchange: Exchange): void {
+  const view = context.findView();
+  if (view === undefined) {
+    exchange.reject(NOT_RECOVERED_REJECTION);
+    return;
+  }
+  const volumes = knownVolumes(context, view)
+    .filter((volume) => findDeniedVolumeAction(exchange, 'view', volume) === undefined)
+    .map((volume): AgentVolume => {
+      const { id, role, sizeBytes, usedBy } = volume;
+      return {
+        role,
+        id,
+        directory: volumeDirectory(context.config.workDir, volume),
+        size_bytes: sizeBytes,
+        used_by: usedBy,
+      };
+    });
+  exchange.sendJson(JSON.stringify({ volumes }));
+}
+
+async function measureVolume(context: AgentHandlerContext, exchange: Exchange): Promise<void> {
+  const volume = findVolume(context, exchange, 'view');
+  const bytes = isRejection(volume) ? volume : await context.transfers.measure(volume, untilAbandoned(exchange));
+  if (isRejection(bytes)) exchange.reject(bytes);
+  else exchange.sendJson(JSON.stringify({ used_bytes: bytes }));
+}
+
+/** The response starts with the first chunk. A later failure closes the connection without completing the response. */
+async function exportVolume(context: AgentHandlerContext, exchange: Exchange): Promise<void> {
+  const request = admitTransfer(context, exchange, 'export');
+  if (isRejection(request)) return exchange.reject(request);
+  let writer: StreamWriter | undefined;
+  let drained: Deferred<void> | undefined;
+  const observer = {
+    onBacklog: (isHigh: boolean) => {
+      if (isHigh) drained = deferred();
+      else drained?.resolve();
+    },
+    onClosed: () => drained?.resolve(),
+  };
+  const rejection = await context.transfers.export(request, async (chunk) => {
+    if (!exchange.hasResponded)
+      writer = exchange.openStream({ contentType: TAR_MEDIA_TYPE, limits: EXPORT_LIMITS, observer });
+    if (writer?.write(chunk) !== true) throw disconnected();
+    await drained?.promise;
+  });
+  if (rejection === undefined) writer?.end();
+  else if (exchange.hasResponded) writer?.destroy();
+  else exchange.reject(rejection);
+}
+
+async function importVolume(context: AgentHandlerContext, exchange: Exchange): Promise<void> {
+  const mayReplace = exchange.query.get('replace') === 'true';
+  const request = admitTransfer(context, exchange, mayReplace ? 'replace' : 'import');
+  if (isRejection(request)) return exchange.reject(request);
+  const { role, sizeBytes: maxBytes } = request.volume;
+  const keepsSetuid = mayImportSetuid(exchange, role, context.findView()?.forbidsRoot === true);
+  const source: ArchiveSource = async (sink, stop) => {
+    if ((await exchange.streamBody(sink, stop)) !== 'ended') throw disconnected();
+  };
+  const result = await context.transfers.import({ ...request, maxBytes, mayReplace, keepsSetuid }, source);
+  if (isRejection(result)) exchange.reject(result);
+  else exchange.sendJson(JSON.stringify(result));
+}
+
+/** Audits and authorizes a transfer. The caller must start it in the same tick, before a task can take the volume. */
+function admitTransfer(
+  context: AgentHandlerContext,
+  exchange: Exchange,
+  access: VolumeAccess,
+): (TransferRequest & { readonly volume: KnownVolume }) | Rejection {
+  const { method, path, query } = exchange;
+  exchange.setAuditLine(() => ({
+    event: 'request',
+    action: `${method} ${path}${access === 'replace' ? '?replace=true' : ''}`,
+    object: `${query.get('role')} ${query.get('id')}`.slice(0, MAX_AUDITED_CHARS),
+  }));
+  const volume = findVolume(context, exchange, access);
+  if (isRejection(volume)) return volume;
+  if (volume.usedBy !== undefined) return reject('conflict', `the volume is in use by ${volume.usedBy}`);
+  const name = query.get('host_user') ?? query.get('user');
+  const user = name ? { name, isContainerRoot: query.has('host_user') } : undefined;
+  return { volume, user, signal: untilAbandoned(exchange) };
+}
+
+function findVolume(context: AgentHandlerContext, exchange: Exchange, access: VolumeAccess): KnownVolume | Rejection {
+  const [role, id] = [exchange.query.get('role'), exchange.query.get('id')];
+  if (!role || !id) return reject('invalid', "Expecting 'role' and 'id' in the query");
+  const view = context.findView();
+  if (view === undefined) return NOT_RECOVERED_REJECTION;
+  const volume = knownVolumes(context, view).find((known) => known.role === role && known.id === id);
+  // Authorization comes first, so that the status does not reveal the volumes of other roles.
+  const denied = findDeniedVolumeAction(exchange, access, volume ?? { role });
+  const caller = exchange.caller.principal ?? 'An anonymous client';
+  if (denied !== undefined)
+    return reject('forbidden', `${caller} may not ${access} volumes in role ${role}: ${denied} is required`);
+  return volume ?? reject('not-found', `this agent has no ${describeVolume({ role, id })}`);
+}
+
+function knownVolumes({ transfers }: AgentHandlerContext, view: AgentView): readonly KnownVolume[] {
+  const users = findVolumeUsers(view);
+  return view.total
+    .persistentVolumes()
+    .toWire()
+    .flatMap((resource) => {
+      const volume = parsePersistentVolume(resource);
+      if (volume === undefined || isRejection(volume)) return [];
+      const activity = transfers.activityOf(volume);
+      const usedBy = activity === undefined ? users.get(volumeKey(volume)) : `a running ${activity}`;
+      const sizeBytes = Math.round((resource.scalar?.value ?? 0) * MIB);
+      return [{ ...volume, sizeBytes, creator: resource.disk?.persistence?.principal, usedBy }];
+    });
+}
+
+function untilAbandoned(exchange: Exchange): AbortSignal {
+  const abandoned = new AbortController();
+  if (exchange.isClosed) abandoned.abort(disconnected());
+  else exchange.onAbandoned(() => abandoned.abort(disconnected()));
+  return abandoned.signal;
+}
+
+function disconnected(): Error {
+  return new Error('the client disconnected');
+}
