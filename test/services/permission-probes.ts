@@ -36,7 +36,7 @@ export interface Probe {
   readonly name: string;
   readonly request: (target: Target) => ProbeRequest;
   /** The objects that the test must recreate after the request succeeds. */
-  readonly damages?: 'apps' | 'task' | 'job' | 'framework' | undefined;
+  readonly damages?: 'apps' | 'task' | 'job' | 'framework' | 'orphan' | undefined;
 }
 
 type Payloads = (target: Target) => Readonly<Record<string, object | undefined>>;
@@ -250,6 +250,10 @@ function routeDetails(server: Probe['server'], name: string, target: Target): Pa
   if (file !== undefined) return { path: `${file}?path=${server === 'agent' ? ofAgent : '/master/log'}` };
   const details: Readonly<Record<string, Partial<ProbeRequest>>> = {
     'GET /ui/download': { path: `/ui/download?task=${frameworkId}/${taskId}&path=stdout`, shows: `log of ${role}` },
+    'GET /volumes': { shows: target.ids.ORPHAN },
+    'GET /volumes/usage': { path: `/volumes/usage?role=${role}&id=none` },
+    'POST /volumes/export': { path: `/volumes/export?role=${role}&id=none` },
+    'PUT /volumes/import': { path: `/volumes/import?role=${role}&id=none&replace=true` },
     'PUT /weights': { body: [{ role, weight: 2 }] },
     'POST /quota': { body: impossibleQuota(role) },
     'DELETE /quota': { path: `/quota/${role}` },
@@ -385,6 +389,10 @@ const SERVICES: readonly (readonly [name: string, detail?: Body | string])[] = [
   ['POST /mesoctl/v1/jobs/JOB/runs/RUN/retry'],
   ['POST /mesoctl/v1/jobs/JOB/suspend'],
   ['POST /mesoctl/v1/jobs/JOB/resume'],
+  ['GET /mesoctl/v1/volumes', 'ORPHAN'],
+  ['POST /mesoctl/v1/volumes/reservations/APP', () => ({ agentId: 'none' })],
+  ['POST /mesoctl/v1/volumes/imports/APP', () => ({ instanceId: 'none' })],
+  ['DELETE /mesoctl/v1/volumes/orphans/AGENT/ORPHAN'],
   ['PUT /mesoctl/v1/dry-run/apps', apps],
   ['PUT /mesoctl/v1/dry-run/jobs/JOB', job],
   ['GET /v1/jobs', 'JOB'],
@@ -413,7 +421,9 @@ export function probesOfServices(): Probe[] {
     return {
       server: 'services',
       name,
-      damages: isChange ? (template.includes('jobs') ? 'job' : 'apps') : undefined,
+      damages: isChange
+        ? ((['job', 'orphan'] as const).find((kind) => template.includes(`${kind}s`)) ?? 'apps')
+        : undefined,
       request: (target) => ({
         method,
         path:

@@ -29,7 +29,7 @@ const ACCOUNTS = [
 const CALLERS = ['anonymous', ...ACCOUNTS.map(({ name }) => name)];
 /** These responses refuse a caller with another status than 401 or 403. */
 const REFUSALS =
-  /(App|Pod|Group|Job) '.*' does not exist|Job not found|Group \S+ has no version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
+  /(App|Pod|Group|Job) '.*' does not exist|has no orphaned reservation|Job not found|Group \S+ has no version|DeploymentPlan|not found in tasks queue|Not authorized to register|does not match principal/;
 /** Matches the response to a malformed probe. An existing quota is no fault of the probe, although its error has the same prefix. */
 const BROKEN_PROBE =
   /Failed to (validate(?!.*already has a quota)|parse|convert)|Invalid JSON|Object is not valid|No endpoint at|The input stream ended/;
@@ -108,6 +108,31 @@ const RESTORE: Readonly<Record<NonNullable<Probe['damages']>, (role: string) => 
     await prepare('services', 'PUT', `/mesoctl/v1/jobs/job-${role}`, DEFINITIONS.job(role));
     return { ids: { RUN: (await prepare('services', 'POST', `/mesoctl/v1/jobs/job-${role}/runs`, {})).id } };
   },
+  async orphan(role) {
+    const { agentId, frameworkId } = targetOf(role);
+    const id = `orphan.instance-${crypto.randomUUID()}`;
+    const labels = [
+      { key: 'marathon_framework_id', value: frameworkId },
+      { key: 'marathon_task_id', value: id },
+    ];
+    const reservations = [{ type: 'DYNAMIC', role, principal: 'other', labels: { labels } }];
+    const resource = { name: 'disk', type: 'SCALAR', scalar: { value: 1 }, reservations };
+    const disk = { persistence: { id, principal: 'other' }, volume: { container_path: 'v', mode: 'RW' } };
+    const call = (type: string, fields: object) =>
+      prepare('master', 'POST', '/api/v1', { type, [type.toLowerCase()]: { agent_id: { value: agentId }, ...fields } });
+    await call('RESERVE_RESOURCES', { resources: [resource] });
+    await call('CREATE_VOLUMES', { volumes: [{ ...resource, disk }] });
+    for (const [server, path] of [
+      ['agent', '/volumes'],
+      ['services', '/mesoctl/v1/volumes'],
+    ] as const)
+      await until(
+        `${path} lists ${id}`,
+        async () => JSON.stringify(await prepare(server, 'GET', path)).includes(id),
+        API_POLL,
+      );
+    return { ids: { AGENT: agentId, ORPHAN: id } };
+  },
   async framework(role) {
     const framework_info = { ...DEFINITIONS.framework(role), failover_timeout: 3600 };
     const call = { type: 'SUBSCRIBE', subscribe: { framework_info, suppressed_roles: [role] } };
@@ -165,7 +190,7 @@ beforeAll(async () => {
     const ids = { APP: `${role}/app`, POD: `${role}/pod`, GROUP: role, JOB: `job-${role}`, TASK: 'none.instance-0' };
     const unknownYet = { taskId: '', containerId: '', spareFrameworkId: '' };
     targets.set(role, { ...unknownYet, role, agentId, member, frameworkId, ids: { ...ids, RUNNING: running.id } });
-    for (const what of ['apps', 'task', 'job', 'framework'] as const) await restore(role, what);
+    for (const what of ['apps', 'task', 'job', 'framework', 'orphan'] as const) await restore(role, what);
   }
   await prepare('master', 'POST', '/api/mesoctl/v1', {
     type: 'STORE_WRITE',

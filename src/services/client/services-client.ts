@@ -14,6 +14,7 @@ import type {
   ProblemsReport,
   SecretUse,
   UsedFeaturesReport,
+  VolumesReport,
 } from '../http/reports.js';
 import type { Run } from '../jobs/protocol.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
@@ -215,6 +216,46 @@ export class ServicesClient {
   /** Kills the instance and deletes its persistent volumes. */
   async wipe(id: string, instanceId: string, signal: AbortSignal): Promise<void> {
     const path = `/v2/apps${pathOf(id)}/tasks/${encodeURIComponent(instanceId)}?wipe=true`;
+    await this.#request({ path, method: 'DELETE' }, signal);
+  }
+
+  /** Rejects with REFUSED if the scheduler predates this route. */
+  async volumes(signal: AbortSignal): Promise<VolumesReport> {
+    const report = await this.#requestOptional('/mesoctl/v1/volumes', signal);
+    if (report !== undefined) return report as VolumesReport;
+    throw new MesoError('REFUSED', 'the services scheduler is too old to manage volumes: upgrade the masters first');
+  }
+
+  /** Starts to reserve empty volumes for an import, and returns their instance id. */
+  async createReservation(
+    id: string,
+    json: { readonly agentId: string; readonly insteadOf: string | undefined },
+    signal: AbortSignal,
+  ): Promise<string> {
+    const response = await this.#request({ path: `/mesoctl/v1/volumes/reservations${pathOf(id)}`, json }, signal);
+    return (response as { readonly instanceId: string }).instanceId;
+  }
+
+  /** Makes the app use the volumes of `instanceId` next, and those of `insteadOf` last. */
+  async finishImport(
+    id: string,
+    json: { readonly instanceId: string; readonly insteadOf: string | undefined },
+    signal: AbortSignal,
+  ): Promise<void> {
+    await this.#request({ path: `/mesoctl/v1/volumes/imports${pathOf(id)}`, json }, signal);
+  }
+
+  /** Deletes an orphaned reservation, or one orphaned volume of an instance that still exists. */
+  async deleteOrphan(
+    {
+      agentId,
+      instanceId,
+      volumeId,
+    }: { readonly agentId: string; readonly instanceId: string; readonly volumeId: string | undefined },
+    signal: AbortSignal,
+  ): Promise<void> {
+    const query = volumeId === undefined ? '' : `?volume=${encodeURIComponent(volumeId)}`;
+    const path = `/mesoctl/v1/volumes/orphans/${pathOf(`${agentId}/${instanceId}`)}${query}`;
     await this.#request({ path, method: 'DELETE' }, signal);
   }
 

@@ -8,6 +8,7 @@ import { controlEvacuation, showEvacuation } from './extension-evacuations.js';
 import { listUsedFeatures } from './extension-features.js';
 import { listJobs, putJob, retryRun, setJobSchedulesEnabled, showJob, startRun } from './extension-jobs.js';
 import { listSecretUses } from './extension-secrets.js';
+import { createReservation, deleteOrphan, finishImport, listVolumes } from './extension-volumes.js';
 import { updateApps } from './marathon/app-changes.js';
 import { change } from './marathon/change.js';
 import { matchRoute, type RouteTable } from './match-route.js';
@@ -23,6 +24,10 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^histories\/(.+)$/, { get: (request, id) => showHistory(request, absoluteId(id)) }],
   [/^rollouts\/(.+)$/, { post: (request, id) => controlRollout(request, absoluteId(id)) }],
   [/^evacuations\/([^/]+)$/, { get: showEvacuation, post: controlEvacuation }],
+  [/^volumes$/, { get: listVolumes }],
+  [/^volumes\/reservations\/(.+)$/, { post: createReservation }],
+  [/^volumes\/imports\/(.+)$/, { post: finishImport }],
+  [/^volumes\/orphans\/([^/]+)\/([^/]+)$/, { delete: deleteOrphan }],
   [/^problems$/, { get: listProblems }],
   [/^secret-uses$/, { get: listSecretUses }],
   [/^defaults$/, { get: ({ permissions: { defaults } }) => jsonReply({ role: defaults.role, user: defaults.user }) }],

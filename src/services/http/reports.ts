@@ -125,3 +125,34 @@ export interface SecretUse extends SecretStatus {
   /** True if a new version replaces instances: `onChange` is `restart`, and the app is not scaled to zero. */
   readonly restarts: boolean;
 }
+
+/** Response of GET /mesoctl/v1/volumes. */
+export interface VolumesReport {
+  readonly frameworkId?: string | undefined;
+  readonly volumes: readonly VolumeReport[];
+}
+
+export interface VolumeReport extends Pick<ReservationStatus, 'appId' | 'instanceId' | 'role' | 'obstacle' | 'reason'> {
+  /** The persistence id. */
+  readonly id: string;
+  readonly agentId: string;
+  readonly host: string;
+  /** The volume's name in the definition. */
+  readonly name: string;
+  /** The mount point in the image, or the name. */
+  readonly path: string;
+  /** Size in MB, if known. */
+  readonly size?: number | undefined;
+  readonly state:
+    | 'in-use'
+    | 'waiting'
+    | 'spare'
+    | 'creating'
+    | 'importing'
+    | 'failed'
+    | 'lost'
+    | 'deleting'
+    | 'orphaned';
+  /** True for an orphaned volume whose instance still has other volumes. */
+  readonly isPartial?: boolean | undefined;
+}

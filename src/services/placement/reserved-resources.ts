@@ -54,6 +54,11 @@ function labelOf({ reservation, reservations }: mesos.Resource, name: string): s
   return (reservations?.at(-1) ?? reservation)?.labels?.labels?.find(({ key }) => key === name)?.value;
 }
 
+/** Returns the id of the framework that reserved the resource for an instance, if any. */
+export function reservingFrameworkOf(resource: mesos.Resource): string | undefined {
+  return labelOf(resource, FRAMEWORK_LABEL);
+}
+
 export function isVolume({ disk }: mesos.Resource): boolean {
   return disk?.persistence !== undefined;
 }

@@ -43,6 +43,11 @@ export function persistentVolumesOf({
   return container?.volumes.filter((volume) => 'persistent' in volume) ?? [];
 }
 
+/** Returns where a persistent volume is mounted in the app's image, or its name if it is only in the sandbox. */
+export function volumeMountPathOf({ container }: Pick<AppSpec, 'container'>, name: string): string {
+  return container?.volumes.find((volume) => 'hostPath' in volume && volume.hostPath === name)?.containerPath ?? name;
+}
+
 /** Default grace period of `docker stop`. */
 export const DOCKER_STOP_GRACE_SECONDS = 10;
 /** Default kill grace period with persistent volumes, since a database may need to flush its data before it exits. */

@@ -1,0 +1,108 @@
+/** The routes below `/mesoctl/v1/volumes`. Volume data never passes through the scheduler; clients transfer it with the agents. */
+import type { ServicesChange } from '../core/protocol.js';
+import type { ReservationStatus, ServicesView } from '../core/view.js';
+import { absoluteId } from '../spec/app-id.js';
+import type { AppSpec } from '../spec/app-spec.js';
+import { persistentVolumesOf, volumeMountPathOf } from '../spec/app-traits.js';
+import type { ApiRequest } from './api-request.js';
+import { forEachInTimeSlices } from './in-slices.js';
+import { change } from './marathon/change.js';
+import { appNotFoundReply, ErrorReply, isErrorReply, jsonReply, type Reply } from './reply.js';
+import type { VolumeReport, VolumesReport } from './reports.js';
+
+export async function listVolumes({ permissions, services: { view } }: ApiRequest): Promise<Reply> {
+  const volumes: VolumeReport[] = [];
+  await forEachInTimeSlices(view.allReservations(), (reservation) => {
+    if (permissions.maySee(specOf(view, reservation) ?? reservation))
+      volumes.push(...describeReservation(view, reservation));
+  });
+  for (const orphan of view.orphans().filter((one) => permissions.maySee(one))) {
+    const { agentId, appId, host, instanceId, isPartial, role } = orphan;
+    const common = { appId, instanceId, role, agentId, host, state: 'orphaned', isPartial } as const;
+    // A reservation without volumes still holds resources, so it gets a row by which it can be deleted.
+    if (orphan.volumes.length === 0) volumes.push({ ...common, id: instanceId, name: '', path: '', size: 0 });
+    for (const { containerPath: name, id, size } of orphan.volumes)
+      volumes.push({ ...common, id, name, path: name, size });
+  }
+  return jsonReply({ frameworkId: view.framework.id, volumes } satisfies VolumesReport);
+}
+
+function describeReservation(view: ServicesView, reservation: ReservationStatus): readonly VolumeReport[] {
+  const { appId, instanceId, obstacle, place, reason, role } = reservation;
+  const { agentId, host } = place;
+  const spec = specOf(view, reservation);
+  const common = { appId, instanceId, role, agentId, host, state: stateOf(view, reservation), obstacle, reason };
+  return (place.volumes ?? []).map(({ containerPath: name, id }) => {
+    const defined = spec && persistentVolumesOf(spec).find(({ containerPath }) => containerPath === name);
+    const size = reservation.volumes?.find((volume) => volume.id === id)?.size ?? defined?.persistent.size;
+    return { ...common, id, name, path: spec === undefined ? name : volumeMountPathOf(spec, name), size };
+  });
+}
+
+/** Returns the definition of the reservation's app, unless the app id now belongs to another role. */
+function specOf(view: ServicesView, { appId, role }: ReservationStatus): AppSpec | undefined {
+  const spec = view.apps.get(appId)?.spec;
+  return spec?.role === role ? spec : undefined;
+}
+
+function stateOf(
+  view: ServicesView,
+  { appId, instanceId, isImporting, state }: ReservationStatus,
+): VolumeReport['state'] {
+  if (state !== 'created') return state === 'released' ? 'deleting' : state;
+  if (isImporting === true) return 'importing';
+  const phase = view.instancesOf(appId).get(instanceId)?.phase;
+  if (phase === undefined) return 'spare';
+  return phase === 'waiting' ? 'waiting' : 'in-use';
+}
+
+/** Reserves empty volumes for an import on a chosen agent. */
+export async function createReservation(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await readStrings(request, 'agentId', 'insteadOf');
+  if (isErrorReply(fields)) return fields;
+  const [agentId, insteadOf] = fields;
+  return changeApp(request, { type: 'create-reservation', appId: absoluteId(id), agentId, insteadOf });
+}
+
+export async function finishImport(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await readStrings(request, 'instanceId', 'insteadOf');
+  if (isErrorReply(fields)) return fields;
+  const [instanceId, insteadOf] = fields;
+  return changeApp(request, { type: 'import', action: 'finish', appId: absoluteId(id), instanceId, insteadOf });
+}
+
+export function deleteOrphan(request: ApiRequest, agentId: string, instanceId: string): Promise<Reply> {
+  const { permissions, query } = request;
+  return change(request, (view) => {
+    const orphan = view.orphans().find((one) => one.agentId === agentId && one.instanceId === instanceId);
+    if (orphan === undefined || !permissions.maySee(orphan))
+      return new ErrorReply(404, `Agent ${agentId} has no orphaned reservation of ${instanceId}`);
+    return {
+      type: 'delete-orphan',
+      instanceId,
+      agentId,
+      volumeIds: query.has('volume') ? query.getAll('volume') : undefined,
+    };
+  });
+}
+
+function changeApp(request: ApiRequest, planned: ServicesChange & { readonly appId: string }): Promise<Reply> {
+  return change(request, (view) => {
+    const app = view.apps.get(planned.appId);
+    return app === undefined || !request.permissions.maySee(app.spec) ? appNotFoundReply(planned.appId) : planned;
+  });
+}
+
+async function readStrings(
+  request: ApiRequest,
+  required: string,
+  optional: string,
+): Promise<readonly [string, string | undefined] | ErrorReply> {
+  const fields = await request.readFields();
+  if (isErrorReply(fields)) return fields;
+  const [first, second] = [fields[required], fields[optional]];
+  if (typeof first !== 'string') return new ErrorReply(422, `"${required}" must be a string`);
+  return second === undefined || typeof second === 'string'
+    ? [first, second]
+    : new ErrorReply(422, `"${optional}" must be a string`);
+}
