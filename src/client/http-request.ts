@@ -4,7 +4,7 @@
  *
  * Invariants: every request settles with a response, a failure or an abort. Unread bodies are destroyed.
  */
-import type { Agent, IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import type { Agent, ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { getErrorMessage, MesoError } from '../base/error.js';
 import { clampTimerDelay } from '../base/timer-delay.js';
@@ -20,6 +20,11 @@ export interface HttpRequest {
   /** HTTP method. Defaults to POST if there is a body, otherwise GET. */
   readonly method?: 'PUT' | 'DELETE' | undefined;
   readonly body?: Uint8Array | string | undefined;
+  /**
+   * A streamed body, instead of `body`. It is read only after 100 Continue, so a rejected request can be repeated. The
+   * request fails if no chunk is sent for `idleTimeoutMs`.
+   */
+  readonly upload?: { readonly chunks: AsyncIterable<Uint8Array>; readonly idleTimeoutMs: number } | undefined;
   readonly connectTimeoutMs: number;
   /** Maximum time from the end of the request to the response headers. */
   readonly responseTimeoutMs: number;
@@ -110,7 +115,7 @@ function orAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promis
 }
 
 function send(options: HttpRequest): Promise<HttpResponse> {
-  const { access, address, body, signal } = options;
+  const { access, address, body, signal, upload } = options;
   return new Promise((resolve, reject) => {
     signal?.throwIfAborted();
     const call = startHttpRequest(address, {
@@ -123,6 +128,7 @@ function send(options: HttpRequest): Promise<HttpResponse> {
         ...authorizationHeader(access),
         Host: formatAddress(address),
         ...(body === undefined ? {} : { 'Content-Length': Buffer.byteLength(body) }),
+        ...(upload === undefined ? {} : { Expect: '100-continue' }),
       },
     });
     const watch = new RequestTimeouts(options, (failure) => call.destroy(failure));
@@ -142,14 +148,34 @@ function send(options: HttpRequest): Promise<HttpResponse> {
       cleanUp();
       reject(signal?.aborted === true ? watch.abortedBy(signal.reason) : watch.failureOf(error, call.reusedSocket));
     });
-    call.end(body);
+    if (upload === undefined) call.end(body);
+    else sendUpload(call, upload.chunks, watch);
   });
+}
+
+/** Streams the body with backpressure. After an early response, the request is closed without completing the body. */
+function sendUpload(call: ClientRequest, chunks: AsyncIterable<Uint8Array>, watch: RequestTimeouts): void {
+  let isAnswered = false;
+  call.once('response', (message) => {
+    isAnswered = true;
+    message.once('close', () => call.destroy());
+  });
+  const pump = async () => {
+    for await (const chunk of chunks) {
+      if (isAnswered || call.destroyed) return;
+      watch.onSending();
+      await new Promise((resolve) => call.write(chunk, resolve));
+    }
+    if (!isAnswered) call.end();
+  };
+  call.once('continue', () => void pump().catch((error: Error) => call.destroy(error)));
 }
 
 /** Enforces the timeouts of one request and tracks whether it may have reached the server. */
 class RequestTimeouts {
   readonly #options: HttpRequest;
   readonly #onExpired: (failure: ConnectionFailure) => void;
+  #isClosed = false;
   #isConnected = false;
   #isShakingHands = false;
   #timer: NodeJS.Timeout | undefined;
@@ -177,8 +203,13 @@ class RequestTimeouts {
       // Verification failed, so the request was never sent.
       if (socket.destroyed) return;
       this.#isConnected = true;
-      this.#arm(this.#options.responseTimeoutMs, true);
+      this.onSending();
     });
+  }
+
+  onSending(): void {
+    const { responseTimeoutMs, upload } = this.#options;
+    this.#arm(upload?.idleTimeoutMs ?? responseTimeoutMs, true);
   }
 
   onSent(): void {
@@ -186,6 +217,7 @@ class RequestTimeouts {
   }
 
   close(): void {
+    this.#isClosed = true;
     clearTimeout(this.#timer);
   }
 
@@ -211,6 +243,7 @@ class RequestTimeouts {
 
   #arm(ms: number, maybeSeen: boolean): void {
     clearTimeout(this.#timer);
+    if (this.#isClosed) return;
     this.#timer = setTimeout(() => {
       const Failure = this.#isShakingHands ? TlsHandshakeTimeout : ConnectionFailure;
       this.#onExpired(new Failure(this.#options.address, `no response within ${ms} ms`, maybeSeen));

@@ -10,6 +10,8 @@ export interface SaveFileOptions {
   readonly isExecutable: boolean;
   /** Overwrites an existing file. */
   readonly force: boolean;
+  /** Makes the file private to its owner, and syncs it before it gets its name. */
+  readonly isBackup?: boolean;
 }
 
 export type ChunkWriter = (data: Buffer) => Promise<void>;
@@ -20,7 +22,7 @@ let parts = 0;
 /** Saves what `fill` writes and returns its result. Throws REFUSED, NOT_ALLOWED, DISK or the error of `fill`. */
 export async function saveFile<T>(
   path: string,
-  { force, isExecutable }: SaveFileOptions,
+  { force, isBackup = false, isExecutable }: SaveFileOptions,
   fill: (write: ChunkWriter) => Promise<T>,
 ): Promise<T> {
   const found = await stat(path).catch(() => undefined);
@@ -28,9 +30,11 @@ export async function saveFile<T>(
   if (found !== undefined && !found.isFile() && !found.isDirectory()) return writeInto(path, fill);
   if (found !== undefined && !force) throw fileExistsError(path);
   const part = join(dirname(path), `.mesoctl-${process.pid}-${parts++}.part`);
-  const file = await orWriteError(path, open(part, 'wx', isExecutable ? 0o777 : 0o666));
+  const mode = (isExecutable ? 0o777 : 0o666) & (isBackup ? 0o700 : 0o777);
+  const file = await orWriteError(path, open(part, 'wx', mode));
   try {
     const result = await fill(sparseWriter(file, path));
+    if (isBackup) await orWriteError(path, file.sync());
     await file.close();
     if (!force) await reserve(path);
     await orWriteError(path, rename(part, path));

@@ -1,4 +1,4 @@
-/** Shared output of `app list` and `job list`: a table, names or records, and a suggested next step. */
+/** Shared output of `app list`, `job list` and `volume list`: a table, names or records, and a suggested next step. */
 import { type Column, plainCellFormatContext } from '../../views/fields/field.js';
 import type { Severity } from '../../views/fields/rows.js';
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
@@ -23,14 +23,21 @@ export interface ServicesListSpec<Row> {
 
 /** Fetches and prints a list. Throws BAD_INPUT for invalid flags before sending any request. */
 export function printList<Row extends { readonly severity: Severity }>(
-  { fetchRows, columns: known, empty, explain, nameOf, recordOf }: ServicesListSpec<Row>,
+  spec: ServicesListSpec<Row>,
   flags: ServicesListFlags,
 ): Promise<void> {
+  const print = createListPrinter(spec, flags);
+  return withServicesSession(flags, async (session) => print(await spec.fetchRows(session), session));
+}
+
+/** Returns a function that prints rows. Throws BAD_INPUT for invalid flags. */
+export function createListPrinter<Row extends { readonly severity: Severity }>(
+  { columns: known, empty, explain, nameOf, recordOf }: Omit<ServicesListSpec<Row>, 'fetchRows'>,
+  flags: ServicesListFlags,
+): (rows: readonly Row[], session: Pick<ServicesSession, 'console' | 'nowMs'>) => Promise<void> {
   const format = resolveOutputFormat(flags);
   const columns = chooseColumns(flags.columns, format, known);
-  return withServicesSession(flags, async (session) => {
-    const { console, nowMs } = session;
-    const rows = await fetchRows(session);
+  return async (rows, { console, nowMs }) => {
     const [first] = rows;
     if (first === undefined) console.printMessage(empty.text);
     if (format === 'json' || format === 'yaml')
@@ -43,5 +50,5 @@ export function printList<Row extends { readonly severity: Severity }>(
     const lines = [...(flags['no-header'] ? [] : [table.header()]), ...rows.map((row) => table.line(row, context))];
     await console.print(`${lines.join('\n')}\n`);
     if (first.severity === 'bad') console.hint(`\nNext: ${explain} ${nameOf(first)}`);
-  });
+  };
 }

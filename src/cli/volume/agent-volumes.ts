@@ -1,0 +1,155 @@
+/** Client of an agent's `/volumes` routes (docs/extension-api.md#volumes). */
+import type { IncomingMessage } from 'node:http';
+import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
+import { accessForRole } from '../../client/access.js';
+import { type HttpRequest, type HttpResponse, readBody, sendRequest } from '../../client/http-request.js';
+import { connectionFailureToError, readResponseError } from '../../client/response-error.js';
+import { DEFAULT_AGENT_PORT } from '../../net/address.js';
+import { hasDockerSemantics } from '../../services/spec/images/image-semantics.js';
+import {
+  type AgentVolume,
+  TAR_MEDIA_TYPE,
+  TRANSFER_FLUSH_TIMEOUT_MS,
+  TRANSFER_IDLE_TIMEOUT_MS,
+  type VolumeImportResult,
+} from '../../wire/volume-transfer.js';
+import { appDisplayName } from '../app/app-name.js';
+import { agentHostnameOrId, findAgents } from '../image/call-agents.js';
+import type { VolumeCatalog } from './volume-catalog.js';
+import type { VolumeRow } from './volume-rows.js';
+
+const CONNECT_TIMEOUT_MS = 10_000;
+/** Added to the agent's deadlines, so that its more specific error arrives first. */
+const DEADLINE_MARGIN_MS = 30_000;
+const MAX_JSON_BYTES = 64 * 1024 ** 2;
+
+type Target = Pick<HttpRequest, 'access' | 'address'>;
+
+export class AgentVolumes {
+  private constructor(
+    readonly agentId: string,
+    readonly host: string,
+    private readonly target: Target,
+    private readonly catalog: VolumeCatalog,
+  ) {}
+
+  /** Resolves an agent's hostname or id. Throws NOT_FOUND, AMBIGUOUS or AGENT_UNREACHABLE. */
+  static async find(reference: string, catalog: VolumeCatalog): Promise<AgentVolumes> {
+    const [agent] = await findAgents([reference], catalog.cluster);
+    const host = agent?.ip ?? agent?.hostname;
+    if (agent === undefined || host === undefined)
+      throw new MesoError('AGENT_UNREACHABLE', `the address of agent ${reference} is unknown`);
+    const { agent_id, port = DEFAULT_AGENT_PORT } = agent;
+    const access = accessForRole('agent', catalog.cluster.client.accessToAgent(agent_id.value));
+    return new AgentVolumes(agent_id.value, agentHostnameOrId(agent), { address: { host, port }, access }, catalog);
+  }
+
+  /** Finds the agent that has a volume. Throws AGENT_UNREACHABLE if it has left the cluster. */
+  static of({ agentId, appId, host, reference }: VolumeRow, catalog: VolumeCatalog): Promise<AgentVolumes> {
+    return AgentVolumes.find(agentId, catalog).catch((error: unknown) => {
+      if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
+      throw new MesoError('AGENT_UNREACHABLE', `${reference} is on ${host}, which is no longer in the cluster`, {
+        suggestions: appId === undefined ? [] : [sh`mesoctl volume import ${reference} BACKUP --agent AGENT`],
+      });
+    });
+  }
+
+  /** Throws REFUSED if the agent's release has no volume routes. */
+  async list(): Promise<readonly AgentVolume[]> {
+    try {
+      return (await this.#json<{ volumes: AgentVolume[] }>('the list of volumes', { path: '/volumes' })).volumes;
+    } catch (error) {
+      if (!(error instanceof MesoError) || error.code !== 'NOT_FOUND') throw error;
+      throw new MesoError(
+        'REFUSED',
+        `the agent on ${this.host} is too old to export, import or measure volumes: upgrade it first`,
+      );
+    }
+  }
+
+  async describe({ id, reference, role, state }: VolumeRow): Promise<AgentVolume> {
+    const volume = (await this.list()).find((one) => one.id === id && one.role === role);
+    if (volume === undefined) throw new MesoError('NOT_FOUND', `${reference} (${state}) has no data on ${this.host}`);
+    return volume;
+  }
+
+  /** Returns the volume's disk usage in bytes. */
+  async measure({ id, reference, role }: VolumeRow): Promise<number> {
+    const path = `/volumes/usage?${new URLSearchParams({ role, id })}`;
+    return (await this.#json<{ used_bytes: number }>(`the measurement of ${reference}`, { path })).used_bytes;
+  }
+
+  /** Starts an export. The stream fails if the export does, or if it stalls. */
+  async openExport(row: VolumeRow, signal: AbortSignal): Promise<IncomingMessage> {
+    const path = `/volumes/export?${await this.#prepareTransfer(row)}`;
+    const responseTimeoutMs = TRANSFER_IDLE_TIMEOUT_MS + DEADLINE_MARGIN_MS;
+    return this.#send(
+      `the export of ${row.reference}`,
+      { path, body: '', responseTimeoutMs, signal },
+      async ({ body }) => body.setTimeout(responseTimeoutMs, () => body.destroy(new Error('the transfer stalled'))),
+    );
+  }
+
+  async import(
+    row: VolumeRow,
+    chunks: AsyncIterable<Buffer>,
+    { replace, signal }: { readonly replace: boolean; readonly signal: AbortSignal },
+  ): Promise<VolumeImportResult> {
+    return this.#json(`the import into ${row.reference}`, {
+      path: `/volumes/import?${await this.#prepareTransfer(row)}&replace=${replace}`,
+      method: 'PUT',
+      headers: { 'Content-Type': TAR_MEDIA_TYPE },
+      upload: { chunks, idleTimeoutMs: TRANSFER_IDLE_TIMEOUT_MS + DEADLINE_MARGIN_MS },
+      responseTimeoutMs: TRANSFER_FLUSH_TIMEOUT_MS + DEADLINE_MARGIN_MS,
+      signal,
+    });
+  }
+
+  /** Checks that the volume is available, and returns the query that names it and the user of its app. */
+  async #prepareTransfer(row: VolumeRow): Promise<URLSearchParams> {
+    const { appId, id, role, state } = row;
+    const { used_by } = await this.describe(row);
+    if (used_by !== undefined) throw volumeInUseError(row, used_by);
+    const query = new URLSearchParams({ role, id });
+    if (appId === undefined || state === 'orphaned') return query;
+    await this.catalog.callServices(async (services, signal) => {
+      const spec = (await services.app(appId, signal))?.spec;
+      if (spec === undefined) return;
+      if (hasDockerSemantics(spec)) query.set('host_user', spec.hostUser || (await services.defaultUser(signal)));
+      // The containers of a pod can have different users, so their ids are not translated.
+      else if (spec.pod === undefined) query.set('user', spec.user || (await services.defaultUser(signal)));
+    });
+    return query;
+  }
+
+  #json<T>(what: string, request: Partial<HttpRequest> & { readonly path: string }): Promise<T> {
+    const limits = { maxBytes: MAX_JSON_BYTES, timeoutMs: this.catalog.cluster.timeoutMs };
+    return this.#send(
+      what,
+      request,
+      async (response) => JSON.parse((await readBody(response, limits)).toString()) as T,
+    );
+  }
+
+  async #send<T>(
+    what: string,
+    request: Partial<HttpRequest> & { readonly path: string },
+    read: (response: HttpResponse) => Promise<T>,
+  ): Promise<T> {
+    const timeouts = { connectTimeoutMs: CONNECT_TIMEOUT_MS, responseTimeoutMs: this.catalog.cluster.timeoutMs };
+    try {
+      const response = await sendRequest({ ...this.target, ...timeouts, headers: {}, ...request });
+      if (response.status !== 200) throw await readResponseError(response, what, 'agent');
+      return await read(response);
+    } catch (error) {
+      throw connectionFailureToError(error, what, request.upload === undefined);
+    }
+  }
+}
+
+export function volumeInUseError({ appId, reference, state }: VolumeRow, user = 'a task'): MesoError {
+  return new MesoError('REFUSED', `the volume ${reference} is in use by ${user}`, {
+    suggestions: appId === undefined || state !== 'in-use' ? [] : [sh`mesoctl app scale ${appDisplayName(appId)} 0`],
+  });
+}

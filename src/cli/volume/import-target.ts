@@ -1,0 +1,153 @@
+/** Chooses the volume that an import fills. With `--agent`, it has the scheduler create one if necessary. */
+import { MesoError } from '../../base/error.js';
+import { pause } from '../../base/system/pause.js';
+import { sh } from '../../base/text/shell-word.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
+import { persistentVolumesOf, volumeMountPathOf } from '../../services/spec/app-traits.js';
+import { appDisplayName, findAppAndInstance } from '../app/app-name.js';
+import { AgentVolumes, volumeInUseError } from './agent-volumes.js';
+import type { VolumeCatalog } from './volume-catalog.js';
+import {
+  chooseVolume,
+  hasPath,
+  isCurrent,
+  isOfInstance,
+  requireOne,
+  splitVolumeReference,
+} from './volume-reference.js';
+import type { VolumeRow } from './volume-rows.js';
+
+export interface ImportTarget {
+  readonly row: VolumeRow;
+  readonly agent: AgentVolumes;
+  /** The volume on another agent whose place `row` takes. */
+  readonly replaced?: VolumeRow | undefined;
+}
+
+const POLL_MS = 250;
+/** Exceeds the time after which the scheduler gives up on a reservation. */
+const CREATE_TIMEOUT_MS = 90_000;
+
+/** Calls `fill` with the target. A reservation that was created for it is deleted again if `fill` rejects. */
+export async function withImportTarget<T>(
+  {
+    agent: agentName,
+    reference,
+    signal,
+  }: { readonly reference: string; readonly agent: string | undefined; readonly signal: AbortSignal },
+  catalog: VolumeCatalog,
+  fill: (target: ImportTarget) => Promise<T>,
+): Promise<T> {
+  const matches = await catalog.find(reference);
+  if (agentName === undefined || matches.some(({ id }) => id === reference)) {
+    const row = chooseExisting(agentName === undefined ? matches : await catalog.find(reference, agentName), reference);
+    return fill({ row, agent: await AgentVolumes.of(row, catalog) });
+  }
+  const { path, target } = splitVolumeReference(reference);
+  const { app, instance } = findAppAndInstance(
+    await catalog.callServices((services, timeout) => services.apps(timeout)),
+    target,
+  );
+  const volumeName = chooseVolumeName(app.spec, path);
+  const readRows = async () => (await catalog.ofApp(app.id)).filter(({ name }) => name === volumeName);
+  const agent = await AgentVolumes.find(agentName, catalog);
+  const { existing, replaced } = planMove(await readRows(), { agentId: agent.agentId, instance, reference });
+  if (replaced?.state === 'in-use') throw volumeInUseError(replaced);
+  if (existing !== undefined) return fill({ row: existing, agent, replaced });
+  // An agent that is unreachable or too old fails here, before anything is reserved on it.
+  await agent.list();
+  const request = { agentId: agent.agentId, insteadOf: replaced?.instanceId };
+  const instanceId = await catalog.callServices((services, timeout) =>
+    services.createReservation(app.id, request, timeout),
+  );
+  try {
+    await untilCreated(catalog, { appId: app.id, instanceId, host: agent.host }, signal);
+    return await fill({
+      row: requireOne(
+        (await readRows()).filter((row) => row.instanceId === instanceId),
+        reference,
+      ),
+      agent,
+      replaced,
+    });
+  } catch (error) {
+    // If this fails too, the volume stays listed as importing, and the next import reuses it.
+    await catalog
+      .callServices((services, timeout) => services.wipe(app.id, instanceId, timeout))
+      .catch(() => undefined);
+    throw error;
+  }
+}
+
+/** An import never overwrites an orphan, which may be the only copy of its data. */
+function chooseExisting(matches: readonly VolumeRow[], reference: string): VolumeRow {
+  const usable = matches.filter(({ state }) => !['orphaned', 'deleting', 'failed'].includes(state));
+  if (usable.length > 0) return chooseVolume(usable, reference);
+  throw new MesoError('NOT_FOUND', `"${reference}" has no volume to import into`, {
+    suggestions: ['mesoctl volume list', '--agent AGENT to create the volume of an app there'],
+  });
+}
+
+function chooseVolumeName(spec: AppSpec, wanted: string | undefined): string {
+  const app = appDisplayName(spec.id);
+  const volumes = persistentVolumesOf(spec).map(({ containerPath: name }) => ({
+    name,
+    path: volumeMountPathOf(spec, name),
+  }));
+  const [first, second] = volumes.filter((volume) => hasPath(volume, wanted));
+  if (first !== undefined && second === undefined) return first.name;
+  const suggestions = volumes.map(({ path }) => sh`${`${app}:${path}`}`);
+  if (first !== undefined)
+    throw new MesoError('AMBIGUOUS', `${app} has several persistent volumes: name one`, { suggestions });
+  throw new MesoError('NOT_FOUND', `${app} has no persistent volume${wanted === undefined ? '' : ` at ${wanted}`}`, {
+    suggestions,
+  });
+}
+
+/** Finds the volume to reuse on the agent and the one that moves there. `rows` has one volume of each instance. */
+function planMove(
+  rows: readonly VolumeRow[],
+  {
+    agentId,
+    instance,
+    reference,
+  }: { readonly agentId: string; readonly instance: string | undefined; readonly reference: string },
+): { readonly existing: VolumeRow | undefined; readonly replaced: VolumeRow | undefined } {
+  const unfinished = rows.find((row) => row.agentId === agentId && row.state === 'importing');
+  const atMostOne = (matches: readonly VolumeRow[]) =>
+    matches.length === 0 ? undefined : requireOne(matches, reference);
+  if (instance === undefined) {
+    const current = rows.filter(isCurrent);
+    return {
+      existing: unfinished ?? atMostOne(current.filter((row) => row.agentId === agentId)),
+      replaced: atMostOne(current.filter((row) => row.agentId !== agentId)),
+    };
+  }
+  const named = requireOne(
+    rows.filter((row) => isOfInstance(row, instance)),
+    reference,
+  );
+  if (!isCurrent(named)) return { existing: unfinished, replaced: undefined };
+  return named.agentId === agentId
+    ? { existing: named, replaced: undefined }
+    : { existing: unfinished, replaced: named };
+}
+
+async function untilCreated(
+  catalog: VolumeCatalog,
+  { appId, host, instanceId }: { readonly appId: string; readonly instanceId: string; readonly host: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const failure = `cannot create the volumes of ${appDisplayName(appId)} on ${host}`;
+  for (let waitedMs = 0; waitedMs < CREATE_TIMEOUT_MS; waitedMs += POLL_MS) {
+    await pause(POLL_MS, signal);
+    signal.throwIfAborted();
+    const report = await catalog.callServices((services, timeout) => services.app(appId, timeout));
+    const { reason, state = 'deleted' } = report?.reservations?.find((one) => one.instanceId === instanceId) ?? {};
+    if (state === 'created') return;
+    if (state !== 'creating') throw new MesoError('REFUSED', `${failure}: ${reason ?? `the reservation is ${state}`}`);
+  }
+  throw new MesoError('TIMEOUT', `${failure}: the agent has not confirmed them`, {
+    suggestions: [sh`mesoctl agent show ${host}`],
+  });
+}

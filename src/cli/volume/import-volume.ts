@@ -1,0 +1,109 @@
+/** Implements `volume import`. */
+import { once } from 'node:events';
+import { createReadStream } from 'node:fs';
+import type { Readable } from 'node:stream';
+import { MesoError } from '../../base/error.js';
+import { formatBytes, formatCountWithNoun } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
+import { describeSystemError } from '../../runtime/util/system-error.js';
+import { TRANSFER_IDLE_TIMEOUT_MS, type VolumeImportResult } from '../../wire/volume-transfer.js';
+import { appDisplayName } from '../app/app-name.js';
+import { type ImportTarget, withImportTarget } from './import-target.js';
+import { runTransfer } from './run-transfer.js';
+import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
+import { instanceReference, type VolumeRow, volumeToJson } from './volume-rows.js';
+
+interface ImportFlags extends VolumeFlags {
+  readonly replace: boolean;
+  readonly finish: boolean;
+}
+
+/** Reads `file`, or stdin for `-`. Returns the exit status. */
+export async function importVolume(reference: string, file: string, flags: ImportFlags): Promise<number> {
+  if (file === '-' && process.stdin.isTTY)
+    throw new MesoError('BAD_INPUT', 'cannot read an archive from a terminal: name a file', {
+      suggestions: [sh`mesoctl volume import ${reference} backup.tar`],
+    });
+  const input = file === '-' ? process.stdin : createReadStream(file);
+  try {
+    await requireData(input, file === '-' ? 'stdin' : file);
+    return await withVolumeCatalog(flags, (catalog) => importStream(reference, input, flags, catalog));
+  } finally {
+    input.destroy();
+  }
+}
+
+/** Waits for the first byte. In a pipe from `volume export`, nothing is therefore reserved unless the export has started. */
+async function requireData(input: Readable, name: string): Promise<void> {
+  const signal = AbortSignal.timeout(TRANSFER_IDLE_TIMEOUT_MS);
+  // A later error surfaces when the stream is read.
+  input.on('error', () => undefined);
+  await Promise.race([once(input, 'readable', { signal }), once(input, 'end')]).catch((error: unknown) => {
+    throw new MesoError(
+      'BAD_INPUT',
+      `cannot read ${name}: ${signal.aborted ? 'no data arrived' : describeSystemError(error)}`,
+    );
+  });
+  if (input.readableLength === 0) throw new MesoError('BAD_INPUT', `${name} is empty: nothing was imported`);
+}
+
+function importStream(reference: string, input: Readable, flags: ImportFlags, catalog: VolumeCatalog): Promise<number> {
+  return runTransfer(`Importing ${reference}`, catalog.cluster, async (transfer) => {
+    const { signal } = transfer;
+    const { result, target } = await withImportTarget(
+      { reference, agent: flags.agent, signal },
+      catalog,
+      async (target) => ({
+        target,
+        result: await target.agent.import(target.row, transfer.count(input), { replace: flags.replace, signal }),
+      }),
+    );
+    const { messages, row } = await handOverToApp(target, flags, catalog);
+    return {
+      messages: [...describeImport(row, result), ...messages],
+      json: flags.json ? { volume: volumeToJson(row), ...result } : undefined,
+    };
+  });
+}
+
+/** After a move, lets the app use the imported volumes. Returns the volume's new state and the user's next steps. */
+async function handOverToApp(
+  { replaced, row }: ImportTarget,
+  { finish }: ImportFlags,
+  catalog: VolumeCatalog,
+): Promise<{ readonly row: VolumeRow; readonly messages: readonly string[] }> {
+  const { appId, instanceId } = row;
+  const isMove = row.state === 'importing' || replaced !== undefined;
+  if (!isMove || appId === undefined || instanceId === undefined) return { row, messages: [] };
+  const readRows = async () =>
+    (await catalog.ofApp(appId)).filter((one) => one.instanceId === instanceId && one.state !== 'orphaned');
+  const others = (await readRows()).filter(({ id }) => id !== row.id).map(({ path }) => path);
+  if (others.length > 0 && !finish)
+    return {
+      row,
+      messages: [
+        `The move is not finished: the instance also has ${others.join(', ')}. Add --finish to the last import.`,
+      ],
+    };
+  const request = { instanceId, insteadOf: replaced?.instanceId };
+  await catalog.callServices((services, signal) => services.finishImport(appId, request, signal));
+  const messages = [`The next instance of ${appDisplayName(appId)} starts on ${row.host} with this data.`];
+  if (replaced !== undefined)
+    messages.push(
+      `The old data stays on ${replaced.host} until you run: ${sh`mesoctl volume delete ${instanceReference(replaced)}`}`,
+    );
+  return { row: (await readRows()).find(({ id }) => id === row.id) ?? row, messages };
+}
+
+function describeImport(
+  { host, reference }: VolumeRow,
+  { bytes, cleared_setuid, skipped_devices }: VolumeImportResult,
+): readonly string[] {
+  const lines = [`Imported ${formatBytes(bytes)} into ${reference} on ${host}.`];
+  if (skipped_devices > 0) lines.push(`Warning: skipped ${formatCountWithNoun(skipped_devices, 'device file')}.`);
+  if (cleared_setuid > 0)
+    lines.push(
+      `Warning: cleared the setuid and setgid bits of ${formatCountWithNoun(cleared_setuid, 'file')}, because you may not run tasks as root.`,
+    );
+  return lines;
+}

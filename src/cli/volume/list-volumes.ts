@@ -1,0 +1,100 @@
+/** Implements `volume list` and `volume show`. */
+import { MesoError } from '../../base/error.js';
+import { formatBytes, formatMegabytes, formatPercent } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
+import type { AgentVolume } from '../../wire/volume-transfer.js';
+import { appDisplayName } from '../app/app-name.js';
+import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
+import { createListPrinter, type ServicesListFlags } from '../services/print-list.js';
+import { formatDetailFields } from '../show/detail-fields.js';
+import { AgentVolumes } from './agent-volumes.js';
+import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
+import { chooseVolume } from './volume-reference.js';
+import { VOLUME_COLUMNS, type VolumeRow, volumeToJson } from './volume-rows.js';
+
+interface VolumeUsage extends Partial<AgentVolume> {
+  readonly usedBytes?: number;
+  /** Why the agent has not reported the usage. */
+  readonly error?: string;
+}
+
+export function listVolumes(
+  app: string | undefined,
+  flags: VolumeFlags & ServicesListFlags & { readonly orphaned: boolean },
+): Promise<void> {
+  const print = createListPrinter(
+    {
+      columns: VOLUME_COLUMNS,
+      nameOf: ({ reference }) => reference,
+      recordOf: volumeToJson,
+      empty: {
+        text: `No ${flags.orphaned ? 'orphaned' : 'persistent'} volumes${app === undefined ? '' : ` match "${app}"`}.`,
+        hint: 'An app gets a volume with: mesoctl app run NAME --image IMAGE -v data:/data',
+      },
+      explain: 'mesoctl volume show',
+    },
+    flags,
+  );
+  return withVolumeCatalog(flags, async (catalog) => {
+    const rows = (await catalog.find(app, flags.agent)).filter(({ state }) => !flags.orphaned || state === 'orphaned');
+    const keyOf = ({ appId, host, reference, severity }: VolumeRow) =>
+      `${severity !== 'bad'} ${appId ?? '~'} ${host} ${reference}`;
+    await print(
+      rows.sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1)),
+      catalog.cluster,
+    );
+  });
+}
+
+export function showVolume(reference: string, flags: VolumeFlags & Pick<ServicesListFlags, 'output'>): Promise<void> {
+  const format = resolveOutputFormat(flags);
+  return withVolumeCatalog(flags, async (catalog) => {
+    const { console } = catalog.cluster;
+    const row = chooseVolume(await catalog.find(reference, flags.agent), reference);
+    if (format === 'name') return console.print(`${row.reference}\n`);
+    const usage = await readUsage(row, catalog);
+    if (format === 'json' || format === 'yaml') {
+      const { directory = null, error = null, used_by = null, usedBytes = null } = usage;
+      const record = { ...volumeToJson(row), directory, used_by, used_bytes: usedBytes, usage_error: error };
+      return console.print(await formatJsonOrYaml(format, record));
+    }
+    await console.print(formatVolume(row, usage));
+    if (row.state === 'orphaned')
+      console.hint(
+        `\nNo app uses this volume. Next: ${sh`mesoctl volume export ${row.reference} FILE`} · ${sh`mesoctl volume delete ${row.reference}`}`,
+      );
+  });
+}
+
+async function readUsage(row: VolumeRow, catalog: VolumeCatalog): Promise<VolumeUsage> {
+  let volume: AgentVolume | undefined;
+  try {
+    const agent = await AgentVolumes.of(row, catalog);
+    volume = await agent.describe(row);
+    return { ...volume, usedBytes: await agent.measure(row) };
+  } catch (error) {
+    if (!(error instanceof MesoError)) throw error;
+    return { ...volume, error: error.message };
+  }
+}
+
+function formatVolume(row: VolumeRow, { directory, error, size_bytes, used_by, usedBytes }: VolumeUsage): string {
+  return formatDetailFields(`${row.reference}  ${row.state}`, [
+    ['app', row.appId && appDisplayName(row.appId)],
+    ['instance', row.instanceId],
+    ['path', row.path],
+    ['size', row.size === undefined ? undefined : formatMegabytes(row.size)],
+    [
+      'used',
+      usedBytes === undefined
+        ? `unknown: ${error}`
+        : `${formatBytes(usedBytes)} (${formatPercent(usedBytes, size_bytes)})`,
+    ],
+    ['in use by', used_by],
+    ['error', row.reason],
+    ['agent', `${row.host} (${row.agentId})`],
+    ['directory', directory],
+    ['role', row.role],
+    ['id', row.id],
+  ]);
+}

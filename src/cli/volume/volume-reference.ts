@@ -1,0 +1,68 @@
+/** Resolves `APP[/INSTANCE][:PATH]` and persistence ids to volumes. Pure. */
+import { MesoError } from '../../base/error.js';
+import { sh } from '../../base/text/shell-word.js';
+import { findAppAndInstance, instanceUuid } from '../app/app-name.js';
+import type { VolumeRow } from './volume-rows.js';
+
+const MAX_SHOWN = 5;
+const CURRENT_STATES: readonly VolumeRow['state'][] = ['in-use', 'waiting', 'spare', 'creating'];
+
+export function splitVolumeReference(reference: string): {
+  readonly target: string;
+  readonly path: string | undefined;
+} {
+  const at = reference.indexOf(':');
+  return at < 0
+    ? { target: reference, path: undefined }
+    : { target: reference.slice(0, at), path: reference.slice(at + 1) };
+}
+
+/** Returns all volumes that a reference matches. Throws AMBIGUOUS if it matches several apps. */
+export function matchVolumes(rows: readonly VolumeRow[], reference: string): readonly VolumeRow[] {
+  const byId = rows.filter(({ id }) => id === reference);
+  if (byId.length > 0) return byId;
+  const { path, target } = splitVolumeReference(reference);
+  const apps = [...new Set(rows.flatMap(({ appId }) => appId ?? []))].map((id) => ({ id }));
+  try {
+    const { app, instance } = findAppAndInstance(apps, target);
+    return rows.filter((row) => row.appId === app.id && isOfInstance(row, instance) && hasPath(row, path));
+  } catch (error) {
+    if (error instanceof MesoError && error.code === 'NOT_FOUND') return [];
+    throw error;
+  }
+}
+
+export function isOfInstance({ instanceId = '' }: VolumeRow, prefix: string | undefined): boolean {
+  return prefix === undefined || instanceUuid(instanceId).startsWith(prefix);
+}
+
+export function hasPath({ name, path }: Pick<VolumeRow, 'name' | 'path'>, wanted: string | undefined): boolean {
+  return wanted === undefined || wanted === name || wanted === path;
+}
+
+/** Whether the volume's app uses it, or will when it is scaled up. */
+export function isCurrent({ state }: VolumeRow): boolean {
+  return CURRENT_STATES.includes(state);
+}
+
+/** Returns the only match. An app's current volumes take precedence over its orphaned or lost ones. Throws like `requireOne`. */
+export function chooseVolume(matches: readonly VolumeRow[], reference: string): VolumeRow {
+  const current = matches.filter((row) => row.appId === undefined || isCurrent(row));
+  return requireOne(current.length > 0 ? current : matches, reference);
+}
+
+/** Throws NOT_FOUND or AMBIGUOUS unless there is exactly one match. */
+export function requireOne(matches: readonly VolumeRow[], reference: string): VolumeRow {
+  const [first, second] = matches;
+  if (first === undefined)
+    throw new MesoError('NOT_FOUND', `no persistent volume matches "${reference}"`, {
+      suggestions: ['mesoctl volume list'],
+    });
+  if (second === undefined) return first;
+  const shown = matches.slice(0, MAX_SHOWN).map((row) => `${row.reference} (${row.state} on ${row.host})`);
+  const more = matches.length > MAX_SHOWN ? ', ...' : '';
+  throw new MesoError('AMBIGUOUS', `"${reference}" matches ${matches.length} volumes: ${shown.join(', ')}${more}`, {
+    details: { volumes: matches.map((row) => row.reference) },
+    suggestions: [first.reference === second.reference ? sh`--agent ${first.agentId}` : 'one of these names'],
+  });
+}

@@ -1,0 +1,86 @@
+/** Persistent volumes as table rows and JSON records (docs/schemas/volume-list.json). Pure. */
+import { formatMegabytes } from '../../base/text/format.js';
+import type { VolumeReport } from '../../services/http/reports.js';
+import { type Column, sanitizeCell } from '../../views/fields/field.js';
+import type { Severity } from '../../views/fields/rows.js';
+import type * as mesos from '../../wire/gen/mesos.js';
+import { appDisplayName } from '../app/app-name.js';
+import { shortInstanceId } from '../app/app-volumes.js';
+
+export interface VolumeRow extends Omit<VolumeReport, 'appId' | 'instanceId' | 'state'> {
+  /** Undefined for the volume of another framework, as is `instanceId`. */
+  readonly appId?: string | undefined;
+  readonly instanceId?: string | undefined;
+  readonly state: VolumeReport['state'] | 'unused';
+  /** The resource of another framework's volume. */
+  readonly resource?: mesos.Resource | undefined;
+  /** The name by which commands accept this volume. */
+  readonly reference: string;
+  readonly severity: Severity;
+}
+
+const PROBLEM_STATES: readonly VolumeRow['state'][] = ['orphaned', 'lost', 'failed'];
+
+export const VOLUME_COLUMNS: readonly Column<VolumeRow>[] = [
+  column('app', 1, ({ appId }) => (appId === undefined ? '-' : appDisplayName(appId))),
+  column('instance', 1, ({ id, instanceId }) => (instanceId === undefined ? id : shortInstanceId({ instanceId }))),
+  column('host', 2, ({ host }) => host),
+  column('path', 3, ({ path }) => path || '-'),
+  { ...column('size', 2, ({ size }) => (size === undefined ? '-' : formatMegabytes(size))), align: 'right' },
+  column('state', 1, ({ state }) => state),
+  column('role', 4, ({ role }) => role),
+];
+
+export function toVolumeRows(reports: readonly VolumeReport[]): readonly VolumeRow[] {
+  const counts = new Map<string, number>();
+  for (const { instanceId } of reports) counts.set(instanceId, (counts.get(instanceId) ?? 0) + 1);
+  return reports.map((report) => ({
+    ...report,
+    reference: `${instanceReference(report)}${counts.get(report.instanceId) === 1 ? '' : `:${report.name}`}`,
+    severity: PROBLEM_STATES.includes(report.state) ? 'bad' : 'normal',
+  }));
+}
+
+/** Returns APP/INSTANCE, or the persistence id of another framework's volume. */
+export function instanceReference({ appId, id, instanceId }: Pick<VolumeRow, 'appId' | 'id' | 'instanceId'>): string {
+  return appId === undefined || instanceId === undefined
+    ? id
+    : `${appDisplayName(appId)}/${shortInstanceId({ instanceId })}`;
+}
+
+export function volumeToJson({
+  agentId,
+  appId,
+  host,
+  id,
+  instanceId,
+  path,
+  reference,
+  role,
+  size,
+  state,
+}: VolumeRow): object {
+  return {
+    name: reference,
+    id,
+    app: appId ?? null,
+    instance: instanceId ?? null,
+    role,
+    agent_id: agentId,
+    hostname: host,
+    path,
+    size_mb: size ?? null,
+    state,
+  };
+}
+
+function column(key: string, priority: number, text: (row: VolumeRow) => string): Column<VolumeRow> {
+  return {
+    key,
+    heading: key.toUpperCase(),
+    align: 'left',
+    priority,
+    width: key.length,
+    text: (row) => sanitizeCell(text(row)),
+  };
+}

@@ -1,0 +1,29 @@
+import { BaseCommand } from '../../cli/base-command.js';
+import { Args, Flags } from '../../cli/oclif.js';
+import { servicesFlags } from '../../cli/services/services-flags.js';
+import { volumeAgentFlag, volumeArgs } from '../../cli/volume/volume-flags.js';
+
+/** Writes a volume as a tar archive. */
+export default class VolumeExport extends BaseCommand {
+  static override summary = 'Write a volume of a stopped instance as a tar archive.';
+  static override description =
+    'Stop the app first with "mesoctl app scale APP 0". A task that starts meanwhile waits for the export. --timeout does not limit the transfer.';
+  static override examples = ['mesoctl volume export db db.tar', 'mesoctl volume export db/7f3a:/data db.tar.gz'];
+  static override usage = 'APP[/INSTANCE][:PATH] [FILE] [flags]';
+  static override helpExtras = {
+    next: 'mesoctl volume import APP FILE · mesoctl app scale APP 1',
+    exits: '3 no such volume, or ambiguous · 5 the transfer broke off · 6 in use, or FILE exists',
+  };
+  static override baseFlags = servicesFlags;
+  static override args = {
+    ...volumeArgs,
+    file: Args.string({ description: 'archive to create, compressed if it ends in .gz or .tgz (default: stdout)' }),
+  };
+  static override flags = { ...volumeAgentFlag, force: Flags.boolean({ summary: 'overwrite FILE' }) };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(VolumeExport);
+    const { exportVolume } = await import('../../cli/volume/export-volume.js');
+    process.exitCode = await exportVolume(args.app, args.file ?? '-', flags);
+  }
+}

@@ -1,0 +1,25 @@
+import { showFlags } from '../../cli/args/client-flags.js';
+import { BaseCommand } from '../../cli/base-command.js';
+import { servicesFlags } from '../../cli/services/services-flags.js';
+import { volumeAgentFlag, volumeArgs } from '../../cli/volume/volume-flags.js';
+
+/** Shows one persistent volume. */
+export default class VolumeShow extends BaseCommand {
+  static override summary = 'Show a persistent volume and its disk usage.';
+  static override description = 'The agent measures the usage on request, which takes a while for millions of files.';
+  static override examples = ['mesoctl volume show db', 'mesoctl volume show db/7f3a:/data --json'];
+  static override usage = 'APP[/INSTANCE][:PATH] [flags]';
+  static override helpExtras = {
+    next: 'mesoctl volume export APP FILE',
+    exits: '3 no such volume, or ambiguous · 5 no master',
+  };
+  static override baseFlags = servicesFlags;
+  static override args = volumeArgs;
+  static override flags = { ...volumeAgentFlag, ...showFlags };
+
+  async run(): Promise<void> {
+    const { args, flags } = await this.parse(VolumeShow);
+    const { showVolume } = await import('../../cli/volume/list-volumes.js');
+    await showVolume(args.app, flags);
+  }
+}
