@@ -137,7 +137,10 @@ async function hasCapabilities(
 }
 
 async function supportsSecrets(cluster: Pick<OperatorClient, 'find'>, { agentId }: AgentEndpoint): Promise<boolean> {
-  const { matches = [] } = await cluster.find({ kind: 'AGENTS', reference: agentId }, { timeoutMs: TIMEOUT_MS });
+  const { matches = [] } = await cluster.find(
+    { kind: 'AGENTS', reference: agentId },
+    { signal: AbortSignal.timeout(TIMEOUT_MS) },
+  );
   return matches.some(({ agent }) => agent?.agent_id.value === agentId && agent.supports_secrets === true);
 }
 
