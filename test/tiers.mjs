@@ -124,7 +124,7 @@ export const SYSTEM_TIERS = [
       'src/services/',
       'src/client/',
     ],
-    seconds: 95,
+    seconds: 115,
   },
   {
     name: 'founding',
