@@ -21,6 +21,7 @@
  *   hold   confirm                                 delays the agents' confirmation of resizes, and ends the delay
  *   snapshot   restore   purge i1                  saves and restores the store; `purge` deletes an orphan
  *   prepare /db a2   imported i2 i1                creates volumes for an import; finishes it, in place of i1
+ *   secure   erase a1                              gives the framework a principal; destroys the agent's volumes
  *   wait 30s   show /db   disks   sizes   orphans
  *
  * Instances are numbered in order of creation. A volume is named after its instance.
@@ -124,6 +125,8 @@ export class VolumesScript implements GoldenScript {
       add: () => this.#addResources(first, second),
       hold: () => Object.assign(cluster, { delaysResizes: true }),
       confirm: () => Object.assign(cluster, { delaysResizes: false }),
+      secure: () => world.post({ kind: 'connected', frameworkId: 'services', principal: 'services' }),
+      erase: () => this.#eraseVolumes(first),
       snapshot: () => this.#takeSnapshot(),
       restore: () => this.#restore(),
       sizes: () => this.#showSizes(),
@@ -141,6 +144,12 @@ export class VolumesScript implements GoldenScript {
     const disk: mesos.Resource = { name: 'disk', type: 'SCALAR', scalar: { value: Number(size) }, disk: { source } };
     const added = name === 'path' || name === 'mount' ? Resources.of([disk]) : resourcesOf(text);
     totals.set(agentId, assertPresent(totals.get(agentId), agentId).add(added));
+  }
+
+  #eraseVolumes(agentId: string): void {
+    const { totals } = this.#world.cluster;
+    const resources = assertPresent(totals.get(agentId), agentId).toWire();
+    totals.set(agentId, Resources.of(resources.map(({ disk: _, ...plain }) => plain)));
   }
 
   #takeSnapshot(): void {

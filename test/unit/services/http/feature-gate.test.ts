@@ -57,3 +57,12 @@ it('refuses files for an app whose volumes are on an older agent', async () => {
     text: expect.stringContaining('upgrade that agent first'),
   });
 });
+
+it('refuses to resize an app with volumes while an older master could take over', async () => {
+  const { ask } = await start(4);
+  const container = { type: 'MESOS', volumes: [{ containerPath: 'data', mode: 'RW', persistent: { size: 10 } }] };
+  await ask('POST', '/v2/apps', { ...WEB, container });
+  const put = (change: object) => ask('PUT', `/v2/apps${WEB.id}?force=true`, change);
+  expect(await put({ mem: 256 })).toMatchObject({ status: 409, text: expect.stringContaining('resizing') });
+  expect((await put({ cmd: './other' })).status).toBe(200);
+});
