@@ -11,7 +11,7 @@ import { agentOf, Framework, startAgentCluster } from '../e2e/agent-fixture.js';
 import { type Json, scalars } from '../harness/api.mjs';
 import type { Cluster } from '../harness/cluster.mjs';
 
-/** A secret reference, which this cluster cannot resolve. */
+/** A reference to a secret that does not exist. */
 const SECRET = { type: 'SECRET', secret: { type: 'REFERENCE', reference: { name: 'x' } } };
 
 const NOBODY = 65534;

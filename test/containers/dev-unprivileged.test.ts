@@ -93,18 +93,15 @@ describe.skipIf(!isCheckoutReadable)(
 
     it.each([
       ['host', 'conf/key', undefined],
-      ['image', '/run/secrets/key', { type: 'DOCKER', docker: { image: IMAGE } }],
+      ['image', '/run/secrets/key', { docker: { image: IMAGE } }],
     ])(
       'provides secrets and files on the file system of the %s, and hides the stored values',
       async (id, path, image) => {
         const call = JSON.stringify({ type: 'SET_SECRET', set_secret: { name: 'db', value: btoa('xyzzy') } });
         host.run('curl', ['-sf', '--noproxy', '*', '--json', call, '127.0.0.1:5050/api/mesoctl/v1']);
         const files = { [path]: { secret: 'db' }, 'site.conf': { content: 'hello' } };
-        const container = {
-          type: 'MESOS',
-          ...image,
-          volumes: [{ hostPath: '/dev/shm', containerPath: 'shm', mode: 'RO' }],
-        };
+        // The container shares the host's /dev/shm, where this agent stores the values.
+        const container = { type: 'MESOS', ...image, linuxInfo: { ipcInfo: { mode: 'SHARE_PARENT' } } };
         const app = {
           id,
           cmd: 'busybox sleep 1000',
@@ -117,10 +114,10 @@ describe.skipIf(!isCheckoutReadable)(
         writeFileSync(join(dir, 'app.json'), JSON.stringify(app));
         const ran = await mesoctl('app', 'deploy', join(dir, 'app.json'));
         expect(ran.status, ran.stderr).toBe(0);
-        const store = `shm/mesoctl-private-${NOBODY}`;
-        const script = `cd $MESOS_SANDBOX; echo $PW $(busybox cat ${path} site.conf) $(busybox stat -c %a ${path} site.conf); busybox ls ${store}`;
+        const store = `/dev/shm/mesoctl-private-${NOBODY}`;
+        const script = `cd $MESOS_SANDBOX; echo $PW $(busybox cat ${path} site.conf) $(busybox stat -c %a ${path} site.conf); busybox ls ${store} 2>&1`;
         expect((await mesoctl('app', 'exec', id, '--', script)).stdout).toBe('xyzzy xyzzyhello 400 444\n');
-        expect(host.run('ls', [`/dev/${store}`])).toContain('secret-values');
+        expect(host.run('ls', [store])).toContain('secret-values');
       },
     );
 

@@ -29,6 +29,8 @@ export interface LaunchContribution {
    * use `mounts`.
    */
   readonly hostMasks?: readonly MountStep[] | undefined;
+  /** Host directories that `mounts` binds at the same path in an image. The masks below them are repeated there. */
+  readonly sharedHostDirs?: readonly string[] | undefined;
   /**
    * Resolved host paths, keyed by the volume objects of `ContainerSpec.containerInfo`. Treated as if the task had named
    * them.

@@ -1,4 +1,5 @@
 /** Builds a container's launch plan from its spec, its user and the isolators' contributions. */
+
 import { posix } from 'node:path';
 import { MesoError } from '../../base/error.js';
 import type { Controller } from '../cgroups/hierarchy.js';
@@ -7,6 +8,7 @@ import { compileDeviceRules } from '../devices/device-program.js';
 import type { ImageUserAndHostname } from '../docker-semantics/docker-launches.js';
 import type { LaunchContribution } from '../isolators/isolator.js';
 import { CLONE_NEWUSER, MS_BIND, MS_NODEV, MS_NOEXEC, MS_NOSUID } from '../isolators/namespaces/clone-flags.js';
+import { isMaskingMount } from '../isolators/namespaces/namespaces-mnt.js';
 import type {
   LaunchPlan,
   MountStep,
@@ -18,6 +20,7 @@ import type {
 import { ALL_CAPABILITIES, capabilityMaskFromNumbers, DEFAULT_IMAGE_CAPABILITIES } from '../users/capability-sets.js';
 import { toHostIds, type UserMap } from '../users/user-map.js';
 import type { UserIds } from '../users/users.js';
+import { isAtOrBelow } from '../util/path-below.js';
 
 export interface PlanSettings {
   readonly bootId: string;
@@ -106,12 +109,15 @@ function rootOf(
   if (root === undefined) return undefined;
   const all = <T>(part: (one: LaunchContribution) => readonly T[] | undefined) =>
     contributions.flatMap((one) => part(one) ?? []);
+  const masksBelow = (directory: string) =>
+    all(({ hostMasks }) => hostMasks).filter((step) => isMaskingMount(step) && isAtOrBelow(step.target, directory));
   return {
     ...root,
     // An image can contain arbitrary device nodes and setuid programs.
     flags: allowsSetuid ? MS_NODEV : MS_NODEV | MS_NOSUID,
     mounts: [
       ...all(({ mounts }) => mounts),
+      ...all(({ sharedHostDirs }) => sharedHostDirs).flatMap(masksBelow),
       ...all(({ devices }) => devices?.map(deviceMount)),
       ...all((one) => one.root?.protections),
     ],

@@ -66,5 +66,8 @@ function shareWithAgent(
   if (containerInfo?.linux_info?.shm_size !== undefined)
     throw launchFailedError('linux_info.shm_size needs ipc_mode PRIVATE');
   if (root === undefined) return {};
-  return { mounts: [{ source: SHM, target: SHM, type: '', flags: MS_BIND | FLAGS, data: '' }, ...queues] };
+  return {
+    mounts: [{ source: SHM, target: SHM, type: '', flags: MS_BIND | FLAGS, data: '' }, ...queues],
+    sharedHostDirs: [SHM],
+  };
 }
