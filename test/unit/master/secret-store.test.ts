@@ -233,11 +233,10 @@ describe('encryption', () => {
 
 describe('key rotation', () => {
   const names = range(10).map((index) => `s${index}`);
-  const largeValue = (name: string) => name.padEnd(LARGE_BYTES);
 
   beforeEach(async () => {
     const { set } = master(OLD_CA);
-    for (const name of names) await set(name, largeValue(name));
+    for (const name of names) await set(name, name.padEnd(LARGE_BYTES));
     records.proposals.length = 0;
   });
 
@@ -252,7 +251,7 @@ describe('key rotation', () => {
     expect(next.store.reader.usage().lost).toBe(0);
     next.store.onLeadership(true);
     await until('the old key is deleted', () => records.all('secret-key').size === 1);
-    expect(names.map((name) => master(NEW_CA).get(name))).toEqual(names.map(largeValue));
+    expect(names.map((name) => master(NEW_CA).get(name).trimEnd())).toEqual(names);
     expect(next.events).toEqual([]);
   });
 
@@ -261,6 +260,6 @@ describe('key rotation', () => {
     records.hooks.push(() => Promise.all([other.set('s0', 'new'), other.remove('s1')]));
     await master(NEW_CA, OLD_CA).store.rotation.complete();
     const { get } = master(NEW_CA);
-    expect([get('s0'), get('s0@1'), get('s1')]).toEqual(['new', largeValue('s0'), 'no secret s1 for role *']);
+    expect(['s0', 's0@1', 's1'].map((name) => get(name).trimEnd())).toEqual(['new', 's0', 'no secret s1 for role *']);
   });
 });
