@@ -89,7 +89,7 @@ const GROUPS = {
         volume('/volumes/kept', { persistent: { size: 10 } }),
         volume('/volumes/driver', { external: { name: 'v', provider: 'dvdi', options: { 'dvdi/driver': 'rexray' } } }),
         volume('/volumes/csi', { external: { name: 'v', provider: 'csi', options: { pluginName: 'x' } } }),
-        volume('/volumes/secret', { secret: 'key' }),
+        { ...volume('/volumes/secret', { secret: 'key' }), secrets: { key: { source: '/volumes/key' } } },
       ],
       groups: [],
       dependencies: [],
