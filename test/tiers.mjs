@@ -154,8 +154,16 @@ export const SYSTEM_TIERS = [
   {
     name: 'multihost',
     summary: 'two teams run apps and jobs on a secured cluster of six hosts, with DNS and partitions',
-    needs: ['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base'],
-    sources: ['src/services/', 'src/security/', 'src/runtime/network/', 'src/daemon/link/', 'src/cli/context/'],
+    needs: ['root', 'iproute2', 'nftables', 'busybox-static', 'dnsmasq-base', ...SERVERS],
+    sources: [
+      'src/services/',
+      'src/runtime/volumes/',
+      'src/cli/volume/',
+      'src/security/',
+      'src/runtime/network/',
+      'src/daemon/link/',
+      'src/cli/context/',
+    ],
     seconds: 45,
     hasPrivateNetwork: true,
   },

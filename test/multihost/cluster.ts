@@ -177,7 +177,13 @@ export class MultihostCluster {
     this.joinedAt = this.#hostAt(master);
     const args = ['--token', token, '--docker-registry', this.#writeImage()];
     await Promise.all(
-      AGENTS.map((name) => this.site.startAgent(name, [...args, '--attributes', `node:${name}`], master)),
+      AGENTS.map((name) =>
+        this.site.startAgent(
+          name,
+          [...args, '--attributes', `node:${name}`, '--audit-log', this.path(`${name}.audit`)],
+          master,
+        ),
+      ),
     );
   }
 

@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CLIENTS } from '../failover/network.js';
 import { createSteps } from '../harness/steps.js';
 import { AGENTS, IMAGE, INTRANET, MASTERS, MultihostCluster, PORTS, type User } from './cluster.js';
+import { declareDatabaseSteps } from './database-steps.js';
 import { declareDrainSteps } from './drain-steps.js';
 
 const EXIT = { notFound: 3, notAllowed: 4 } as const;
@@ -221,6 +222,8 @@ describe('a health check on the bridge network', () => {
 });
 
 describe('agent drain', () => declareDrainSteps(() => cluster));
+
+describe('PostgreSQL with a persistent volume', () => declareDatabaseSteps(() => cluster));
 
 describe('failures of masters', () => {
   const step = createSteps();

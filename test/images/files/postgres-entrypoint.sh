@@ -7,8 +7,14 @@ if [ "$(id -u)" = 0 ]; then
   exec /usr/bin/setpriv --reuid postgres --regid postgres --init-groups "$0" "$@"
 fi
 if [ ! -e "$PGDATA/PG_VERSION" ]; then
-  initdb --username postgres --auth trust --no-sync
-  echo 'host all all all trust' >>"$PGDATA/pg_hba.conf"
+  if [ -n "$POSTGRES_PASSWORD" ]; then
+    method=scram-sha-256
+    echo "$POSTGRES_PASSWORD" | initdb --username postgres --auth $method --pwfile /dev/stdin --no-sync
+  else
+    method=trust
+    initdb --username postgres --auth $method --no-sync
+  fi
+  echo "host all all all $method" >>"$PGDATA/pg_hba.conf"
   echo "listen_addresses = '*'" >>"$PGDATA/postgresql.conf"
 fi
 exec "$@"
