@@ -91,7 +91,7 @@ class AppChecks {
           .filter(({ instanceId }) => instanceId === change.instanceId)
           .map(({ role }) => permissions.whyNotDestroyVolumes(role));
       case 'create-reservation':
-      case 'import': {
+      case 'finish-import': {
         const app = view.apps.get(change.appId);
         return [app && permissions.whyNotRun(app.spec)];
       }

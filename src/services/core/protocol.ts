@@ -213,10 +213,9 @@ export type ServicesChange =
     }
   /** Ends an import. Its reservation becomes the first spare to be used, and the reservation `insteadOf` the last. */
   | {
-      readonly type: 'import';
+      readonly type: 'finish-import';
       readonly appId: string;
       readonly instanceId: string;
-      readonly action: 'finish';
       readonly insteadOf?: string | undefined;
     }
   | { readonly type: 'evacuate'; readonly agentId: string; readonly action: EvacuationAction }

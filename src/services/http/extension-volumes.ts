@@ -68,7 +68,7 @@ export async function finishImport(request: ApiRequest, id: string): Promise<Rep
   const fields = await readStrings(request, 'instanceId', 'insteadOf');
   if (isErrorReply(fields)) return fields;
   const [instanceId, insteadOf] = fields;
-  return changeApp(request, { type: 'import', action: 'finish', appId: absoluteId(id), instanceId, insteadOf });
+  return changeApp(request, { type: 'finish-import', appId: absoluteId(id), instanceId, insteadOf });
 }
 
 export function deleteOrphan(request: ApiRequest, agentId: string, instanceId: string): Promise<Reply> {

@@ -86,7 +86,7 @@ export class VolumesScript implements GoldenScript {
     if (verb === 'purge') return { type: 'delete-orphan', instanceId: this.#idOf(id), agentId: 'a1' };
     if (verb === 'imported') {
       const [instanceId, insteadOf] = [this.#idOf(id), words[0] && this.#idOf(words[0])];
-      return { type: 'import', appId: appIdFromInstanceId(instanceId), instanceId, action: 'finish', insteadOf };
+      return { type: 'finish-import', appId: appIdFromInstanceId(instanceId), instanceId, insteadOf };
     }
     if (verb !== 'stop' && verb !== 'wipe') return undefined;
     return { type: 'kill', instances: [this.#idOf(id)], scale: false, wipe: verb === 'wipe', force: false };

@@ -35,7 +35,7 @@ export class VolumeRules {
   ask(change: ServicesChange): void {
     if (change.type === 'kill' && change.wipe) for (const id of change.instances) this.#doomed.add(id);
     if (change.type === 'delete-orphan') for (const id of change.volumeIds ?? [change.instanceId]) this.#doomed.add(id);
-    if (change.type === 'import') this.#imports.set(change.instanceId, true);
+    if (change.type === 'finish-import') this.#imports.set(change.instanceId, true);
     if (change.type === 'apps') this.#requested.push(...change.apps.flatMap(({ spec }) => spec ?? []));
     this.world.ask(change);
   }
@@ -54,7 +54,7 @@ export class VolumeRules {
   /** Reports every import as complete. */
   finishImports(insteadOf?: string): void {
     for (const { appId, instanceId, isImporting } of this.world.core.view.allReservations())
-      if (isImporting) this.ask({ type: 'import', action: 'finish', appId, instanceId, insteadOf });
+      if (isImporting) this.ask({ type: 'finish-import', appId, instanceId, insteadOf });
   }
 
   /** Fails over to a store that has no record of the instance. */

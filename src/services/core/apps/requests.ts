@@ -34,7 +34,7 @@ export function handleChangeRequest(
       return deleteOrphan(context, change);
     case 'create-reservation':
       return createReservation(context, change);
-    case 'import':
+    case 'finish-import':
       return finishImport(context, change);
     case 'evacuate':
       return evacuateAgent(context, change.agentId, change.action);

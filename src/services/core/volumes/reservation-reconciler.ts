@@ -256,7 +256,7 @@ function isOutOfReach({ state }: ServicesContext, { instanceId }: Reservation): 
 
 /** Whether the reservation's last task used the volume. An added or orphaned volume is also offered while a task runs. */
 function isUsedVolume({ place }: Reservation, { disk }: mesos.Resource): boolean {
-  return place.volumes?.some(({ id }) => id === disk?.persistence?.id) === true;
+  return place.volumes?.some(({ id }) => id === disk?.persistence?.id) ?? true;
 }
 
 /**

@@ -187,7 +187,7 @@ export function reserveForImport(
 
 export function finishImport(
   context: ServicesContext,
-  { appId, insteadOf, instanceId }: Request<'import'>,
+  { appId, insteadOf, instanceId }: Request<'finish-import'>,
 ): AppChangeResult {
   const { state } = context;
   const reservation = state.reservations.get(instanceId);
