@@ -107,6 +107,13 @@ const EXTERNAL_VOLUME_APP = {
   check: { ...timing, exec: { command: { shell: 'true' } } },
 };
 
+const ALL_AGENTS_APP = {
+  id: '/full/all-agents',
+  cmd: './ship',
+  instances: 'all',
+  constraints: [['rack', 'IS', 'none']],
+};
+
 const RESIDENT_APP = {
   ...idle,
   id: '/full/resident',
@@ -274,6 +281,7 @@ export async function deployFullDefinitions(client: ClusterClient): Promise<void
       if (error.status !== 404) throw error;
       return { features: [] };
     });
+  if (features.includes('instances: all')) await client.services('POST', '/v2/apps', ALL_AGENTS_APP);
   if (!features.includes('secrets')) return;
   await client.services('POST', '/v2/apps', SECRETS_APP);
   await client.services('POST', '/v2/pods', SECRETS_POD);

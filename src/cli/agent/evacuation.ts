@@ -208,7 +208,7 @@ class Evacuation {
     if (!(error instanceof MesoError) || ['NOT_FOUND', 'NOT_ALLOWED', 'NOT_AUTHENTICATED'].includes(error.code))
       throw error;
     // The scheduler responds with 409 until it has seen the deactivation.
-    if (error.details.status !== 409) this.#print([`mesoctl: warning: ${error.message}; retrying`]);
+    if (error.details.status !== 409) this.#print([`mesoctl: warning: retrying after an error: ${error.message}`]);
     return false;
   }
 

@@ -191,6 +191,12 @@ function explainRollout(report: AppReport): WhyExplanation | undefined {
       sh`mesoctl app promote ${name}`,
       abort,
     );
+  if (rollout?.state === 'rolling' && report.updateBlocker !== undefined)
+    return toExplanation(
+      `${name}: ${status} The update cannot continue: ${report.updateBlocker}.`,
+      'Correct the definition, or abort the deployment.',
+      abort,
+    );
   const withFailure = `${name}: ${status}${lastFailureText(report)}`;
   if (rollout?.state === 'paused')
     return toExplanation(withFailure, 'Resume the deployment, or abort it.', resume, abort);
@@ -252,10 +258,11 @@ function explainReady(report: AppReport, silentAgentIds: readonly string[]): Why
       'Check that machine, unless a firewall separates you from the agents. The master replaces the instances once its pings time out.',
       sh`mesoctl agent show ${silent.host}`,
     );
-  if (coverageWarning(report) !== undefined)
-    return toExplanation(`${name} has ${ready} of ${wanted} instances ready.`, NOTHING);
   const launch = explainLaunch(report);
   const change = rollout === undefined ? '' : ` ${simplifyFailureMessage(rolloutText(rollout))}`;
+  // The warning supplies the cause and the first step.
+  if (coverageWarning(report) !== undefined)
+    return toExplanation(`${name} has ${ready} of ${wanted} instances ready.${change}`, NOTHING);
   const summary = `${name} is running: ${ready} of ${wanted} ready.${change}${launch.text || lastFailureText(report)}`;
   const ofFailure = explainFailure(report, summary);
   if (ofFailure !== undefined) return ofFailure;

@@ -47,6 +47,8 @@ export interface ServicesView {
   awaySinceOf(agentId: string): number | undefined;
   /** Returns the number of agents that have or need an instance of an `instances: all` app. Undefined for other apps. */
   agentCountOf(appId: string): number | undefined;
+  /** Returns why the update of an `instances: all` app cannot continue, if it cannot. */
+  updateBlockerOf(appId: string): string | undefined;
   /** Returns the app's versions, newest first, including the current one. */
   versionsOf(appId: string): readonly App[];
   /** Returns the rollout in progress, or the last one if it did not succeed. */

@@ -126,6 +126,7 @@ export function buildAppReport(
     addresses: ready.flatMap((instance) => addressOf(view, app, instance) ?? []).slice(0, MAX_ADDRESSES),
     deployments,
     rollout: view.rolloutOf(id),
+    updateBlocker: app.spec.allAgents && view.updateBlockerOf(id),
     precedingRollout: app.precedingRollout,
     lastFailure: view.lastFailureOf(id),
     wait: view.waitOf(id),

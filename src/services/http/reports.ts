@@ -40,6 +40,8 @@ export interface AppReport {
   readonly addresses: readonly string[];
   readonly deployments: readonly string[];
   readonly rollout?: Rollout | undefined;
+  /** Why the update of an `instances: all` app cannot continue. */
+  readonly updateBlocker?: string | undefined;
   /** The unsuccessful rollout that a secret update has replaced. */
   readonly precedingRollout?: Rollout | undefined;
   readonly lastFailure?: TaskFailure | undefined;

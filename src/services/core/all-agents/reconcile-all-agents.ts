@@ -72,9 +72,12 @@ function fallbackOf(appEntry: AppEntry): string | undefined {
   if (rollout?.from === undefined || rollout.state === 'returning' || rollout.state === 'returned') return undefined;
   const { from, instancesBefore, state, to } = rollout;
   if (state === 'blocked') return instancesBefore > 0 ? from : undefined;
-  const hasWorked = appEntry.appOf(from)?.isUnproven === false || instanceIndex.of(from).ready.size > 0;
+  const previous = appEntry.appOf(from);
+  const hasWorked = previous?.isUnproven === false || instanceIndex.of(from).ready.size > 0;
   const isUntested = app.isUnproven === true && instanceIndex.of(to).ready.size === 0;
-  return hasWorked && (isUntested || state === 'paused') ? from : undefined;
+  // After a change from a number, most agents are vacant, and all of them would need an update.
+  const wasOnAllAgents = previous?.spec.allAgents === true;
+  return hasWorked && ((isUntested && wasOnAllAgents) || state === 'paused') ? from : undefined;
 }
 
 function readSlot(state: ServicesState, appEntry: AppEntry, { fallback, target }: SlotPlan, agentId: string): Slot {

@@ -52,7 +52,17 @@ export function reconcileSlot(slot: Slot, plan: SlotPlan): SlotDecision {
   if (end.length > 0) return { state: 'pending', end };
   if (slot.instances.length === 0 && slot.launchVersion !== undefined)
     return { state: 'pending', launch: slot.launchVersion };
+  if (isFallbackUnplaceable(slot, plan)) return { state: 'pending', end: slot.instances, launch: plan.target };
   return { state: stateOf(slot, plan) };
+}
+
+/** Whether the agent is too full for the previous configuration. The current one may be smaller, so it is tried instead. */
+function isFallbackUnplaceable(
+  { availability, instances, isEligible, isOverdue }: Slot,
+  { isHeld, target }: SlotPlan,
+): boolean {
+  const isOldWaiting = instances.every(({ phase, version }) => phase === 'waiting' && version !== target);
+  return isOverdue && isOldWaiting && isEligible && availability === 'active' && !isHeld;
 }
 
 function instancesToEnd(slot: Slot, { fallback, isHeld, target }: SlotPlan): readonly Instance[] {

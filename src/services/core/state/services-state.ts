@@ -164,6 +164,10 @@ export class ServicesState implements ServicesView {
     return this.slotsByApp.get(appId)?.size;
   }
 
+  updateBlockerOf(appId: string): string | undefined {
+    return this.slotsByApp.get(appId)?.blocker;
+  }
+
   awaySinceOf(agentId: string): number | undefined {
     return this.agents.get(agentId)?.awaySince;
   }

@@ -140,6 +140,28 @@ describe('updates', () => {
     expect([cluster.readyOf(ID), cluster.count('kill')]).toEqual([3, 1]);
   });
 
+  it('explains an update that matches no agent and does not roll back', async () => {
+    const cluster = await deployed({ rollout: { onFailure: 'none' } });
+    await cluster.put(ID, { constraints: [['rack', 'IS', 'typo']] });
+    expect(explainAppState(cluster.api.reports(ID).app).summary).toContain('The update cannot continue: no agent');
+  });
+
+  it('tries the new version on an agent that has become too full for the previous one', async () => {
+    const cluster = await deployed(ON_N4);
+    await cluster.put('/big', ON_N4);
+    cluster.crash(cluster.taskOn(ID, 'n4'));
+    cluster.advance(MINUTE);
+    expect(cluster.layoutOf(ID)).toBe('');
+    await cluster.put(ID, { ...NEXT, cpus: 0.5 });
+    expect([cluster.layoutOf(ID), cluster.view.rolloutOf(ID)]).toEqual(['n4:v2', undefined]);
+  });
+
+  it('launches only the new version when one change sets both the version and all', async () => {
+    const cluster = await deployed({ instances: 1 });
+    await cluster.put(ID, { ...NEXT, instances: 'all' });
+    expect(cluster.launched.map(({ build }) => build)).toEqual([1, 2, 2, 2, 2]);
+  });
+
   it('gives the previous version to an agent that joins during a bad update', async () => {
     const cluster = await deployed({ rollout: { onFailure: 'none' } });
     cluster.remove('n3');
