@@ -35,8 +35,8 @@ export class AgentWatcher {
   readonly #known = new Map<string, Known>();
   /** Start of the next maintenance window by machine, in Unix ms. */
   #windows: ReadonlyMap<string, number> = new Map();
-  /** The agents received so far in an incomplete snapshot. */
-  #snapshot: extension.Agent[] | undefined;
+  /** The agents of an incomplete snapshot by id, including the changes that the master sends between its parts. */
+  #snapshot: Map<string, extension.Agent> | undefined;
 
   constructor(options: AgentWatcherOptions) {
     this.#options = options;
@@ -95,28 +95,34 @@ export class AgentWatcher {
   #handleEvent(event: extension.Event): void {
     switch (event.type) {
       case 'SUBSCRIBED':
-        this.#snapshot = [];
+        this.#snapshot = new Map();
         return;
       case 'SNAPSHOT':
-        this.#snapshot?.push(...(event.snapshot?.agents ?? []));
+        this.#addToSnapshot(event.snapshot?.agents);
         return;
       case 'SNAPSHOT_END':
         this.#known.clear();
-        this.#postAgents(this.#snapshot ?? [], true);
+        this.#postAgents([...(this.#snapshot?.values() ?? [])], true);
         this.#snapshot = undefined;
         return;
       case 'AGENTS_UPDATED':
+        this.#addToSnapshot(event.agents_updated?.agents);
         this.#postAgents(event.agents_updated?.agents ?? []);
         return;
       case 'AGENT_REMOVED': {
         const id = event.agent_removed?.agent_id.value;
         if (id === undefined) return;
+        this.#snapshot?.delete(id);
         this.#known.delete(id);
         this.#options.post({ kind: 'agents', changed: [], gone: [id], isWhole: false });
         return;
       }
       default:
     }
+  }
+
+  #addToSnapshot(agents: readonly extension.Agent[] = []): void {
+    for (const agent of agents) this.#snapshot?.set(agent.agent_id.value, agent);
   }
 
   #postAgents(agents: readonly extension.Agent[], isWhole = false): void {

@@ -49,23 +49,27 @@ export async function watchSecrets(options: SecretWatcherOptions): Promise<void>
 }
 
 async function follow({ logger, operator, post, signal }: SecretWatcherOptions): Promise<void> {
-  let snapshot: SecretMetadata[] = [];
+  // An incomplete snapshot by name, including the changes that the master sends between its parts.
+  let snapshot: Map<string, SecretMetadata> | undefined;
   for await (const event of operator.watch({ kinds: ['SECRETS'] }, signal, { waitForMaster: true }))
     switch (event.type) {
       case 'DISCONNECTED':
         logger.debug({ reason: getErrorMessage(event.error) }, 'secret watch disconnected; reconnecting');
         break;
       case 'SUBSCRIBED':
-        snapshot = [];
+        snapshot = new Map();
         break;
       case 'SNAPSHOT':
-        snapshot.push(...(event.snapshot?.secrets ?? []).map(metadataOf));
+        for (const secret of event.snapshot?.secrets ?? []) snapshot?.set(secret.name, metadataOf(secret));
         break;
       case 'SNAPSHOT_END':
-        post({ kind: 'secrets', changed: snapshot, removed: [], isWhole: true });
+        post({ kind: 'secrets', changed: [...(snapshot?.values() ?? [])], removed: [], isWhole: true });
+        snapshot = undefined;
         break;
       case 'SECRETS_UPDATED': {
         const { removed = [], secrets = [] } = event.secrets_updated ?? {};
+        for (const name of removed) snapshot?.delete(name);
+        for (const secret of secrets) snapshot?.set(secret.name, metadataOf(secret));
         post({ kind: 'secrets', changed: secrets.map(metadataOf), removed, isWhole: false });
         break;
       }

@@ -71,3 +71,27 @@ test('AgentWatcher posts the agent snapshot, agent changes and maintenance windo
   expect(facts().get('c')).toMatchObject({ host: 'Host-c', region: 'eu', zone: 'eu-1', isDraining: false });
   expect(told.flatMap(({ gone }) => gone)).toEqual(['b']);
 });
+
+test('AgentWatcher keeps the changes that arrive during a snapshot', async () => {
+  const posted: ServicesEvent[] = [];
+  const stop = new AbortController();
+  const operator: AgentWatcherOptions['operator'] = {
+    async *watchInBatches() {
+      const agents = [agent('a', { supports_secrets: true }), agent('new')];
+      yield [
+        event('SUBSCRIBED'),
+        event('SNAPSHOT', { snapshot: { agents: [agent('a', { state: 'RECOVERED' }), agent('gone')] } }),
+        event('AGENTS_UPDATED', { agents_updated: { reason: 'REGISTERED', agents } }),
+        event('AGENT_REMOVED', { agent_removed: { agent_id: { value: 'gone' }, reason: 'GONE' } }),
+        event('SNAPSHOT_END'),
+      ];
+    },
+    call: async () => ({ type: 'GET_MAINTENANCE_SCHEDULE' }),
+  };
+  await new AgentWatcher({ operator, logger: silentLogger, signal: stop.signal, post: (it) => posted.push(it) }).run();
+  stop.abort();
+  expect(posted.at(-1)).toMatchObject({
+    isWhole: true,
+    changed: [{ id: 'a', isAway: undefined, lacksSecretSupport: false }, { id: 'new' }],
+  });
+});

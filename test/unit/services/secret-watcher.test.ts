@@ -47,3 +47,17 @@ it.concurrent.each([
   ]);
   expect(warn).toHaveBeenCalledOnce();
 });
+
+it('keeps the changes that arrive during a snapshot', async () => {
+  const stop = new AbortController();
+  const post = vi.fn();
+  async function* watch(): AsyncGenerator<extension.Event, void> {
+    yield { type: 'SUBSCRIBED' };
+    yield { type: 'SNAPSHOT', snapshot: { secrets: [{ ...info('a'), version: 1 }, info('deleted')] } };
+    yield { type: 'SECRETS_UPDATED', secrets_updated: { secrets: [info('a'), info('new')], removed: ['deleted'] } };
+    yield { type: 'SNAPSHOT_END' };
+    stop.abort();
+  }
+  await watchSecrets({ operator: { watch }, clock: systemClock, logger: {} as Logger, signal: stop.signal, post });
+  expect(post.mock.lastCall).toMatchObject([{ changed: [metadata('a'), metadata('new')], isWhole: true }]);
+});
