@@ -6,7 +6,11 @@
  * that fails or does not fit affects one agent.
  */
 import { isAgentLeaving } from '../../placement/open-offer.js';
-import { agentMeetsProfileConstraints, resourceProfileOf } from '../../placement/resource-profile.js';
+import {
+  agentMeetsProfileConstraints,
+  agentSuitsProfile,
+  resourceProfileOf,
+} from '../../placement/resource-profile.js';
 import { storeApp } from '../apps/history.js';
 import type { ServicesContext } from '../context.js';
 import type { Instance, ReconcileDecision } from '../model.js';
@@ -132,7 +136,7 @@ const UNFINISHED: readonly SlotState[] = ['pending', 'full', 'broken', 'unconfir
 /** Ends the update of the current agent if it has finished, and begins that of the next one. */
 function advanceUpdate(context: ServicesContext, appEntry: AppEntry, slots: AgentSlots, plan: SlotPlan): void {
   const { state } = context;
-  const { broken, excluded, full, outdated, pending, ready } = slots.byState;
+  const { broken, excluded, full, outdated, pending } = slots.byState;
   slots.blocker = isClusterKnown(state) ? undefined : 'the scheduler has not received the list of agents';
   if (slots.blocker !== undefined) return;
   const current = appEntry.agentUpdate?.version === plan.target ? appEntry.agentUpdate.agentId : undefined;
@@ -141,14 +145,31 @@ function advanceUpdate(context: ServicesContext, appEntry: AppEntry, slots: Agen
     return;
   }
   let [next] = plan.isHeld || pending.size > 0 ? [] : ([broken, outdated, excluded].find(({ size }) => size > 0) ?? []);
-  // A mistyped constraint must not stop the app everywhere.
-  if (next !== undefined && excluded.has(next) && ready.size === 0 && appEntry.app.isUnproven === true) {
-    slots.blocker = 'no agent that meets the new constraints can run the app';
-    next = undefined;
-  }
+  if (next !== undefined) slots.blocker = findUpdateBlocker(state, appEntry, slots, next);
+  if (slots.blocker !== undefined) next = undefined;
   if (next === undefined && appEntry.agentUpdate === undefined) return;
   appEntry.agentUpdate = next === undefined ? undefined : { agentId: next, version: plan.target };
   appEntry.progress.reset();
   storeApp(context, appEntry);
   if (next !== undefined) slots.dirty.add(next);
+}
+
+/** Returns why the instance on an agent must not be stopped for the update, or undefined if it may. */
+function findUpdateBlocker(
+  state: ServicesState,
+  { app }: AppEntry,
+  { byState }: AgentSlots,
+  agentId: string,
+): string | undefined {
+  // A mistyped constraint must not stop the app everywhere.
+  if (byState.excluded.has(agentId))
+    return byState.ready.size === 0 && app.isUnproven === true
+      ? 'no agent that meets the new constraints can run the app'
+      : undefined;
+  const agent = state.agents.get(agentId);
+  const profile = resourceProfileOf(app.spec);
+  if (agent === undefined || !agentMeetsProfileConstraints(profile, agent, state.region)) return undefined;
+  return agentSuitsProfile(profile, agent, agent, state.region)
+    ? undefined
+    : `${agent.host} needs a Docker engine or a newer release to run the new instance`;
 }
