@@ -4,8 +4,9 @@ import { parseSecretReference, SECRET_LIMITS } from '../../../security/secrets/s
 import type { RunSpec } from '../../jobs/job-spec.js';
 import type { AppSpec } from '../app-spec.js';
 import { NO_IMAGE_MESSAGE } from '../images/image-options.js';
+import { containerAsApp } from '../pods/pod-as-app.js';
 import { type SecretField, type SpecWithSecrets, secretReferencesOf } from '../secrets/secret-references.js';
-import type { FieldError } from '../spec-errors.js';
+import type { FieldError, FieldPath } from '../spec-errors.js';
 import { validateFiles } from './file-rules.js';
 
 const UNDECLARED = {
@@ -24,6 +25,12 @@ export function* validateAppSecretsAndFiles(spec: AppSpec): Iterable<FieldError>
   }
   if (Object.hasOwn(spec.secrets, '')) yield { at: ['secrets'], why: 'a key must not be empty' };
   yield* validateSources(spec, uses);
+  if (spec.pod === undefined) yield* validateReferenceCount(uses, []);
+  else if (uses.length > 0)
+    for (const [i, own] of spec.pod.containers.entries()) {
+      const task = { ...containerAsApp(spec, own), env: { ...spec.env, ...own.environment } };
+      yield* validateReferenceCount(secretReferencesOf(task), ['containers', i]);
+    }
   yield* validateFiles(spec);
 }
 
@@ -48,6 +55,7 @@ export function* validateJobSecretsAndFiles(run: RunSpec): Iterable<FieldError> 
   if (run.pullSecret !== undefined && run.container?.docker === undefined)
     yield { at: ['pull_secret'], why: NO_IMAGE_MESSAGE };
   yield* validateSources(run, uses);
+  yield* validateReferenceCount(uses, []);
   yield* validateFiles(run);
 }
 
@@ -64,4 +72,11 @@ function* validateSources({ secrets }: SpecWithSecrets, uses: readonly SecretFie
   const limit = SECRET_LIMITS.referencesPerTask;
   if (references.size > limit)
     yield { at: [], why: `the definition uses ${references.size} secrets, and the limit is ${limit}` };
+}
+
+/** Applies the master's limit for one task, which would otherwise fail every launch. */
+function* validateReferenceCount({ length }: readonly SecretField[], at: FieldPath): Iterable<FieldError> {
+  const limit = SECRET_LIMITS.referencesPerTask;
+  if (length > limit)
+    yield { at, why: `a task has ${length} secret references, including repeated ones, and the limit is ${limit}` };
 }

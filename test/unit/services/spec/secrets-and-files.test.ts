@@ -56,6 +56,12 @@ describe('validation', () => {
       'uses 101 secrets',
       app({ secrets: many(101, (i) => ({ source: `s${i}` })), env: many(101, (i) => ({ secret: `f${i}` })) }),
     ],
+    ['/: a task has 101 secret references', app({ secrets, env: many(101, () => ({ secret: 'pw' })) })],
+    ['/run: a task has 101 secret references', job({ secrets, env: many(101, () => ({ secret: 'pw' })) })],
+    [
+      '/containers(0): a task has 101 secret references',
+      pod({ secrets, environment: many(100, () => ({ secret: 'pw' })) }, { files: { a: { secret: 'pw' } } }),
+    ],
     ['must not contain ".."', app({ files: { 'a/../b': TEXT } })],
     ['must end with a file name', app({ files: { 'a/': TEXT } })],
     ['control characters', app({ files: { 'a\0': TEXT } })],
