@@ -3,6 +3,7 @@ import { type ReactNode, useState } from 'react';
 import { isRejection } from '../../../../base/rejection.js';
 import { parseDuration } from '../../../../base/text/duration.js';
 import { formatCountWithNoun } from '../../../../base/text/format.js';
+import { sh } from '../../../../base/text/shell-word.js';
 import { ConfirmDialog } from '../../components/confirm-dialog.js';
 import { sendRequest } from '../../live/hooks.js';
 import type { BrowserRequest } from '../../protocol.js';
@@ -80,7 +81,7 @@ function DrainDialog({ id, name, tasks, cluster, onClose }: DialogProps) {
       {tasks > 0 && (
         <p>
           This does not wait for apps to move. To replace their instances first, run{' '}
-          <code>mesoctl agent drain {id}</code>.
+          <code>{sh`mesoctl agent drain ${id}`}</code>.
         </p>
       )}
       <label>
