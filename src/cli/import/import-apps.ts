@@ -11,7 +11,7 @@ import { parseTimeoutFlag } from '../args/client-flags.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { extractDefinitions } from './extract-definitions.js';
-import { type ImportItem, planImport } from './import-plan.js';
+import { type ImportItem, planImport, splitIntoDeployments } from './import-plan.js';
 import { readMarathonSource } from './marathon-source.js';
 
 export interface ImportFlags extends ServicesSessionFlags {
@@ -70,8 +70,8 @@ async function readExisting({ services }: ServicesSession, ids: ReadonlySet<stri
 }
 
 /**
- * Submits groups first, because apps wait for their groups' dependencies. All apps form one deployment, so each starts
- * after its dependencies.
+ * Submits groups first, because apps wait for their groups' dependencies. No app is submitted before the apps
+ * that it depends on.
  */
 async function send(
   due: readonly ImportItem[],
@@ -85,11 +85,14 @@ async function send(
     await call((signal) =>
       isDryRun ? services.checkGroup(id, json, force, signal) : services.putGroup(id, json, force, signal),
     );
-  const apps = [...of('app'), ...of('pod')].map(({ json }) => json);
-  if (apps.length > 0)
-    await call((signal) =>
-      isDryRun ? services.checkApps(apps, { force }, signal) : services.putApps(apps, force, signal),
-    );
+  const apps = [...of('app'), ...of('pod')];
+  const groups = await withinTimeout(timeoutMs, 'the groups', (signal) => services.groups(signal));
+  const deployments = splitIntoDeployments(apps, groups);
+  // Several deployments are checked together first, so that a refusal imports none of them.
+  if (deployments.length > (isDryRun ? 0 : 1))
+    await call((signal) => services.checkApps(deployments.flat(), { force }, signal));
+  if (!isDryRun)
+    for (const deployment of deployments) await call((signal) => services.putApps(deployment, force, signal));
   for (const { id, json } of of('job'))
     await call((signal) => (isDryRun ? services.checkJob(id, json, signal) : services.putJob(id, json, signal)));
 }

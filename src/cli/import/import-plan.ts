@@ -7,6 +7,7 @@ import { isDeepEqual } from '../../services/core/apps/configuration.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
 import { describeDockerEngineRequirement } from '../../services/placement/docker-requirements.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
+import { isWithinGroup } from '../../services/spec/app-id.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { hasDockerSemantics, type ImageWorkload } from '../../services/spec/images/image-semantics.js';
@@ -46,6 +47,8 @@ export interface ImportItem {
   readonly text: string;
   /** Notes on requirements and on omitted fields. */
   readonly notes: readonly string[];
+  /** The complete definition of an app or pod. */
+  readonly spec?: AppSpec;
   /** The definition to submit. */
   readonly json: Json;
 }
@@ -60,6 +63,31 @@ export function planImport(found: ImportedDefinition, present: ExistingDefinitio
     case 'job':
       return planJob(found, present);
   }
+}
+
+/**
+ * Splits the apps and pods into deployments. Those that use secrets, and those that depend on them, get a second one: they may wait for an
+ * operator, and an unfinished deployment locks all of its apps. `groups` has the dependencies that apps inherit.
+ */
+export function splitIntoDeployments(
+  apps: readonly ImportItem[],
+  groups: readonly Pick<GroupSettings, 'dependencies' | 'id'>[],
+): readonly (readonly Json[])[] {
+  const needs = apps
+    .map((app) => ({
+      app,
+      ids: [app.spec, ...groups.filter(({ id }) => isWithinGroup(app.id, id))].flatMap(
+        (one) => one?.dependencies ?? [],
+      ),
+    }))
+    .filter(({ ids }) => ids.length > 0);
+  const late = new Set(apps.filter(({ spec }) => spec !== undefined && secretReferencesOf(spec).length > 0));
+  // Iterating over a set also visits the items that are added meanwhile.
+  for (const { id } of late)
+    for (const { app, ids } of needs) if (ids.some((needed) => isWithinGroup(id, needed))) late.add(app);
+  return [apps.filter((app) => !late.has(app)), [...late]]
+    .filter(({ length }) => length > 0)
+    .map((items) => items.map(({ json }) => json));
 }
 
 type DefinitionOf<Kind extends ImportedDefinition['kind']> = Extract<ImportedDefinition, { readonly kind: Kind }>;
@@ -84,6 +112,7 @@ function planApp(
     fate,
     text,
     notes: [...needsOf(spec), ...secretNotes(spec), ...userNotes(spec, defaultUser), ...left, ...warnings],
+    spec,
     json,
   };
 }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { assertPresent } from '../../../../src/base/assert.js';
 import { parseDefinitions } from '../../../../src/cli/app/definition-files.js';
 import { extractDefinitions } from '../../../../src/cli/import/extract-definitions.js';
-import { planImport } from '../../../../src/cli/import/import-plan.js';
+import { planImport, splitIntoDeployments } from '../../../../src/cli/import/import-plan.js';
 import { needsNewTasks } from '../../../../src/services/core/apps/configuration.js';
 import { valueMeetsConstraint } from '../../../../src/services/placement/fixed-constraints.js';
 import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
@@ -270,4 +270,20 @@ describe('warnings', () => {
     expect(fileWarnings({ id: '/', pods: [{ id: '/pod', status: 'STABLE', spec: pod({}) }] })).toEqual([]);
     expect(fileWarnings(app({ image: 'web', ports: { http: 80 }, health: { http: '/' } }))).toEqual([]);
   });
+});
+
+it('imports apps with secrets and their dependents in a second deployment', () => {
+  const definitions = [
+    app({ id: '/proxy', dependencies: ['/shop/web'] }),
+    app({ id: '/shop/web' }),
+    app({ id: '/data/db', secrets: { pw: { source: 'db' } }, env: { PW: { secret: 'pw' } }, dependencies: ['/plain'] }),
+    app({ id: '/plain' }),
+  ];
+  const present = { apps: [], groups: [], jobs: [], defaultUser: 'root', nowMs: 0 };
+  const items = extractDefinitions(definitions, 'file').map((one) => planImport(one, present));
+  const deployments = splitIntoDeployments(items, [{ id: '/shop', dependencies: ['/data'] }]);
+  expect(deployments.map((apps) => apps.map(({ id }) => id))).toEqual([
+    ['/plain'],
+    ['/data/db', '/shop/web', '/proxy'],
+  ]);
 });
