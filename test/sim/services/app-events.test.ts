@@ -4,6 +4,7 @@ import { formatEventTable } from '../../../src/cli/app/app-events.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { ResidentSimulation, residentSpec } from './resident-simulation.js';
 import { ServicesSimulation } from './services-simulation.js';
 import { appSpec, httpCheck } from './specs.js';
 
@@ -79,7 +80,7 @@ it.each([
   ['TASK_FINISHED', {}, 'exited: TASK_FINISHED'],
   ['TASK_UNREACHABLE', {}, 'unreachable: the master cannot reach its agent'],
 ] as const)('records the cause of %s', (state, status, expected) => {
-  const { lines, terminate } = startApp();
+  const { lines, terminate } = startApp({ unreachableStrategy: 'disabled' });
   terminate(state, status);
   expect(lines().slice(2)).toEqual([expected]);
 });
@@ -114,4 +115,50 @@ it('keeps a single crash through many deployments, within 30 events', () => {
   for (let i = 0; i < 20; i++) deploy({ cmd: `version ${i}` });
   expect(lines()).toHaveLength(30);
   expect(lines()[0]).toBe('exited: exit 3');
+});
+
+it.each([20, 600])(
+  'records the replacement of an unreachable instance that is expunged after %i s',
+  (expungeAfterSeconds) => {
+    const { lines, sim, terminate } = startApp({
+      unreachableStrategy: { inactiveAfterSeconds: 20, expungeAfterSeconds },
+    });
+    terminate('TASK_UNREACHABLE', {});
+    sim.advance(20_000);
+    expect(lines().at(-1)).toBe('unreachable: it is replaced, because its agent has not returned');
+  },
+);
+
+function startDatabase(isDiskBroken = false) {
+  const sim = new ResidentSimulation();
+  sim.addAgent('a1');
+  if (isDiskBroken) sim.cluster.broken.add('a1');
+  sim.ask({ type: 'apps', apps: [{ id: '/db', spec: residentSpec('/db'), basedOn: null }], force: true });
+  sim.advance(10);
+  for (const id of [...sim.cluster.tasks.keys()]) sim.cluster.update(id, 'TASK_RUNNING');
+  const linesAfter = (ms: number) => {
+    sim.advance(ms);
+    return sim.core.view
+      .eventsOf('/db')
+      .map(({ message, type }) => `${type}: ${message}`)
+      .join('\n');
+  };
+  return { sim, linesAfter };
+}
+
+it('records the forced stop before maintenance', () => {
+  const { linesAfter, sim } = startDatabase();
+  sim.advance(10);
+  sim.tellOf('a1', { unavailableAt: sim.unixMs + 60_000 });
+  expect(linesAfter(60_000)).toContain('stopped: its agent enters maintenance');
+});
+
+it('records the loss of volumes', () => {
+  const { linesAfter, sim } = startDatabase();
+  sim.markGone('a1');
+  expect(linesAfter(1_000)).toContain('unreachable: its persistent volumes are lost');
+});
+
+it('records a failure to create volumes', () => {
+  expect(startDatabase(true).linesAfter(10)).toContain('exited: cannot create its persistent volumes: ');
 });

@@ -112,8 +112,9 @@ export function markForMaintenance(context: ServicesContext, appEntry: AppEntry,
     effectiveKillGraceSeconds((appEntry.appOf(instance.version) ?? appEntry.app).spec) ?? DEFAULT_GRACE_SECONDS;
   context.after(leavingAt - graceSeconds * 1000 - SPARE_MS - now.unixMs, () => {
     const current = appEntry.instances.get(instance.id);
-    if (current?.incarnation === instance.incarnation && current.leavingAt === leavingAt)
-      stopInstance(context, appEntry, { ...current, isRetired: true }, 0);
+    if (current?.incarnation !== instance.incarnation || current.leavingAt !== leavingAt) return;
+    recordInstanceEvent(context, current, 'stopped', 'its agent enters maintenance');
+    stopInstance(context, appEntry, { ...current, isRetired: true }, 0);
   });
 }
 

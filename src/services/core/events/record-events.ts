@@ -5,7 +5,7 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import { instanceCountOf } from '../../spec/instance-count.js';
 import { isDeepEqual } from '../apps/configuration.js';
 import type { ServicesContext } from '../context.js';
-import { type App, type Instance, type Rollout, taskIdOf } from '../model.js';
+import { type App, type Instance, type Reservation, type Rollout, taskIdOf } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { type AppEvent, type AppEventType, withAppEvent } from './app-event.js';
 
@@ -25,6 +25,18 @@ export function recordInstanceEvent(
   const appEntry = context.state.appEntry(instance.appId);
   if (appEntry === undefined || instance.place === undefined || instance.phase === 'stopping') return;
   record(context, appEntry, { type, message, taskId, host: instance.place.host });
+}
+
+/** Records an event of a reservation under its last task, which may have terminated already. */
+export function recordVolumeEvent(
+  context: ServicesContext,
+  { appId, incarnation, instanceId: id, place }: Reservation,
+  type: AppEventType,
+  message: string,
+): void {
+  const appEntry = context.state.appEntry(appId);
+  if (appEntry !== undefined)
+    record(context, appEntry, { type, message, taskId: taskIdOf({ id, incarnation }), host: place.host });
 }
 
 /** Records a terminal status that the scheduler did not cause. */

@@ -47,6 +47,8 @@ import {
   type TaskStatusClass,
 } from './statuses.js';
 
+const REPLACED = 'it is replaced, because its agent has not returned';
+
 export function handleStatus(context: ServicesContext, status: mesos.TaskStatus): void {
   const jobs = context.options.jobs;
   const taskId = status.task_id.value;
@@ -314,7 +316,7 @@ export function startUnreachableTimers(context: ServicesContext, appEntry: AppEn
   const replace = (): void => {
     const current = appEntry.instances.get(unreachable.id);
     if (current === undefined) return;
-    appEntry.losses++;
+    recordLoss(context, appEntry, current);
     put(context, appEntry, { ...current, phase: 'replaced' });
     context.setInstanceTimer(unreachable.id, expungeAfterSeconds * 1000 - passed - waitMs, expunge);
   };
@@ -330,9 +332,16 @@ function afterwards(context: ServicesContext, instanceId: string, delayMs: numbe
   else run();
 }
 
+function recordLoss(context: ServicesContext, appEntry: AppEntry, unreachable: Instance): void {
+  appEntry.losses++;
+  // A new scheduler repeats the replacement.
+  if (!appEntry.storedAsUnreachable.has(unreachable.id) || !appEntry.events.some(({ message }) => message === REPLACED))
+    recordInstanceEvent(context, unreachable, 'unreachable', REPLACED);
+}
+
 /** Expunges an unreachable instance. If its task returns, it is killed as unknown. */
 function expungeInstance(context: ServicesContext, appEntry: AppEntry, instance: Instance, isLoss: boolean): void {
-  if (isLoss) appEntry.losses++;
+  if (isLoss) recordLoss(context, appEntry, instance);
   removeInstance(context, appEntry, instance, 'Unreachable');
 }
 

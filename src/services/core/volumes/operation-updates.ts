@@ -6,6 +6,7 @@
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { parseOperationId, type ReservationOperationKind } from '../../placement/reserved-resources.js';
 import type { ServicesContext } from '../context.js';
+import { recordVolumeEvent } from '../events/record-events.js';
 import { type Reservation, taskIdOf } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
 import { needsUnreserve } from '../state/reservation-index.js';
@@ -59,6 +60,7 @@ function markLost(context: ServicesContext, reservation: Reservation): void {
     instance,
     host: place.host,
   });
+  recordVolumeEvent(context, reservation, 'unreachable', 'its persistent volumes are lost with their agent');
   abandonReservation(context, { ...reservation, state: 'lost' });
 }
 
@@ -131,6 +133,7 @@ function recordVolumeFailure(
     version,
     at: context.now.unixMs,
   };
+  recordVolumeEvent(context, reservation, 'exited', `cannot create its persistent volumes: ${message}`);
   context.after(appEntry.launchBackoff.failed(version, appEntry.app.spec, launchedAt, context.now), () =>
     context.changed.add(appId),
   );
