@@ -188,6 +188,8 @@ export interface Reservation {
   readonly cpus?: number | undefined;
   /** True while an import is unfinished. No task starts on the reservation meanwhile. */
   readonly isImporting?: true | undefined;
+  /** True for a deleted orphan. Its deletion applies only to the agent that the operator named. */
+  readonly wasOrphan?: true | undefined;
   /** True once resources may have been added or freed. Only the inventory then shows whether any are left. */
   readonly mayBeSplit?: true | undefined;
   /** The container paths of orphaned volumes that an operator has deleted, until they are destroyed. */

@@ -108,6 +108,7 @@ export class ReservationReconciler implements ReservationHandler {
     const reservation = context.state.reservations.get(id);
     const { resources } = reserved;
     if (reservation === undefined) return [];
+    if (isCopy(context, reservation, offer)) return [];
     if (reservation.state !== 'released' && resources.some(isVolume)) {
       if (resources.some((one) => isUsedVolume(reservation, one))) handleOfferedVolumes(context, reservation, offer);
       return [];
@@ -254,6 +255,17 @@ function isOutOfReach({ state }: ServicesContext, { instanceId }: Reservation): 
   return state.instance(instanceId)?.phase === 'unreachable';
 }
 
+/**
+ * Whether offered resources only share the reservation's labels. They are then in another role, or on a copy of its disk.
+ * Another agent id can be the same disk only if the original agent is not connected.
+ */
+function isCopy({ state }: ServicesContext, { place, role, wasOrphan }: Reservation, offer: mesos.Offer): boolean {
+  if ((offer.allocation_info?.role ?? role) !== role) return true;
+  if (offer.agent_id.value === place.agentId) return false;
+  const original = state.agents.get(place.agentId);
+  return wasOrphan === true || (original !== undefined && original.isAway !== true);
+}
+
 /** Whether the reservation's last task used the volume. An added or orphaned volume is also offered while a task runs. */
 function isUsedVolume({ place }: Reservation, { disk }: mesos.Resource): boolean {
   return place.volumes?.some(({ id }) => id === disk?.persistence?.id) ?? true;
@@ -271,9 +283,6 @@ function handleOfferedVolumes(
   const { state, outbox, volumes } = context;
   const place = { ...reservation.place, agentId: agent_id.value, host };
   const hasMoved = place.agentId !== reservation.place.agentId;
-  const before = state.agents.get(reservation.place.agentId);
-  // The original agent is still connected, so this is a copy of its disk.
-  if (hasMoved && before !== undefined && before.isAway !== true) return;
   if (!isReservationRetained(reservation)) {
     const { reason: _, until: __, ...rest } = reservation;
     outbox.log('info', 'recovered persistent volumes that were considered lost or failed', {

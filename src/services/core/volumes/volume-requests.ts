@@ -63,6 +63,7 @@ export function deleteOrphan(
       incarnation: 0,
       place,
       mayBeSplit: true,
+      wasOrphan: true,
     });
   } else if (known.instanceId === instanceId) {
     const releasedVolumes = [...(known.releasedVolumes ?? []), ...volumes.map(({ containerPath }) => containerPath)];

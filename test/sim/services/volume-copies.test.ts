@@ -1,0 +1,45 @@
+/** Tests that copies of a volume, from a cloned disk or a move, are not mistaken for each other. */
+import { expect, it } from 'vitest';
+import type { ServicesChange } from '../../../src/services/core/protocol.js';
+import { type Footprint, ResidentSimulation, residentSpec } from './resident-simulation.js';
+
+/** Starts one instance on a1. */
+function startDatabase() {
+  const sim = new ResidentSimulation();
+  const converge = () => {
+    for (let round = 0; round < 3; round++) {
+      sim.advance(6_000);
+      for (const { id, state } of [...sim.cluster.tasks.values()])
+        if (state === 'TASK_STAGING') sim.cluster.update(id, 'TASK_RUNNING');
+    }
+  };
+  const request = (change: ServicesChange) => {
+    sim.ask(change);
+    converge();
+  };
+  const scale = (instances: number, footprint?: Footprint) => {
+    const spec = residentSpec('/db', { instances, constraints: [['hostname', 'UNIQUE']] }, footprint);
+    request({
+      type: 'apps',
+      apps: [{ id: '/db', spec, basedOn: sim.core.view.apps.get('/db')?.version ?? null }],
+      force: true,
+    });
+  };
+  const idOn = (host: string) =>
+    sim.core.view.reservationsOf('/db').find(({ place }) => place.host === host)?.instanceId ?? '';
+  sim.addAgent('a1');
+  scale(1);
+  return { sim, converge, request, scale, idOn };
+}
+
+it('retains the copy of a deleted orphan on another agent', () => {
+  const { converge, idOn, request, scale, sim } = startDatabase();
+  const instanceId = idOn('a1');
+  scale(0);
+  sim.stored.delete(`reservation ${instanceId}`);
+  sim.restart();
+  sim.copyDisk('a1', 'a2');
+  converge();
+  request({ type: 'delete-orphan', instanceId, agentId: 'a2' });
+  expect(sim.core.view.orphans()).toMatchObject([{ agentId: 'a1', instanceId }]);
+});
