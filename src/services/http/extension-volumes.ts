@@ -12,11 +12,13 @@ import type { VolumeReport, VolumesReport } from './reports.js';
 
 export async function listVolumes({ permissions, services: { view } }: ApiRequest): Promise<Reply> {
   const volumes: VolumeReport[] = [];
+  const orphans = view.orphans();
+  const orphanedIds = new Set(orphans.flatMap((one) => (one.isPartial ? one.volumes.map(({ id }) => id) : [])));
   await forEachInTimeSlices(view.allReservations(), (reservation) => {
     if (permissions.maySee(specOf(view, reservation) ?? reservation))
-      volumes.push(...describeReservation(view, reservation));
+      volumes.push(...describeReservation(view, reservation).filter(({ id }) => !orphanedIds.has(id)));
   });
-  for (const orphan of view.orphans().filter((one) => permissions.maySee(one))) {
+  for (const orphan of orphans.filter((one) => permissions.maySee(one))) {
     const { agentId, appId, host, instanceId, isPartial, role } = orphan;
     const common = { appId, instanceId, role, agentId, host, state: 'orphaned', isPartial } as const;
     // A reservation without volumes still holds resources, so it gets a row by which it can be deleted.
@@ -32,7 +34,12 @@ function describeReservation(view: ServicesView, reservation: ReservationStatus)
   const { agentId, host } = place;
   const spec = specOf(view, reservation);
   const common = { appId, instanceId, role, agentId, host, state: stateOf(view, reservation), obstacle, reason };
-  return (place.volumes ?? []).map(({ containerPath: name, id }) => {
+  // The placement lacks the volumes that were added since the last task started.
+  const names = new Map(
+    [...(place.volumes ?? []), ...(reservation.volumes ?? [])].map((one) => [one.id, one.containerPath]),
+  );
+  for (const [id, name] of names) if (reservation.releasedVolumes?.includes(name)) names.delete(id);
+  return Array.from(names, ([id, name]) => {
     const defined = spec && persistentVolumesOf(spec).find(({ containerPath }) => containerPath === name);
     const size = reservation.volumes?.find((volume) => volume.id === id)?.size ?? defined?.persistent.size;
     return { ...common, id, name, path: spec === undefined ? name : volumeMountPathOf(spec, name), size };

@@ -1,6 +1,8 @@
 /** Tests that copies of a volume, from a cloned disk or a move, are not mistaken for each other. */
 import { expect, it } from 'vitest';
 import type { ServicesChange } from '../../../src/services/core/protocol.js';
+import type { ApiRequest } from '../../../src/services/http/api-request.js';
+import { listVolumes } from '../../../src/services/http/extension-volumes.js';
 import { type Footprint, ResidentSimulation, residentSpec } from './resident-simulation.js';
 
 /** Starts one instance on a1. */
@@ -42,4 +44,12 @@ it('retains the copy of a deleted orphan on another agent', () => {
   converge();
   request({ type: 'delete-orphan', instanceId, agentId: 'a2' });
   expect(sim.core.view.orphans()).toMatchObject([{ agentId: 'a1', instanceId }]);
+});
+
+it('lists a volume that was added while the app was stopped', async () => {
+  const { scale, sim } = startDatabase();
+  scale(0);
+  scale(0, { volumes: { data: 100, wal: 10 } });
+  const request = { permissions: { maySee: () => true }, services: sim.core } as unknown as ApiRequest;
+  expect(JSON.stringify(await listVolumes(request))).toContain('db#wal#');
 });
