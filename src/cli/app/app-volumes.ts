@@ -41,6 +41,7 @@ export function formatVolumeTable({ reservations = [] }: AppReport): readonly st
     const { obstacle, place, reason, resize } = reservation;
     const note =
       reason ??
+      (reservation.isOutdated && 'the outdated copy of a move') ??
       (resize && describeResize(reservation, resize)) ??
       (obstacle === undefined ? '' : `the agent ${BLOCKING_REASONS[obstacle].text}`);
     return [shortInstanceId(reservation), volumeState(reservation), place.host, note];
@@ -71,6 +72,12 @@ export function explainVolumeWait(report: AppReport): WhyExplanation | undefined
   if (first === undefined || (first.obstacle === undefined && (report.wait?.delayLeftMs ?? 0) > 0))
     return explainFailure(report);
   const { obstacle, place } = first;
+  if (first.isOutdated === true)
+    return {
+      summary: `Instance ${shortInstanceId(first)} of ${name} is waiting, because its volumes on ${place.host} are the outdated copy of a move.`,
+      first_step: 'Import the data that it should start with, or delete the copy to start with empty volumes.',
+      commands: [sh`mesoctl volume list ${name}`],
+    };
   if (obstacle === undefined && first.isImporting === true)
     return {
       summary: `Instance ${shortInstanceId(first)} of ${name} is waiting, because an import into its volumes on ${place.host} has not finished.`,

@@ -80,8 +80,12 @@ export async function withImportTarget<T>(
 }
 
 /** An import never overwrites an orphan, which may be the only copy of its data. */
+function isImportable({ state }: VolumeRow): boolean {
+  return !['orphaned', 'deleting', 'failed'].includes(state);
+}
+
 function chooseExisting(matches: readonly VolumeRow[], reference: string): VolumeRow {
-  const usable = matches.filter(({ state }) => !['orphaned', 'deleting', 'failed'].includes(state));
+  const usable = matches.filter(isImportable);
   if (usable.length > 0) return chooseVolume(usable, reference);
   throw new MesoError('NOT_FOUND', `"${reference}" has no volume to import into`, {
     suggestions: ['mesoctl volume list', '--agent AGENT to create the volume of an app there'],
@@ -113,24 +117,18 @@ function planMove(
     reference,
   }: { readonly agentId: string; readonly instance: string | undefined; readonly reference: string },
 ): { readonly existing: VolumeRow | undefined; readonly replaced: VolumeRow | undefined } {
-  const unfinished = rows.find((row) => row.agentId === agentId && row.state === 'importing');
-  const atMostOne = (matches: readonly VolumeRow[]) =>
-    matches.length === 0 ? undefined : requireOne(matches, reference);
-  if (instance === undefined) {
-    const current = rows.filter(isCurrent);
-    return {
-      existing: unfinished ?? atMostOne(current.filter((row) => row.agentId === agentId)),
-      replaced: atMostOne(current.filter((row) => row.agentId !== agentId)),
-    };
-  }
-  const named = requireOne(
-    rows.filter((row) => isOfInstance(row, instance)),
-    reference,
+  // A lost volume counts, or its backup would replace the data of the only other instance.
+  const isReplaceable = (row: VolumeRow) => isCurrent(row) || row.state === 'lost';
+  const matches = rows.filter((row) => (instance === undefined ? isReplaceable(row) : isOfInstance(row, instance)));
+  const source = instance === undefined && matches.length === 0 ? undefined : requireOne(matches, reference);
+  const onAgent = rows.filter((row) => row.agentId === agentId && isImportable(row));
+  if (source !== undefined && onAgent.includes(source)) return { existing: source, replaced: undefined };
+  const replaced = source !== undefined && isReplaceable(source) ? source : undefined;
+  const unfinished = onAgent.find(
+    ({ insteadOf, state }) => state === 'importing' && insteadOf === replaced?.instanceId,
   );
-  if (!isCurrent(named)) return { existing: unfinished, replaced: undefined };
-  return named.agentId === agentId
-    ? { existing: named, replaced: undefined }
-    : { existing: unfinished, replaced: named };
+  const oldCopy = instance === undefined ? onAgent.find(({ state }) => state === 'outdated') : undefined;
+  return { existing: unfinished ?? oldCopy, replaced };
 }
 
 async function untilCreated(

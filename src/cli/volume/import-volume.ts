@@ -7,7 +7,6 @@ import { formatBytes, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { describeSystemError } from '../../runtime/util/system-error.js';
 import { TRANSFER_IDLE_TIMEOUT_MS, type VolumeImportResult } from '../../wire/volume-transfer.js';
-import { appDisplayName } from '../app/app-name.js';
 import { type ImportTarget, withImportTarget } from './import-target.js';
 import { runTransfer } from './run-transfer.js';
 import { type VolumeCatalog, type VolumeFlags, withVolumeCatalog } from './volume-catalog.js';
@@ -73,7 +72,7 @@ async function handOverToApp(
   catalog: VolumeCatalog,
 ): Promise<{ readonly row: VolumeRow; readonly messages: readonly string[] }> {
   const { appId, instanceId } = row;
-  const isMove = row.state === 'importing' || replaced !== undefined;
+  const isMove = row.state === 'importing' || row.state === 'outdated' || replaced !== undefined;
   if (!isMove || appId === undefined || instanceId === undefined) return { row, messages: [] };
   const readRows = async () =>
     (await catalog.ofApp(appId)).filter((one) => one.instanceId === instanceId && one.state !== 'orphaned');
@@ -87,8 +86,8 @@ async function handOverToApp(
     };
   const request = { instanceId, insteadOf: replaced?.instanceId };
   await catalog.callServices((services, signal) => services.finishImport(appId, request, signal));
-  const messages = [`The next instance of ${appDisplayName(appId)} starts on ${row.host} with this data.`];
-  if (replaced !== undefined)
+  const messages = [`The instance is now ${instanceReference(row)}, and starts on ${row.host} with this data.`];
+  if (replaced !== undefined && replaced.state !== 'lost')
     messages.push(
       `The old data stays on ${replaced.host} until you run: ${sh`mesoctl volume delete ${instanceReference(replaced)}`}`,
     );

@@ -188,6 +188,10 @@ export interface Reservation {
   readonly cpus?: number | undefined;
   /** True while an import is unfinished. No task starts on the reservation meanwhile. */
   readonly isImporting?: true | undefined;
+  /** The instance whose data an unfinished import is moving here. */
+  readonly insteadOf?: string | undefined;
+  /** True once the data has moved to another reservation. No task starts here until an import replaces it. */
+  readonly isOutdated?: true | undefined;
   /** True for a deleted orphan. Its deletion applies only to the agent that the operator named. */
   readonly wasOrphan?: true | undefined;
   /** True once resources may have been added or freed. Only the inventory then shows whether any are left. */

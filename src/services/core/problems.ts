@@ -210,8 +210,9 @@ function isShortageExpected({ app, live, now, ready, rollout, view, wait }: AppS
 
 function volumeWaitText({ app, live, view }: AppSnapshot): string | undefined {
   const idle = new Set(live.filter(({ phase }) => phase !== 'running').map(({ id }) => id));
-  for (const { instanceId, isImporting, obstacle, place } of view.reservationsOf(app.spec.id)) {
+  for (const { instanceId, isImporting, isOutdated, obstacle, place } of view.reservationsOf(app.spec.id)) {
     if (!idle.has(instanceId)) continue;
+    if (isOutdated === true) return `its volumes on ${place.host} are the outdated copy of a move`;
     if (obstacle !== undefined) return `its volumes are on ${place.host}, which ${AGENT_OBSTACLES[obstacle]}`;
     if (isImporting === true) return `an import into its volumes on ${place.host} has not finished`;
   }

@@ -211,7 +211,7 @@ export type ServicesChange =
       readonly agentId: string;
       readonly insteadOf?: string | undefined;
     }
-  /** Ends an import. Its reservation becomes the first spare to be used, and the reservation `insteadOf` the last. */
+  /** Ends an import. Its reservation takes the place of `insteadOf`, which defaults to that of `create-reservation`. */
   | {
       readonly type: 'finish-import';
       readonly appId: string;

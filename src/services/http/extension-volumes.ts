@@ -30,10 +30,20 @@ export async function listVolumes({ permissions, services: { view } }: ApiReques
 }
 
 function describeReservation(view: ServicesView, reservation: ReservationStatus): readonly VolumeReport[] {
-  const { appId, instanceId, obstacle, place, reason, role } = reservation;
+  const { appId, instanceId, insteadOf, obstacle, place, reason, role } = reservation;
   const { agentId, host } = place;
   const spec = specOf(view, reservation);
-  const common = { appId, instanceId, role, agentId, host, state: stateOf(view, reservation), obstacle, reason };
+  const common = {
+    appId,
+    instanceId,
+    role,
+    agentId,
+    host,
+    state: stateOf(view, reservation),
+    obstacle,
+    reason,
+    insteadOf,
+  };
   // The placement lacks the volumes that were added since the last task started.
   const names = new Map(
     [...(place.volumes ?? []), ...(reservation.volumes ?? [])].map((one) => [one.id, one.containerPath]),
@@ -54,10 +64,11 @@ function specOf(view: ServicesView, { appId, role }: ReservationStatus): AppSpec
 
 function stateOf(
   view: ServicesView,
-  { appId, instanceId, isImporting, state }: ReservationStatus,
+  { appId, instanceId, isImporting, isOutdated, state }: ReservationStatus,
 ): VolumeReport['state'] {
   if (state !== 'created') return state === 'released' ? 'deleting' : state;
   if (isImporting === true) return 'importing';
+  if (isOutdated === true) return 'outdated';
   const phase = view.instancesOf(appId).get(instanceId)?.phase;
   if (phase === undefined) return 'spare';
   return phase === 'waiting' ? 'waiting' : 'in-use';

@@ -134,7 +134,8 @@ export interface VolumesReport {
   readonly volumes: readonly VolumeReport[];
 }
 
-export interface VolumeReport extends Pick<ReservationStatus, 'appId' | 'instanceId' | 'role' | 'obstacle' | 'reason'> {
+export interface VolumeReport
+  extends Pick<ReservationStatus, 'appId' | 'instanceId' | 'role' | 'obstacle' | 'reason' | 'insteadOf'> {
   /** The persistence id. */
   readonly id: string;
   readonly agentId: string;
@@ -151,6 +152,7 @@ export interface VolumeReport extends Pick<ReservationStatus, 'appId' | 'instanc
     | 'spare'
     | 'creating'
     | 'importing'
+    | 'outdated'
     | 'failed'
     | 'lost'
     | 'deleting'

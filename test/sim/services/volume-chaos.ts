@@ -89,6 +89,8 @@ export class VolumeChaos {
   #unblock(): void {
     const { view } = this.#world.core;
     this.#rules.finishImports();
+    for (const { appId, instanceId, isOutdated } of view.allReservations())
+      if (isOutdated) this.#rules.ask({ type: 'finish-import', appId, instanceId });
     for (const { isDeleting, spec, version } of view.apps.values()) {
       const { id, instances, constraints } = spec;
       if (view.rolloutOf(id)?.state === 'paused') this.#rules.ask({ type: 'rollout', appId: id, action: 'resume' });

@@ -29,9 +29,19 @@ function startDatabase() {
   };
   const idOn = (host: string) =>
     sim.core.view.reservationsOf('/db').find(({ place }) => place.host === host)?.instanceId ?? '';
+  const prepareMove = (from: string, agentId: string) => {
+    sim.addAgent(agentId);
+    request({ type: 'create-reservation', appId: '/db', agentId, insteadOf: idOn(from) });
+  };
+  const move = (from: string, to: string) => {
+    prepareMove(from, to);
+    request({ type: 'finish-import', appId: '/db', instanceId: idOn(to), insteadOf: idOn(from) });
+  };
+  const hosts = () =>
+    [...sim.core.view.instancesOf('/db').values()].map(({ phase, place }) => place?.host ?? phase).sort();
   sim.addAgent('a1');
   scale(1);
-  return { sim, converge, request, scale, idOn };
+  return { sim, converge, request, scale, idOn, prepareMove, move, hosts };
 }
 
 it('retains the copy of a deleted orphan on another agent', () => {
@@ -52,4 +62,38 @@ it('lists a volume that was added while the app was stopped', async () => {
   scale(0, { volumes: { data: 100, wal: 10 } });
   const request = { permissions: { maySee: () => true }, services: sim.core } as unknown as ApiRequest;
   expect(JSON.stringify(await listVolumes(request))).toContain('db#wal#');
+});
+
+it('waits for a restore instead of starting on the old copy when the new agent is lost', () => {
+  const { converge, hosts, move, scale, sim } = startDatabase();
+  scale(0);
+  move('a1', 'a2');
+  scale(1);
+  sim.restart();
+  converge();
+  sim.markGone('a2');
+  converge();
+  expect(hosts()).toEqual(['waiting']);
+  move('a2', 'a3');
+  expect(hosts()).toEqual(['a3']);
+});
+
+it('replaces the instance for which a move began, even if the final request names none', () => {
+  const { hosts, idOn, prepareMove, request, scale, sim } = startDatabase();
+  sim.addAgent('a2');
+  scale(2);
+  scale(0);
+  prepareMove('a1', 'a3');
+  request({ type: 'finish-import', appId: '/db', instanceId: idOn('a3') });
+  scale(2);
+  expect(hosts()).toEqual(['a2', 'a3']);
+});
+
+it('resumes on the latest data after an older spare has moved', () => {
+  const { hosts, move, scale, sim } = startDatabase();
+  sim.addAgent('a2');
+  for (const instances of [2, 1, 0]) scale(instances);
+  move('a2', 'a3');
+  scale(1);
+  expect(hosts()).toEqual(['a1']);
 });

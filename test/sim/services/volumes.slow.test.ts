@@ -151,7 +151,7 @@ const BUGS = [
     'if (reservation === undefined) return [];',
     'if (reservation === undefined) return buildUnreserveOperations(resources);',
   ),
-  bug('a task starts during an import', 'offers/demand.ts', ' && reservation.isImporting !== true', ''),
+  bug('a task starts during an import', 'offers/demand.ts', ' && hasCurrentData(reservation)', ''),
   bug(
     'a lost operation is never repeated',
     'volumes/reservation-resizer.ts',

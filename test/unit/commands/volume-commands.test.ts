@@ -2,11 +2,14 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { AgentVolumes } from '../../../src/cli/volume/agent-volumes.js';
+import { withImportTarget } from '../../../src/cli/volume/import-target.js';
+import type { VolumeCatalog } from '../../../src/cli/volume/volume-catalog.js';
 import { chooseVolume, matchVolumes } from '../../../src/cli/volume/volume-reference.js';
 import { toVolumeRows } from '../../../src/cli/volume/volume-rows.js';
 import type { VolumeReport } from '../../../src/services/http/reports.js';
+import { residentSpec } from '../../sim/services/resident-simulation.js';
 
 function volume(appId: string, uuid: string, name: string, state: VolumeReport['state'] = 'spare'): VolumeReport {
   const instanceId = `app.instance-${uuid}`;
@@ -66,4 +69,41 @@ test('an agent without the volume routes is reported as too old', async () => {
   await expect(agent.list()).rejects.toThrow(
     'the agent on h1 is too old to export, import or measure volumes: upgrade it first',
   );
+});
+
+/** Plans `volume import REFERENCE --agent S2` for an app with the instance aaaa on S1 and one other volume. */
+async function planImport(reference: string, other: Partial<VolumeReport>): Promise<string> {
+  const rows = toVolumeRows([
+    volume('/db', 'aaaa', 'data'),
+    { ...volume('/db', 'bbbb', 'data'), agentId: 'S2', ...other },
+  ]);
+  const services = {
+    apps: async () => [{ id: '/db', spec: residentSpec('/db') }],
+    createReservation: () => Promise.reject(new Error('new volumes')),
+  };
+  const catalog = {
+    find: async () => rows,
+    ofApp: async () => rows,
+    callServices: (call: (client: object) => unknown) => call(services),
+  };
+  const find = vi
+    .spyOn(AgentVolumes, 'find')
+    .mockResolvedValue({ agentId: 'S2', list: async () => [] } as unknown as AgentVolumes);
+  onTestFinished(() => find.mockRestore());
+  const request = { reference, agent: 'S2', signal: new AbortController().signal };
+  return withImportTarget(
+    request,
+    catalog as unknown as VolumeCatalog,
+    async ({ replaced, row }) => `${row.reference} replaces ${replaced?.reference}`,
+  ).catch(String);
+}
+
+test.each([
+  ['db', { state: 'spare' }, 'matches 2 volumes'],
+  ['db', { state: 'lost', agentId: 'S3' }, 'matches 2 volumes'],
+  ['db', { state: 'outdated' }, 'db/bbbb replaces db/aaaa'],
+  ['db/aaaa', { state: 'importing', insteadOf: 'app.instance-aaaa' }, 'db/bbbb replaces db/aaaa'],
+  ['db/aaaa', { state: 'importing', insteadOf: 'app.instance-cccc' }, 'new volumes'],
+] as const)('a move of %s next to %o leaves other instances alone', async (reference, other, expected) => {
+  expect(await planImport(reference, other)).toContain(expected);
 });

@@ -9,7 +9,7 @@ import { type Instance, type InstancePlacement, taskIdOf } from '../model.js';
 import { requestedSecretVersions } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
 import type { InstanceStatus, InstancesByStatus } from '../state/instance-index.js';
-import { isReservationRetained } from '../state/reservation-index.js';
+import { hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { reservationPlacementsOf } from '../volumes/residents.js';
 import type { OfferDemand } from './role-demand.js';
@@ -94,7 +94,7 @@ function residentDemandOf(
     waiting: tasks.filter(({ instanceId }) => state.reservations.get(instanceId) === undefined),
     returning: tasks.flatMap((task) => {
       const reservation = state.reservations.get(task.instanceId);
-      return reservation !== undefined && isReservationRetained(reservation) && reservation.isImporting !== true
+      return reservation !== undefined && isReservationRetained(reservation) && hasCurrentData(reservation)
         ? [{ ...task, home: reservation.place }]
         : [];
     }),

@@ -17,9 +17,18 @@ export function needsUnreserve({ state }: Reservation): boolean {
   return state === 'failed' || state === 'released';
 }
 
+/** Whether a task may start on the volumes, which is false for an unfinished import and for the old copy of a move. */
+export function hasCurrentData({ isImporting, isOutdated }: Reservation): boolean {
+  return isImporting !== true && isOutdated !== true;
+}
+
 /** Orders reservations in use before spares, and the most recently used spares first, so that a resumed app gets its latest data. */
 export function compareByPreference(a: Reservation, b: Reservation): number {
-  return Number(a.isSpare === true) - Number(b.isSpare === true) || (b.usedUntil ?? 0) - (a.usedUntil ?? 0);
+  return (
+    Number(a.isSpare === true) - Number(b.isSpare === true) ||
+    Number(hasCurrentData(b)) - Number(hasCurrentData(a)) ||
+    (b.usedUntil ?? 0) - (a.usedUntil ?? 0)
+  );
 }
 
 /** Returns why the agent cannot run tasks now, if anything. `agent` is undefined if the master does not list it. */

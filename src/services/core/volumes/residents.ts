@@ -10,7 +10,7 @@ import type { ServicesContext } from '../context.js';
 import { queueInstance, removeInstance, stopInstance } from '../instances/instances.js';
 import type { Instance, InstancePlacement, ReconcileDecision, Reservation } from '../model.js';
 import type { AppEntry } from '../state/app-entry.js';
-import { compareByPreference, isReservationRetained } from '../state/reservation-index.js';
+import { compareByPreference, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { putReservation } from './reservations.js';
 import { reassignWaitingInstances } from './resize-rollout.js';
@@ -30,7 +30,24 @@ export function syncResidentInstances(context: ServicesContext, appEntry: AppEnt
   );
   const waiting = instancesWithoutReservation(state, appEntry).filter(({ phase }) => phase === 'waiting');
   for (const instance of waiting.slice(0, vacant.length)) removeInstance(context, appEntry, instance, 'Killed');
+  leaveOutdatedReservations(
+    context,
+    appEntry,
+    vacant.filter((one) => one.isSpare === true && hasCurrentData(one)).length,
+  );
   reassignWaitingInstances(context, appEntry);
+}
+
+/** Withdraws up to `limit` instances that wait on an outdated copy, so that they are queued again on a usable spare. */
+function leaveOutdatedReservations(context: ServicesContext, appEntry: AppEntry, limit: number): void {
+  const outdated = retainedReservationsOf(context.state, appEntry).filter(
+    ({ isOutdated, isSpare }) => isOutdated === true && isSpare !== true,
+  );
+  for (const reservation of outdated.slice(0, limit)) {
+    const instance = appEntry.instances.get(reservation.instanceId);
+    if (instance?.phase === 'waiting') removeInstance(context, appEntry, instance, 'Killed');
+    putReservation(context, { ...reservation, isSpare: true });
+  }
 }
 
 /**

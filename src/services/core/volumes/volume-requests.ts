@@ -1,7 +1,8 @@
 /**
  * Handles the requests behind `mesoctl volume`: deleting an orphan, and preparing a reservation for an import.
  *
- * Invariant: no task starts on a reservation that was created for an import, until the import has finished.
+ * Invariant: no task starts on a reservation that was created for an import, until the import has finished. From
+ * then on, none starts on the reservation that it replaces.
  */
 import { assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -17,7 +18,7 @@ import { formatInstanceId, uuidOf } from '../instances/instance-id.js';
 import { removeInstance } from '../instances/instances.js';
 import type { Reservation } from '../model.js';
 import type { AppChangeResult, SchedulerAgent, ServicesChange } from '../protocol.js';
-import { agentBlockingReason, isReservationRetained } from '../state/reservation-index.js';
+import { agentBlockingReason, hasCurrentData, isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
 import { AGENT_OBSTACLES, formatShortage } from './reservation-messages.js';
 import { putReservation, releaseReservation, requestNewOffers } from './reservations.js';
@@ -106,6 +107,7 @@ export function createReservation(
     state: 'creating',
     isSpare: true,
     isImporting: true,
+    insteadOf: state.reservations.of(appId).find((one) => one.instanceId === insteadOf)?.instanceId,
     usedUntil: NEVER_USED,
     createdAt: now.unixMs,
     incarnation: 0,
@@ -188,10 +190,11 @@ export function reserveForImport(
 
 export function finishImport(
   context: ServicesContext,
-  { appId, insteadOf, instanceId }: Request<'finish-import'>,
+  { appId, insteadOf: named, instanceId }: Request<'finish-import'>,
 ): AppChangeResult {
   const { state } = context;
   const reservation = state.reservations.get(instanceId);
+  const insteadOf = named ?? reservation?.insteadOf;
   const replaced = insteadOf === undefined || insteadOf === instanceId ? undefined : state.reservations.get(insteadOf);
   if (reservation?.appId !== appId || (replaced !== undefined && replaced.appId !== appId))
     return { type: 'unknown', what: `${appId} has no such volumes` };
@@ -206,22 +209,28 @@ export function finishImport(
   return DONE;
 }
 
-/** Makes `reservation` the first spare to be used, and `replaced` the last. */
+/** Marks `replaced` as outdated. `reservation` takes its rank if it was a usable spare, and otherwise becomes the first spare. */
 function preferReservation(
   context: ServicesContext,
   reservation: Reservation,
   replaced: Reservation | undefined,
 ): void {
   const { now, state } = context;
-  const usedUntil = Math.max(
-    now.unixMs,
-    ...state.reservations.of(reservation.appId).map((one) => (one.usedUntil ?? 0) + 1),
-  );
-  putReservation(context, { ...reservation, isImporting: undefined, usedUntil });
+  const wasSpare = replaced?.state === 'created' && replaced.isSpare === true && hasCurrentData(replaced);
+  const usedUntil = wasSpare
+    ? (replaced.usedUntil ?? 0) + 1
+    : Math.max(now.unixMs, ...state.reservations.of(reservation.appId).map((one) => (one.usedUntil ?? 0) + 1));
+  putReservation(context, {
+    ...reservation,
+    isImporting: undefined,
+    isOutdated: undefined,
+    insteadOf: undefined,
+    usedUntil,
+  });
   if (replaced === undefined) return;
   const [appEntry, waiting] = [state.appEntry(replaced.appId), state.instance(replaced.instanceId)];
   if (appEntry !== undefined && waiting !== undefined) removeInstance(context, appEntry, waiting, 'Killed');
-  putReservation(context, { ...replaced, isSpare: true, usedUntil: SUPERSEDED });
+  putReservation(context, { ...replaced, isSpare: true, isOutdated: true, usedUntil: SUPERSEDED });
 }
 
 function refuse(message: string): AppChangeResult {
