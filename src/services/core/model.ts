@@ -41,6 +41,11 @@ export interface App {
 /** Version numbers by secret name, for the secrets that a definition names without `@VERSION`. */
 export type SecretVersions = Readonly<Record<string, number>>;
 
+/** Looks up a version. It ignores inherited properties, because `constructor` is a valid name for a secret. */
+export function secretVersionIn(versions: SecretVersions | undefined, name: string): number | undefined {
+  return versions !== undefined && Object.hasOwn(versions, name) ? versions[name] : undefined;
+}
+
 export interface ChangeAuthorAndMessage {
   readonly principal?: string | undefined;
   readonly message?: string | undefined;

@@ -11,6 +11,7 @@ import type { Job, Run } from '../jobs/protocol.js';
 import type { AppSpec } from '../spec/app-spec.js';
 
 export { formatFailedCheckCause } from '../core/health/failed-check.js';
+export { describeUnavailableSecret } from '../core/secrets/secret-messages.js';
 
 interface InstanceReport extends Instance {
   readonly taskId: string;

@@ -9,11 +9,6 @@ export function restartsOnSecretChange({ rollout }: AppSpec): boolean {
   return rollout?.onSecretChange !== 'none';
 }
 
-/** Looks up a version. It ignores inherited properties, because `constructor` is a valid name for a secret. */
-export function secretVersionIn(versions: SecretVersions | undefined, name: string): number | undefined {
-  return versions !== undefined && Object.hasOwn(versions, name) ? versions[name] : undefined;
-}
-
 /** Returns the versions that a new task of the configuration requests. The master gives it the newest of any other secret. */
 export function requestedSecretVersions(
   catalog: SecretCatalogView,

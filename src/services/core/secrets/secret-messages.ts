@@ -1,6 +1,5 @@
 /** Formats the state of secrets for histories, problems and commands. Each text is a clause without a final period. */
-import type { SecretVersions } from '../model.js';
-import { secretVersionIn } from './pinned-versions.js';
+import { type SecretVersions, secretVersionIn } from '../model.js';
 import type { SecretStatus, UnavailableSecret } from './secret-status.js';
 
 /** Keeps a history message within its limit of 1,000 characters, also with the longest names. */

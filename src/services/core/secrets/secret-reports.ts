@@ -3,10 +3,10 @@ import type { SecretReference } from '../../../security/secrets/secret-rules.js'
 import type { RunSpec } from '../../jobs/job-spec.js';
 import type { Run } from '../../jobs/protocol.js';
 import { findLastHealthyVersion } from '../apps/releases.js';
-import type { App } from '../model.js';
+import { type App, secretVersionIn } from '../model.js';
 import { isRolloutHalted } from '../rollouts/rollouts.js';
 import type { ServicesView } from '../view.js';
-import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange, secretVersionIn } from './pinned-versions.js';
+import { dueSecretVersions, isSecretUpdateHeld, restartsOnSecretChange } from './pinned-versions.js';
 import { type SecretCatalogView, secretsNamedBy } from './secret-catalog.js';
 import type { SecretStatus, SecretUpdate, UnavailableSecret } from './secret-status.js';
 
