@@ -8,7 +8,7 @@ import { appDisplayName } from './app-name.js';
 
 /** Adds the state of the app's secrets to `explanation`. A secret that is the app's main problem determines the first step. */
 export function withSecretExplanation(report: AppReport, explanation: WhyExplanation): WhyExplanation {
-  const { awaitedSecret, id, problem, ready, secrets, spec, wanted } = report;
+  const { awaitedSecret, id, problem, ready, secrets, spec, state, wanted } = report;
   const name = appDisplayName(id);
   if (awaitedSecret !== undefined)
     return explainUnavailableSecret(
@@ -25,6 +25,12 @@ export function withSecretExplanation(report: AppReport, explanation: WhyExplana
   );
   if (behind === undefined) return explanation;
   const summary = `${lead} The app is behind: ${describeSecretUpdate(behind)}.`;
+  if (behind.update?.state === 'failed' && behind.version !== behind.newest && state !== 'running')
+    return {
+      summary,
+      first_step: `${explanation.first_step} If the old value no longer works, a restart takes the newest.`,
+      commands: [...(explanation.commands ?? []), sh`mesoctl app restart ${name} --force`],
+    };
   if (problem?.code !== 'secret-outdated') return { ...explanation, summary };
   return {
     summary,

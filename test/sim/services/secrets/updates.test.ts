@@ -93,6 +93,12 @@ describe('a version that was rolled back', () => {
     expect([sim.taskVersions, sim.messages, sim.update?.state]).toEqual(['1 1 1', [UPDATE, 'back'], 'failed']);
   });
 
+  it('is suggested by why if the old value does not work', () => {
+    const sim = new SecretSimulation().set('bad').put(webSpec()).run().set('good').control('abort').run();
+    expect(sim.why.commands).toContain('mesoctl app restart web --force');
+    expect(sim.change({}, { restarts: true }).run().taskVersions).toBe('2 2');
+  });
+
   it('is tried again by a restart, and superseded by the next version', () => {
     const sim = rolledBack();
     expect(sim.change({}, { restarts: true }).taskVersions).toBe('1 1 2 2');
