@@ -1,6 +1,6 @@
 /** The invariants that hold at every instant. They are checked after each step of the core and at each launch. */
 import { type App, taskIdOf } from '../../../../src/services/core/model.js';
-import type { ServicesEffect } from '../../../../src/services/core/protocol.js';
+import type { PublishedEvent, ServicesEffect } from '../../../../src/services/core/protocol.js';
 import { type Definition, definitionOf, idOf, isGood, isSameRelease, nameOfRelease } from './definitions.js';
 import type { LiveCluster, Observer, Task } from './live-cluster.js';
 import { brokenConstraint, hasCapacity, minimumReady, type ReferenceModel, Violation } from './reference-model.js';
@@ -196,7 +196,16 @@ export class Invariants implements Observer {
       throw new Violation('stop before start', `${task.id} starts before the killed ${killed.id} has ended`);
   }
 
+  /** A queued secret update starts in the step that completes a rollout, so `recordHealth` may never see it complete. */
+  #recordCompletion({ body, type }: PublishedEvent): void {
+    if (this.policy.onSecretChange !== 'restart' || type !== 'rollout_changed_event' || body.state !== 'done') return;
+    for (const [name, { instances, release }] of this.model.definitions)
+      if (!this.isSuspended && idOf(name) === body.appId && instances > 0 && isGood(release))
+        this.model.sawHealthy(name, release, false);
+  }
+
   effect(effect: ServicesEffect): void {
+    if (effect.kind === 'publish') this.#recordCompletion(effect.event);
     if (effect.kind !== 'log' || effect.message !== 'task launch timed out') return;
     const task = this.getCluster().task(String(effect.fields.task_id));
     if (task?.isPulling === true && task.wasLost !== true)

@@ -1,5 +1,6 @@
 /** What an operator expects of the one secret that all apps of a scenario share. */
 import type { App } from '../../../../src/services/core/model.js';
+import type { AppReport } from '../../../../src/services/http/reports.js';
 import { definitionOf, nameOfRelease, SECRET } from './definitions.js';
 import type { LiveCluster, Task } from './live-cluster.js';
 import { Violation } from './reference-model.js';
@@ -7,7 +8,7 @@ import type { Policy, SecretValue } from './scenario.js';
 
 export class SecretModel {
   value: SecretValue = 'good';
-  /** The secret version with which each configuration has launched tasks. */
+  /** The version that each configuration had pinned at its first launch. */
   readonly #pinned = new Map<string, number | undefined>();
   /** The app version of each automatic update since the operator's last step. */
   readonly #updates = new Map<string, string>();
@@ -38,8 +39,9 @@ export class SecretModel {
     return this.policy.onSecretChange === 'restart' && secretVersion !== this.#secrets.resolve(SECRET)?.version;
   }
 
-  /** Whether only the operator can replace the app's tasks that have a bad value. */
-  needsRestart(appId: string): boolean {
+  /** Whether only a restart by the operator gives the app the newest value, which is good. */
+  needsRestart({ id: appId, secrets = [] }: AppReport): boolean {
+    if (secrets.some(({ newest, update, version }) => update?.state === 'failed' && version !== newest)) return true;
     const cluster = this.getCluster();
     const current = cluster.world.core.view.apps.get(appId)?.lastConfigChangeAt;
     const isBad = ({ configuration, hasBadSecret }: Task) => hasBadSecret && configuration === current;
@@ -60,10 +62,10 @@ export class SecretModel {
     if (this.policy.onSecretChange === undefined) return;
     if (secretVersion === undefined) throw new Violation('secrets', `${id} is launched with an unavailable secret`);
     const key = `${appId} ${configuration}`;
-    const isCurrent = this.getCluster().world.core.view.apps.get(appId)?.lastConfigChangeAt === configuration;
+    const app = this.getCluster().world.core.view.apps.get(appId);
     if (this.policy.onSecretChange === 'restart' && !this.#pinned.has(key)) {
-      if (isCurrent) this.#pinned.set(key, secretVersion);
-      return;
+      if (app?.lastConfigChangeAt !== configuration) return;
+      this.#pinned.set(key, app.secretVersions?.[SECRET]);
     }
     const expected = this.#secrets.resolve(`${SECRET}@${this.#pinned.get(key)}`) ?? this.#secrets.resolve(SECRET);
     if (secretVersion !== expected?.version)

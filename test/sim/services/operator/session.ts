@@ -358,7 +358,7 @@ export class Session {
     const definition = assertPresent(this.#model.definitions.get(app), app);
     const { state, reason } = this.#view.rolloutOf(idOf(app)) ?? {};
     if (!isGood(definition.release) || !this.#invariants.canRun(app, definition)) return;
-    if (this.#invariants.secret.needsRestart(idOf(app))) await this.#restart(app, true);
+    if (this.#invariants.secret.needsRestart(this.#api.reports(idOf(app)).app)) await this.#restart(app, true);
     else if (state === 'awaiting' && this.#scenario.policy.canary === 'manual') await this.#promote(app);
     else if (state === 'paused' && (this.#held.has(app) || this.#scenario.policy.onFailure === 'pause')) {
       await this.#api.steer(idOf(app), 'resume');
@@ -366,8 +366,6 @@ export class Session {
       this.#lastStepMs = this.#cluster.nowMs;
     } else if (state === 'cancelled' || state === 'failed' || (state === 'blocked' && reason !== undefined))
       await this.#put(app, definition, false);
-    else if (this.#api.reports(idOf(app)).app.secrets?.[0]?.update?.state === 'failed')
-      await this.#restart(app, state === 'returning');
   }
 
   #whyUnsettled(app: AppName): string | undefined {
