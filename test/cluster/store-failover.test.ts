@@ -87,3 +87,13 @@ test("a store watch resumes after the leader is killed, and delivers each key's 
   stop.abort();
   await watching;
 });
+
+test('the store accepts writes after a power loss from which only two of three masters return', async () => {
+  const write = (key: string) => store.write([{ key, value: Buffer.from('v') }]);
+  await write('before');
+  await Promise.all(cluster.masters.map((master) => master.kill()));
+  await Promise.all(cluster.masters.slice(0, 2).map((master) => master.restart()));
+  await until('a master leads', () => leader().catch(() => undefined), { explain: () => cluster.logs() });
+  await write('after');
+  expect(await store.read(['before', 'after'])).toHaveLength(2);
+});

@@ -50,7 +50,7 @@ const HANDOVER_TIMEOUT_MS = 1_000;
 /** Fraction of the election timeout by which leases are shortened to allow for clock drift. */
 const LEASE_DRIFT = 0.1;
 /** The feature level that every release supports, assumed for members that have not announced one. */
-const FIRST_FEATURES = 1;
+const FIRST_FEATURES = 2;
 
 export class RaftNode {
   readonly #options: RaftNodeOptions;

@@ -137,3 +137,21 @@ test('rejects an operation that is too large for a log entry and applies the res
   ]);
   expect(await leader.propose([admit('huge')])).toEqual([{ ok: true }]);
 });
+
+const STORE_WRITE: registry.Operation = {
+  write_store: {
+    namespace: 'n',
+    writer: {},
+    limits: storeLimits(2 ** 20),
+    changes: [{ key: 'k', value: Buffer.from('v') }],
+  },
+};
+
+test('a master that cannot read the store is not admitted once the store is in use', async () => {
+  const leader = new SoloRegistry(temporary(), { id: 'm', ip: 16777343, port: 5050 });
+  closing.push(leader);
+  await leader.lead();
+  await leader.propose([STORE_WRITE]);
+  const { raftAddress } = await openOlderMember('m2', await leader.address(), 2).opened();
+  await expect(leader.addMember('m2', raftAddress)).rejects.toThrow("cannot read this cluster's registry");
+});

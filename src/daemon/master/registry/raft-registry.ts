@@ -20,7 +20,7 @@ import type { RegistryResult } from '../core/protocol.js';
 import { ClusterLineage } from './lineage.js';
 import { ProposalBatcher, type ProposalBatcherOptions } from './proposal-batcher.js';
 import { isLeadershipLost, type Registry, type RegistryLeadership } from './registry.js';
-import { decodeRegistryState } from './registry-codec.js';
+import { decodeRegistryState, FEATURE_LEVEL_OF_FORMAT, FIRST_RELEASE_FEATURE_LEVEL } from './registry-codec.js';
 import { ReplicatedRecords } from './replicated-records.js';
 
 export interface RaftRegistryOptions {
@@ -43,6 +43,7 @@ export type RegistryRaftMember = Pick<
   | 'readBarrier'
   | 'readState'
   | 'query'
+  | 'requireFeatures'
   | 'members'
   | 'addMember'
   | 'removeMember'
@@ -62,13 +63,18 @@ export class RaftRegistry implements Registry {
   #leadTerm = 0;
   #reportedLeadership: RegistryLeadership | undefined;
   #ensembleSize = 0;
+  #requiredFeatures = FIRST_RELEASE_FEATURE_LEVEL;
 
   constructor(options: RaftRegistryOptions) {
     this.#options = options;
     const batcherOptions: ProposalBatcherOptions = {
       clock: options.clock,
       leadTerm: () => this.#leadTerm,
-      propose: (data, features) => this.#attached.member.propose(data, features),
+      propose: async (data, features) => {
+        const committed = await this.#attached.member.propose(data, features);
+        this.#requireFeatures(features);
+        return committed;
+      },
     };
     this.#batcher = new ProposalBatcher(batcherOptions);
     this.#storeBatcher = new ProposalBatcher(batcherOptions);
@@ -170,6 +176,8 @@ export class RaftRegistry implements Registry {
     if (result?.ok === false)
       throw new MesoError('REFUSED', `cannot record this master as the leader in the registry: ${result.message}`);
     const { state } = await this.#attached.member.readState();
+    const { format = 0 } = await this.queryStore({ format: true });
+    this.#requireFeatures(FEATURE_LEVEL_OF_FORMAT[format] ?? FIRST_RELEASE_FEATURE_LEVEL);
     if (this.#leadTerm !== term) return;
     const read = decodeRegistryState(state);
     if (isRejection(read)) throw new MesoError('WORK_DIR_CORRUPT', `cannot read the registry: ${read.message}`);
@@ -179,6 +187,16 @@ export class RaftRegistry implements Registry {
       clusterId: assertPresent(clusterId, 'a leader must have a cluster id'),
       registry: read,
     });
+  }
+
+  /**
+   * Reports the feature level that the committed state needs. Without it, a restarted leader would refuse such
+   * operations while a member is down, because that member has not announced its level.
+   */
+  #requireFeatures(features: number): void {
+    if (features <= this.#requiredFeatures) return;
+    this.#requiredFeatures = features;
+    this.#attached.member.requireFeatures(features);
   }
 
   #stepDown(): void {

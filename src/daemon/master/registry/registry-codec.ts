@@ -19,6 +19,9 @@ export const ENTRY_VERSION = 1;
 export const REGISTRY_FEATURE_LEVEL = 5;
 /** The feature level that added secrets. */
 export const SECRETS_FEATURE_LEVEL = 5;
+export const FIRST_RELEASE_FEATURE_LEVEL = 2;
+/** The feature level of the first release that can open each later database format. */
+export const FEATURE_LEVEL_OF_FORMAT: Readonly<Record<number, number>> = { 4: 4, 5: SECRETS_FEATURE_LEVEL };
 /**
  * Maximum number of operations per entry. Even with large operations, an entry stays far below the log's 4 MiB limit.
  */

@@ -4,8 +4,6 @@ import type { MemberIdAndAddress } from '../../../raft/node/raft-member.js';
 import type { MasterSecurityComponents } from '../../auth/ca/secured-master.js';
 import { openRaft } from '../registry/open-raft.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
-import { SECRETS_FEATURE_LEVEL } from '../registry/registry-codec.js';
-import { hasStoredSecrets } from '../secrets/secret-records.js';
 import { formatMasterApiAddress } from '../term/identity.js';
 import type { MasterShell } from '../term/master-shell.js';
 import type { MasterComponents } from './components.js';
@@ -38,11 +36,6 @@ export async function openRegistry(
     const { links } = shell.term;
     links.closeRevoked((nodeId) => identity.revoked?.has(nodeId) !== true);
     links.announceKeys();
-  });
-  const unsubscribe = registry.records.onChange(() => {
-    if (!hasStoredSecrets(registry.records)) return;
-    member.requireFeatures(SECRETS_FEATURE_LEVEL);
-    unsubscribe();
   });
   registry.attach(member, shell);
   const opened = await member.opened();

@@ -141,6 +141,7 @@ export class SimulatedMaster {
         await this.#cluster.pause(5);
         return this.#machine.query(data);
       },
+      requireFeatures: () => undefined,
       members: unasked,
       addMember: unasked,
       removeMember: unasked,
