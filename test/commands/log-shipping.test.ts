@@ -1,6 +1,6 @@
 /** Deploys the recipe of docs/logs.md with a real rsyslog, and checks what its collector receives. */
 import { once } from 'node:events';
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -24,6 +24,8 @@ const collector = createServer((socket) => {
 let cluster: Cluster;
 
 beforeAll(async () => {
+  // An unprivileged task waits for files in this directory.
+  chmodSync(dir, 0o755);
   await once(collector.listen(0, '127.0.0.1'), 'listening');
   cluster = await startCluster({
     agents: 1,
