@@ -301,6 +301,8 @@ export interface AgentUpdate {
   readonly agentId: string;
   /** The configuration that the agent gets. The update is void once the app has another one. */
   readonly version: string;
+  /** Whether the update has stopped a task there. Only then is the update to blame if the new instance does not fit. */
+  readonly replacesTask: boolean;
 }
 
 export type DeploymentAction = 'StartApplication' | 'StopApplication' | 'ScaleApplication' | 'RestartApplication';

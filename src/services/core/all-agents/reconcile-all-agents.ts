@@ -131,7 +131,7 @@ function startOfferTimeout(context: ServicesContext, appEntry: AppEntry, waiting
 }
 
 /** The states of an agent whose update has begun, but has not finished. */
-const UNFINISHED: readonly SlotState[] = ['pending', 'full', 'broken', 'unconfirmed'];
+const UNFINISHED: readonly SlotState[] = ['pending', 'broken', 'unconfirmed'];
 
 /** Ends the update of the current agent if it has finished, and begins that of the next one. */
 function advanceUpdate(context: ServicesContext, appEntry: AppEntry, slots: AgentSlots, plan: SlotPlan): void {
@@ -139,16 +139,18 @@ function advanceUpdate(context: ServicesContext, appEntry: AppEntry, slots: Agen
   const { broken, excluded, full, outdated, pending } = slots.byState;
   slots.blocker = isClusterKnown(state) ? undefined : 'the scheduler has not received the list of agents';
   if (slots.blocker !== undefined) return;
-  const current = appEntry.agentUpdate?.version === plan.target ? appEntry.agentUpdate.agentId : undefined;
-  if (current !== undefined && UNFINISHED.some((name) => slots.byState[name].has(current))) {
-    if (full.has(current)) slots.blocker = `the new instance does not fit on ${state.agents.get(current)?.host}`;
-    return;
+  if (appEntry.agentUpdate?.version === plan.target) {
+    const { agentId, replacesTask } = appEntry.agentUpdate;
+    if (replacesTask && full.has(agentId))
+      slots.blocker = `the new instance does not fit on ${state.agents.get(agentId)?.host}`;
+    if (slots.blocker !== undefined || UNFINISHED.some((name) => slots.byState[name].has(agentId))) return;
   }
   let [next] = plan.isHeld || pending.size > 0 ? [] : ([broken, outdated, excluded].find(({ size }) => size > 0) ?? []);
   if (next !== undefined) slots.blocker = findUpdateBlocker(state, appEntry, slots, next);
   if (slots.blocker !== undefined) next = undefined;
   if (next === undefined && appEntry.agentUpdate === undefined) return;
-  appEntry.agentUpdate = next === undefined ? undefined : { agentId: next, version: plan.target };
+  const replacesTask = next !== undefined && slots.instancesOn(next).some(({ phase }) => phase !== 'waiting');
+  appEntry.agentUpdate = next === undefined ? undefined : { agentId: next, version: plan.target, replacesTask };
   appEntry.progress.reset();
   storeApp(context, appEntry);
   if (next !== undefined) slots.dirty.add(next);

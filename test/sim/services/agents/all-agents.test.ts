@@ -156,6 +156,14 @@ describe('updates', () => {
     expect([cluster.layoutOf(ID), cluster.view.rolloutOf(ID)]).toEqual(['n4:v2', undefined]);
   });
 
+  it('updates past an agent that filled up while its instance was in backoff', async () => {
+    const cluster = await deployed();
+    await cluster.put('/big', ON_N4);
+    cluster.crash(cluster.taskOn(ID, 'n4'));
+    await cluster.put(ID, NEXT);
+    expect([cluster.layoutOf(ID), cluster.view.rolloutOf(ID)]).toEqual(['n1:v2 n2:v2 n3:v2', undefined]);
+  });
+
   it('launches only the new version when one change sets both the version and all', async () => {
     const cluster = await deployed({ instances: 1 });
     await cluster.put(ID, { ...NEXT, instances: 'all' });
