@@ -40,7 +40,7 @@ files.mode: Octal permission bits with a leading zero. The default is `0400` for
 
 # Resources and placement
 instances: The number of instances, or `all` for [one on each agent](docs/services.md#one-instance-on-each-agent). If you omit it, an existing app keeps its count.
-allAgents: 'The stored form of `instances: all`, which `app show --json` prints.'
+allAgents: "The stored form of `instances: all`, which `app show --json` prints."
 cpus: The number of CPUs, which can be fractional.
 mem: Memory, in MB or with a unit, such as `256M`.
 disk: Disk space of the sandbox, in MB or with a unit.
