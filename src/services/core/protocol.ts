@@ -7,6 +7,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import type { RunSpec } from '../jobs/job-spec.js';
 import type { JobEffect, JobEvent, JobRecord } from '../jobs/protocol.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
+import type { FieldPath, SpecErrors } from '../spec/spec-errors.js';
 import type { AppEvent } from './events/app-event.js';
 import type { EndedTask } from './instances/ended-tasks.js';
 import type {
@@ -149,6 +150,8 @@ export interface ProbeResult {
  * result is `stale` and the caller recomputes the change.
  */
 export interface AppChange {
+  /** Position of the definition in a group update, which prefixes the paths of its errors. */
+  readonly at?: FieldPath | undefined;
   readonly id: string;
   readonly spec: AppSpec | null;
   readonly basedOn: string | null;
@@ -234,7 +237,13 @@ export type AppChangeResult =
   | { readonly type: 'locked'; readonly deployments: readonly string[] }
   | { readonly type: 'unknown'; readonly what: string }
   /** A validation that needs the core's state failed, such as exhausted service ports or a dependency cycle. */
-  | { readonly type: 'refused'; readonly status: 403 | 409 | 422; readonly message: string };
+  | {
+      readonly type: 'refused';
+      readonly status: 403 | 409 | 422;
+      readonly message: string;
+      /** The invalid fields, if the cause is in a definition. */
+      readonly errors?: SpecErrors | undefined;
+    };
 
 /* ---------------------------------------------------------------- effects */
 

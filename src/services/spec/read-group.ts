@@ -37,6 +37,8 @@ export type GroupUpdate =
       readonly kind: 'tree';
       readonly apps: ReadonlyMap<string, AppSpec | null>;
       readonly groups: ReadonlyMap<string, GroupSettings | null>;
+      /** Position of each app's definition in the request. */
+      readonly paths?: ReadonlyMap<string, FieldPath>;
     }
   /** A rollback to the given version. */
   | { readonly kind: 'version'; readonly version: string };
@@ -86,6 +88,7 @@ class TreeReader {
   readonly #isSentBack: boolean;
   readonly #apps = new Map<string, AppSpec | null>();
   readonly #groups = new Map<string, GroupSettings | null>();
+  readonly #paths = new Map<string, FieldPath>();
   /** The member ids that the request lists, by parent group. */
   readonly #appsOf = new Map<string, ReadonlySet<string>>();
   readonly #groupsOf = new Map<string, ReadonlySet<string>>();
@@ -105,7 +108,7 @@ class TreeReader {
       if (spec !== null && withApps.has(id))
         this.#ruleErrors.push({ at: ['apps'], why: `${id} is a group and cannot also be an app` });
     if (this.#ruleErrors.length > 0) return new SpecErrors('rule', this.#ruleErrors);
-    return { kind: 'tree', apps: this.#apps, groups: this.#groups };
+    return { kind: 'tree', apps: this.#apps, groups: this.#groups, paths: this.#paths };
   }
 
   scale(id: string, factor: number): void {
@@ -201,6 +204,7 @@ class TreeReader {
         this.#ruleErrors.push({ at: [...path, 'id'], why: `${app.id} is defined twice` });
       named.add(app.id);
       this.#apps.set(app.id, app);
+      this.#paths.set(app.id, path);
     }
     this.#appsOf.set(id, named);
   }

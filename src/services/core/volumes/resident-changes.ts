@@ -6,6 +6,7 @@
 import type { AppSpec } from '../../spec/app-spec.js';
 import { persistentVolumesOf } from '../../spec/app-traits.js';
 import { validateResidentChange } from '../../spec/rules/resident-rules.js';
+import { SpecErrors } from '../../spec/spec-errors.js';
 import type { AppChange, AppChangeResult } from '../protocol.js';
 import { isReservationRetained } from '../state/reservation-index.js';
 import type { ServicesState } from '../state/services-state.js';
@@ -17,7 +18,7 @@ const MOVE_DATA = 'move the data to a new app with "mesoctl volume export" and "
 /** Returns the refusal, if any. Request validation skips rollbacks and apps that are being deleted, so its rules are repeated. */
 export function validateResidentAppChange(
   state: ServicesState,
-  { id, isRollback, restores, spec }: AppChange,
+  { at = [], id, isRollback, restores, spec }: AppChange,
 ): AppChangeResult | undefined {
   const before = state.apps.get(id);
   if (before === undefined || spec === null) return undefined;
@@ -27,10 +28,13 @@ export function validateResidentAppChange(
   const volumes = isRollback === true || restores !== undefined ? [] : persistentVolumesOf(before.spec);
   const why = conflict ?? volumes.map((volume) => validateVolumeChange(state, spec, volume)).find(Boolean);
   if (why === undefined) return undefined;
-  if (!before.isDeleting)
-    return { type: 'refused', status: conflict === undefined ? 422 : 409, message: `${id}: ${why}` };
-  const message = `${id} is still being deleted, and its reservations do not match the new definition: wait until the deletion has finished`;
-  return { type: 'refused', status: 409, message };
+  const message = before.isDeleting
+    ? `${id} is still being deleted, and its reservations do not match the new definition: wait until the deletion has finished`
+    : `${id}: ${why}`;
+  if (before.isDeleting || conflict !== undefined) return { type: 'refused', status: 409, message };
+  const field = spec.pod === undefined ? ['container', 'volumes'] : ['volumes'];
+  const errors = new SpecErrors('rule', [{ at: [...at, ...field], why: message }]);
+  return { type: 'refused', status: 422, message, errors };
 }
 
 function findVolumeBeingDeleted({ reservations }: ServicesState, spec: AppSpec): string | undefined {

@@ -61,7 +61,9 @@ export function replyToChangeResult(answer: FinalChangeResult): Reply {
     case 'unknown':
       return new ErrorReply(404, answer.what);
     case 'refused':
-      return new ErrorReply(answer.status, answer.message);
+      return new ErrorReply(answer.status, answer.errors?.message ?? answer.message, {
+        details: answer.errors?.details,
+      });
   }
 }
 

@@ -173,7 +173,13 @@ function changeOf(request: ApiRequest, view: ServicesView, tree: Tree): AppsChan
   const changes: AppChange[] = [];
   for (const [id, spec] of apps) {
     const before = view.apps.get(id);
-    changes.push({ id, spec, basedOn: before?.version ?? null, isRollback: tree.restored && true });
+    changes.push({
+      id,
+      spec,
+      basedOn: before?.version ?? null,
+      isRollback: tree.restored && true,
+      at: tree.paths?.get(id),
+    });
   }
   const notes = Array.from(groups, ([id, note]): Omit<Group, 'version'> | { id: string; isGone: true } =>
     note === null

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest';
 import { explainResizeWait } from '../../../../src/cli/app/explain-resize.js';
 import { serviceProblemList } from '../../../../src/views/fields/health/problems.js';
-import { startSimulatedPort, WEB } from './simulated-port.js';
+import { POD, startSimulatedPort, WEB } from './simulated-port.js';
 
 function withVolumes(sizes: Readonly<Record<string, number>>) {
   const volumes = Object.entries(sizes).map(([containerPath, size]) => ({
@@ -31,7 +31,7 @@ it.each(['/v2/apps/shop/db', '/v2/groups/shop'])(
     const { get, put, show, version } = await startDatabase();
     await put({ mem: 512, ...withVolumes({ data: 200, log: 50 }) });
     const shrunk = await put(withVolumes({ data: 100, log: 50 }));
-    expect([shrunk.status, shrunk.json.message]).toEqual([422, expect.stringContaining('cannot shrink')]);
+    expect([shrunk.status, shrunk.json.details[0].errors[0]]).toEqual([422, expect.stringContaining('cannot shrink')]);
 
     expect((await put({ version }, path)).status).toBe(200);
     const { reservations, spec, state } = await show();
@@ -56,4 +56,29 @@ it('explains what a blocked resize lacks on which agent', async () => {
     ),
     commands: ['mesoctl agent show a1', 'mesoctl app abort shop/db'],
   });
+});
+
+it.each<[string, (app: object) => object, string]>([
+  ['/v2/apps/shop/db', (app) => app, '/container/volumes'],
+  ['/v2/apps', (app) => [app], '/container/volumes'],
+  ['/mesoctl/v1/dry-run/apps', (app) => [app], '/container/volumes'],
+  ['/v2/groups/shop?dryRun=true', (app) => ({ apps: [WEB, app] }), '/apps(1)/container/volumes'],
+  ['/v2/groups', (app) => ({ groups: [{ id: 'shop', apps: [app] }] }), '/groups(0)/apps(0)/container/volumes'],
+])('names the field when PUT %s would shrink or remove a volume', async (route, bodyOf, path) => {
+  const { put } = await startDatabase();
+  for (const sizes of [{ data: 50 }, { other: 100 }])
+    expect(await put(bodyOf({ ...WEB, id: '/shop/db', ...withVolumes(sizes) }), route)).toMatchObject({
+      status: 422,
+      json: { message: 'Object is not valid', details: [{ path, errors: [expect.stringContaining('volume "data"')] }] },
+    });
+});
+
+it('names the field when the volume of a pod would shrink', async () => {
+  const { ask, world } = await startSimulatedPort();
+  const containers = [{ ...POD.containers[0], volumeMounts: [{ name: 'data', mountPath: 'data' }] }];
+  const podOf = (size: number) => ({ ...POD, containers, volumes: [{ name: 'data', persistent: { size } }] });
+  await ask('POST', '/v2/pods', podOf(100));
+  world.advance(60_000);
+  const response = await ask('PUT', '/v2/pods/shop/pod', podOf(50));
+  expect(response).toMatchObject({ status: 422, json: { details: [{ path: '/volumes' }] } });
 });
