@@ -77,15 +77,16 @@ async function handOverToApp(
   const readRows = async () =>
     (await catalog.ofApp(appId)).filter((one) => one.instanceId === instanceId && one.state !== 'orphaned');
   const others = (await readRows()).filter(({ id }) => id !== row.id).map(({ path }) => path);
-  if (others.length > 0 && !finish)
+  const isPartial = others.length > 0 && !finish;
+  const request = { instanceId, insteadOf: replaced?.instanceId, volume: row.name, isPartial };
+  await catalog.callServices((services, signal) => services.finishImport(appId, request, signal));
+  if (isPartial)
     return {
       row,
       messages: [
         `The move is not finished: the instance also has ${others.join(', ')}. Add --finish to the last import.`,
       ],
     };
-  const request = { instanceId, insteadOf: replaced?.instanceId };
-  await catalog.callServices((services, signal) => services.finishImport(appId, request, signal));
   const messages = [`The instance is now ${instanceReference(row)}, and starts on ${row.host} with this data.`];
   if (replaced !== undefined && replaced.state !== 'lost')
     messages.push(

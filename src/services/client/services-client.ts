@@ -236,13 +236,21 @@ export class ServicesClient {
     return (response as { readonly instanceId: string }).instanceId;
   }
 
-  /** Makes the app use the volumes of `instanceId` next, and those of `insteadOf` last. */
+  /** Records that `volume` was imported. Unless `isPartial` is set, the volumes of `instanceId` then replace those of `insteadOf`. */
   async finishImport(
     id: string,
-    json: { readonly instanceId: string; readonly insteadOf: string | undefined },
+    {
+      isPartial,
+      ...json
+    }: {
+      readonly instanceId: string;
+      readonly insteadOf: string | undefined;
+      readonly volume: string;
+      readonly isPartial: boolean;
+    },
     signal: AbortSignal,
   ): Promise<void> {
-    await this.#request({ path: `/mesoctl/v1/volumes/imports${pathOf(id)}`, json }, signal);
+    await this.#request({ path: `/mesoctl/v1/volumes/imports${pathOf(id)}?partial=${isPartial}`, json }, signal);
   }
 
   /** Deletes an orphaned reservation, or one orphaned volume of an instance that still exists. */

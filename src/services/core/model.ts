@@ -195,6 +195,8 @@ export interface Reservation {
   readonly isImporting?: true | undefined;
   /** The instance whose data an unfinished import is moving here. */
   readonly insteadOf?: string | undefined;
+  /** Names of the volumes that an unfinished import has filled so far. */
+  readonly importedVolumes?: readonly string[] | undefined;
   /** True once the data has moved to another reservation. No task starts here until an import replaces it. */
   readonly isOutdated?: true | undefined;
   /** True for a deleted orphan. Its deletion applies only to the agent that the operator named. */

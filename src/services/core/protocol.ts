@@ -220,6 +220,10 @@ export type ServicesChange =
       readonly appId: string;
       readonly instanceId: string;
       readonly insteadOf?: string | undefined;
+      /** Name of the volume that was filled. Undefined declares that all volumes are complete. */
+      readonly volume?: string | undefined;
+      /** If true, only records `volume`, because more volumes follow. */
+      readonly isPartial?: boolean | undefined;
     }
   | { readonly type: 'evacuate'; readonly agentId: string; readonly action: EvacuationAction }
   | { readonly type: 'reset-delay'; readonly appId: string }

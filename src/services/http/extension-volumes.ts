@@ -83,10 +83,11 @@ export async function createReservation(request: ApiRequest, id: string): Promis
 }
 
 export async function finishImport(request: ApiRequest, id: string): Promise<Reply> {
-  const fields = await readStrings(request, 'instanceId', 'insteadOf');
+  const fields = await readStrings(request, 'instanceId', 'insteadOf', 'volume');
   if (isErrorReply(fields)) return fields;
-  const [instanceId, insteadOf] = fields;
-  return changeApp(request, { type: 'finish-import', appId: absoluteId(id), instanceId, insteadOf });
+  const [instanceId, insteadOf, volume] = fields;
+  const isPartial = request.flag('partial');
+  return changeApp(request, { type: 'finish-import', appId: absoluteId(id), instanceId, insteadOf, volume, isPartial });
 }
 
 export function deleteOrphan(request: ApiRequest, agentId: string, instanceId: string): Promise<Reply> {
@@ -114,13 +115,17 @@ function changeApp(request: ApiRequest, planned: ServicesChange & { readonly app
 async function readStrings(
   request: ApiRequest,
   required: string,
-  optional: string,
-): Promise<readonly [string, string | undefined] | ErrorReply> {
+  ...optional: readonly string[]
+): Promise<readonly [string, ...(string | undefined)[]] | ErrorReply> {
   const fields = await request.readFields();
   if (isErrorReply(fields)) return fields;
-  const [first, second] = [fields[required], fields[optional]];
+  const first = fields[required];
   if (typeof first !== 'string') return new ErrorReply(422, `"${required}" must be a string`);
-  return second === undefined || typeof second === 'string'
-    ? [first, second]
-    : new ErrorReply(422, `"${optional}" must be a string`);
+  const others: (string | undefined)[] = [];
+  for (const name of optional) {
+    const value = fields[name];
+    if (value !== undefined && typeof value !== 'string') return new ErrorReply(422, `"${name}" must be a string`);
+    others.push(value);
+  }
+  return [first, ...others];
 }

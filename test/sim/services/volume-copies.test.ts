@@ -97,3 +97,23 @@ it('resumes on the latest data after an older spare has moved', () => {
   scale(1);
   expect(hosts()).toEqual(['a1']);
 });
+
+it('finishes a move only after every volume was imported, across a failover and into an old copy', () => {
+  const { converge, idOn, prepareMove, request, scale, sim } = startDatabase();
+  scale(0, { volumes: { data: 100, wal: 10 } });
+  prepareMove('a1', 'a2');
+  const outdated = () => sim.core.view.reservationsOf('/db').find(({ isOutdated }) => isOutdated)?.place.host;
+  for (const [from, to] of [
+    ['a1', 'a2'],
+    ['a2', 'a1'],
+    ['a1', 'a2'],
+  ] as const) {
+    const finish = { type: 'finish-import', appId: '/db', instanceId: idOn(to), insteadOf: idOn(from) } as const;
+    request({ ...finish, volume: 'wal' });
+    expect(outdated()).not.toBe(from);
+    sim.restart();
+    converge();
+    request({ ...finish, volume: 'data' });
+    expect(outdated()).toBe(from);
+  }
+});

@@ -12,7 +12,7 @@ import { buildReserveOperations, placedVolumesOf } from '../../placement/reserve
 import { takeShortfall } from '../../placement/resize-operations.js';
 import { agentSuitsProfile, resourceProfileOf } from '../../placement/resource-profile.js';
 import type { AppSpec } from '../../spec/app-spec.js';
-import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import type { ServicesContext } from '../context.js';
 import { formatInstanceId, uuidOf } from '../instances/instance-id.js';
 import { removeInstance } from '../instances/instances.js';
@@ -190,7 +190,7 @@ export function reserveForImport(
 
 export function finishImport(
   context: ServicesContext,
-  { appId, insteadOf: named, instanceId }: Request<'finish-import'>,
+  { appId, insteadOf: named, instanceId, isPartial, volume }: Request<'finish-import'>,
 ): AppChangeResult {
   const { state } = context;
   const reservation = state.reservations.get(instanceId);
@@ -200,6 +200,12 @@ export function finishImport(
     return { type: 'unknown', what: `${appId} has no such volumes` };
   if (reservation.state !== 'created')
     return refuse(`cannot import into the volumes of ${instanceId}: their state is ${reservation.state}`);
+  const missing = volume === undefined ? [] : recordImportedVolume(context, reservation, volume);
+  if (isPartial === true) return DONE;
+  if (missing.length > 0)
+    return refuse(
+      `imported ${volume}, but cannot finish the move of ${appId}: nothing was imported into ${missing.join(', ')}. Import every volume, and add --finish to the last import`,
+    );
   if (replaced !== undefined && (state.instance(replaced.instanceId)?.phase ?? 'waiting') !== 'waiting')
     return refuse(
       `cannot finish the import: a task of ${replaced.instanceId} may be using its volumes. Scale ${appId} to 0 first`,
@@ -207,6 +213,16 @@ export function finishImport(
   preferReservation(context, reservation, replaced);
   requestNewOffers(context, appId);
   return DONE;
+}
+
+/** Stores the progress of an import. Returns the names of the app's volumes that are still empty or outdated. */
+function recordImportedVolume(context: ServicesContext, reservation: Reservation, volume: string): readonly string[] {
+  const spec = context.state.apps.get(reservation.appId)?.spec;
+  if (spec === undefined || hasCurrentData(reservation)) return [];
+  const names = persistentVolumesOf(spec).map(({ containerPath }) => containerPath);
+  const importedVolumes = names.filter((name) => name === volume || reservation.importedVolumes?.includes(name));
+  putReservation(context, { ...reservation, importedVolumes });
+  return names.filter((name) => !importedVolumes.includes(name));
 }
 
 /** Marks `replaced` as outdated. `reservation` takes its rank if it was a usable spare, and otherwise becomes the first spare. */
@@ -225,6 +241,7 @@ function preferReservation(
     isImporting: undefined,
     isOutdated: undefined,
     insteadOf: undefined,
+    importedVolumes: undefined,
     usedUntil,
   });
   if (replaced === undefined) return;

@@ -13,8 +13,8 @@ function withVolumes(sizes: Readonly<Record<string, number>>) {
   return { container: { type: 'MESOS', volumes } };
 }
 
-async function startDatabase() {
-  const port = await startSimulatedPort();
+async function startDatabase(cluster?: Parameters<typeof startSimulatedPort>[0]) {
+  const port = await startSimulatedPort(cluster);
   const put = async (body: object, path = '/v2/apps/shop/db') => {
     const response = await port.ask('PUT', path, body);
     port.world.advance(60_000);
@@ -22,7 +22,7 @@ async function startDatabase() {
     return response;
   };
   const { version } = (await put({ ...WEB, id: '/shop/db', ...withVolumes({ data: 100 }) })).json;
-  return { get: port.get, put, version, show: () => port.get('/mesoctl/v1/apps/shop/db') };
+  return { ...port, put, version, show: () => port.get('/mesoctl/v1/apps/shop/db') };
 }
 
 it.each(['/v2/apps/shop/db', '/v2/groups/shop'])(
@@ -81,4 +81,16 @@ it('names the field when the volume of a pod would shrink', async () => {
   world.advance(60_000);
   const response = await ask('PUT', '/v2/pods/shop/pod', podOf(50));
   expect(response).toMatchObject({ status: 422, json: { details: [{ path: '/volumes' }] } });
+});
+
+it('names the volumes that an import still lacks', async () => {
+  const { ask, put, world } = await startDatabase();
+  await put({ instances: 0, ...withVolumes({ data: 100, log: 10, wal: 10 }) });
+  const { instanceId } = (await ask('POST', '/mesoctl/v1/volumes/reservations/shop/db', { agentId: 'a1' })).json;
+  world.advance(60_000);
+  const finish = (volume: string, query = '') =>
+    ask('POST', `/mesoctl/v1/volumes/imports/shop/db${query}`, { instanceId, volume });
+  expect((await finish('data', '?partial=true')).status).toBe(200);
+  expect(await finish('wal')).toMatchObject({ status: 409, json: { message: expect.stringContaining('into log.') } });
+  expect((await finish('log')).status).toBe(200);
 });
