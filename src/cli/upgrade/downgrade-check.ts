@@ -4,6 +4,7 @@
  */
 import { isBuildOf } from '../../base/release.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
+import type { UsedFeaturesReport } from '../../services/http/reports.js';
 import type * as api from '../../wire/gen/mesoctl-api.js';
 import {
   agentGroupsMatchingVersion,
@@ -64,15 +65,24 @@ export function checkMasterDowngrade(cluster: ClusterReleases, { own, target }: 
   const { definitions } = cluster;
   if (definitions === 'unknown' && registry?.contents.includes('STORE') === true)
     return unknown(to, 'no services scheduler reports which features the apps and jobs use');
-  if (typeof definitions === 'object' && definitions.features.length > 0) {
-    const examples = definitions.examples.join(', ');
-    const reason = `stored versions of apps or jobs${examples && ` (${examples})`} use ${definitions.features.join(' and ')}, which ${to} does not support`;
-    return { to, isPossible: false, isPermanent: false, reason };
-  }
+  const reasons = typeof definitions === 'object' ? [...describeUnsupportedUses(definitions, to)] : [];
+  if (reasons.length > 0) return { to, isPossible: false, isPermanent: false, reason: reasons.join('; ') };
   const writes = storageFormatsForVersion(target, own)?.registry;
   if (writes !== undefined && writes <= reads) return { to, isPossible: true, isPermanent: true, reason: SAME_FORMAT };
   const what = (writes === undefined ? undefined : UNREADABLE_CONTENTS[reads]) ?? 'data in a newer format';
   return { to, isPossible: true, isPermanent: false, reason: `until the registry contains ${what}` };
+}
+
+function* describeUnsupportedUses(
+  { examples, features, volumeStates }: UsedFeaturesReport,
+  to: string,
+): Iterable<string> {
+  const ids = examples.join(', ');
+  if (features.length > 0)
+    yield `stored versions of apps or jobs${ids && ` (${ids})`} use ${features.join(' and ')}, which ${to} does not support`;
+  if (volumeStates === undefined) return;
+  const risks = volumeStates.map((state) => `${state === 'orphaned' ? 'destroy' : 'start tasks on'} ${state} volumes`);
+  yield `${to} could ${risks.join(' and ')}: find them with "mesoctl volume list", and delete them or finish their import`;
 }
 
 export function checkAgentDowngrade(cluster: ClusterReleases, { own, target }: OwnAndTargetVersions): DowngradeCheck {

@@ -1,4 +1,6 @@
-/** Reports which features of definitions (`spec/definition-features.ts`) are stored, for `upgrade check`. */
+/** Reports which features of definitions (`spec/definition-features.ts`) and which new volume states are in use, for `upgrade check`. */
+import { needsUnreserve } from '../core/state/reservation-index.js';
+import type { ServicesView } from '../core/view.js';
 import type { RunSpec } from '../jobs/job-spec.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { newFeaturesOfApp, newFeaturesOfJob } from '../spec/definition-features.js';
@@ -27,5 +29,20 @@ export async function listUsedFeatures({ permissions, services: { jobs, view } }
   await forEachInTimeSlices(jobs.jobs.values(), (job) => {
     for (const { spec } of [job, ...jobs.runsOf(job.spec.id)]) add(spec.id, spec.run, newFeaturesOfJob(spec.run));
   });
-  return jsonReply({ features: [...features], examples: [...examples] } satisfies UsedFeaturesReport);
+  return jsonReply({
+    features: [...features],
+    examples: [...examples],
+    volumeStates: newVolumeStatesOf(view),
+  } satisfies UsedFeaturesReport);
+}
+
+function newVolumeStatesOf(view: ServicesView): UsedFeaturesReport['volumeStates'] {
+  // A lost reservation counts, because it becomes a spare if its disk returns.
+  const reservations = [...view.allReservations()].filter((one) => !needsUnreserve(one));
+  const states = [
+    reservations.some(({ isImporting }) => isImporting) && ('importing' as const),
+    reservations.some(({ isOutdated }) => isOutdated) && ('outdated' as const),
+    view.orphans().length > 0 && ('orphaned' as const),
+  ].filter((state) => state !== false);
+  return states.length > 0 ? states : undefined;
 }

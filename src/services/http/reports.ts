@@ -86,6 +86,8 @@ export interface UsedFeaturesReport {
   readonly features: readonly string[];
   /** Ids of a few apps and jobs that use them and that the caller may see. */
   readonly examples: readonly string[];
+  /** States of existing volumes that earlier releases do not know. Absent if there are none. */
+  readonly volumeStates?: readonly ('importing' | 'orphaned' | 'outdated')[] | undefined;
 }
 
 /** Response of GET /mesoctl/v1/evacuations/AGENT_ID: the instances and job runs on that agent. */

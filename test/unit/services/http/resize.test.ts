@@ -1,6 +1,8 @@
 /** Resizing an app with persistent volumes through the real routes and core. */
 import { expect, it } from 'vitest';
 import { explainResizeWait } from '../../../../src/cli/app/explain-resize.js';
+import type { ClusterReleases } from '../../../../src/cli/upgrade/cluster-releases.js';
+import { checkMasterDowngrade } from '../../../../src/cli/upgrade/downgrade-check.js';
 import { serviceProblemList } from '../../../../src/views/fields/health/problems.js';
 import { POD, startSimulatedPort, WEB } from './simulated-port.js';
 
@@ -93,4 +95,42 @@ it('names the volumes that an import still lacks', async () => {
   expect((await finish('data', '?partial=true')).status).toBe(200);
   expect(await finish('wal')).toMatchObject({ status: 409, json: { message: expect.stringContaining('into log.') } });
   expect((await finish('log')).status).toBe(200);
+});
+
+it('refuses an import into new volumes while a master runs an earlier release', async () => {
+  const master = { name: 'm2', features: 4 };
+  const { ask, show } = await startDatabase({
+    listMasters: async () => [master],
+    agentLacksSecretSupport: () => false,
+  });
+  const reserve = () => ask('POST', '/mesoctl/v1/volumes/reservations/shop/db', { agentId: 'a1' });
+  expect(await reserve()).toMatchObject({ status: 409, json: { message: expect.stringContaining('master m2') } });
+  expect((await show()).reservations).toHaveLength(1);
+  master.features = 5;
+  expect((await reserve()).status).toBe(200);
+});
+
+it('reports importing, outdated and orphaned volumes before a downgrade', async () => {
+  const { ask, get, put, show, version, world } = await startDatabase();
+  const check = async () => {
+    const definitions = await get('/mesoctl/v1/features/used');
+    const cluster = {
+      masters: [{ member: { version: '0.2.0' } }],
+      registry: { format: 4, contents: ['STORE'] },
+      definitions,
+    };
+    return checkMasterDowngrade(cluster as unknown as ClusterReleases, { own: '0.2.0', target: '0.2.0+3091195' });
+  };
+  const refusal = (text: string) => ({ isPossible: false, reason: expect.stringContaining(text) });
+  await put({ instances: 0 });
+  expect((await check()).isPossible).toBe(true);
+  const move = { agentId: 'a1', insteadOf: (await show()).reservations[0].instanceId };
+  const { instanceId } = (await ask('POST', '/mesoctl/v1/volumes/reservations/shop/db', move)).json;
+  world.advance(60_000);
+  expect(await check()).toMatchObject(refusal('could start tasks on importing volumes:'));
+  await ask('POST', '/mesoctl/v1/volumes/imports/shop/db', { instanceId, volume: 'data' });
+  expect(await check()).toMatchObject(refusal('could start tasks on outdated volumes:'));
+  await put({ instances: 1, ...withVolumes({ data: 100, log: 50 }) });
+  await put({ version });
+  expect(await check()).toMatchObject(refusal('destroy orphaned volumes'));
 });
