@@ -81,6 +81,20 @@ describe('the secret flags', () => {
     expect(plan?.spec).toEqual(expect.objectContaining({ env, files, secrets, container }));
   });
 
+  test.each<[TaskSecretFlags, Omit<AppEditInput, 'words'>]>([
+    [{ secret: ['A=gone'] }, { secret: ['A-'] }],
+    [{ secret: ['A=gone'] }, { secret: ['A=fine'] }],
+    [{ secret: ['A=gone'] }, { env: ['A=plain'] }],
+    [{ 'secret-file': ['key=gone'] }, { 'secret-file': ['key-'] }],
+    [{ 'pull-secret': 'gone' }, { 'pull-secret': 'fine' }],
+  ])('repair the missing secret of %j with %j', async (broken, repair) => {
+    const fine = { name: 'fine', roles: ['*'], version: 1, versions: [{ version: 1, created_at: 0 }] };
+    const check = (spec: AppSpec) =>
+      requireUsableSecrets([{ spec }], { client: { listSecrets: async () => [fine] }, timeoutMs: 60_000 });
+    await expect(check(run(broken))).rejects.toThrow('no secret gone');
+    await expect(check(set(run(broken), repair))).resolves.toBeUndefined();
+  });
+
   test('add and remove secrets of an app, and keep the mode of a file that is set again', () => {
     expect(set(run({}), SET)).toEqual(run(SET));
     expect(set(run(SET), { 'secret-file': ['key=b@2'] })).toEqual(run(SET));

@@ -134,3 +134,16 @@ it('reports importing, outdated and orphaned volumes before a downgrade', async 
   await put({ version });
   expect(await check()).toMatchObject(refusal('destroy orphaned volumes'));
 });
+
+it('scales an app whose secret is missing', async () => {
+  const { ask, get } = await startSimulatedPort();
+  await ask('POST', '/v2/apps', {
+    ...WEB,
+    instances: 0,
+    env: { A: { secret: 'a' } },
+    secrets: { a: { source: 'gone' } },
+  });
+  expect((await ask('PUT', '/v2/apps/shop/web', { instances: 2 })).status).toBe(200);
+  expect((await ask('PUT', '/v2/apps/shop/web?force=true', { instances: 0 })).status).toBe(200);
+  expect((await get('/mesoctl/v1/apps/shop/web')).state).toBe('suspended');
+});
