@@ -3,12 +3,10 @@
 import { MesoError } from '../../base/error.js';
 import { parseMegabytes } from '../../base/text/size.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
-import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { definedImageOptionKeys, withImageOptions } from '../../services/spec/images/image-options.js';
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { type ImageInput, parseImageOptions } from '../launch/request/image-request.js';
 import { parseEnvironment } from '../launch/request/task-request.js';
-import { parseVolumeName } from '../launch/request/task-volume.js';
 import { parseCpus } from '../launch/task-resources.js';
 import { withAppSecrets } from '../secret/secret-edit.js';
 import { loadSecretInput, type TaskSecretFlags } from '../secret/secret-input.js';
@@ -106,12 +104,6 @@ function editContainer({ container }: AppSpec, input: AppEditInput) {
   const options = parseImageOptions(input, image !== undefined);
   const parameters = withImageOptions(container?.docker?.parameters ?? [], options);
   const existing = container?.volumes ?? [];
-  const names = (input.volumes ?? []).flatMap((text) => parseVolumeName(text) ?? []);
-  if (names.length > 0 && !hasPersistentVolumes({ container }))
-    throw invalidFlagError(
-      '--volume',
-      'a persistent volume cannot be added to an existing app that has none: create the app again with app run -v',
-    );
   return {
     type: 'MESOS',
     ...container,

@@ -3,12 +3,13 @@
  * and validates. Pure.
  */
 
+import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import { buildAccountDefaultsField, type CallerDefaults, effectiveDefaults } from './account-defaults.js';
 import { absoluteId } from './app-id.js';
 import { resolveAppRoles } from './app-roles.js';
 import { type AppJson, appRequestSchema } from './app-schema.js';
 import type { AppSpec } from './app-spec.js';
-import { isOnHostNetwork, UNCHECKED_SECONDS } from './app-traits.js';
+import { hasPersistentVolumes, isOnHostNetwork, UNCHECKED_SECONDS } from './app-traits.js';
 import { completeApp } from './complete-app.js';
 import { appWarnings } from './definition-warnings.js';
 import { convertDeprecatedFields } from './deprecated-fields.js';
@@ -53,7 +54,7 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
   const { app, errors } = convertDeprecatedFields(read);
   const isMerged = isPartial && existing !== undefined;
   const whole = isMerged ? { ...inheritedFields(app, existing), ...app } : app;
-  const isResident = whole.container?.volumes.some(({ persistent }) => persistent !== undefined) === true;
+  const isResident = requestsPersistentVolumes(whole);
   const { role, roles } = resolveAppRoles(absoluteId(id, base), whole, {
     enforceRole,
     existing,
@@ -122,9 +123,23 @@ function inheritedFields(given: AppJson, existing: AppSpec): AppJson {
   const isCommandGiven = given.cmd !== undefined || (given.args ?? []).length > 0;
   return {
     ...others,
+    ...(requestsPersistentVolumes(given) && !hasPersistentVolumes(existing) ? resetStatelessSettings(existing) : {}),
     ...(isCommandGiven ? {} : { args, cmd }),
     ...(isOnHostNetwork(existing) && given.networks?.some(({ mode }) => mode !== 'host') !== true
       ? { portDefinitions }
       : {}),
+  };
+}
+
+function requestsPersistentVolumes({ container }: AppJson): boolean {
+  return container?.volumes.some(({ persistent }) => persistent !== undefined) === true;
+}
+
+/** Clears the inherited settings that are invalid with persistent volumes, so that they get the defaults of a resident app. */
+function resetStatelessSettings({ role, upgradeStrategy }: AppSpec): Partial<AppJson> {
+  return {
+    unreachableStrategy: undefined,
+    ...(role === DEFAULT_ROLE && { role: undefined }),
+    ...(upgradeStrategy.maximumOverCapacity > 0 && { upgradeStrategy: undefined }),
   };
 }

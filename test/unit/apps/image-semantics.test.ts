@@ -174,7 +174,7 @@ describe('a new definition', () => {
     ['--workdir: "srv" is not an absolute path', () => run({ workdir: 'srv' })],
     ['--stop-signal: "QUIET" is not a signal', () => run({ stopSignal: 'QUIET' })],
     ['A number without a unit is MB', () => run({ shmSize: '67108864' })],
-    ['--volume: a persistent volume cannot be added', () => set(run(), { volumes: ['data:/data'] })],
+    ['the first persistent volume cannot be added', () => set(run(), { volumes: ['data:/data'] })],
     [
       'requires a container of type DOCKER in a job',
       () => buildJobRunSpec({ ...INPUT, dockerParams: ['init=true'] }, {}),
@@ -183,7 +183,7 @@ describe('a new definition', () => {
       'mount an absolute path of the agent',
       () => buildJobRunSpec({ ...INPUT, ...NO_IMAGE, volumes: ['data:/data'] }, {}),
     ],
-    ['cannot be added to an existing app', () => set(run(NO_IMAGE), { volumes: ['data:/data'] })],
+    ['scale it to 0 first', () => set(run(NO_IMAGE), { volumes: ['data:data'] })],
     ['--volume-size', () => run({ volumeSize: '1G' })],
     ['applies only to an image', () => file('cmd: serve, workdir: /srv')],
     ['a job cannot have a persistent volume', () => buildJobRunSpec({ ...INPUT, volumes: ['data:/data'] }, {})],

@@ -1,6 +1,7 @@
 /** Applies a request to one app: creates, reconfigures, scales or deletes it. */
 
 import type { AppSpec } from '../../spec/app-spec.js';
+import { hasPersistentVolumes } from '../../spec/app-traits.js';
 import { instanceCountOf } from '../../spec/instance-count.js';
 import type { ServicesContext } from '../context.js';
 import type { App, ChangeAuthorAndMessage, DeploymentAction, Rollout } from '../model.js';
@@ -134,12 +135,14 @@ function updateApp(
   const from = healthy ?? servingConfigurationOf(appEntry, configuration) ?? before.lastConfigChangeAt;
   // A change that keeps the configuration, such as scaling, neither promotes nor resumes the update that it interrupts.
   const continued = isReconfigured || spec.instances === 0 ? undefined : unfinished;
+  // Like a new app, an app with its first persistent volume has no configuration to roll back to.
+  const becomesResident = hasPersistentVolumes(spec) && !hasPersistentVolumes(before.spec);
   setRollout(context, appEntry, {
     appId,
     deploymentId,
-    from,
+    from: becomesResident ? undefined : from,
     to: configuration,
-    instancesBefore: agentsBefore ?? oldInstancesOf(before, after, unfinished),
+    instancesBefore: becomesResident ? 0 : (agentsBefore ?? oldInstancesOf(before, after, unfinished)),
     state: 'blocked',
     isPromoted: needsCanary(appEntry, after, from)
       ? continued === undefined

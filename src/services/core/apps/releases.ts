@@ -1,6 +1,7 @@
 /** Chooses the version that a rollback restores. `versions` are those of one app, newest first, including the current one. Pure. */
 
 import type { AppSpec } from '../../spec/app-spec.js';
+import { hasPersistentVolumes } from '../../spec/app-traits.js';
 import { validateApp } from '../../spec/rules/app-rules.js';
 import type { App, Rollout } from '../model.js';
 import { isDeepEqual } from './configuration.js';
@@ -22,8 +23,10 @@ export function withInferredHealth(versions: readonly App[], rollout: Rollout | 
   );
 }
 
+/** Skips the versions from before the app's first persistent volume, because their tasks would run without the data. */
 export function findLastHealthyVersion(versions: readonly App[]): App | undefined {
-  return versions.find(({ isUnproven }) => isUnproven !== true);
+  const needsVolumes = hasPersistentVolumes(versions[0]?.spec ?? {});
+  return versions.find(({ isUnproven, spec }) => isUnproven !== true && (!needsVolumes || hasPersistentVolumes(spec)));
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 
 import type { AppSpec } from '../../spec/app-spec.js';
-import { persistentVolumesOf } from '../../spec/app-traits.js';
+import { hasPersistentVolumes, persistentVolumesOf } from '../../spec/app-traits.js';
 import { validateResidentChange } from '../../spec/rules/resident-rules.js';
 import { SpecErrors } from '../../spec/spec-errors.js';
 import type { AppChange, AppChangeResult } from '../protocol.js';
@@ -23,7 +23,10 @@ export function validateResidentAppChange(
   const before = state.apps.get(id);
   if (before === undefined || spec === null) return undefined;
   const [error] = validateResidentChange(spec, before.spec);
-  const conflict = error === undefined ? findVolumeBeingDeleted(state, spec) : `${error.at.join('.')}: ${error.why}`;
+  const conflict =
+    error === undefined
+      ? (findInstanceWithoutVolumes(state, spec, before.spec) ?? findVolumeBeingDeleted(state, spec))
+      : `${error.at.join('.')}: ${error.why}`;
   // A rollback changes only the definition. Its tasks use the volumes at their current size.
   const volumes = isRollback === true || restores !== undefined ? [] : persistentVolumesOf(before.spec);
   const why = conflict ?? volumes.map((volume) => validateVolumeChange(state, spec, volume)).find(Boolean);
@@ -35,6 +38,13 @@ export function validateResidentAppChange(
   const field = spec.pod === undefined ? ['container', 'volumes'] : ['volumes'];
   const errors = new SpecErrors('rule', [{ at: [...at, ...field], why: message }]);
   return { type: 'refused', status: 422, message, errors };
+}
+
+/** Instances with and without reservations never coexist in one app. */
+function findInstanceWithoutVolumes(state: ServicesState, spec: AppSpec, before: AppSpec): string | undefined {
+  if (hasPersistentVolumes(before) || !hasPersistentVolumes(spec) || state.instancesOf(spec.id).size === 0)
+    return undefined;
+  return 'the first persistent volume cannot be added while instances are still stopping: wait until they have exited';
 }
 
 function findVolumeBeingDeleted({ reservations }: ServicesState, spec: AppSpec): string | undefined {

@@ -33,7 +33,7 @@ export function runnableSpecsOf(appEntry: AppEntry, instanceId: string): readonl
   const { app, instances, older, rollout } = appEntry;
   // A rollback is never rolled back.
   const from = rollout?.state === 'returning' || rollout?.state === 'returned' ? undefined : rollout?.from;
-  const healthy = app.isUnproven === true ? findLastHealthyVersion(older)?.lastConfigChangeAt : undefined;
+  const healthy = app.isUnproven === true ? findLastHealthyVersion([app, ...older])?.lastConfigChangeAt : undefined;
   const versions = new Set([app.lastConfigChangeAt, instances.get(instanceId)?.version, from, healthy]);
   return [...versions].flatMap((version) => (version === undefined ? [] : (appEntry.appOf(version)?.spec ?? [])));
 }

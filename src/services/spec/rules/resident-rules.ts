@@ -54,15 +54,14 @@ function validateVolumePath(appId: string, path: string): string | undefined {
 }
 
 /**
- * Validates an update of an existing app. It can neither gain its first persistent volume nor lose its last, and
+ * Validates an update of an existing app. It gains its first persistent volume only at 0 instances and never loses its last, and
  * reservations cannot change their role. The core checks changes of single volumes against their actual sizes.
  */
 export function validateResidentChange(spec: AppSpec, before: AppSpec): readonly FieldError[] {
   const at = ['container', 'volumes'];
   if (!hasPersistentVolumes(before)) {
-    const why =
-      'persistent volumes cannot be added to an existing app that has none: delete it first, or choose another id';
-    return hasPersistentVolumes(spec) ? [{ at, why }] : [];
+    const why = 'the first persistent volume cannot be added while the app has instances: scale it to 0 first';
+    return hasPersistentVolumes(spec) && before.instances > 0 ? [{ at, why }] : [];
   }
   if (!hasPersistentVolumes(spec))
     return [
@@ -73,7 +72,7 @@ export function validateResidentChange(spec: AppSpec, before: AppSpec): readonly
 
 /** Whether the update changes what is reserved for each instance. */
 export function changesReservation(spec: AppSpec, before: AppSpec): boolean {
-  if (!hasPersistentVolumes(before)) return false;
+  if (!hasPersistentVolumes(before)) return hasPersistentVolumes(spec);
   const keys = ['cpus', 'mem', 'disk', 'gpus', 'requirePorts'] as const;
   return (
     keys.some((key) => spec[key] !== before[key]) ||

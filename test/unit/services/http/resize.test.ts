@@ -147,3 +147,30 @@ it('scales an app whose secret is missing', async () => {
   expect((await ask('PUT', '/v2/apps/shop/web?force=true', { instances: 0 })).status).toBe(200);
   expect((await get('/mesoctl/v1/apps/shop/web')).state).toBe('suspended');
 });
+
+it.each([0, 1])('never rolls back past a first volume that was added with %i instances', async (instances) => {
+  const { ask, get, report, world } = await startSimulatedPort();
+  const put = (body: object) => ask('PUT', '/v2/apps/shop/web', body);
+  const { version } = (await put({ ...WEB, rollout: { deadlineSeconds: 100, onFailure: 'rollback' } })).json;
+  world.advance(6_000);
+  report('TASK_RUNNING');
+  world.advance(60_000);
+  const first = { instances, ...withVolumes({ data: 100 }) };
+  expect((await put(first)).json.details[0].errors).toEqual([expect.stringContaining('scale it to 0')]);
+  await put({ instances: 0 });
+  expect((await put(first)).json.message).toContain('still stopping');
+  world.advance(60_000);
+  expect((await put(first)).status).toBe(200);
+  const { deploymentId } = (await put({ instances: 1 })).json;
+  world.advance(6_000);
+  const [{ instanceId }] = (await get('/mesoctl/v1/volumes')).volumes;
+
+  expect((await ask('POST', '/mesoctl/v1/rollouts/shop/web', { action: 'abort' })).status).toBe(409);
+  for (const path of ['/v2/apps/shop/web', '/v2/groups/shop'])
+    expect((await ask('PUT', `${path}?force=true`, { version })).json.message).toContain('cannot be removed');
+  if (instances > 0) expect((await ask('DELETE', `/v2/deployments/${deploymentId}`)).status).toBe(409);
+  world.advance(200_000);
+  expect(world.core.view.rolloutOf(WEB.id)?.state).toBe('failed');
+  expect((await ask('POST', '/mesoctl/v1/rollouts/shop/web', { action: 'abort' })).status).toBe(409);
+  expect((await get('/mesoctl/v1/volumes')).volumes).toMatchObject([{ instanceId, state: 'in-use' }]);
+});

@@ -79,7 +79,16 @@ describe('an app with persistent volumes', () => {
     expect(validationErrors(change, { existing: read(db), isPartial: true })).toEqual([]);
   });
 
-  it('cannot be created by adding volumes to an existing app', () => {
+  it.each([true, false])('gets its defaults with its first volume (partial update: %s)', (isPartial) => {
+    const stopped = { id: db.id, cmd: 'serve', instances: 0 };
+    const existing = read(stopped);
+    expect(read({ ...db, instances: 1 }, { existing, isPartial })).toEqual(read(db));
+    expect(changesReservation(read(db), existing)).toBe(true);
+    expect(read(db, { existing, isPartial, enforceRole: true }).role).toBe('shop');
+    expect(read(db, { existing: read({ ...stopped, role: 'eng' }), isPartial }).role).toBe('eng');
+  });
+
+  it('cannot be created by adding volumes to an app with instances', () => {
     const existing = read({ id: db.id, cmd: 'serve' });
     expect(validationErrors(db, { existing })).toEqual([expect.stringContaining('cannot be added')]);
   });
