@@ -126,6 +126,15 @@ groups:
           summary: "No registry snapshot has been saved for days: run `mesoctl master snapshot save` daily."
           description: Without a snapshot, the cluster cannot be restored if a majority of the masters lose their disks.
 
+      - alert: MesoctlSecretsLost
+        expr: max by (job) (mesoctl_master_secrets_lost) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The masters cannot decrypt some secrets: find them with `mesoctl secret list`, and set them again."
+          description: "The values of {{ $value }} secrets are lost. Tasks keep running, but new tasks that use them cannot start."
+
   # These rules need a scrape job for /metrics/prometheus on the services port of every master.
   - name: mesoctl-services
     rules:

@@ -247,3 +247,19 @@ tests:
         eval_time: 100m
         exp_samples:
           - { labels: '{alertname="MesoctlNoScheduler"}', value: 1 }
+
+  - name: secrets
+    interval: 1m
+    input_series:
+      - series: 'mesoctl_master_is_leader{job="m", instance="a"}'
+        values: "1x30"
+      - series: 'mesoctl_master_secrets_lost{job="m", instance="a"}'
+        values: "0x10 2x20"
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples: []
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="MesoctlSecretsLost"}', value: 1 }

@@ -42,7 +42,11 @@ export function formatProblemMetrics(
     }));
   const listedApps = mostUrgent(apps);
   return [
-    gauge('problems', 'Apps and jobs that need attention.', [...totals('app', apps), ...totals('job', visibleJobs)]),
+    gauge('problems', 'Apps, jobs and orphaned volumes that need attention.', [
+      ...totals('app', apps),
+      ...totals('job', visibleJobs),
+      ['kind="volume"', view.orphans().filter(maySee).length],
+    ]),
     gauge('app_problem', '1 if the app has the problem named in the label.', problemSamples(listedApps)),
     gauge('job_problem', '1 if the job has the problem named in the label.', problemSamples(mostUrgent(visibleJobs))),
     gauge(

@@ -186,15 +186,18 @@ test.each<[readonly Run['state'][], boolean, number, string | undefined]>([
 
 test('the metrics name the apps and jobs with problems, but only those that the caller may see', () => {
   const jobs = { jobs: new Map([['report', jobOf(true)]]), runsOf: () => runsOf(['missed'], 0) };
+  const view = Object.assign(viewOf(DRAINED).view, { orphans: () => [{ role: 'db' }] });
   const samplesFor = (maySee: (spec: { readonly role: string }) => boolean) =>
-    formatProblemMetrics(viewOf(DRAINED).view, { jobs, maySee }, NOW).match(/^mesoctl.*/gm);
+    formatProblemMetrics(view, { jobs, maySee }, NOW).match(/^mesoctl.*/gm);
   expect(samplesFor(() => true)).toEqual([
     'mesoctl_services_problems{kind="app"} 1',
     'mesoctl_services_problems{kind="job"} 1',
+    'mesoctl_services_problems{kind="volume"} 1',
     'mesoctl_services_app_problem{app="/web",role="*",problem="down"} 1',
     'mesoctl_services_job_problem{job_id="report",role="b",problem="run-failed"} 1',
     'mesoctl_services_app_instances_wanted{app="/web",role="*"} 1',
     'mesoctl_services_app_instances_ready{app="/web",role="*"} 0',
   ]);
   expect(samplesFor(({ role }) => role === 'b')?.join()).not.toContain('/web');
+  expect(samplesFor(({ role }) => role === 'b')).toContain('mesoctl_services_problems{kind="volume"} 0');
 });
