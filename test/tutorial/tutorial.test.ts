@@ -32,7 +32,7 @@ const REPEATED: Readonly<Record<string, RegExp>> = {
   'm1# getent hosts leader.mesos': /\.1\s+leader\.mesos/,
   'm1# mesoctl master list': /((leader|voter)\s+connected.*){3}/s,
   'm1# mesoctl agent list': /(\bACTIVE\b.*){3}/is,
-  'm1# mesoctl agent show m3': /\bDRAINED\b/i,
+  'm1# mesoctl agent show 10.0.0.3': /\bDRAINED\b/i,
   'm2# mesoctl master list': /^m[23] .* leader /m,
 };
 
