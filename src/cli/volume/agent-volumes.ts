@@ -112,7 +112,7 @@ export class AgentVolumes {
     const { used_by } = await this.describe(row);
     if (used_by !== undefined) throw volumeInUseError(row, used_by);
     const query = new URLSearchParams({ role, id });
-    if (appId === undefined || state === 'orphaned') return query;
+    if (appId === undefined) return query;
     await this.catalog.callServices(async (services, signal) => {
       const spec = (await services.app(appId, signal))?.spec;
       if (spec === undefined) return;
@@ -120,6 +120,7 @@ export class AgentVolumes {
       // The containers of a pod can have different users, so their ids are not translated.
       else if (spec.pod === undefined) query.set('user', spec.user || (await services.defaultUser(signal)));
     });
+    if (state === 'orphaned') query.set('presumed', 'true');
     return query;
   }
 

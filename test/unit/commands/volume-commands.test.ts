@@ -10,6 +10,7 @@ import { chooseVolume, matchVolumes } from '../../../src/cli/volume/volume-refer
 import { toVolumeRows } from '../../../src/cli/volume/volume-rows.js';
 import type { VolumeReport } from '../../../src/services/http/reports.js';
 import { residentSpec } from '../../sim/services/resident-simulation.js';
+import { specOf } from '../apps/fixtures.js';
 
 function volume(appId: string, uuid: string, name: string, state: VolumeReport['state'] = 'spare'): VolumeReport {
   const instanceId = `app.instance-${uuid}`;
@@ -69,6 +70,30 @@ test('an agent without the volume routes is reported as too old', async () => {
   await expect(agent.list()).rejects.toThrow(
     'the agent on h1 is too old to export, import or measure volumes: upgrade it first',
   );
+});
+
+test('the export of an orphan presumes the host user of the app with its name', async () => {
+  const row = chooseVolume(matchVolumes(ROWS, 'db/bbbb'), 'db/bbbb');
+  const paths: unknown[] = [];
+  const server = createServer(({ url }, response) => {
+    paths.push(url);
+    response.end(JSON.stringify({ volumes: [row] }));
+  }).listen(0, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  await once(server, 'listening');
+  const address = { host: '127.0.0.1', port: (server.address() as AddressInfo).port };
+  const spec = specOf({
+    container: { type: 'MESOS', docker: { image: 'redis' } },
+    imageSemantics: 'docker',
+    hostUser: 'shop',
+  });
+  const catalog = {
+    cluster: { timeoutMs: 60_000 },
+    callServices: (call: (client: object) => unknown) => call({ app: async () => ({ spec }) }),
+  };
+  const agent: AgentVolumes = Reflect.construct(AgentVolumes, ['S1', 'h1', { address }, catalog]);
+  await (await agent.openExport(row, new AbortController().signal)).toArray();
+  expect(paths.at(-1)).toMatch(/&host_user=shop&presumed=true$/);
 });
 
 /** Plans `volume import REFERENCE --agent S2` for an app with the instance aaaa on S1 and one other volume. */

@@ -160,8 +160,15 @@ describe('owners', () => {
   test.each([
     ['known', { ids: here, isContainerRoot: true }],
     ['unknown', undefined],
+    ['presumed wrongly', { ids: there, isContainerRoot: true, isPresumed: true }],
+    ['presumed to be root', { ids: { uid: 0, gid: 0 }, isContainerRoot: true, isPresumed: true }],
   ])('are exported as the container sees them if the host user is %s', (_, user) => {
     expect(onDisk(here).map(exportMapping(user, () => onDisk(here)))).toEqual(inContainer);
+  });
+
+  test('are exported as root if the presumed host user owns all files', () => {
+    const map = exportMapping({ ids: here, isContainerRoot: true, isPresumed: true }, () => [here]);
+    expect(map(here)).toEqual({ uid: 0, gid: 0 });
   });
 
   test('are imported into the user namespace of another host user', () => {

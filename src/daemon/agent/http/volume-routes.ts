@@ -147,7 +147,8 @@ function admitTransfer(
   if (isRejection(volume)) return volume;
   if (volume.usedBy !== undefined) return reject('conflict', `the volume is in use by ${volume.usedBy}`);
   const name = query.get('host_user') ?? query.get('user');
-  const user = name ? { name, isContainerRoot: query.has('host_user') } : undefined;
+  const isPresumed = access === 'export' && query.get('presumed') === 'true';
+  const user = name ? { name, isContainerRoot: query.has('host_user'), isPresumed } : undefined;
   return { volume, user, signal: untilAbandoned(exchange) };
 }
 

@@ -8,18 +8,24 @@ export interface VolumeUser {
   readonly ids: Owner;
   /** Whether this is the host user of Docker semantics, which is root in the container (`subordinateUserMap`). */
   readonly isContainerRoot: boolean;
+  /** True if another user may have written the files, as in an orphan whose app was deployed again. */
+  readonly isPresumed?: boolean;
 }
 
 export type OwnerMapping = (owner: Owner) => Owner;
 
 const IDENTITY: OwnerMapping = ({ gid, uid }) => ({ uid, gid });
 
-/** Returns the mapping of an export. If the user is unknown, as for an orphan, it is inferred from a sample of the owners. */
+/**
+ * Returns the mapping of an export. If the user is unknown or only presumed, it is inferred from a sample of the owners.
+ * That requires a subordinate id, so the presumed user applies if the container's root owns all files.
+ */
 export function exportMapping(user: VolumeUser | undefined, sample: () => readonly Owner[]): OwnerMapping {
-  if (user !== undefined) return user.isContainerRoot && user.ids.uid !== 0 ? toContainerIds(user.ids) : IDENTITY;
+  const ofUser = user?.isContainerRoot === true && user.ids.uid !== 0 ? toContainerIds(user.ids) : IDENTITY;
+  if (user !== undefined && user.isPresumed !== true) return ofUser;
   const owners = sample();
   const mapped = owners.flatMap(({ gid, uid }) => [uid, gid]).find((id) => fromSubordinateId(id) !== undefined);
-  if (mapped === undefined) return IDENTITY;
+  if (mapped === undefined) return ofUser;
   const ofHostUser = owners.filter(
     (owner) => fromSubordinateId(owner.uid) === undefined && isSubordinateId(mapped, owner),
   );

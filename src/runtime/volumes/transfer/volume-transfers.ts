@@ -17,7 +17,7 @@ export interface TransferRequest {
   /** A volume that is neither locked nor used by a task. */
   readonly volume: Volume;
   /** The user of the volume's tasks, if the client knows it. */
-  readonly user: { readonly name: string; readonly isContainerRoot: boolean } | undefined;
+  readonly user: ({ readonly name: string } & Omit<VolumeUser, 'ids'>) | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -103,19 +103,14 @@ export class VolumeTransfers {
     { signal, user, volume }: TransferRequest,
     work: (staging: ImportStaging, user: VolumeUser | undefined, signal: AbortSignal) => Promise<T>,
   ): Promise<T | Rejection> {
-    const { directories, idsOf, logger } = this.#options;
+    const { directories, logger } = this.#options;
     if (directories.locks.size >= MAX_CONCURRENT) return busy('transfers');
     const fields = { volume: volume.id, role: volume.role };
     try {
       const result = await directories.locks.hold([volume], activity, async (cancelled) => {
         const staging = await this.#requirePresent(volume);
         await staging.recover();
-        const ids = user && (await idsOf(user.name));
-        return work(
-          staging,
-          ids && { ids, isContainerRoot: user?.isContainerRoot === true },
-          AbortSignal.any([signal, cancelled]),
-        );
+        return work(staging, await this.#resolveUser(user), AbortSignal.any([signal, cancelled]));
       });
       logger.info(fields, `volume ${activity} finished`);
       return result;
@@ -123,6 +118,15 @@ export class VolumeTransfers {
       logger.warn({ ...fields, reason: getErrorMessage(error) }, `volume ${activity} failed`);
       return reject(error instanceof IncompleteImportError ? 'unknown-outcome' : 'conflict', getErrorMessage(error));
     }
+  }
+
+  async #resolveUser(user: TransferRequest['user']): Promise<VolumeUser | undefined> {
+    if (user === undefined) return undefined;
+    const { name, ...traits } = user;
+    const lookup = this.#options.idsOf(name);
+    // A presumed user need not exist on this agent.
+    const ids = await (user.isPresumed === true ? lookup.catch(() => undefined) : lookup);
+    return ids && { ...traits, ids };
   }
 
   async #requirePresent(volume: Volume): Promise<ImportStaging> {
