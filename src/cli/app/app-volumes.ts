@@ -4,6 +4,7 @@ import { formatCountWithNoun, formatMegabytes } from '../../base/text/format.js'
 import { sh } from '../../base/text/shell-word.js';
 import { describeResize } from '../../services/core/volumes/reservation-messages.js';
 import type { AppReport } from '../../services/http/reports.js';
+import type { AppSpec } from '../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
 import { formatTable } from '../output/table.js';
 import type { WhyExplanation } from '../why/why-output.js';
@@ -72,11 +73,13 @@ export function explainVolumeWait(report: AppReport): WhyExplanation | undefined
   if (first === undefined || (first.obstacle === undefined && (report.wait?.delayLeftMs ?? 0) > 0))
     return explainFailure(report);
   const { obstacle, place } = first;
+  const reference = `${name}/${shortInstanceId(first)}`;
   if (first.isOutdated === true)
     return {
       summary: `Instance ${shortInstanceId(first)} of ${name} is waiting, because its volumes on ${place.host} are the outdated copy of a move.`,
-      first_step: 'Import the data that it should start with, or delete the copy to start with empty volumes.',
-      commands: [sh`mesoctl volume list ${name}`],
+      first_step:
+        'Import a backup, or delete the copy to start with empty volumes. To start with the outdated data, export it to a file and import that.',
+      commands: [sh`mesoctl volume export ${reference} FILE`, sh`mesoctl volume import ${reference} FILE --replace`],
     };
   if (obstacle === undefined && first.isImporting === true)
     return {
@@ -115,4 +118,16 @@ function explainFailure({ id, lastFailure, reservations = [], wait }: AppReport)
     first_step: 'Fix the cause. Volume creation is retried, also on other agents.',
     commands: [sh`mesoctl agent show ${failed.place.host}`],
   };
+}
+
+/** Returns a warning for each persistent volume that `after` lacks. Only a rollback can remove one. */
+export function unmountedVolumeWarnings(before: AppSpec, after: AppSpec): readonly string[] {
+  const remaining = new Set(persistentVolumesOf(after).map(({ containerPath }) => containerPath));
+  const list = sh`mesoctl volume list ${appDisplayName(after.id)}`;
+  return persistentVolumesOf(before)
+    .filter(({ containerPath }) => !remaining.has(containerPath))
+    .map(
+      ({ containerPath }) =>
+        `The volume ${containerPath} is not mounted in this version. Any data in it is kept as an orphan. See: ${list}`,
+    );
 }

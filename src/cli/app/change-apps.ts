@@ -17,6 +17,7 @@ import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import type { ServicesSession, ServicesSessionFlags } from '../services/services-session.js';
 import { appDisplayName, findApp } from './app-name.js';
 import { appToJson } from './app-rows.js';
+import { unmountedVolumeWarnings } from './app-volumes.js';
 import { type ChangeSession, withChangeSession } from './change-session.js';
 import { pausedRolloutMessage } from './rollout/paused-rollout.js';
 import { RolloutWait } from './rollout/rollout-wait.js';
@@ -127,6 +128,8 @@ export async function changeAppAndWait(
         console.printMessage(`${shown}: change accepted. See: ${sh`mesoctl app show ${shown}`}`);
       const after = sent && (await wait?.ready(report.id, sent.deploymentId, { isRollingBack }));
       if (interrupts.first !== undefined) return 128 + interrupts.first.signal;
+      for (const warning of unmountedVolumeWarnings(report.spec, (after ?? report).spec))
+        console.printMessage(`${shown}: warning: ${warning}`);
       if (after !== undefined)
         console.printMessage(
           pausedRolloutMessage(after) ?? `${shown}: ${after.ready} of ${after.wanted} ready (${wait?.span})`,

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { parseAppEdit } from '../../../src/cli/app/app-edit.js';
-import { explainVolumeWait } from '../../../src/cli/app/app-volumes.js';
+import { explainVolumeWait, unmountedVolumeWarnings } from '../../../src/cli/app/app-volumes.js';
 import { formatAppSpecDiff } from '../../../src/cli/app/describe-change.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import type { ReservationStatus } from '../../../src/services/core/view.js';
@@ -87,4 +87,18 @@ it('grows and adds volumes with the flags of app set', () => {
   expect(diffOf({ data: 100, log: 10 }, { volumeSize: '20', volumes: ['log:log'] })).toBe('volume log 10 -> 20');
   expect(diffOf({ data: 100 }, { volumes: ['log:log'] })).toMatch(/^container[^,]*, volume log .*1024$/);
   expect(() => diffOf({ data: 100, log: 10 }, { volumeSize: '2G' })).toThrow('the app has the volumes data, log');
+});
+
+it('suggests commands that end the wait at the outdated copy of a move', () => {
+  expect(explainVolumeWait(reportOf({ isOutdated: true }))).toMatchObject({
+    first_step: expect.stringContaining('export it to a file'),
+    commands: ['mesoctl volume export db/7f3a0000 FILE', 'mesoctl volume import db/7f3a0000 FILE --replace'],
+  });
+});
+
+it('warns of the volumes that a rollback has unmounted', () => {
+  const one = residentSpec('/db', {}, { volumes: { data: 100 } });
+  const two = residentSpec('/db', {}, { volumes: { data: 200, log: 10 } });
+  expect(unmountedVolumeWarnings(two, one)).toEqual([expect.stringMatching(/volume log .*volume list db$/)]);
+  expect(unmountedVolumeWarnings(one, two)).toEqual([]);
 });
