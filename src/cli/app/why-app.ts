@@ -6,9 +6,11 @@
 import { formatAge, formatCountWithNoun, formatLocalDateTime } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import { formatFailedCheckCause } from '../../services/core/health/failed-check.js';
+import { effectiveHealthChecks } from '../../services/core/instances/image-notices.js';
 import { isLaunchTimeoutMessage } from '../../services/core/instances/launch-timeout.js';
 import { liveTaskIds } from '../../services/core/model.js';
 import type { AppReport } from '../../services/http/reports.js';
+import { effectiveRolloutPolicy } from '../../services/spec/app-traits.js';
 import { outdatedText, rolloutText } from '../../views/fields/services/app.js';
 import { isDownloadMessage } from '../../wire/download-progress.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -266,7 +268,7 @@ function explainReady(report: AppReport, silentAgentIds: readonly string[]): Why
   const summary = `${name} is running: ${ready} of ${wanted} ready.${change}${launch.text || lastFailureText(report)}`;
   const ofFailure = explainFailure(report, summary);
   if (ofFailure !== undefined) return ofFailure;
-  if (problem?.code === 'restarted') return toExplanation(summary, READ_LOG, sh`mesoctl app logs ${name}`);
+  if (problem?.code === 'restarted') return toExplanation(summary, READ_LOG, sh`mesoctl app logs ${name} --previous`);
   if (problem !== undefined) return toExplanation(summary, 'Check its last deployment.', sh`mesoctl app show ${name}`);
   return toExplanation(summary, report.state === 'deploying' ? launch.firstStep : NOTHING);
 }
@@ -296,13 +298,23 @@ function explainUnready(report: AppReport): WhyExplanation {
     );
   const cause = formatFailedCheckCause(bad);
   const where = bad.place === undefined ? '' : ` on ${bad.place.host}`;
-  const check = cause === undefined ? 'has not passed its checks yet' : `does not pass its checks: ${cause}`;
+  const { minHealthySeconds } = effectiveRolloutPolicy(report.spec);
+  const isChecked = effectiveHealthChecks(report.spec, bad.place).length > 0;
+  const passesChecks =
+    cause === undefined && (!isChecked || bad.isHealthy === true) && bad.readiness?.isReady !== false;
+  const awaitsMinHealthy = passesChecks && minHealthySeconds > 0;
+  const pending = awaitsMinHealthy
+    ? `is running, and is ready once it has stayed ${isChecked ? 'healthy' : 'up'} for ${formatAge(minHealthySeconds)}`
+    : 'has not passed its checks yet';
+  const check = cause === undefined ? pending : `does not pass its checks: ${cause}`;
   // An instance has no check results during its grace period, so report the failure of its predecessor.
   const before = cause === undefined && report.lastFailure?.version === bad.version ? lastFailureText(report) : '';
   const summary = `${count}; one${where} ${check}.${before}${heldKillsText(report)}`;
+  if (awaitsMinHealthy && before === '') return toExplanation(summary, 'Wait.', sh`mesoctl app show ${name}`);
+  const logs = `${sh`mesoctl app logs ${name}`}${before === '' ? '' : ' --previous'}`;
   return (
     (before === '' ? undefined : explainFailure(report, summary)) ??
-    toExplanation(summary, firstStepFor(cause ?? before), sh`mesoctl app logs ${name}`)
+    toExplanation(summary, firstStepFor(cause ?? before), logs)
   );
 }
 

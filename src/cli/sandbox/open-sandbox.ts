@@ -113,7 +113,9 @@ function unreachableError(
   const host = agent?.hostname ?? agent?.agent_id.value ?? task?.agent_id?.value ?? 'an unknown agent';
   const age = formatAgeSince(agent?.since, nowMs() / 1000);
   const isUnavailable = agent !== undefined && agent.state !== 'ACTIVE';
-  const state = isUnavailable ? `${agent.state}${age === '-' ? '' : ` for ${age}`}` : 'which is not responding';
+  const isGone = task?.state === 'TASK_GONE_BY_OPERATOR';
+  const absence = isGone ? 'which was marked gone' : 'which is not responding';
+  const state = isUnavailable ? `${agent.state}${age === '-' ? '' : ` for ${age}`}` : absence;
   const last = task === undefined ? '' : ` The master keeps only the last state: ${lastState(task)}.`;
   return new MesoError(
     'AGENT_UNREACHABLE',
@@ -121,7 +123,7 @@ function unreachableError(
     {
       ...(cause === undefined ? {} : { cause }),
       details: { task: id, agent: agent?.agent_id.value ?? task?.agent_id?.value, reason: cause?.message },
-      suggestions: [sh`mesoctl agent show ${host}`],
+      suggestions: [isGone ? sh`mesoctl task show ${id}` : sh`mesoctl agent show ${host}`],
     },
   );
 }

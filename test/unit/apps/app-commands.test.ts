@@ -173,6 +173,19 @@ describe('output of the app commands', () => {
     expect(describeChange(report, specOf({ cmd: 'true\u001b[2J', env })).text).not.toMatch(/\p{Cc}/u);
   });
 
+  test('does not blame checks while an instance waits for min_healthy', () => {
+    const report = reportOf({ instances: 'all' }, { ready: 0, instances: [{ ...instance, health: [] }] });
+    expect(explainAppState(report)).toMatchObject({
+      summary: expect.stringContaining('is running, and is ready once it has stayed up for 10s'),
+      first_step: 'Wait.',
+    });
+  });
+
+  test('suggests the previous log when the failed task has been replaced', () => {
+    const problem = { code: 'restarted', severity: 'warn', summary: 'restarted' } as const;
+    expect(explainAppState(reportOf({}, { problem })).commands).toEqual(['mesoctl app logs web --previous']);
+  });
+
   test('explains the state of an app and suggests a command', () => {
     expect(explainAppState(bad)).toMatchObject({
       summary: '0 of 1 instances of shop/web are ready; one on node-1 does not pass its checks: GET /health: 503.',

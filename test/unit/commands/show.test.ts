@@ -429,6 +429,14 @@ describe('task logs', () => {
     });
   });
 
+  it('says that the agent with the logs was marked gone', async () => {
+    const client = new FakeCluster({ tasks: [taskOf('web.1', { state: 'TASK_GONE_BY_OPERATOR' })] });
+    await expect(showLogs(options, session(client))).rejects.toMatchObject({
+      message: expect.stringContaining('which was marked gone'),
+      suggestions: ['mesoctl task show web.1'],
+    });
+  });
+
   it('says that an agent does not answer', async () => {
     const client = new FakeCluster({ agents: [agentOf(1, { port: 1 })], tasks: [taskOf('web.1')] });
     const failure = await showLogs(options, session(client)).catch((error: unknown) => error);
