@@ -10,13 +10,19 @@ const BYTE_ORDER_MARKS: readonly (readonly [encoding: string, mark: readonly num
   ['UTF-32', [0, 0, 0xfe, 0xff]],
   ['utf-16le', [0xff, 0xfe]],
   ['utf-16be', [0xfe, 0xff]],
+  ['utf-8', [0xef, 0xbb, 0xbf]],
 ];
 
 const UNMARKED = 'the encoding is UTF-16 without a byte-order mark';
 
+/** Returns the encoding that a leading byte-order mark declares, or undefined if there is no mark. */
+export function byteOrderMarkOf(bytes: Uint8Array): string | undefined {
+  return BYTE_ORDER_MARKS.find(([, mark]) => mark.every((byte, i) => bytes[i] === byte))?.[0];
+}
+
 /** Returns the decoded text, or a Rejection that describes what is wrong with the file. */
 export function decodeText(bytes: Uint8Array): string | Rejection {
-  const encoding = BYTE_ORDER_MARKS.find(([, mark]) => mark.every((byte, i) => bytes[i] === byte))?.[0] ?? 'utf-8';
+  const encoding = byteOrderMarkOf(bytes) ?? 'utf-8';
   if (encoding === 'UTF-32') return refuse('UTF-32 is not supported');
   let text: string;
   try {

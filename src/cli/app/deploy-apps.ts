@@ -5,7 +5,7 @@ import type { AppReport } from '../../services/http/reports.js';
 import { hasFiles } from '../../services/spec/secrets/file-map.js';
 import { replaceControlChars } from '../../views/text/width.js';
 import { withinTimeout } from '../cluster/session.js';
-import { formatFileDiff } from '../config-files/describe-files.js';
+import { fileEncodingWarnings, formatFileDiff } from '../config-files/describe-files.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { requireUsableSecrets } from '../secret/require-secrets.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
@@ -83,6 +83,8 @@ async function fetchReports(
 function printPlans(plans: readonly AppDeployPlan[], { console }: ServicesSession, flags: AppDeployFlags): void {
   for (const { before, id, spec, text } of plans) {
     console.printMessage(`${appDisplayName(id)}: ${text}`);
+    for (const warning of fileEncodingWarnings(before?.spec, spec))
+      console.printMessage(`${appDisplayName(id)}: warning: ${warning}`);
     if (flags['dry-run']) for (const line of formatFileDiff(before?.spec, spec)) console.printMessage(line);
   }
 }

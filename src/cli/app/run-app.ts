@@ -9,6 +9,7 @@ import { type ReadAppOptions, readApp } from '../../services/spec/read-app.js';
 import { secretReferencesOf } from '../../services/spec/secrets/secret-references.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { withinTimeout } from '../cluster/session.js';
+import { fileEncodingWarnings } from '../config-files/describe-files.js';
 import { requireUsableSecrets } from '../secret/require-secrets.js';
 import type { ServicesSessionFlags } from '../services/services-session.js';
 import { fetchAppDefaults } from './app-defaults.js';
@@ -29,13 +30,16 @@ export async function runApp(name: string, input: AppDefinitionInput, flags: App
   const invalid = validateAppId(id);
   if (invalid !== undefined) throw new MesoError('BAD_INPUT', `"${name}": ${invalid}`);
   const app = buildAppDefinition(id, input, process.env);
-  const hasSecrets = secretReferencesOf(validateApp(app)).length > 0;
+  const requested = validateApp(app);
+  const hasSecrets = secretReferencesOf(requested).length > 0;
   return withChangeSession(flags, async (change) => {
     if (hasSecrets) {
       const { defaults, enforcesRole } = await fetchAppDefaults([id], change.session);
       const spec = validateApp(app, { defaults, enforceRole: enforcesRole(id) });
       await requireUsableSecrets([{ spec }], change.session.cluster);
     }
+    for (const warning of fileEncodingWarnings(undefined, requested))
+      change.session.console.printMessage(`${name}: warning: ${warning}`);
     return run(id, app, change, flags);
   });
 }

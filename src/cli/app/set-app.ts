@@ -3,7 +3,7 @@ import { MesoError } from '../../base/error.js';
 import { readApp } from '../../services/spec/read-app.js';
 import { hasFiles } from '../../services/spec/secrets/file-map.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
-import { formatFileDiff } from '../config-files/describe-files.js';
+import { fileEncodingWarnings, formatFileDiff } from '../config-files/describe-files.js';
 import { requireUsableSecrets } from '../secret/require-secrets.js';
 import { type AppEditInput, parseAppEdit } from './app-edit.js';
 import { appDisplayName } from './app-name.js';
@@ -38,6 +38,7 @@ export function setApp(name: string, input: AppEditInput, flags: AppSetFlags): P
     const { hasChanges, text } = describeChange(report, after);
     console.printMessage(`${shown}: ${text}`);
     if (!hasChanges) return undefined;
+    for (const warning of fileEncodingWarnings(spec, after)) console.printMessage(`${shown}: warning: ${warning}`);
     if (flags['dry-run']) {
       for (const line of formatFileDiff(spec, after)) console.printMessage(line);
       await services.checkApps([{ ...change, id }], { force: flags.force, isPartial: true }, signal);

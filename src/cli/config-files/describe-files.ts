@@ -1,4 +1,5 @@
 /** Formats the `files` of an app, a pod or a job as a table, and their changes as a unified diff. Pure. */
+import { byteOrderMarkOf } from '../../base/text/decode-text.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
 import type { FileMap } from '../../services/spec/common-spec.js';
 import { defaultModeOf, fileBytesOf } from '../../services/spec/secrets/file-map.js';
@@ -34,6 +35,21 @@ export function formatFileDiff(before: SpecWithSecrets | undefined, after: SpecW
     const hasLines = old?.isText !== false && now?.isText !== false;
     const hunks = hasLines ? diffLines(old?.bytes.toString() ?? '', now?.bytes.toString() ?? '') : [];
     return [`--- ${label(old)}`, `+++ ${label(now)}`, ...hunks];
+  });
+}
+
+/** Warns of invisible bytes that Windows editors add, in new and changed files. Tasks receive the files unmodified. */
+export function fileEncodingWarnings(before: SpecWithSecrets | undefined, after: SpecWithSecrets): readonly string[] {
+  const oldFiles = before && describeFiles(before);
+  return [...describeFiles(after)].flatMap(([path, { bytes }]) => {
+    if (oldFiles?.get(path)?.bytes.equals(bytes) === true) return [];
+    if (byteOrderMarkOf(bytes) !== undefined)
+      return [
+        `The file ${path} starts with a byte-order mark, which many programs reject. Save it as UTF-8 without BOM.`,
+      ];
+    return /^#![^\n]*\r\n/.test(bytes.toString('latin1'))
+      ? [`The script ${path} has CRLF line endings, which break its #! line. Save it with LF.`]
+      : [];
   });
 }
 

@@ -12,7 +12,7 @@ import { formatWarning } from '../../services/spec/warnings.js';
 import { dueTimeText } from '../../views/fields/services/job.js';
 import type { DefinitionWithFile, LocatedDefinition } from '../app/definition-files.js';
 import { withinTimeout } from '../cluster/session.js';
-import { formatFileDiff } from '../config-files/describe-files.js';
+import { fileEncodingWarnings, formatFileDiff } from '../config-files/describe-files.js';
 import type { ServicesSession } from '../services/services-session.js';
 import { normalizeJobDefinition } from './normalize-job.js';
 
@@ -64,6 +64,8 @@ export async function deployJobs(
     const dueAt = isDry && hasChanged ? nextJobDueTime(spec, nowMs(), nextDue) : report?.nextDueAt;
     const next = dueAt === undefined ? '' : `, next at ${dueTimeText(dueAt, spec.schedules)}`;
     console.printMessage(`${id}: ${what}${next}.`);
+    for (const warning of fileEncodingWarnings(known?.spec.run, spec.run))
+      console.printMessage(`${id}: warning: ${warning}`);
     if (isDry) for (const line of formatFileDiff(known?.spec.run, spec.run)) console.printMessage(line);
   }
 }

@@ -1,6 +1,7 @@
 /** Reads the value of `secret set` from a prompt, stdin or a file, or generates it. No error contains the value. */
 import { randomBytes } from 'node:crypto';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { byteOrderMarkOf } from '../../base/text/decode-text.js';
 import { SECRET_LIMITS } from '../../security/secrets/secret-rules.js';
 import { promptHiddenLine } from '../account/prompt-secret.js';
 import { invalidFlagFileError, STDIN } from '../input/flag-file.js';
@@ -41,6 +42,10 @@ export async function readSecretValue(
     throw new MesoError('BAD_INPUT', `the value of ${name} is empty; nothing was changed`, {
       suggestions: ['--allow-empty to store an empty value', '--keep-value to change only the roles'],
     });
+  if (byteOrderMarkOf(value) !== undefined)
+    console.printMessage(
+      `Warning: the value of ${name} starts with a byte-order mark, which tasks receive as part of it. If that is unintended, save it as UTF-8 without BOM and set it again.`,
+    );
   return value;
 }
 

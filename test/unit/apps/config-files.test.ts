@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { assertPresent } from '../../../src/base/assert.js';
 import { readDefinitionFiles } from '../../../src/cli/app/definition-files.js';
 import { planAppDeploy } from '../../../src/cli/app/deploy-plan.js';
-import { formatFileDiff } from '../../../src/cli/config-files/describe-files.js';
+import { fileEncodingWarnings, formatFileDiff } from '../../../src/cli/config-files/describe-files.js';
 import { diffLines } from '../../../src/cli/config-files/line-diff.js';
 import { formatJsonOrYaml } from '../../../src/cli/output/output-format.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
@@ -148,4 +148,16 @@ describe('the diff', () => {
       }),
     );
   });
+});
+
+test.each([
+  [{ content: '\uFEFFdir /data\n' }, ['byte-order mark']],
+  [{ content: Buffer.from('\uFEFFdir', 'utf16le').toString('base64'), encoding: 'base64' }, ['byte-order mark']],
+  [{ content: '#!/bin/sh\r\ntrue\r\n' }, ['CRLF']],
+  [{ content: '#!/bin/sh\nprintf "\r\n"\n' }, []],
+  [{ content: 'dir /data\r\n' }, []],
+])('the file %j gets the warnings %j, unless it is unchanged', (file, causes) => {
+  const { spec } = reportOf({ files: { conf: file } });
+  expect(fileEncodingWarnings(undefined, spec)).toEqual(causes.map((cause) => expect.stringContaining(cause)));
+  expect(fileEncodingWarnings(spec, spec)).toEqual([]);
 });

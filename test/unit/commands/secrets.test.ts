@@ -42,6 +42,12 @@ describe('the value of secret set', () => {
     expect(await read(input, { file: '-' })).toBe(input);
   });
 
+  test.each([{}, { file: '-' }])('keeps a byte-order mark with a warning, given the flags %o', async (flags) => {
+    const console = new FakeConsole();
+    expect(await read('\uFEFFpw', flags, console)).toBe('\uFEFFpw');
+    expect(console.stderr).toContain('the value of db starts with a byte-order mark');
+  });
+
   test('may have 64 KiB without its newline', async () => {
     expect(await read(`${'x'.repeat(65_536)}\r\n`)).toHaveLength(65_536);
     await expect(read('x'.repeat(65_537))).rejects.toThrow('limit of 64 KiB');
