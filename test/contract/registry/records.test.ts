@@ -63,7 +63,7 @@ test('a record change is atomic, visible once acknowledged, and survives a resta
       { kind: 'user', id: 'ann' },
       { kind: 'user', id: 'vic' },
     ],
-    [{ kind: 'user', id: 'vic' }],
+    [{ kind: 'user', id: 'vic', previous: new TextEncoder().encode('1') }],
   ]);
   await first.close();
   const again = open(workDir, MASTER);
