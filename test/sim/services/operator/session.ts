@@ -40,6 +40,8 @@ const POLL_MS = 5_000;
 const ALL_IS_WELL_MS = 70_000;
 /** The manual promises this many versions of a deleted app. A rollback to an older one may be refused. */
 const KEPT_VERSIONS = 10;
+/** A deleted app retains fewer versions, and a group rollback to an earlier one is refused. */
+const ARCHIVED_VERSIONS = 10;
 const MAX_REPAIRS = 10;
 
 export class Session {
@@ -196,7 +198,11 @@ export class Session {
     if (earlier === undefined) return;
     const { json } = await this.#api.marathon('GET', `groups${GROUP}/versions`);
     const newer = Object.values(json).filter((version) => String(version) > earlier.version);
-    if (newer.length < KEPT_VERSIONS) await this.#replaceAll(earlier.definitions, { version: earlier.version }, force);
+    const isEvicted = [...this.#view.archive.values()].some(
+      ({ versions }) => versions.filter(({ version }) => version > earlier.version).length >= ARCHIVED_VERSIONS,
+    );
+    if (newer.length < KEPT_VERSIONS && !isEvicted)
+      await this.#replaceAll(earlier.definitions, { version: earlier.version }, force);
   }
 
   #replaceAll(wanted: Definitions, body: object, force: boolean): Promise<void> {
