@@ -40,8 +40,6 @@ const POLL_MS = 5_000;
 const ALL_IS_WELL_MS = 70_000;
 /** The manual promises this many versions of a deleted app. A rollback to an older one may be refused. */
 const KEPT_VERSIONS = 10;
-/** A deleted app retains fewer versions, and a group rollback to an earlier one is refused. */
-const ARCHIVED_VERSIONS = 10;
 const MAX_REPAIRS = 10;
 
 export class Session {
@@ -198,8 +196,9 @@ export class Session {
     if (earlier === undefined) return;
     const { json } = await this.#api.marathon('GET', `groups${GROUP}/versions`);
     const newer = Object.values(json).filter((version) => String(version) > earlier.version);
+    // A group whose last app was deleted has no version list.
     const isEvicted = [...this.#view.archive.values()].some(
-      ({ versions }) => versions.filter(({ version }) => version > earlier.version).length >= ARCHIVED_VERSIONS,
+      ({ versions }) => versions.filter(({ version }) => version > earlier.version).length >= KEPT_VERSIONS,
     );
     if (newer.length < KEPT_VERSIONS && !isEvicted)
       await this.#replaceAll(earlier.definitions, { version: earlier.version }, force);
