@@ -4,6 +4,8 @@
  *
  * Invariant: a reservation has at most one ACCEPT in flight, and plans are executed only on a confirmed inventory.
  */
+
+import { backoffMs } from '../../../base/backoff.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { contentsUsedBy, reservationContentsOf, shortfallOf } from '../../placement/reservation-sizing.js';
 import {
@@ -250,11 +252,7 @@ function recordFailure(context: ServicesContext, reservation: Reservation, progr
   attempt.outcome = 'failed';
   if (attempt.isGrowth) progress.growthFailures++;
   progress.failure = reason;
-  progress.retryAtMs = reviewAfter(
-    context,
-    reservation,
-    Math.min(MAX_RETRY_MS, FIRST_RETRY_MS * 2 ** progress.failures++),
-  );
+  progress.retryAtMs = reviewAfter(context, reservation, backoffMs(FIRST_RETRY_MS, MAX_RETRY_MS, progress.failures++));
   const { appId, instanceId: instance, place } = reservation;
   context.outbox.log('warn', 'failed to resize a reservation', { instance, host: place.host, reason });
   requestNewOffers(context, appId);
