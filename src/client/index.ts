@@ -9,6 +9,7 @@ export { type Address, formatAddress, parseAddress, parseAddresses } from '../ne
 export type * as agent from '../wire/gen/agent.js';
 export type * as master from '../wire/gen/master.js';
 export type * as extension from '../wire/gen/mesoctl-api.js';
+export type * as claims from '../wire/gen/mesoctl-claims.js';
 export type * as scopes from '../wire/gen/mesoctl-scopes.js';
 export type * as secrets from '../wire/gen/mesoctl-secrets.js';
 export type * as mesos from '../wire/gen/mesos.js';

@@ -9,6 +9,7 @@ import { type Address, formatAddress, parseAddress, parseAddresses } from '../ne
 import { createConnectionPool } from '../net/dial.js';
 import * as master from '../wire/gen/master.js';
 import * as extension from '../wire/gen/mesoctl-api.js';
+import type * as claims from '../wire/gen/mesoctl-claims.js';
 import type * as secrets from '../wire/gen/mesoctl-secrets.js';
 import type * as mesos from '../wire/gen/mesos.js';
 import type { MessageType } from '../wire/schema.js';
@@ -104,9 +105,10 @@ const LOOKUPS: ReadonlySet<string> = new Set([
   'LEASE_GET',
   'LIST_SECRETS',
   'READ_SECRET',
+  'LIST_CLAIMS',
 ]);
 /** Idempotent calls, which are safe to retry. */
-const REPEATABLE: ReadonlySet<string> = new Set(['LEASE_TAKE', 'LEASE_RELEASE']);
+const REPEATABLE: ReadonlySet<string> = new Set(['LEASE_TAKE', 'LEASE_RELEASE', 'CLAIM', 'RELEASE_CLAIM']);
 /** Raft membership changes. Their 503 responses carry the leader's reason and are not retried. */
 const MEMBERSHIP_CHANGES: ReadonlySet<string> = new Set(['ADD_MEMBER', 'REMOVE_MEMBER', 'TRANSFER_LEADERSHIP']);
 /** Maximum response size. The state of a cluster with 100,000 tasks is about 100 MB as JSON. */
@@ -324,6 +326,19 @@ export class OperatorClient {
   /** Deletes a secret with all its versions, even if apps use it. Specific to mesoctl. */
   async deleteSecret(request: secrets.DeleteSecret, options: CallOptions = {}): Promise<void> {
     await this.callExtension({ type: 'DELETE_SECRET', delete_secret: request }, options);
+  }
+
+  /**
+   * Creates, renews or replaces a framework's claim in a role. Repeat it every 5 s. Specific to mesoctl. Rejects with
+   * PROTOCOL and `details.status` 501 if the master is too old or runs with `--no-claims`.
+   */
+  claim(request: claims.Claim, options: ChangeOptions = {}): Promise<claims.ClaimStatus> {
+    return this.#callForField({ type: 'CLAIM', claim: request }, 'claim', options);
+  }
+
+  /** Removes a framework's claim in a role, if it has one. Specific to mesoctl. */
+  async releaseClaim(request: claims.ReleaseClaim, options: ChangeOptions = {}): Promise<void> {
+    await this.callExtension({ type: 'RELEASE_CLAIM', release_claim: request }, options);
   }
 
   /** Applies a Raft membership change and resolves with the resulting members. Never retried. Specific to mesoctl. */

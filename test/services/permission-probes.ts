@@ -117,6 +117,13 @@ const extensionCalls: Payloads = ({ agentId, member, role, spareFrameworkId, tas
     LEASE_RELEASE: { ...lease, token: 1 },
     LEASE_GET: lease,
     SET_SCOPE: { framework_id: { value: spareFrameworkId }, scopes: [{ id: { role, name: 'none' } }] },
+    CLAIM: {
+      framework_id: { value: spareFrameworkId },
+      role,
+      resources: [{ name: 'none', type: 'SCALAR', scalar: { value: 1 } }],
+    },
+    RELEASE_CLAIM: { framework_id: { value: spareFrameworkId }, role },
+    SET_PREEMPTIBLE: { role, preemptible: true, dry_run: true },
     SET_SECRET: { name: `secret-${role}`, value: '', dry_run: true },
     READ_SECRET: { name: `secret-${role}` },
     DELETE_SECRET: { name: `secret-${role}`, dry_run: true },

@@ -2,6 +2,7 @@
 import type { Int64 } from '../int64.js';
 import { enumType, type EnumType, messageType, type MessageType } from '../schema.js';
 import * as master from './master.js';
+import * as mesoctl_claims from './mesoctl-claims.js';
 import * as mesoctl_scopes from './mesoctl-scopes.js';
 import * as mesoctl_secrets from './mesoctl-secrets.js';
 import * as mesoctl_security from './mesoctl-security.js';
@@ -45,6 +46,9 @@ export interface Call {
   read_secret?: mesoctl_secrets.ReadSecret | undefined;
   delete_secret?: mesoctl_secrets.DeleteSecret | undefined;
   set_scope?: mesoctl_scopes.SetScope | undefined;
+  claim?: mesoctl_claims.Claim | undefined;
+  release_claim?: mesoctl_claims.ReleaseClaim | undefined;
+  set_preemptible?: mesoctl_claims.SetPreemptible | undefined;
 }
 export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -77,10 +81,13 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
   { no: 28, name: "read_secret", label: 'optional', kind: 'message', message: mesoctl_secrets.ReadSecret },
   { no: 29, name: "delete_secret", label: 'optional', kind: 'message', message: mesoctl_secrets.DeleteSecret },
   { no: 30, name: "set_scope", label: 'optional', kind: 'message', message: mesoctl_scopes.SetScope },
+  { no: 31, name: "claim", label: 'optional', kind: 'message', message: mesoctl_claims.Claim },
+  { no: 32, name: "release_claim", label: 'optional', kind: 'message', message: mesoctl_claims.ReleaseClaim },
+  { no: 33, name: "set_preemptible", label: 'optional', kind: 'message', message: mesoctl_claims.SetPreemptible },
 ]);
 
-export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE';
-export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35 }, 'UNKNOWN');
+export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE';
+export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39 }, 'UNKNOWN');
 
 /** Requests a scheduler's recent calls and their outcomes. */
 export interface Call_FrameworkCalls {
@@ -248,6 +255,9 @@ export interface Response {
   /** LIST_SECRETS: sorted by name; DELETE_SECRET: the deleted secret */
   secrets?: mesoctl_secrets.SecretInfo[] | undefined;
   secret_value?: mesoctl_secrets.SecretValue | undefined;
+  claim?: mesoctl_claims.ClaimStatus | undefined;
+  /** LIST_CLAIMS: those that the caller may view, oldest first */
+  claims?: mesoctl_claims.ClaimStatus[] | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -271,6 +281,8 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 19, name: "set_secret", label: 'optional', kind: 'message', message: mesoctl_secrets.SetSecretResult },
   { no: 20, name: "secrets", label: 'repeated', kind: 'message', message: mesoctl_secrets.SecretInfo },
   { no: 21, name: "secret_value", label: 'optional', kind: 'message', message: mesoctl_secrets.SecretValue },
+  { no: 22, name: "claim", label: 'optional', kind: 'message', message: mesoctl_claims.ClaimStatus },
+  { no: 23, name: "claims", label: 'repeated', kind: 'message', message: mesoctl_claims.ClaimStatus },
 ]);
 
 export interface Response_Releases {

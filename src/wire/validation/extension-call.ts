@@ -12,6 +12,7 @@ import {
   validateCallShape,
   withCallErrorPrefix,
 } from './call-shape.js';
+import { validateClaimCall } from './claim-call.js';
 import { validateMasterCall } from './master-call.js';
 import { validateOfferConstraints } from './offer-constraints.js';
 import { DEFAULT_ROLE, validateRole } from './roles.js';
@@ -66,6 +67,10 @@ const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {
   READ_SECRET: 'read_secret',
   DELETE_SECRET: 'delete_secret',
   SET_SCOPE: 'set_scope',
+  CLAIM: 'claim',
+  RELEASE_CLAIM: 'release_claim',
+  LIST_CLAIMS: null,
+  SET_PREEMPTIBLE: 'set_preemptible',
 };
 
 /**
@@ -90,7 +95,7 @@ function validatePayload(call: api.Call): Rejection | undefined {
     return missingFieldError('framework_calls.framework_id.value');
   if (call.type === 'ADD_MEMBER' && call.add_member !== undefined) return validateNewMember(call.add_member);
   if (call.type === 'SET_SCOPE' && call.set_scope !== undefined) return validateSetScope(call.set_scope);
-  return validateSecurityCall(call) ?? validateStoreCall(call);
+  return validateSecurityCall(call) ?? validateStoreCall(call) ?? validateClaimCall(call);
 }
 
 /** `resources` is validated later, when it is parsed (offers/resources/validation). */

@@ -126,4 +126,9 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
   DELETE_SECRET: requiresAction('change_secrets'),
   // The core checks the framework's principal and roles. Backends change too often for the audit log.
   SET_SCOPE: 'own',
+  // The core checks these in the same way. A claim is repeated every few seconds, so only its preemptions are audited.
+  CLAIM: 'own',
+  RELEASE_CLAIM: 'own',
+  LIST_CLAIMS: 'filtered',
+  SET_PREEMPTIBLE: authorizedPerObject('update_quotas'),
 };
