@@ -4,7 +4,7 @@ import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
 import { isSpecErrors } from '../spec/spec-errors.js';
 import { type NextDueTimeFn, nextJobDueTime } from './due-times.js';
-import type { JobSpec, RunSpec, Schedule } from './job-spec.js';
+import type { JobSpec, RunSettings, RunSpec, Schedule } from './job-spec.js';
 import type { JobTable } from './job-table.js';
 import type { Job, JobChange, JobChangeResult, Run } from './protocol.js';
 import { isRunFinished, newRun } from './run.js';
@@ -20,10 +20,15 @@ export interface JobRequestContext {
   readonly random: Random;
 }
 
-/** Per-run overrides: a replacement command and additional environment variables. */
-type RunOverrides = Pick<RunSpec, 'args'> & { readonly env?: RunSpec['env'] | undefined };
+/** Per-run overrides: a replacement command, additional environment variables, and settings. */
+type RunOverrides = Pick<RunSpec, 'args'> & {
+  readonly env?: RunSpec['env'] | undefined;
+  readonly settings?: RunSettings | undefined;
+};
 
 type PutJob = Extract<JobChange, { readonly type: 'put-job' }>;
+type SwitchJob = Extract<JobChange, { readonly type: 'switch-job' }>;
+type SetPriority = Extract<JobChange, { readonly type: 'set-priority' }>;
 type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 
 /** Maximum number of active runs per job. */
@@ -43,12 +48,14 @@ export function handleJobRequest(change: JobChange, context: JobRequestContext):
     case 'retry-run':
       return retryRun(job, change, context);
     case 'switch-job':
-      return switchJob(job, change.isEnabled, context);
+      return switchJob(job, change, context);
+    case 'set-priority':
+      return setPriority(job, change, context);
   }
 }
 
 function putJob(
-  { basedOn, isDryRun = false, isNew = false, spec }: PutJob,
+  { account, basedOn, isDryRun = false, isNew = false, spec }: PutJob,
   { table, host, nextDue }: JobRequestContext,
 ): JobChangeResult {
   const now = host.now.unixMs;
@@ -77,7 +84,7 @@ function putJob(
   const isSame = before !== undefined && timesOf(before.spec.schedules) === timesOf(schedules);
   const nextDueAt = isSame ? before.nextDueAt : nextJobDueTime(retained, now, nextDue);
   const changedAt = Math.max(now, before === undefined ? 0 : Date.parse(before.version) + 1);
-  const job: Job = { spec: retained, version: new Date(changedAt).toISOString(), nextDueAt };
+  const job: Job = { spec: retained, version: new Date(changedAt).toISOString(), nextDueAt, account };
   if (before !== undefined) host.countRole(before.spec.run.role, -1);
   host.countRole(spec.run.role, 1);
   table.putJob(job, host);
@@ -89,12 +96,23 @@ function timesOf(schedules: readonly Schedule[]): string {
 }
 
 /** Enables or disables all schedules of a job. Runs that were due while it was disabled are not made up. */
-function switchJob(job: Job, isEnabled: boolean, context: JobRequestContext): JobChangeResult {
+function switchJob(job: Job, { account, isEnabled }: SwitchJob, context: JobRequestContext): JobChangeResult {
   const { spec } = job;
   if (spec.schedules.length === 0) return refuse(409, `job "${spec.id}" has no schedule to suspend or resume`);
   if (spec.schedules.every(({ enabled }) => enabled === isEnabled)) return { type: 'job', job };
   const schedules = spec.schedules.map((schedule) => ({ ...schedule, enabled: isEnabled }));
-  return putJob({ type: 'put-job', spec: { ...spec, schedules } }, context);
+  return putJob({ type: 'put-job', spec: { ...spec, schedules }, account }, context);
+}
+
+function setPriority(job: Job, { account, priority }: SetPriority, context: JobRequestContext): JobChangeResult {
+  const withPriority = (spec: JobSpec): JobSpec => ({ ...spec, run: { ...spec.run, priority } });
+  const result = putJob({ type: 'put-job', spec: withPriority(job.spec), account }, context);
+  if (result.type !== 'job') return result;
+  // The caller was authorized for the job's current role, and an older run may have another.
+  for (const run of [...context.table.liveOf(job.spec.id).values()])
+    if (run.spec.run.role === job.spec.run.role && run.spec.run.priority !== priority)
+      context.tracker.put({ ...run, spec: withPriority(run.spec) }, context.host);
+  return result;
 }
 
 function deleteJob({ spec }: Job, stopsRuns: boolean, { table, host, tracker }: JobRequestContext): JobChangeResult {
@@ -112,7 +130,7 @@ function deleteJob({ spec }: Job, stopsRuns: boolean, { table, host, tracker }: 
 
 function runJob(
   { spec }: Job,
-  { args, env, isAttached }: RunOverrides & Pick<Run, 'isAttached'>,
+  { account, args, env, isAttached, settings }: RunOverrides & Pick<Run, 'account' | 'isAttached'>,
   { table, host, tracker, random }: JobRequestContext,
 ): JobChangeResult {
   if (table.liveOf(spec.id).size >= MAX_ACTIVE_RUNS)
@@ -120,17 +138,19 @@ function runJob(
   const now = host.now.unixMs;
   const own = {
     ...spec.run,
+    ...settings,
     env: { ...spec.run.env, ...env },
     ...(args === undefined ? {} : { cmd: undefined, args }),
   };
-  const isAsIs = args === undefined && env === undefined;
+  const isAsIs = args === undefined && env === undefined && settings === undefined;
   const run = newRun({
     id: manualRunId(spec.id, now, random),
     spec: isAsIs ? spec : { ...spec, run: own },
-    given: isAsIs ? undefined : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}) },
+    given: isAsIs ? undefined : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}), settings },
+    account,
     ...(isAttached === true ? { isAttached } : {}),
     dueAt: now,
-    startBy: now + spec.run.maxLaunchDelaySeconds * 1000,
+    startBy: now + own.maxLaunchDelaySeconds * 1000,
   });
   tracker.put(run, host);
   return { type: 'run', run };
@@ -144,19 +164,19 @@ function stopRun({ spec }: Job, runId: string, { table, host, tracker }: JobRequ
 }
 
 /** Repeats a run with the job's current definition, because users often fix the job before retrying. */
-function retryRun(job: Job, { isAttached, runId }: RetryRun, context: JobRequestContext): JobChangeResult {
+function retryRun(job: Job, { account, isAttached, runId }: RetryRun, context: JobRequestContext): JobChangeResult {
   const run = context.table.runsOf(job.spec.id).find(({ id }) => id === runId);
   if (run === undefined) return unknownRun(job.spec, runId);
   if (!isRunFinished(run))
     return refuse(409, `cannot retry ${runId}: the run is still active. Wait for it, or stop it`);
-  return runJob(job, { ...overridesOf(run), isAttached }, context);
+  return runJob(job, { ...overridesOf(run), account, isAttached }, context);
 }
 
 function overridesOf({ given, spec: { run } }: Run): RunOverrides {
   if (given === undefined) return {};
   const variables = new Set(given.variables);
   const env = Object.fromEntries(Object.entries(run.env).filter(([name]) => variables.has(name)));
-  return { args: given.hasArgs ? run.args : undefined, env };
+  return { args: given.hasArgs ? run.args : undefined, env, settings: given.settings };
 }
 
 function unknownRun({ id }: JobSpec, runId: string): JobChangeResult {

@@ -196,11 +196,11 @@ export class JobScheduler implements JobSchedulerHooks {
 
   #serve(job: Job, first: number, host: JobSchedulerContext): void {
     const { nextDue } = this.#options;
-    const { spec } = job;
+    const { account, spec } = job;
     const now = host.now.unixMs;
     const { next: nextDueAt, times } = listElapsedDueTimes(spec, first, now, nextDue);
     for (const { at, isMissed, schedule } of times) {
-      const run = { id: scheduledRunId(spec.id, at), spec, dueAt: at, startBy: at + maxLatenessMs(schedule) };
+      const run = { id: scheduledRunId(spec.id, at), spec, account, dueAt: at, startBy: at + maxLatenessMs(schedule) };
       if (this.#table.hasRun(run)) continue;
       if (isMissed)
         this.#table.putRun(

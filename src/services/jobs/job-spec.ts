@@ -20,9 +20,29 @@ export interface JobSpec {
   readonly labels: Readonly<Record<string, string>>;
   readonly run: RunSpec;
   readonly schedules: readonly Schedule[];
+  /** Ids of the parent jobs, whose success starts a run. Never empty, and never set together with a schedule. */
+  readonly dependencies?: readonly string[] | undefined;
+  /** True if the success of the parents starts no run. */
+  readonly suspended?: true | undefined;
 }
 
-export interface RunSpec extends ImageSettings {
+/** The settings for batch work. Metronome's responses omit them. */
+export interface BatchSettings {
+  /** The indexes of an array in Slurm's syntax, such as "0-999%50". Excludes `nodes`. */
+  readonly array?: string | undefined;
+  /** The number of failed indexes at which an array stops. Undefined means no limit. */
+  readonly maxFailures?: number | undefined;
+  /** The size of a gang, which has one task on each of that many agents. */
+  readonly nodes?: number | undefined;
+  /** From 1 to 100. `priorityOf` supplies the default. */
+  readonly priority?: number | undefined;
+  readonly preemptible?: boolean | undefined;
+}
+
+/** The settings that a single run may override. An absent key keeps the job's value. */
+export type RunSettings = BatchSettings & { readonly maxLaunchDelaySeconds?: number };
+
+export interface RunSpec extends ImageSettings, BatchSettings {
   readonly cmd?: string | undefined;
   readonly args?: readonly string[] | undefined;
   readonly cpus: number;
@@ -61,6 +81,12 @@ export interface RunSpec extends ImageSettings {
 
 /** Value of `retries` that represents Metronome's ON_FAILURE policy, which has no retry limit. */
 export const UNLIMITED_RETRIES = 1_000_000;
+
+/**
+ * Value of `maxLaunchDelaySeconds` that represents no limit (68 years). Earlier releases and Metronome's clients need a
+ * number, and some of those clients store it in 32 bits.
+ */
+export const UNLIMITED_WAIT_SECONDS = 2 ** 31 - 1;
 
 export type CronDialect = 'vixie' | 'metronome';
 

@@ -4,7 +4,7 @@ import type { FailureCause } from '../../wire/failure-cause.js';
 import type { EndedTask } from '../core/instances/ended-tasks.js';
 import type { InstancePlacement } from '../core/model.js';
 import type { SpecErrors } from '../spec/spec-errors.js';
-import type { JobSpec } from './job-spec.js';
+import type { JobSpec, RunSettings } from './job-spec.js';
 
 export type RunState =
   | 'waiting'
@@ -22,7 +22,19 @@ export interface Job {
   readonly version: string;
   /** Next due time in Unix ms. Undefined if no schedule will be due again. */
   readonly nextDueAt?: number | undefined;
+  /** The account that last changed the job. Runs that a schedule or the parents start are charged to it. */
+  readonly account?: string | undefined;
 }
+
+/** A condition on the outcome of another run. Every outcome other than `succeeded` is a failure. */
+export interface RunCondition {
+  readonly jobId: string;
+  readonly runId: string;
+  readonly on: 'success' | 'failure' | 'any';
+}
+
+/** Without `runId`, the condition refers to the job's newest run. */
+export type RequestedRunCondition = Omit<RunCondition, 'runId'> & { readonly runId?: string | undefined };
 
 export interface Run {
   /**
@@ -34,10 +46,19 @@ export interface Run {
   /** The job definition when the run was created. */
   readonly spec: JobSpec;
   /**
-   * Which parts of `spec` were overridden for this run: the command, and environment variables by name. A retry reuses
-   * them.
+   * Which parts of `spec` were overridden for this run: the command, environment variables by name, and settings. A
+   * retry reuses them.
    */
-  readonly given?: { readonly hasArgs: boolean; readonly variables: readonly string[] } | undefined;
+  readonly given?:
+    | { readonly hasArgs: boolean; readonly variables: readonly string[]; readonly settings?: RunSettings | undefined }
+    | undefined;
+  /** The account that the run is charged to. Undefined for anonymous callers and for runs of earlier releases. */
+  readonly account?: string | undefined;
+  /**
+   * The conditions that are not met yet. Never empty. A blocked run keeps the state `waiting`, because released clients
+   * take any unknown state for a finished one.
+   */
+  readonly blockedBy?: readonly RunCondition[] | undefined;
   /** True if the client that started the run reads its output. The run's tasks wait for that client. */
   readonly isAttached?: boolean | undefined;
   readonly state: RunState;
@@ -92,7 +113,10 @@ export type JobRecordId =
   | { readonly kind: 'job' | 'runs'; readonly id: string }
   | { readonly kind: 'run'; readonly jobId: string; readonly id: string };
 
-export type JobChange =
+/** A change, with the account that requests it. */
+export type JobChange = JobOperation & { readonly account?: string | undefined };
+
+type JobOperation =
   | {
       readonly type: 'put-job';
       readonly spec: JobSpec;
@@ -110,6 +134,8 @@ export type JobChange =
       readonly env?: Readonly<Record<string, string>> | undefined;
       /** Replaces the job's command for this run. */
       readonly args?: readonly string[] | undefined;
+      readonly settings?: RunSettings | undefined;
+      readonly after?: readonly RequestedRunCondition[] | undefined;
       readonly isAttached?: boolean | undefined;
     }
   | { readonly type: 'stop-run'; readonly jobId: string; readonly runId: string }
@@ -120,7 +146,9 @@ export type JobChange =
       readonly runId: string;
       readonly isAttached?: boolean | undefined;
     }
-  /** Enables or disables all schedules of a job. */
+  /** Sets the priority of a job and of its active runs. */
+  | { readonly type: 'set-priority'; readonly jobId: string; readonly priority: number }
+  /** Enables or disables all schedules of a job, or its dependencies. */
   | { readonly type: 'switch-job'; readonly jobId: string; readonly isEnabled: boolean };
 
 export type JobChangeResult =

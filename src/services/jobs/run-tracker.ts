@@ -12,7 +12,7 @@ import type { OfferRejectionCount } from '../core/view.js';
 import type { PlacementDemand } from '../placement/placement.js';
 import type { JobTable } from './job-table.js';
 import type { Run } from './protocol.js';
-import { failAttempt, finishRun, isRunFinished } from './run.js';
+import { failAttempt, finishRun, isRunBlocked, isRunFinished } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
 import { buildRunPlacementDemand } from './run-demand.js';
 import { describeOfferRejections } from './why-waiting.js';
@@ -233,7 +233,8 @@ export class RunTracker {
     const isAlone = isReplacing !== true || this.#table.liveOf(jobId).size === 1;
     const hasSecrets = host.secrets.findUnavailable(run.spec.run) === undefined;
     if (!hasSecrets) host.watchSecrets();
-    const isReady = state === 'waiting' && backoffLeftMs(run, host.now.unixMs) === 0 && isAlone && hasSecrets;
+    const isReady =
+      state === 'waiting' && !isRunBlocked(run) && backoffLeftMs(run, host.now.unixMs) === 0 && isAlone && hasSecrets;
     if (isReady === this.#ready.has(id)) return;
     if (isReady) this.#ready.add(id);
     else this.#ready.delete(id);

@@ -35,6 +35,7 @@ export interface NewRunOptions {
   readonly startBy: number;
   readonly isReplacing?: boolean | undefined;
   readonly given?: Run['given'];
+  readonly account?: string | undefined;
   readonly isAttached?: boolean | undefined;
 }
 
@@ -54,6 +55,11 @@ export function createMissedOrSkippedRun(
 
 export function isRunFinished({ state }: Run): boolean {
   return state !== 'waiting' && state !== 'starting' && state !== 'running';
+}
+
+/** Whether the run waits for other runs. It then has no place in the queue and no start deadline. */
+export function isRunBlocked({ blockedBy, state }: Run): boolean {
+  return state === 'waiting' && blockedBy !== undefined;
 }
 
 /**

@@ -79,6 +79,8 @@ export interface AppSpec extends ImageSettings {
   readonly tty?: boolean | undefined;
   /** Rollout settings, a mesoctl extension that Marathon responses omit. */
   readonly rollout?: RolloutSpec | undefined;
+  /** From 1 to 100. `priorityOf` supplies the default. Marathon responses omit it. */
+  readonly priority?: number | undefined;
   /** The addresses at which an ingress serves the app. Marathon responses omit this key and the next two. */
   readonly routes?: readonly RouteSpec[] | undefined;
   /** Apps and jobs with the same role and scope reach each other by name. */

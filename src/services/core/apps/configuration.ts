@@ -16,6 +16,7 @@ const IN_PLACE: ReadonlySet<string> = new Set<keyof AppSpec>([
   'killSelection',
   'unreachableStrategy',
   'rollout',
+  'priority',
   'routes',
   'aliases',
   'accountDefaults',

@@ -297,7 +297,8 @@ export async function submitJobChange(
   const forbidden = request.authorizeJob(change);
   if (forbidden !== undefined) return forbidden;
   try {
-    const answer = await request.services.submitJobChange(change, request.onAccepted);
+    const account = request.permissions.caller.principal;
+    const answer = await request.services.submitJobChange({ ...change, account }, request.onAccepted);
     if (answer.type === 'unknown') return new ErrorReply(404, `${answer.what} not found`);
     return answer.type === 'refused'
       ? new ErrorReply(answer.status, answer.message, { details: answer.errors?.details })
