@@ -27,7 +27,7 @@ import { ReservationReconciler } from './volumes/reservation-reconciler.js';
 
 export type { ServicesCoreOptions } from './context.js';
 
-const NO_JOBS: JobsView = { jobs: new Map(), runsOf: () => [] };
+const NO_JOBS: JobsView = { jobs: new Map(), runsOf: () => [], membersOf: () => [], activeMembersOf: () => new Map() };
 const DEFAULT_STEP_BUDGET = 500;
 
 export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {

@@ -3,7 +3,7 @@ import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
 import { addToHistory } from './history.js';
-import type { Job, JobRecord, JobsView, Run } from './protocol.js';
+import type { Job, JobRecord, JobsView, Run, RunMember } from './protocol.js';
 import { isRunFinished } from './run.js';
 
 const NONE: ReadonlyMap<string, Run> = new Map();
@@ -17,6 +17,8 @@ export class JobTable implements JobsView {
   readonly #jobOfRun = new Map<string, string>();
   /** The number of jobs with each DNS label. Jobs that an earlier version created may share one. */
   readonly #dnsLabels = new Map<string, number>();
+  /** Called in the step that stores the end of a run. */
+  onRunEnded: ((run: Run, host: JobSchedulerContext) => void) | undefined;
 
   load(records: readonly JobRecord[], host: JobSchedulerContext): void {
     for (const record of records) {
@@ -34,6 +36,14 @@ export class JobTable implements JobsView {
 
   runsOf(jobId: string): readonly Run[] {
     return [...[...this.liveOf(jobId).values()].reverse(), ...(this.#ended.get(jobId) ?? [])];
+  }
+
+  membersOf(): Iterable<RunMember> {
+    return [];
+  }
+
+  activeMembersOf(): ReadonlyMap<number, Run> {
+    return new Map();
   }
 
   liveOf(jobId: string): ReadonlyMap<string, Run> {
@@ -79,6 +89,7 @@ export class JobTable implements JobsView {
       this.#removeActive(run);
     }
     publishRunChange(run, host);
+    if (isRunFinished(run)) this.onRunEnded?.(run, host);
   }
 
   /** Updates a finished run with information from a late status update. */

@@ -7,6 +7,7 @@ import type { SpecErrors } from '../spec/spec-errors.js';
 import type { JobSpec, RunSettings } from './job-spec.js';
 
 export type RunState =
+  | 'blocked'
   | 'waiting'
   | 'starting'
   | 'running'
@@ -36,6 +37,10 @@ export interface RunCondition {
 /** Without `runId`, the condition refers to the job's newest run. */
 export type RequestedRunCondition = Omit<RunCondition, 'runId'> & { readonly runId?: string | undefined };
 
+/**
+ * A run of a job. The indexes of an array and the ranks of a gang are the run's members. A member has this type too, so
+ * that one state machine (run.ts) serves every task.
+ */
 export interface Run {
   /**
    * Derived from the job id and due time, so a scheduled run is never created twice. Manual runs have a random suffix.
@@ -96,6 +101,34 @@ export interface Run {
   /** The grace period that expired before the agent sent SIGKILL. */
   readonly killedAfterGraceSeconds?: number | undefined;
   readonly message?: string | undefined;
+  /** How often the run or member was preempted. */
+  readonly preemptions?: number | undefined;
+  /** Set for an array or gang. While such a run is active, only its members have tasks. */
+  readonly members?: MemberCounts | undefined;
+  /** The lowest failed index of a finished array, or the rank of a gang that failed first. */
+  readonly failedIndex?: number | undefined;
+  /** Set for a member: its array index or rank. */
+  readonly index?: number | undefined;
+}
+
+export interface MemberCounts {
+  readonly total: number;
+  /** Members that wait for a task. In a finished run, those that never had one. */
+  readonly waiting: number;
+  /** Members whose task is starting or running. */
+  readonly active: number;
+  readonly succeeded: number;
+  /** Members that failed or timed out. */
+  readonly failed: number;
+  readonly stopped: number;
+}
+
+/** The state or outcome of an array index or gang rank. */
+export interface RunMember
+  extends Pick<Run, 'state' | 'attempt' | 'taskId' | 'preemptions' | 'exitStatus' | 'cause' | 'message'> {
+  readonly index: number;
+  readonly agentId?: string | undefined;
+  readonly host?: string | undefined;
 }
 
 export interface RunTotals {
@@ -171,4 +204,8 @@ export interface JobsView {
   readonly jobs: ReadonlyMap<string, Job>;
   /** Returns the active runs, then the finished ones, newest first. */
   runsOf(jobId: string): readonly Run[];
+  /** Returns the members that have had a task, in ascending order from `fromIndex`. Outcomes expire after 7 days. */
+  membersOf(runId: string, fromIndex?: number): Iterable<RunMember>;
+  /** Returns the members that have a task or wait for a retry, by index. */
+  activeMembersOf(runId: string): ReadonlyMap<number, Run>;
 }

@@ -17,3 +17,19 @@ export function manualRunId(jobId: string, at: number, random: Random): string {
   const word = Array.from({ length: WORD_LENGTH }, () => LETTERS[Math.floor(random.next() * LETTERS.length)]);
   return `${scheduledRunId(jobId, at)}-${word.join('')}`;
 }
+
+/** Returns the id of an array index or gang rank, such as "render.20260102T030400Z_17". */
+export function formatMemberId(runId: string, index: number): string {
+  return `${runId}_${index}`;
+}
+
+/** Splits the id of a member. The id of a run is returned without an index. */
+export function splitMemberId(id: string): { readonly runId: string; readonly index?: number } {
+  const at = id.lastIndexOf('_');
+  return at > id.lastIndexOf('.') ? { runId: id.slice(0, at), index: Number(id.slice(at + 1)) } : { runId: id };
+}
+
+/** Returns the id of the single run or the member that a job's task belongs to. */
+export function unitIdFromTaskId(taskId: string): string {
+  return taskId.slice(0, taskId.lastIndexOf('.'));
+}

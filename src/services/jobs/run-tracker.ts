@@ -67,7 +67,7 @@ export class RunTracker {
   }
 
   stop(run: Run, host: JobSchedulerContext): void {
-    if (run.state === 'waiting') this.put(finishRun(run, 'stopped', host.now.unixMs), host);
+    if (run.state === 'waiting' || run.state === 'blocked') this.put(finishRun(run, 'stopped', host.now.unixMs), host);
     else if (run.ending === undefined) {
       this.put({ ...run, ending: 'stopped', stoppedAt: host.now.unixMs }, host);
       this.#kill(run, host);
@@ -78,7 +78,7 @@ export class RunTracker {
    * Kills and stops tracking a run whose job is being deleted. If its task is reported later, it is killed as unknown.
    */
   drop(run: Run, host: JobSchedulerContext): void {
-    if (run.state !== 'waiting') this.#kill(run, host);
+    if (run.place !== undefined) this.#kill(run, host);
     this.#alarms.cancel(this.#handles.get(run.id));
     for (const runs of [
       this.#handles,

@@ -54,7 +54,7 @@ export function createMissedOrSkippedRun(
 }
 
 export function isRunFinished({ state }: Run): boolean {
-  return state !== 'waiting' && state !== 'starting' && state !== 'running';
+  return state !== 'blocked' && state !== 'waiting' && state !== 'starting' && state !== 'running';
 }
 
 /** Whether the run waits for other runs. It then has no place in the queue and no start deadline. */
@@ -67,7 +67,7 @@ export function isRunBlocked({ blockedBy, state }: Run): boolean {
  * job.
  */
 export function runIdFromTaskId(taskId: string): string | undefined {
-  return /^(.+\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?)\.\d+$/.exec(taskId)?.[1];
+  return /^(.+\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?)(?:_\d+)?\.\d+$/.exec(taskId)?.[1];
 }
 
 export function placeRun(run: Run, place: InstancePlacement): Run {

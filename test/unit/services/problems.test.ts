@@ -185,7 +185,12 @@ test.each<[readonly Run['state'][], boolean, number, string | undefined]>([
 });
 
 test('the metrics name the apps and jobs with problems, but only those that the caller may see', () => {
-  const jobs = { jobs: new Map([['report', jobOf(true)]]), runsOf: () => runsOf(['missed'], 0) };
+  const jobs = {
+    jobs: new Map([['report', jobOf(true)]]),
+    runsOf: () => runsOf(['missed'], 0),
+    membersOf: () => [],
+    activeMembersOf: () => new Map(),
+  };
   const view = Object.assign(viewOf(DRAINED).view, { orphans: () => [{ role: 'db' }] });
   const samplesFor = (maySee: (spec: { readonly role: string }) => boolean) =>
     formatProblemMetrics(view, { jobs, maySee }, NOW).match(/^mesoctl.*/gm);

@@ -11,6 +11,7 @@ import { nextDue } from '../../jobs/schedule/next-due.js';
 import { writeMetronomeJob } from '../../spec/jobs/write-job.js';
 
 const STATUSES: Readonly<Record<RunState, string>> = {
+  blocked: 'INITIAL',
   waiting: 'STARTING',
   starting: 'ACTIVE',
   running: 'ACTIVE',

@@ -43,7 +43,12 @@ export class FakeServices implements ActiveScheduler {
   readonly secrets = new SecretCatalog();
   readonly revisions = new Map<string, number>();
   readonly runs = new Map<string, Run[]>();
-  readonly jobs = { jobs: new Map<string, Job>(), runsOf: (id: string): readonly Run[] => this.runs.get(id) ?? [] };
+  readonly jobs = {
+    jobs: new Map<string, Job>(),
+    runsOf: (id: string): readonly Run[] => this.runs.get(id) ?? [],
+    membersOf: () => [],
+    activeMembersOf: () => new Map<number, Run>(),
+  };
   /** All requested changes, in order. */
   readonly asked: { readonly change: ServicesChange; readonly by: ChangeAuthorAndMessage }[] = [];
   readonly jobsAsked: JobChange[] = [];
