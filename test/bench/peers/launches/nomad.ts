@@ -2,6 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { freePorts } from '../../../harness/cluster.mjs';
+import { callJson } from '../call-json.js';
+import { localNomadSettings } from '../nomad.js';
 import { DRIVER, NomadNode, TASK_NAME } from './nomad-node.js';
 import { forEachOf, type Trial } from './trial.js';
 import { type Launches, TASK } from './work.js';
@@ -19,12 +21,8 @@ export async function launchOnNomad(trial: Trial, type: JobType): Promise<Launch
   const path = join(directory, 'nomad.hcl');
   writeFileSync(path, settingsOf(directory, { http, rpc, serf }));
   trial.start('nomad', ['agent', '-config', path]);
-  const ask = async <Answer>(route: string, body?: object) => {
-    const post = body && { method: 'POST', body: JSON.stringify(body) };
-    const response = await fetch(`http://127.0.0.1:${http}${route}`, post);
-    if (!response.ok) throw new Error(`${route}: status ${response.status}, ${await response.text()}`);
-    return (await response.json()) as Answer;
-  };
+  const ask = <Answer>(route: string, body?: object) =>
+    callJson<Answer>(body === undefined ? 'GET' : 'POST', `http://127.0.0.1:${http}${route}`, body);
   // The leader generates the signing key after its election and admits no node before that.
   const hasKey = async () =>
     (await ask<{ readonly keys: readonly object[] }>('/.well-known/jwks.json')).keys.length > 0;
@@ -51,35 +49,14 @@ function jobOf(id: string, type: JobType, count: number): object {
 
 function settingsOf(directory: string, ports: Readonly<Record<'http' | 'rpc' | 'serf', number>>): string {
   return `
+    ${localNomadSettings(directory)}
     name      = "bench"
-    data_dir  = "${join(directory, 'nomad')}"
     log_level = "WARN"
-    bind_addr = "127.0.0.1"
     ports {
       http = ${ports.http}
       rpc  = ${ports.rpc}
       serf = ${ports.serf}
     }
-    advertise {
-      http = "127.0.0.1"
-      rpc  = "127.0.0.1"
-      serf = "127.0.0.1"
-    }
-
-    # Nothing reaches out. Telemetry has no sink unless it is given one, and only clients look for a cloud.
-    disable_update_check = true
-    reporting {
-      license { enabled = false }
-    }
-    vault { enabled = false }
-    consul {
-      # Whatever is switched off, it asks Consul for its version: here at a socket that does not exist.
-      address          = "unix://${join(directory, 'no-consul')}"
-      auto_advertise   = false
-      server_auto_join = false
-      client_auto_join = false
-    }
-
     # All nodes come from one address.
     limits {
       http_max_conns_per_client = 0

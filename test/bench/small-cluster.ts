@@ -1,0 +1,169 @@
+/**
+ * Compares one server and one agent of mesoctl with those of Nomad and of other builds. README.md describes the method.
+ *
+ *   node --import tsx test/bench/small-cluster.ts [--systems mesoctl,30911955,nomad,floor] [--runs 5] [--tasks 200]
+ *     [--samples 11] [--idle-seconds 10]
+ *
+ * A system is `mesoctl` (this checkout), a released commit, the directory of a built checkout, `nomad`, or `floor` (empty
+ * Node programs). Requires root, and for Nomad a `nomad` in PATH that every user can run.
+ */
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { chmodSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import { sweep, until } from '../harness/process.mjs';
+import { binPathOf, compare, type Figures, medianOf, parseCount, timed } from './compare.js';
+import { versionOf } from './peers/launches/systems.js';
+import { enterNetworkNamespace, networkNamespaceOf } from './peers/network-namespace.js';
+import { printHeader } from './report.js';
+import { environmentOf, type SmallCluster, startMesoctl, startNomad } from './small-cluster/systems.js';
+import { timeTasks } from './small-cluster/task-markers.js';
+
+const { values } = parseArgs({
+  options: {
+    systems: { type: 'string', default: 'mesoctl,30911955,nomad,floor' },
+    runs: { type: 'string', default: '5' },
+    tasks: { type: 'string', default: '200' },
+    samples: { type: 'string', default: '11' },
+    'idle-seconds': { type: 'string', default: '10' },
+  },
+});
+const runs = parseCount('--runs', values.runs);
+const tasks = parseCount('--tasks', values.tasks);
+const samples = parseCount('--samples', values.samples);
+const idleMs = parseCount('--idle-seconds', values['idle-seconds']) * 1000;
+
+const START = 'Start to first task, ms';
+const IDLE_MEMORY = 'Idle memory (PSS), MiB';
+const LIST = 'List command, ms';
+const SUBMIT = 'Submit to process, ms';
+const INSTANCES = `${tasks} instances running, ms`;
+/** The pause between single submissions, in which the system stops the previous task and becomes idle. */
+const SUBMIT_PAUSE_MS = 700;
+/** The worker threads of mesoctl's master, agent and services process. */
+const FLOOR_THREADS = [2, 1, 0];
+
+const keepRunning = (command: string) => `${command}; exec sleep 600`;
+
+/** Returns the PSS in MiB of each process in the benchmark's network namespace, by pid. */
+function readMemory(): Map<number, number> {
+  const memory = new Map<number, number>();
+  for (const pid of readdirSync('/proc').map(Number).filter(Number.isInteger))
+    try {
+      if (networkNamespaceOf(pid) !== networkNamespaceOf(process.pid)) continue;
+      memory.set(pid, Number(/^Pss:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/smaps_rollup`, 'utf8'))?.[1]) / 1024);
+    } catch {
+      // The process has exited.
+    }
+  return memory;
+}
+
+/** Returns a function that waits for the idle time, and then sums the PSS of the processes that were started since. */
+function trackMemory(): () => Promise<number> {
+  const earlier = readMemory();
+  return async () => {
+    await pause(idleMs);
+    return [...readMemory()].reduce((sum, [pid, mib]) => (earlier.has(pid) ? sum : sum + mib), 0);
+  };
+}
+
+function timeCommand(directory: string, [program, ...args]: SmallCluster['listCommand']): Promise<number> {
+  return medianOf(samples, () =>
+    timed(() => execFileSync(program, args, { env: environmentOf(directory), stdio: 'pipe' })),
+  );
+}
+
+async function measureCluster(directory: string, start: () => SmallCluster): Promise<Figures> {
+  const idleMemory = trackMemory();
+  const startedMs = performance.now();
+  const cluster = start();
+  const spawnMs = performance.now() - startedMs;
+  const timeService = (id: string, count: number) =>
+    timeTasks(directory, id, count, (command) => cluster.createService(id, keepRunning(command), count));
+  try {
+    const figures: Figures = { [START]: spawnMs + (await timeFirstTask(directory, cluster)) };
+    await cluster.removeService('first');
+    figures[IDLE_MEMORY] = await idleMemory();
+    figures[LIST] = await timeCommand(directory, cluster.listCommand);
+    figures[SUBMIT] = await medianOf(samples, async (at) => {
+      const elapsedMs = await timeService(`one${at}`, 1);
+      await cluster.removeService(`one${at}`);
+      await pause(SUBMIT_PAUSE_MS);
+      return elapsedMs;
+    });
+    figures[INSTANCES] = await timeService('many', tasks);
+    figures['Memory with those instances (PSS), MiB'] = await idleMemory();
+    await cluster.removeService('many');
+    await pause(1.5 * idleMs);
+    figures[`${tasks} jobs, ms`] = await timeTasks(directory, 'jobs', tasks, async (command) => {
+      for (let at = 0; at < tasks; at++) await cluster.runJob(`job${at}`, command);
+    });
+    return figures;
+  } catch (error) {
+    console.error(cluster.logs());
+    throw error;
+  } finally {
+    await cluster.stop();
+  }
+}
+
+/** Retries the submission until the server, which is still starting, accepts it. */
+function timeFirstTask(directory: string, cluster: SmallCluster): Promise<number> {
+  return timeTasks(directory, 'first', 1, (command) => {
+    const create = () => cluster.createService('first', keepRunning(command), 1).then(() => true);
+    return until('the first service is accepted', () => create().catch(() => false), { pollMs: 25 });
+  });
+}
+
+/** Measures empty Node programs with mesoctl's processes and threads, and tasks that a shell starts without isolation. */
+async function measureFloor(directory: string): Promise<Figures> {
+  const env = environmentOf(directory);
+  const idleMemory = trackMemory();
+  const startEmpty = async (threads: number) => {
+    const program = `const idle = 'setInterval(() => {}, 1e6)';
+      const start = () => events.once(new worker_threads.Worker(idle, { eval: true }), 'online');
+      Promise.all(Array.from({ length: ${threads} }, start)).then(() => fs.writeSync(1, 'ready'));
+      eval(idle);`;
+    await once(spawn('node', ['-e', program], { env }).stdout, 'data', { signal: AbortSignal.timeout(60_000) });
+  };
+  const timeShells = (name: string, count: number) =>
+    timeTasks(directory, name, count, (command) =>
+      once(spawn('sh', ['-c', `sh -c '${keepRunning(command)}' & `.repeat(count)], { env, stdio: 'ignore' }), 'exit'),
+    );
+  const empty = join(directory, 'empty.cjs');
+  writeFileSync(empty, '');
+  return {
+    [START]: await timed(() => Promise.all(FLOOR_THREADS.map(startEmpty))),
+    [IDLE_MEMORY]: await idleMemory(),
+    [LIST]: await timeCommand(directory, ['node', empty]),
+    [SUBMIT]: await medianOf(samples, (at) => timeShells(`one${at}`, 1)),
+    [INSTANCES]: await timeShells('many', tasks),
+  };
+}
+
+async function measurementOf(system: string): Promise<(directory: string) => Promise<Figures>> {
+  if (system === 'floor') return measureFloor;
+  if (system === 'nomad') return (directory) => measureCluster(directory, () => startNomad(directory));
+  const binPath = await binPathOf(system);
+  return (directory) => measureCluster(directory, () => startMesoctl(directory, binPath));
+}
+
+// Releases are built before the namespace is entered, because a build may need the network.
+const systems = new Map<string, () => Promise<Figures>>();
+for (const name of values.systems.split(',')) {
+  const measure = await measurementOf(name);
+  systems.set(name, () => {
+    const directory = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
+    chmodSync(directory, 0o755);
+    return measure(directory).finally(() => sweep(directory));
+  });
+}
+enterNetworkNamespace();
+printHeader('one server and one agent');
+if (systems.has('nomad')) console.log(`# ${versionOf('nomad')}`);
+// The first call loads Node's HTTP client, which must not count against the first system.
+await fetch('data:,');
+await compare(systems, runs);
