@@ -9,6 +9,9 @@ import type { Timers } from '../../base/timers.js';
 /** Minimum interval between urgent runs. Resources freed within it are offered in one run. */
 export const OFFER_COALESCING_WINDOW_MS = 2;
 
+/** A run over this many pairs of an agent and a framework costs about as much as the request that caused it. */
+const MAX_PAIRS_OF_CHEAP_RUN = 100;
+
 /** The agents that a scheduled run covers. Undefined `agentIds` means all. */
 export interface ScheduledAllocation {
   readonly agentIds: ReadonlySet<string> | undefined;
@@ -58,6 +61,19 @@ export class AllocationSchedule {
       this.#urgentTimerArmed = false;
       this.#makeUrgentDue(atMs);
     });
+  }
+
+  /**
+   * Requests an urgent run for a framework that has revived. `pairs` is the number of agents times that of frameworks.
+   * A revive frees no resources that could be merged into one offer, so waiting is only worthwhile if runs are expensive.
+   */
+  requestAfterRevive(nowMs: number, pairs: number): void {
+    if (pairs > MAX_PAIRS_OF_CHEAP_RUN) {
+      this.requestNow(nowMs, 'all');
+      return;
+    }
+    this.#urgent = 'all';
+    this.#makeUrgentDue(nowMs);
   }
 
   /**

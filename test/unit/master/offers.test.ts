@@ -62,6 +62,18 @@ describe('offer timing', () => {
     expect(counts).toEqual([1, 1]);
   });
 
+  it('each revive in a small cluster gets its offer without any time passing, and a decline alone gets none', () => {
+    const { harness, scheduler } = offeredPair();
+    const startedMs = harness.nowMs;
+    for (let round = 0; round < 3; round++) {
+      scheduler.decline([scheduler.takeOffer()], 0);
+      expect(scheduler.offers).toEqual([]);
+      scheduler.call({ type: 'REVIVE' });
+      expect(scheduler.offers).toHaveLength(1);
+    }
+    expect(harness.nowMs).toBe(startedMs);
+  });
+
   it('declined resources are reoffered at the next interval after their filter expires', () => {
     const { harness, scheduler } = offeredPair();
     harness.advance(300);
@@ -306,6 +318,18 @@ describe('AllocationSchedule', () => {
     expect(schedule.currentRun()).toBeUndefined();
     timers.pop(12)?.();
     expect(schedule.currentRun()?.agentIds).toEqual(new Set(['b', 'c']));
+  });
+
+  it('batches revives if a run is expensive', () => {
+    const timers = new Timers<() => void>();
+    const schedule = new AllocationSchedule(timers, 1000);
+    schedule.requestAfterRevive(10, 101);
+    expect(schedule.currentRun()).toBeDefined();
+    schedule.endRun();
+    schedule.requestAfterRevive(11, 101);
+    expect(schedule.currentRun()).toBeUndefined();
+    timers.pop(12)?.();
+    expect(schedule.currentRun()).toEqual({ agentIds: undefined });
   });
 
   it('keeps a run in progress separate from later requests', () => {

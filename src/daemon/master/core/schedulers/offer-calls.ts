@@ -69,7 +69,8 @@ export function handleRevive(context: Context, framework: FrameworkRecord, roles
   framework.setSuppressedRoles(new Set([...framework.suppressedRoles].filter((role) => !revived.has(role))));
   context.allocator.reviveRoles(framework.id, resolved);
   publishChange(context, { type: 'framework-changed', framework, reason: 'CHANGED' });
-  context.allocation.requestNow(context.now.monotonicMs, 'all');
+  const { agents, frameworks } = context.state;
+  context.allocation.requestAfterRevive(context.now.monotonicMs, agents.size * frameworks.size);
 }
 
 /** Accepts or declines inverse offers. Unknown ids, which were already answered or rescinded, are skipped. */
