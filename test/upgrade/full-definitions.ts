@@ -293,6 +293,18 @@ const SCOPED_JOB = {
   },
 };
 
+const PRIORITY_APP = { ...idle, id: '/full/priority', cmd: './serve', priority: 70 };
+
+const BATCH_JOBS = [
+  {
+    id: 'full-array',
+    after: ['full'],
+    suspended: true,
+    run: { cmd: './render', array: '0-9%2', max_failures: 3, priority: 20, preemptible: true, wait: '12h' },
+  },
+  { id: 'full-gang', dependencies: [{ id: 'full' }], run: { cmd: './train', nodes: 2 } },
+];
+
 export const FULL_APPS = [
   HOST_APP,
   DOCKER_APP,
@@ -301,11 +313,12 @@ export const FULL_APPS = [
   RESIDENT_APP,
   SECRETS_APP,
   ROUTED_APP,
+  PRIORITY_APP,
   POD,
   RESIDENT_POD,
   SECRETS_POD,
 ];
-export const FULL_JOBS = [JOB, SECRETS_JOB, SCOPED_JOB];
+export const FULL_JOBS = [JOB, SECRETS_JOB, SCOPED_JOB, ...BATCH_JOBS];
 
 export async function deployFullDefinitions(client: ClusterClient): Promise<void> {
   for (const app of [RESIDENT_APP, HOST_APP, DOCKER_APP, EXTERNAL_VOLUME_APP])
@@ -324,6 +337,10 @@ export async function deployFullDefinitions(client: ClusterClient): Promise<void
   if (features.includes('scope')) {
     await client.services('POST', '/v2/apps', ROUTED_APP);
     await client.services('PUT', '/mesoctl/v1/jobs/full-scope', SCOPED_JOB);
+  }
+  if (features.includes('array')) {
+    await client.services('POST', '/v2/apps', PRIORITY_APP);
+    for (const job of BATCH_JOBS) await client.services('PUT', `/mesoctl/v1/jobs/${job.id}`, job);
   }
   if (!features.includes('secrets')) return;
   await client.services('POST', '/v2/apps', SECRETS_APP);

@@ -39,6 +39,7 @@ files.encoding: Marks `content` as encoded binary data.
 files.mode: Octal permission bits with a leading zero. The default is `0400` for a secret and `0444` for other files.
 
 # Resources and placement
+priority: From 1 to 100. Within a role, waiting work with a higher priority starts first. The default is 50. A change restarts nothing, and running tasks keep their old priority for preemption.
 instances: The number of instances, or `all` for [one on each agent](docs/services.md#one-instance-on-each-agent). If you omit it, an existing app keeps its count.
 allAgents: "The stored form of `instances: all`, which `app show --json` prints."
 cpus: The number of CPUs, which can be fractional.
@@ -243,7 +244,17 @@ run.timeout: Kills the run when its attempts have taken this long in total, such
 restart: Metronome's retry settings.
 policy: "`ON_FAILURE` retries without a limit, unless `retries` is set."
 activeDeadlineSeconds: Stops retries this long after the run was created.
-run.maxLaunchDelay: The seconds after which a manual run or a retry fails if no agent accepts it.
+array: Runs one task for each index, such as `0-999%50` or `1,5,10-20:5`. The number after `%` limits how many run at once.
+max_failures: Stops an array when this many indexes have failed. By default, all indexes run.
+nodes: Runs one task on each of this many agents, all or none. It excludes `array`.
+run.priority: From 1 to 100. Within a role, waiting work with a higher priority starts first. The default is 50, or 10 with `preemptible`.
+preemptible: Allows the run to be killed for more urgent work, and to start again later.
+wait: How long a run may wait for an agent, such as `12h`. The default is `unlimited`, but an existing job with a limit of one hour keeps it. The first attempt of a scheduled run uses `catch_up` instead.
+run.maxLaunchDelay: Metronome's name for `wait`, in seconds. `wait` takes precedence.
+after: IDs of up to 100 parent jobs. The job runs each time all of them have succeeded. It excludes a schedule.
+job.dependencies: Metronome's form of `after`.
+dependencies.id: The ID of a parent job.
+suspended: "`true` keeps the parents from starting the job."
 schedule: The job's [schedule](docs/services.md#schedules).
 schedules: Several schedules. It excludes `schedule`.
 schedule.id: &scheduleId The schedule's ID within the job.
@@ -290,6 +301,5 @@ credential: &unsupported Not supported.
 pod.linuxInfo: *unsupported
 pod.scope: *unsupported
 pod.aliases: *unsupported
-job.dependencies: *unsupported
 run.volumes.persistent: *unsupported
 run.volumes.external: *unsupported

@@ -5,7 +5,7 @@
 import { MesoError } from '../../base/error.js';
 import { absoluteId } from '../../services/spec/app-id.js';
 import { appSchemas } from '../../services/spec/app-schema.js';
-import { withMetronomeDialect } from '../../services/spec/jobs/metronome-job.js';
+import { withMetronomeDefaults } from '../../services/spec/jobs/metronome-job.js';
 import { podSchemas } from '../../services/spec/pods/pod-schema.js';
 import { lenientSchemaFactory } from '../../services/spec/schema.js';
 import { withoutStatusKeys } from '../../services/spec/status-keys.js';
@@ -75,7 +75,7 @@ function read(value: unknown, at: TraversalContext): void {
     );
   else if ('containers' in value) at.found.push(appOf('pod', without(value, new Set(['version'])), at));
   else if ('run' in value)
-    at.found.push({ kind: 'job', id: value.id, json: withMetronomeDialect(without(value, JOB_STATUS_KEYS)) });
+    at.found.push({ kind: 'job', id: value.id, json: withMetronomeDefaults(without(value, JOB_STATUS_KEYS)) });
   else at.found.push(appOf('app', withoutLegacyDuplicates(withoutStatusKeys(value)), at));
 }
 

@@ -1,5 +1,9 @@
 /** Implements `job delete`: deletes jobs and all their runs, including active ones. */
+
+import { MesoError } from '../../base/error.js';
 import { formatCountWithNoun } from '../../base/text/format.js';
+import type { JobReport } from '../../services/http/reports.js';
+import { hasChildrenMessage, parentsFirst } from '../../services/jobs/dependency-graph.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../input/confirm.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
@@ -18,7 +22,7 @@ export function deleteJobs(names: readonly string[], flags: JobDeleteFlags): Pro
     const request = <T>(send: (signal: AbortSignal) => Promise<T>) =>
       withinTimeout(cluster.timeoutMs, 'the response', send);
     const all = await request((signal) => services.jobs(signal));
-    const ids = [...new Set(names.map((name) => findJob(all, name).spec.id))];
+    const ids = childrenFirst(new Set(names.map((name) => findJob(all, name).spec.id)), all);
     const options: ConfirmOptions = { yes: flags.yes, noInput: flags['no-input'], confirm: flags.confirm };
     const question = {
       text: `Delete ${formatCountWithNoun(ids.length, 'job')} with all runs?`,
@@ -34,4 +38,16 @@ export function deleteJobs(names: readonly string[], flags: JobDeleteFlags): Pro
     if (flags.json) await console.print(`${JSON.stringify(ids.map((id) => ({ id })))}\n`);
     return 0;
   });
+}
+
+/** Orders the jobs for deletion. Throws REFUSED if a job that remains depends on one of them. */
+function childrenFirst(ids: ReadonlySet<string>, all: readonly JobReport[]): readonly string[] {
+  const children = new Map([...ids].map((id): [string, string[]] => [id, []]));
+  for (const { spec } of all) for (const parent of spec.dependencies ?? []) children.get(parent)?.push(spec.id);
+  for (const [id, dependents] of children) {
+    const remaining = dependents.filter((child) => !ids.has(child));
+    if (remaining.length > 0) throw new MesoError('REFUSED', hasChildrenMessage(id, remaining));
+  }
+  // With the edges reversed, the children come first.
+  return parentsFirst(ids, (id) => children.get(id)).order;
 }

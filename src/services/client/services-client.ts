@@ -389,6 +389,8 @@ export class ServicesClient {
   }
 }
 
+const BATCH_KEYS = new Set(['after', 'array', 'max_failures', 'nodes', 'priority', 'preemptible', 'wait']);
+
 interface DefinitionJson {
   readonly files?: object | null;
   readonly secrets?: object | null;
@@ -408,6 +410,12 @@ function findNewDefinitionKey(json: unknown): string | undefined {
   if ((routes ?? []).length > 0) return 'routes';
   if (scope) return 'scope';
   if (run?.resourceLimits) return 'run.resourceLimits';
+  // Apps have had `dependencies` in every release.
+  const batch = Object.entries(json).find(
+    ([key, value]) =>
+      (BATCH_KEYS.has(key) || (run && key === 'dependencies')) && (Array.isArray(value) ? value.length > 0 : value),
+  );
+  if (batch !== undefined) return batch[0];
   const limit = ['ulimits', 'cap_add', 'cap_drop'].find((key) => key in json);
   if (limit !== undefined) return limit;
   if (Object.keys(files ?? {}).length > 0) return 'files';

@@ -2,8 +2,9 @@
 import { needsUnreserve } from '../core/state/reservation-index.js';
 import type { ServicesView } from '../core/view.js';
 import type { RunSpec } from '../jobs/job-spec.js';
+import { isRunBlocked } from '../jobs/run.js';
 import type { AppSpec } from '../spec/app-spec.js';
-import { newFeaturesOfApp, newFeaturesOfJob } from '../spec/definition-features.js';
+import { newFeaturesOfApp, newFeaturesOfJob, newFeaturesOfRun } from '../spec/definition-features.js';
 import type { ApiRequest } from './api-request.js';
 import { forEachInTimeSlices } from './in-slices.js';
 import { jsonReply, type Reply } from './reply.js';
@@ -27,7 +28,9 @@ export async function listUsedFeatures({ permissions, services: { jobs, view } }
     for (const [i, { spec }] of versions.entries()) add(spec.id, spec, newFeaturesOfApp(spec, versions[i + 1]?.spec));
   });
   await forEachInTimeSlices(jobs.jobs.values(), (job) => {
-    for (const { spec } of [job, ...jobs.runsOf(job.spec.id)]) add(spec.id, spec.run, newFeaturesOfJob(spec.run));
+    add(job.spec.id, job.spec.run, newFeaturesOfJob(job.spec));
+    for (const run of jobs.runsOf(job.spec.id))
+      add(run.jobId, run.spec.run, newFeaturesOfRun(run.spec, isRunBlocked(run)));
   });
   return jsonReply({
     features: [...features],

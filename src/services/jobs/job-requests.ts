@@ -2,12 +2,16 @@
 import type { Random } from '../../base/random.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
-import { isSpecErrors } from '../spec/spec-errors.js';
+import { validateBatchSettings, validateJobDependencies } from '../spec/rules/batch-rules.js';
+import { type FieldError, isSpecErrors, SpecErrors } from '../spec/spec-errors.js';
+import { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from './dependency-graph.js';
+import type { DependencyTracker } from './dependency-tracker.js';
 import { type NextDueTimeFn, nextJobDueTime } from './due-times.js';
 import type { JobSpec, RunSettings, RunSpec, Schedule } from './job-spec.js';
 import type { JobTable } from './job-table.js';
 import type { Job, JobChange, JobChangeResult, Run } from './protocol.js';
 import { isRunFinished, newRun } from './run.js';
+import { conditionsOfRetry, withConditions } from './run-conditions.js';
 import { manualRunId } from './run-id.js';
 import type { RunTracker } from './run-tracker.js';
 import { readSchedules } from './schedule/read-schedules.js';
@@ -15,6 +19,7 @@ import { readSchedules } from './schedule/read-schedules.js';
 export interface JobRequestContext {
   readonly table: JobTable;
   readonly tracker: RunTracker;
+  readonly dependencies: DependencyTracker;
   readonly host: JobSchedulerContext;
   readonly nextDue: NextDueTimeFn;
   readonly random: Random;
@@ -29,10 +34,11 @@ type RunOverrides = Pick<RunSpec, 'args'> & {
 type PutJob = Extract<JobChange, { readonly type: 'put-job' }>;
 type SwitchJob = Extract<JobChange, { readonly type: 'switch-job' }>;
 type SetPriority = Extract<JobChange, { readonly type: 'set-priority' }>;
+type RunJob = Extract<JobChange, { readonly type: 'run-job' }>;
 type RetryRun = Extract<JobChange, { readonly type: 'retry-run' }>;
 
-/** Maximum number of active runs per job. */
-export const MAX_ACTIVE_RUNS = 1_000;
+/** Number of waiting and blocked runs in the cluster at which requests for more are refused. */
+const MAX_WAITING_RUNS = 10_000;
 
 export function handleJobRequest(change: JobChange, context: JobRequestContext): JobChangeResult {
   if (change.type === 'put-job') return putJob(change, context);
@@ -56,8 +62,9 @@ export function handleJobRequest(change: JobChange, context: JobRequestContext):
 
 function putJob(
   { account, basedOn, isDryRun = false, isNew = false, spec }: PutJob,
-  { table, host, nextDue }: JobRequestContext,
+  context: JobRequestContext,
 ): JobChangeResult {
+  const { dependencies, table, host, nextDue } = context;
   const now = host.now.unixMs;
   const before = table.jobs.get(spec.id);
   if (before !== undefined && isNew) return refuse(409, `a job with id "${spec.id}" already exists`);
@@ -71,33 +78,50 @@ function putJob(
     );
   }
   const schedules = readSchedules(spec.schedules, now, before?.spec.schedules);
-  if (isSpecErrors(schedules))
-    return {
-      type: 'refused',
-      status: 422,
-      message: schedules.errors.map(({ why }) => why).join('; '),
-      errors: schedules,
-    };
+  if (isSpecErrors(schedules)) return refuseInvalid(schedules.errors);
+  const errors = [...validateJobDependencies(spec)];
+  if (errors.length > 0) return refuseInvalid(errors);
   if (isDryRun) return { type: 'done' };
+  const refusal = checkParents(spec, context);
+  if (refusal !== undefined) return refusal;
   const retained = { ...spec, schedules };
   // Keep the due time if the schedules are unchanged, so that an unrelated edit does not skip a run that is just due.
   const isSame = before !== undefined && timesOf(before.spec.schedules) === timesOf(schedules);
   const nextDueAt = isSame ? before.nextDueAt : nextJobDueTime(retained, now, nextDue);
   const changedAt = Math.max(now, before === undefined ? 0 : Date.parse(before.version) + 1);
-  const job: Job = { spec: retained, version: new Date(changedAt).toISOString(), nextDueAt, account };
+  const succeededParents = spec.suspended
+    ? undefined
+    : before?.succeededParents?.filter((id) => spec.dependencies?.includes(id));
+  const job: Job = { spec: retained, version: new Date(changedAt).toISOString(), nextDueAt, account, succeededParents };
   if (before !== undefined) host.countRole(before.spec.run.role, -1);
   host.countRole(spec.run.role, 1);
   table.putJob(job, host);
+  dependencies.jobChanged(spec.id, before?.spec, spec);
   return { type: 'job', job };
+}
+
+function checkParents(spec: JobSpec, { dependencies, table }: JobRequestContext): JobChangeResult | undefined {
+  const { dependencies: parents = [], id } = spec;
+  const unknown = parents.find((parent) => parent !== id && !table.jobs.has(parent));
+  if (unknown !== undefined) return refuse(422, unknownParentMessage(unknown));
+  // A job without children cannot close a cycle, so extending a long chain does not traverse it.
+  if (dependencies.childrenOf(id).length === 0 && !parents.includes(id)) return undefined;
+  const { cycle } = parentsFirst([id], (one) => (one === id ? parents : table.jobs.get(one)?.spec.dependencies));
+  return cycle && { type: 'refused', status: 422, message: cycleMessage(cycle), jobIds: cycle };
 }
 
 function timesOf(schedules: readonly Schedule[]): string {
   return JSON.stringify(schedules.map(({ cron, dialect, enabled, timezone }) => [cron, dialect, timezone, enabled]));
 }
 
-/** Enables or disables all schedules of a job. Runs that were due while it was disabled are not made up. */
+/** Enables or disables the schedules or dependencies of a job. Runs that were due while it was disabled are not made up. */
 function switchJob(job: Job, { account, isEnabled }: SwitchJob, context: JobRequestContext): JobChangeResult {
   const { spec } = job;
+  if (spec.dependencies !== undefined) {
+    const suspended = isEnabled ? undefined : true;
+    if (suspended === spec.suspended) return { type: 'job', job };
+    return putJob({ type: 'put-job', spec: { ...spec, suspended }, account }, context);
+  }
   if (spec.schedules.length === 0) return refuse(409, `job "${spec.id}" has no schedule to suspend or resume`);
   if (spec.schedules.every(({ enabled }) => enabled === isEnabled)) return { type: 'job', job };
   const schedules = spec.schedules.map((schedule) => ({ ...schedule, enabled: isEnabled }));
@@ -115,14 +139,24 @@ function setPriority(job: Job, { account, priority }: SetPriority, context: JobR
   return result;
 }
 
-function deleteJob({ spec }: Job, stopsRuns: boolean, { table, host, tracker }: JobRequestContext): JobChangeResult {
+function deleteJob(
+  { spec }: Job,
+  stopsRuns: boolean,
+  { dependencies, table, host, tracker }: JobRequestContext,
+): JobChangeResult {
+  const jobIds = dependencies.childrenOf(spec.id);
+  if (jobIds.length > 0) return { type: 'refused', status: 409, message: hasChildrenMessage(spec.id, jobIds), jobIds };
   const live = [...table.liveOf(spec.id).values()];
   if (!stopsRuns && live.some(({ ending }) => ending !== 'stopped'))
     return refuse(
       409,
       `cannot delete job "${spec.id}": it has ${live.length === 1 ? 'an active run' : `${live.length} active runs`}`,
     );
-  for (const run of live) tracker.drop(run, host);
+  for (const run of live) {
+    tracker.drop(run, host);
+    dependencies.runEnded({ ...run, state: 'stopped' });
+  }
+  dependencies.jobChanged(spec.id, spec, undefined);
   host.countRole(spec.run.role, -1);
   table.remove(spec.id, host);
   return { type: 'done' };
@@ -130,11 +164,21 @@ function deleteJob({ spec }: Job, stopsRuns: boolean, { table, host, tracker }: 
 
 function runJob(
   { spec }: Job,
-  { account, args, env, isAttached, settings }: RunOverrides & Pick<Run, 'account' | 'isAttached'>,
-  { table, host, tracker, random }: JobRequestContext,
+  {
+    account,
+    after = [],
+    args,
+    env,
+    isAttached,
+    settings,
+  }: RunOverrides & Pick<RunJob, 'account' | 'after' | 'isAttached'>,
+  { dependencies, table, host, tracker, random }: JobRequestContext,
 ): JobChangeResult {
-  if (table.liveOf(spec.id).size >= MAX_ACTIVE_RUNS)
-    return refuse(409, `job "${spec.id}" has reached the limit of ${MAX_ACTIVE_RUNS} active runs: stop some, or wait`);
+  if (isQueueFull(table))
+    return refuse(
+      409,
+      `cannot start job "${spec.id}": the cluster has reached the limit of ${MAX_WAITING_RUNS} waiting runs. Stop some, or use an array`,
+    );
   const now = host.now.unixMs;
   const own = {
     ...spec.run,
@@ -142,8 +186,10 @@ function runJob(
     env: { ...spec.run.env, ...env },
     ...(args === undefined ? {} : { cmd: undefined, args }),
   };
+  const errors = [...validateBatchSettings(own)];
+  if (errors.length > 0) return refuseInvalid(errors);
   const isAsIs = args === undefined && env === undefined && settings === undefined;
-  const run = newRun({
+  const created = newRun({
     id: manualRunId(spec.id, now, random),
     spec: isAsIs ? spec : { ...spec, run: own },
     given: isAsIs ? undefined : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}), settings },
@@ -152,8 +198,18 @@ function runJob(
     dueAt: now,
     startBy: now + own.maxLaunchDelaySeconds * 1000,
   });
+  const run = withConditions(created, after, table);
+  if (typeof run === 'string') return refuse(422, run);
+  dependencies.runCreated(run);
   tracker.put(run, host);
   return { type: 'run', run };
+}
+
+function isQueueFull(table: JobTable): boolean {
+  return (
+    table.activeRunCount >= MAX_WAITING_RUNS &&
+    [...table.live()].filter(({ state }) => state === 'waiting').length >= MAX_WAITING_RUNS
+  );
 }
 
 function stopRun({ spec }: Job, runId: string, { table, host, tracker }: JobRequestContext): JobChangeResult {
@@ -169,7 +225,7 @@ function retryRun(job: Job, { account, isAttached, runId }: RetryRun, context: J
   if (run === undefined) return unknownRun(job.spec, runId);
   if (!isRunFinished(run))
     return refuse(409, `cannot retry ${runId}: the run is still active. Wait for it, or stop it`);
-  return runJob(job, { ...overridesOf(run), account, isAttached }, context);
+  return runJob(job, { ...overridesOf(run), after: conditionsOfRetry(run), account, isAttached }, context);
 }
 
 function overridesOf({ given, spec: { run } }: Run): RunOverrides {
@@ -185,4 +241,9 @@ function unknownRun({ id }: JobSpec, runId: string): JobChangeResult {
 
 function refuse(status: 409 | 422, message: string): JobChangeResult {
   return { type: 'refused', status, message };
+}
+
+function refuseInvalid(errors: readonly FieldError[]): JobChangeResult {
+  const message = errors.map(({ why }) => why).join('; ');
+  return { type: 'refused', status: 422, message, errors: new SpecErrors('rule', errors) };
 }

@@ -14,6 +14,7 @@ import type { ServicesEvent, TaskToReconcile } from '../core/protocol.js';
 import { FIRST_ROUND_AT_MAX_BACKOFF, reconcileRetryDelayMs } from '../core/takeover/reconcile-retry.js';
 import type { OfferRejectionCount } from '../core/view.js';
 import type { PlacedTask, PlacementDemand } from '../placement/placement.js';
+import { DependencyTracker } from './dependency-tracker.js';
 import {
   isDueTimeFromFutureClock,
   listElapsedDueTimes,
@@ -21,7 +22,7 @@ import {
   type NextDueTimeFn,
   nextJobDueTime,
 } from './due-times.js';
-import { handleJobRequest, MAX_ACTIVE_RUNS } from './job-requests.js';
+import { handleJobRequest } from './job-requests.js';
 import type { Schedule } from './job-spec.js';
 import { JobTable } from './job-table.js';
 import type { Job, JobEvent, JobRecord, JobsView } from './protocol.js';
@@ -44,6 +45,8 @@ export interface JobsOptions {
   readonly nextDue: NextDueTimeFn;
 }
 
+/** Number of active runs of a job at which its schedules start no more. */
+const MAX_ACTIVE_RUNS = 1_000;
 /** Maximum number of due jobs handled per step. Each takes a few tenths of a millisecond. */
 const DUE_JOBS_PER_STEP = 10;
 /** Maximum sleep before a due time, so that changes of the wall clock are noticed. */
@@ -53,6 +56,7 @@ export class JobScheduler implements JobSchedulerHooks {
   readonly #options: JobsOptions;
   readonly #table = new JobTable();
   readonly #tracker = new RunTracker(this.#table);
+  readonly #dependencies: DependencyTracker;
   /** Job ids, ordered by due time in Unix ms. */
   readonly #due = new Timers<string>();
   readonly #dueHandles = new Map<string, TimerHandle>();
@@ -64,6 +68,8 @@ export class JobScheduler implements JobSchedulerHooks {
 
   constructor(options: JobsOptions) {
     this.#options = options;
+    this.#dependencies = new DependencyTracker(this.#table, this.#tracker, options.random);
+    this.#table.onRunEnded = (run) => this.#dependencies.runEnded(run);
   }
 
   get view(): JobsView {
@@ -77,6 +83,7 @@ export class JobScheduler implements JobSchedulerHooks {
   load(records: readonly JobRecord[], host: JobSchedulerContext): void {
     this.#now = host.now;
     this.#table.load(records, host);
+    this.#dependencies.load();
     for (const job of this.#table.jobs.values()) {
       host.countRole(job.spec.run.role, 1);
       this.#arm(job);
@@ -87,8 +94,17 @@ export class JobScheduler implements JobSchedulerHooks {
   }
 
   request({ change, id }: JobEvent, host: JobSchedulerContext): void {
+    // A run that ended earlier in this step takes effect before the request can change its job or start a newer run.
+    this.#dependencies.flush(host);
     const { nextDue, random } = this.#options;
-    const answer = handleJobRequest(change, { table: this.#table, tracker: this.#tracker, host, nextDue, random });
+    const answer = handleJobRequest(change, {
+      table: this.#table,
+      tracker: this.#tracker,
+      dependencies: this.#dependencies,
+      host,
+      nextDue,
+      random,
+    });
     if ('jobId' in change) this.#armAgain(change.jobId);
     else this.#armAgain(change.spec.id);
     host.push({ type: 'afterPersist', kind: 'job-answer', id, answer });
@@ -177,6 +193,7 @@ export class JobScheduler implements JobSchedulerHooks {
       else this.#setNextDue(job, nextJobDueTime(job.spec, host.now.unixMs, this.#options.nextDue), host);
     }
     this.#tracker.runTimers(host);
+    this.#dependencies.flush(host);
     this.#reconcileIfDue(host);
     if (!this.#tracker.hasNewDemand) return;
     this.#tracker.hasNewDemand = false;

@@ -88,6 +88,12 @@ export const UNLIMITED_RETRIES = 1_000_000;
  */
 export const UNLIMITED_WAIT_SECONDS = 2 ** 31 - 1;
 
+/** The default of `maxLaunchDelaySeconds` in Metronome and in earlier releases. */
+export const METRONOME_WAIT_SECONDS = 3600;
+
+/** Maximum number of parents of a job, and of conditions of a run. */
+export const MAX_PARENTS = 100;
+
 export type CronDialect = 'vixie' | 'metronome';
 
 export interface Schedule {

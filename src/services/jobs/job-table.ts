@@ -50,6 +50,10 @@ export class JobTable implements JobsView {
     return this.#live.get(jobId) ?? NONE;
   }
 
+  get activeRunCount(): number {
+    return this.#jobOfRun.size;
+  }
+
   *live(): Iterable<Run> {
     for (const runs of this.#live.values()) yield* runs.values();
   }

@@ -23,6 +23,8 @@ export interface Job {
   readonly version: string;
   /** Next due time in Unix ms. Undefined if no schedule will be due again. */
   readonly nextDueAt?: number | undefined;
+  /** The parents that have succeeded since they last started the job. */
+  readonly succeededParents?: readonly string[] | undefined;
   /** The account that last changed the job. Runs that a schedule or the parents start are charged to it. */
   readonly account?: string | undefined;
 }
@@ -64,6 +66,8 @@ export interface Run {
    * take any unknown state for a finished one.
    */
   readonly blockedBy?: readonly RunCondition[] | undefined;
+  /** True if the success of the job's parents created the run. */
+  readonly isTriggered?: true | undefined;
   /** True if the client that started the run reads its output. The run's tasks wait for that client. */
   readonly isAttached?: boolean | undefined;
   readonly state: RunState;
@@ -156,7 +160,7 @@ type JobOperation =
       readonly isNew?: boolean | undefined;
       /** If set, the change is rejected unless the job has this version. */
       readonly basedOn?: string | undefined;
-      /** Validates the change without applying it. The result is `done` unless the change would be rejected. */
+      /** Validates the change without applying it. Parents are not looked up, because the same file may define them. */
       readonly isDryRun?: boolean | undefined;
     }
   | { readonly type: 'delete-job'; readonly jobId: string; readonly stopsRuns: boolean }
@@ -189,7 +193,14 @@ export type JobChangeResult =
   | { readonly type: 'run'; readonly run: Run }
   | { readonly type: 'done' }
   | { readonly type: 'unknown'; readonly what: string }
-  | { readonly type: 'refused'; readonly status: 409 | 422; readonly message: string; readonly errors?: SpecErrors };
+  | {
+      readonly type: 'refused';
+      readonly status: 409 | 422;
+      readonly message: string;
+      readonly errors?: SpecErrors;
+      /** Other jobs that the message may name, in quotes. */
+      readonly jobIds?: readonly string[];
+    };
 
 export type JobEvent = { readonly kind: 'job-request'; readonly id: number; readonly change: JobChange };
 export type JobEffect = {

@@ -4,11 +4,17 @@
  */
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
+import { jobIdInChange } from '../auth/authorize-change.js';
 import type { AppChange, ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobSpec } from '../jobs/job-spec.js';
-import type { JobsView } from '../jobs/protocol.js';
-import { DEFINITION_FEATURE_LEVEL, newFeaturesOfApp, newFeaturesOfJob } from '../spec/definition-features.js';
+import type { JobChange, JobsView } from '../jobs/protocol.js';
+import {
+  DEFINITION_FEATURE_LEVEL,
+  newFeaturesOfApp,
+  newFeaturesOfJob,
+  newFeaturesOfRun,
+} from '../spec/definition-features.js';
 import { usesSecretsOrFiles } from '../spec/secrets/secret-references.js';
 
 type Master = Pick<extension.Response_Member, 'features' | 'name'>;
@@ -52,11 +58,11 @@ export class FeatureGate {
     return undefined;
   }
 
-  checkJob({ id, run }: JobSpec): PendingCheck | undefined {
-    const before = this.#options.machine.jobs.jobs.get(id)?.spec.run;
-    const added = newFeaturesOfJob(run).filter(
-      (name) => before === undefined || !newFeaturesOfJob(before).includes(name),
-    );
+  checkJobChange(change: JobChange): PendingCheck | undefined {
+    const id = jobIdInChange(change);
+    const before = this.#options.machine.jobs.jobs.get(id)?.spec;
+    const used = before === undefined ? [] : newFeaturesOfJob(before);
+    const added = featuresOfJobChange(change, before).filter((name) => !used.includes(name));
     return added.length === 0 ? undefined : this.#checkMasters(id, added);
   }
 
@@ -104,7 +110,14 @@ export class FeatureGate {
     return (
       [...view.apps.keys()].some((id) =>
         view.versionsOf(id).some(({ spec }, i, all) => newFeaturesOfApp(spec, all[i + 1]?.spec).length > 0),
-      ) || [...jobs.jobs.values()].some(({ spec }) => newFeaturesOfJob(spec.run).length > 0)
+      ) || [...jobs.jobs.values()].some(({ spec }) => newFeaturesOfJob(spec).length > 0)
     );
   }
+}
+
+function featuresOfJobChange(change: JobChange, job: JobSpec | undefined): readonly string[] {
+  if (change.type === 'put-job') return newFeaturesOfJob(change.spec);
+  if (change.type === 'set-priority') return ['priority'];
+  if (change.type !== 'run-job' || job === undefined) return [];
+  return newFeaturesOfRun({ ...job, run: { ...job.run, ...change.settings } }, change.after !== undefined);
 }

@@ -4,6 +4,7 @@
  * Invariant: every request completes, with the core's result or with an error when the term ends.
  */
 import { MesoError } from '../../base/error.js';
+import { jobIdInChange } from '../auth/authorize-change.js';
 import type { ChangeAuthorAndMessage } from '../core/model.js';
 import type { AppChangeResult, PublishedEvent, ServicesChange, ServicesEvent } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
@@ -100,9 +101,12 @@ export class RequestDispatcher implements ActiveScheduler {
         ? validateWhitelistedRole(this.#options.listedRoles(), id, run.role, this.jobs.jobs.get(id)?.spec.run.role)
         : `${id} ${TOO_LARGE}`;
       if (message !== undefined) return { type: 'refused', status: 422, message };
+    }
+    const check = this.#options.gate?.checkJobChange(change);
+    if (check !== undefined) {
+      const id = jobIdInChange(change);
       const before = this.jobs.jobs.get(id)?.spec;
-      const check = this.#options.gate?.checkJob(change.spec);
-      const conflict = check === undefined ? undefined : await check;
+      const conflict = await check;
       if (conflict !== undefined) return { type: 'refused', status: 409, message: conflict };
       // The request was authorized against `before`. Unlike for an app, the core does not detect a stale change.
       if (this.jobs.jobs.get(id)?.spec !== before)

@@ -3,6 +3,7 @@
  * update must show which are absent. Nested objects do, because they are replaced as a whole. Pure.
  */
 import { z } from 'zod';
+import { MAX_PRIORITY, MIN_PRIORITY } from './priority.js';
 import {
   caseInsensitiveEnum,
   count,
@@ -244,6 +245,7 @@ export function appSchemas({ fields }: SchemaFactory) {
     tty: flag.optional(),
     rollout: rollout.optional(),
     routes: z.array(route).optional(),
+    priority: z.int().min(MIN_PRIORITY).max(MAX_PRIORITY).optional(),
     scope: nonEmptyText.optional(),
     aliases: z.array(text).optional(),
     imageSemantics: caseInsensitiveEnum(['docker', 'mesos', 'auto']).optional(),

@@ -3,7 +3,7 @@
  * and `upgrade check` reports the definitions that use one before a downgrade. Pure.
  */
 
-import type { RunSpec } from '../jobs/job-spec.js';
+import type { BatchSettings, JobSpec, RunSpec } from '../jobs/job-spec.js';
 import type { AppSpec } from './app-spec.js';
 import { changesReservation } from './rules/resident-rules.js';
 import { hasFiles } from './secrets/file-map.js';
@@ -14,11 +14,14 @@ interface DefinitionFeature {
   readonly name: string;
   /** Whether an app or pod uses the feature. `before` is the definition that a change replaces. */
   isUsedBy(spec: AppSpec, before: AppSpec | undefined): boolean;
-  isUsedByJob?(run: RunSpec): boolean;
+  isUsedByJob?(run: RunSpec, job: JobSpec): boolean;
 }
 
 /** The feature level (`Member.features`) from which a master's scheduler supports all features of the table. */
 export const DEFINITION_FEATURE_LEVEL = 5;
+
+const BATCH_FEATURES = ['array', 'nodes', 'priority', 'preemptible'] as const;
+const RUN_CONDITIONS_FEATURE = 'dependencies between runs';
 
 const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   { name: 'instances: all', isUsedBy: ({ allAgents }) => allAgents === true },
@@ -29,6 +32,12 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
   { name: 'cap_add or cap_drop', isUsedBy: changesCapabilities, isUsedByJob: changesCapabilities },
   { name: 'run.resourceLimits', isUsedBy: () => false, isUsedByJob: (run) => run.resourceLimits !== undefined },
   { name: 'rollout.on_secret_change', isUsedBy: ({ rollout }) => rollout?.onSecretChange !== undefined },
+  ...BATCH_FEATURES.map((name) => {
+    const isUsedBy = (spec: BatchSettings) => Boolean(spec[name]);
+    return { name, isUsedBy, isUsedByJob: isUsedBy };
+  }),
+  { name: 'dependencies between jobs', isUsedBy: () => false, isUsedByJob: (_, job) => job.dependencies !== undefined },
+  { name: RUN_CONDITIONS_FEATURE, isUsedBy: () => false },
   {
     name: 'resizing with persistent volumes',
     isUsedBy: (spec, before) => before !== undefined && changesReservation(spec, before),
@@ -43,8 +52,13 @@ export function newFeaturesOfApp(spec: AppSpec, before?: AppSpec): readonly stri
   return DEFINITION_FEATURES.filter((feature) => feature.isUsedBy(spec, before)).map(({ name }) => name);
 }
 
-export function newFeaturesOfJob(run: RunSpec): readonly string[] {
-  return DEFINITION_FEATURES.filter((feature) => feature.isUsedByJob?.(run)).map(({ name }) => name);
+export function newFeaturesOfJob(job: JobSpec): readonly string[] {
+  return DEFINITION_FEATURES.filter((feature) => feature.isUsedByJob?.(job.run, job)).map(({ name }) => name);
+}
+
+/** `spec` includes the run's own settings. */
+export function newFeaturesOfRun(spec: JobSpec, isBlocked: boolean): readonly string[] {
+  return [...newFeaturesOfJob(spec), ...(isBlocked ? [RUN_CONDITIONS_FEATURE] : [])];
 }
 
 /** Earlier releases apply these parameters only to containers of type DOCKER. */

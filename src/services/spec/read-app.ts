@@ -79,6 +79,7 @@ export function readApp(json: unknown, options: ReadAppOptions): AppSpec | SpecE
     ...buildAccountDefaultsField({ ...complete, ...image, user }, defaults, existing),
     ...names,
     ...resolveRoutes(json, app, existing),
+    ...resolvePriority(json, app, existing),
     rollout: resolveRolloutSpec(json, app, { existing, isChecked: complete.healthChecks.length > 0 }),
   };
   const all = [
@@ -130,6 +131,16 @@ export function resolveRoutes(
 ): Pick<AppSpec, 'routes'> {
   const routes = (json as AppJson).routes === undefined ? existing?.routes : app.routes?.map(normalizeRoute);
   return routes?.length ? { routes } : {};
+}
+
+/** Returns the priority, by the same rule. */
+export function resolvePriority(
+  json: unknown,
+  app: Pick<AppJson, 'priority'>,
+  existing: AppSpec | undefined,
+): Pick<AppSpec, 'priority'> {
+  const priority = (json as AppJson).priority === undefined ? existing?.priority : app.priority;
+  return priority === undefined ? {} : { priority };
 }
 
 /** Returns the scope and the aliases, by the same rule. An app that leaves its scope loses its aliases. */

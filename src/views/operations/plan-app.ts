@@ -35,7 +35,7 @@ export function planAppDeploy(
   const before = report?.state === 'deleting' ? undefined : report;
   const withInstances = before === undefined ? json : withExplicitCount(json, before.spec);
   // The API keeps these keys if a request omits them, but a file is the whole definition.
-  const retained = (['rollout', 'routes', 'scope', 'aliases'] as const).filter(
+  const retained = (['priority', 'rollout', 'routes', 'scope', 'aliases'] as const).filter(
     (key) => before?.spec[key] !== undefined,
   );
   const whole = {

@@ -4,8 +4,10 @@ import { MesoError } from '../../base/error.js';
 import { withinTimeout } from '../../client/within-timeout.js';
 import { isDeepEqual } from '../../services/core/apps/configuration.js';
 import type { JobReport } from '../../services/http/reports.js';
+import { cycleMessage, parentsFirst, unknownParentMessage } from '../../services/jobs/dependency-graph.js';
 import type { JobSpec } from '../../services/jobs/job-spec.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
+import { writeBatchSettings } from '../../services/spec/jobs/batch-settings.js';
 import { jobWarnings } from '../../services/spec/jobs/job-warnings.js';
 import { isSpecErrors } from '../../services/spec/spec-errors.js';
 import { formatWarning } from '../../services/spec/warnings.js';
@@ -20,7 +22,7 @@ export interface JobDeployPlan extends Pick<LocatedDefinition, 'id' | 'json' | '
   readonly hasChanges: boolean;
 }
 
-/** Validates the jobs against their stored definitions, and changes nothing. */
+/** Validates the jobs against their stored definitions, and changes nothing. Parents come before their children. */
 export async function planJobs(
   found: readonly DefinitionWithFile[],
   { cluster, nowMs, services }: DeploySession,
@@ -38,19 +40,40 @@ export async function planJobs(
       ...(pullSecret && { pull_secret: null }),
       ...(resourceLimits && { resourceLimits: null }),
       ...(scope && { scope: null }),
+      ...Object.fromEntries(Object.keys(writeBatchSettings(known?.spec.run)).map((key) => [key, null])),
       ...(definition.json.run as object),
     };
-    const json = { ...definition.json, run };
+    const json = { ...(known?.spec.suspended && { suspended: false }), ...definition.json, run };
     const spec = normalizeJobDefinition(json, nowMs(), { before: known?.spec, defaults });
     if (isSpecErrors(spec))
       throw new MesoError('BAD_INPUT', `${file}: ${id}: ${spec.errors.map(({ why }) => why).join('; ')}`);
     for (const warning of jobWarnings(json, spec)) warn(`${file}: ${id}: ${formatWarning(warning)}`);
     jobs.push({ id, json, known, locate, spec, hasChanges: !isDeepEqual(known?.spec, spec) });
   }
-  return jobs;
+  if (jobs.every(({ hasChanges, spec }) => !hasChanges || spec.dependencies === undefined)) return jobs;
+  return inDependencyOrder(jobs, await withinTimeout(cluster.timeoutMs, 'the jobs', (signal) => services.jobs(signal)));
+}
+
+/** Validates the graph that the plans result in. In this order, no intermediate graph has an unknown parent or a cycle. */
+function inDependencyOrder(plans: readonly JobDeployPlan[], stored: readonly JobReport[]): readonly JobDeployPlan[] {
+  const specs = new Map([...stored, ...plans].map(({ spec }) => [spec.id, spec]));
+  const planned = new Map(plans.map((plan) => [plan.id, plan]));
+  const { cycle, order } = parentsFirst(planned.keys(), (id) => specs.get(id)?.dependencies);
+  for (const { id, known, locate, spec } of plans) {
+    const invalid = (why: string) => new MesoError('BAD_INPUT', locate([['after'], ['dependencies']], `${id}: ${why}`));
+    // An existing parent may be hidden from this account.
+    const unknown = spec.dependencies?.find(
+      (parent) => !specs.has(parent) && !known?.spec.dependencies?.includes(parent),
+    );
+    if (unknown !== undefined) throw invalid(unknownParentMessage(unknown));
+    if (cycle?.includes(id)) throw invalid(cycleMessage(cycle));
+  }
+  return order.flatMap((id) => planned.get(id) ?? []);
 }
 
 export function describeJobPlan({ hasChanges, id, known, spec }: JobDeployPlan, dueAt: number | undefined): string {
   const what = known === undefined ? 'new job' : hasChanges ? 'changed job' : 'no changes';
+  if (spec.dependencies !== undefined)
+    return `${id}: ${what}, ${spec.suspended ? 'suspended' : `runs after ${spec.dependencies.join(', ')}`}.`;
   return `${id}: ${what}${dueAt === undefined ? '' : `, next at ${dueTimeText(dueAt, spec.schedules)}`}.`;
 }

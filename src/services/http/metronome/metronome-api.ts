@@ -4,13 +4,14 @@
  */
 import { MesoError } from '../../../base/error.js';
 import { systemClock } from '../../../base/system/clock.js';
+import { authorizeParents, withoutHiddenJobs } from '../../auth/authorize-parents.js';
 import { isDeepEqual } from '../../core/apps/configuration.js';
 import type { JobSpec, Schedule } from '../../jobs/job-spec.js';
 import type { Job, JobChange, JobChangeResult, Run } from '../../jobs/protocol.js';
-import { isRunFinished } from '../../jobs/run.js';
+import { isRunBlocked, isRunFinished } from '../../jobs/run.js';
 import { readSchedules } from '../../jobs/schedule/read-schedules.js';
 import { jobWarnings } from '../../spec/jobs/job-warnings.js';
-import { restoreNonMetronomeSettings, withMetronomeDialect } from '../../spec/jobs/metronome-job.js';
+import { restoreNonMetronomeSettings, withMetronomeDefaults } from '../../spec/jobs/metronome-job.js';
 import { readJob } from '../../spec/jobs/read-job.js';
 import { preserveJobExtensions } from '../../spec/jobs/write-job.js';
 import { isSpecErrors, SpecErrors } from '../../spec/spec-errors.js';
@@ -168,7 +169,7 @@ function putSchedules(
 function scheduleOf({ spec }: Job, fields: JsonFields | ErrorReply): Schedule | ErrorReply {
   if (isErrorReply(fields)) return fields;
   const sent = { id: spec.id, run: { cmd: 'true' }, schedules: [fields] };
-  const job = readJob(withMetronomeDialect(sent));
+  const job = readJob(withMetronomeDefaults(sent));
   const read = isSpecErrors(job)
     ? job
     : readSchedules(restoreNonMetronomeSettings(job, spec, sent).schedules, systemClock.now().unixMs, spec.schedules);
@@ -235,7 +236,7 @@ function showQueue(request: ApiRequest): Reply {
   const { permissions, services } = request;
   const queue = [...services.jobs.jobs.values()].flatMap(({ spec }) => {
     if (!permissions.maySee(spec.run)) return [];
-    const runs = metronomeRuns(request, spec.id).filter(({ state }) => state === 'waiting');
+    const runs = metronomeRuns(request, spec.id).filter((run) => run.state === 'waiting' && !isRunBlocked(run));
     return runs.length === 0 ? [] : [{ jobId: spec.id, runs: runs.map(({ id }) => ({ runId: id })) }];
   });
   return jsonReply(queue);
@@ -282,7 +283,7 @@ function metronomeSpecOf(
   target: Parameters<typeof jobSpecFromRequest>[2],
 ): JobSpec | ErrorReply {
   if (isErrorReply(fields)) return fields;
-  const spec = jobSpecFromRequest(request, withMetronomeDialect(fields), target);
+  const spec = jobSpecFromRequest(request, withMetronomeDefaults(fields, target.before), target);
   return isErrorReply(spec) || target.before === undefined
     ? spec
     : restoreNonMetronomeSettings(spec, target.before, fields);
@@ -294,14 +295,17 @@ export async function submitJobChange(
   status = 200,
   write: (answer: JobChangeResult) => Reply = (answer) => writeAnswer(answer, status),
 ): Promise<Reply> {
-  const forbidden = request.authorizeJob(change);
+  const { permissions, services } = request;
+  const forbidden = request.authorizeJob(change) ?? authorizeParents(permissions, services.jobs, change);
   if (forbidden !== undefined) return forbidden;
   try {
-    const account = request.permissions.caller.principal;
-    const answer = await request.services.submitJobChange({ ...change, account }, request.onAccepted);
+    const account = permissions.caller.principal;
+    const answer = await services.submitJobChange({ ...change, account }, request.onAccepted);
     if (answer.type === 'unknown') return new ErrorReply(404, `${answer.what} not found`);
     return answer.type === 'refused'
-      ? new ErrorReply(answer.status, answer.message, { details: answer.errors?.details })
+      ? new ErrorReply(answer.status, withoutHiddenJobs(permissions, services.jobs, answer), {
+          details: answer.errors?.details,
+        })
       : write(answer);
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;

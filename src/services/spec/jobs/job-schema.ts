@@ -1,5 +1,6 @@
 /** Schema of jobs: Metronome's fields and their short forms. Pure. */
 import { z } from 'zod';
+import { MAX_PARENTS } from '../../jobs/job-spec.js';
 import { ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE, MAX_APP_ID_LENGTH } from '../app-id.js';
 import { appSchemas } from '../app-schema.js';
 import { durationSecondsSchema, imageRunOptionSchemas, megabytesSchema } from '../file-schemas.js';
@@ -15,9 +16,9 @@ import {
   text,
   typoCheckingSchemaFactory,
 } from '../schema.js';
+import { batchSchemas } from './batch-settings.js';
 
-const NO_DEPENDENCIES =
-  'job dependencies are not supported. Remove the key, and give the job a schedule or start it from the job that it depends on';
+const jobId = z.string().max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE);
 
 function jobSchema(factory: SchemaFactory) {
   const { fields } = factory;
@@ -76,16 +77,22 @@ function jobSchema(factory: SchemaFactory) {
     }).optional(),
     retries: count.optional(),
     timeout: durationSecondsSchema.optional(),
-    maxLaunchDelay: seconds.default(3600),
+    ...batchSchemas,
+    maxLaunchDelay: seconds.optional(),
     taskKillGracePeriodSeconds: nonNegativeNumber.transform(Math.trunc).optional(),
     user: text.optional(),
     role: nonEmptyText.optional(),
   });
   return fields({
-    id: z.string().max(MAX_APP_ID_LENGTH).regex(ID_SEGMENT_PATTERN, INVALID_JOB_ID_MESSAGE),
+    id: jobId,
     description: text.optional(),
     labels: stringMap.default({}),
-    dependencies: z.array(z.unknown()).max(0, NO_DEPENDENCIES).optional(),
+    after: z.array(jobId).max(MAX_PARENTS).optional(),
+    dependencies: z
+      .array(fields({ id: jobId }))
+      .max(MAX_PARENTS)
+      .optional(),
+    suspended: flag.optional(),
     run,
     schedule: schedule.optional(),
     schedules: z.array(schedule).optional(),

@@ -1,14 +1,17 @@
 /** Translates a job that was written for Metronome into a definition with the same meaning here. Pure; invalid input is left to `readJob`. */
-import type { JobSpec, Schedule } from '../../jobs/job-spec.js';
+import { type JobSpec, METRONOME_WAIT_SECONDS, type Schedule, UNLIMITED_WAIT_SECONDS } from '../../jobs/job-spec.js';
 import { keepsAmbiguousDayFields } from '../../jobs/schedule/cron-dialect.js';
 
 type Json = Readonly<Record<string, unknown>>;
 
-/** Marks every schedule that names no dialect as Metronome's. */
-export function withMetronomeDialect(job: Json): Json {
+/** Fills in Metronome's cron dialect and `maxLaunchDelay`. A job that already waits without limit (`before`) continues to. */
+export function withMetronomeDefaults(job: Json, before?: JobSpec): Json {
+  const wait =
+    before?.run.maxLaunchDelaySeconds === UNLIMITED_WAIT_SECONDS ? UNLIMITED_WAIT_SECONDS : METRONOME_WAIT_SECONDS;
   const mark = (one: unknown) => (isObject(one) ? { ...one, dialect: one.dialect ?? 'metronome' } : one);
   return {
     ...job,
+    ...(isObject(job.run) && { run: { ...job.run, maxLaunchDelay: job.run.maxLaunchDelay ?? wait } }),
     ...(job.schedule === undefined ? {} : { schedule: mark(job.schedule) }),
     ...(Array.isArray(job.schedules) ? { schedules: job.schedules.map(mark) } : {}),
   };

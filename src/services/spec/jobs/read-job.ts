@@ -1,6 +1,13 @@
 /** Parses job JSON from Metronome clients and definition files into the canonical `JobSpec`. Pure. */
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
-import { type JobSpec, type RunSpec, type Schedule, UNLIMITED_RETRIES } from '../../jobs/job-spec.js';
+import {
+  type JobSpec,
+  METRONOME_WAIT_SECONDS,
+  type RunSpec,
+  type Schedule,
+  UNLIMITED_RETRIES,
+  UNLIMITED_WAIT_SECONDS,
+} from '../../jobs/job-spec.js';
 import { dialectToStore } from '../../jobs/schedule/cron-dialect.js';
 import { buildAccountDefaultsField, type CallerDefaults, effectiveDefaults } from '../account-defaults.js';
 import type { AppContainer } from '../app-spec.js';
@@ -11,6 +18,7 @@ import { validateImageOptions, withImageOptions } from '../images/image-options.
 import { defaultUserFor, resolveImageSettings, validateImageSettings } from '../images/image-semantics.js';
 import { BRIDGE_NETWORK, validateScope } from '../network/scope.js';
 import { validateResourceLimits } from '../rules/app-rules.js';
+import { validateBatchSettings, validateJobDependencies } from '../rules/batch-rules.js';
 import { validateConstraint } from '../rules/constraint-rules.js';
 import { validateNetworks } from '../rules/network-rules.js';
 import { validateJobSecretsAndFiles } from '../rules/secret-rules.js';
@@ -18,6 +26,7 @@ import { parseWithSchema } from '../schema.js';
 import { nonEmptyFiles } from '../secrets/file-map.js';
 import { withInheritedFiles, withInheritedPullSecret } from '../secrets/inherit-files.js';
 import { type FieldError, SpecErrors } from '../spec-errors.js';
+import { readBatchSettings, writeBatchSettings } from './batch-settings.js';
 import { type JobJson, jobRequestSchema } from './job-schema.js';
 
 /** Parses and validates a job definition. `existing` is the run spec of the job being replaced. */
@@ -41,26 +50,33 @@ export function completeJob(
   const all = schedule === undefined ? schedules : [schedule];
   const requested = { ...job.run, ...requestedImageSettings(job.run, job.labels) };
   // Metronome's clients never see these keys, so they change only if the request names them.
-  const sent = sentRun as RunJson;
-  const scope = sent.scope === undefined ? existing?.scope : job.run.scope;
-  const resourceLimits = sent.resourceLimits === undefined ? existing?.resourceLimits : job.run.resourceLimits;
-  const run = withJobImage(runOf({ ...job.run, resourceLimits, scope }, defaults), requested, existing, defaults);
+  const hidden = { scope: existing?.scope, resourceLimits: existing?.resourceLimits, ...writeBatchSettings(existing) };
+  const inherited = Object.entries(hidden).filter(([key]) => (sentRun as RunJson)[key as keyof RunJson] === undefined);
+  const plain = runOf({ ...job.run, ...Object.fromEntries(inherited) }, defaults, existing);
+  const run = withJobImage(plain, requested, existing, defaults);
+  const dependencies = job.after ?? job.dependencies?.map(({ id }) => id) ?? [];
   const spec: JobSpec = {
     id: job.id,
     description: job.description,
     labels: withoutImageLabels(job.labels),
     run: withInheritedPullSecret(withInheritedFiles(run, sentRun, existing), sentRun, existing),
     schedules: all.map(scheduleOf),
+    ...(dependencies.length > 0 && { dependencies }),
+    ...(job.suspended && { suspended: true }),
   };
   const errors = [
     ...validateJob(job, spec),
+    ...validateParents(job, spec),
     ...validateImageLabels(job.labels),
     ...validateJobImage(job.run, spec.run),
   ];
   return errors.length === 0 ? spec : new SpecErrors('rule', errors);
 }
 
-function runOf(run: JobJson['run'], defaults: CallerDefaults): RunSpec {
+function runOf(run: JobJson['run'], defaults: CallerDefaults, existing: RunSpec | undefined): RunSpec {
+  // Deploying an unchanged file must not change a job that got the default of an earlier release.
+  const defaultWait =
+    existing?.maxLaunchDelaySeconds === METRONOME_WAIT_SECONDS ? METRONOME_WAIT_SECONDS : UNLIMITED_WAIT_SECONDS;
   return {
     cmd: run.cmd,
     args: run.cmd !== undefined && run.args?.length === 0 ? undefined : run.args,
@@ -83,7 +99,8 @@ function runOf(run: JobJson['run'], defaults: CallerDefaults): RunSpec {
     retries: run.retries ?? (run.restart?.policy === 'ON_FAILURE' ? UNLIMITED_RETRIES : 0),
     timeoutSeconds: run.timeout,
     retryDeadlineSeconds: run.restart?.activeDeadlineSeconds,
-    maxLaunchDelaySeconds: run.maxLaunchDelay,
+    maxLaunchDelaySeconds: run.wait ?? run.maxLaunchDelay ?? defaultWait,
+    ...readBatchSettings(run),
     taskKillGracePeriodSeconds: run.taskKillGracePeriodSeconds ?? run.grace,
   };
 }
@@ -137,6 +154,7 @@ function* validateJob({ run, schedule, schedules }: JobJson, spec: JobSpec): Ite
   for (const { at, why } of [
     ...validateNetworks(spec.run),
     ...validateScope(spec.run),
+    ...validateBatchSettings(spec.run),
     ...validateResourceLimits(spec.run),
   ])
     yield { at: ['run', ...at], why };
@@ -157,6 +175,12 @@ function* validateJob({ run, schedule, schedules }: JobJson, spec: JobSpec): Ite
         why: '"hostPath" or "secret" is required: jobs support only host and secret volumes',
       };
   for (const { at, why } of validateJobSecretsAndFiles(spec.run)) yield { at: ['run', ...at], why };
+}
+
+function* validateParents({ after, dependencies = [] }: JobJson, spec: JobSpec): Iterable<FieldError> {
+  if (after !== undefined && dependencies.length > 0)
+    yield { at: ['after'], why: 'cannot be combined with its long form "dependencies"' };
+  yield* validateJobDependencies(spec, after && 'after');
 }
 
 type RunJson = JobJson['run'];

@@ -4,10 +4,18 @@
  */
 import type { JobSpec, RunSpec } from '../../jobs/job-spec.js';
 import { withImageLabels } from '../images/image-labels.js';
+import { writeBatchSettings } from './batch-settings.js';
 
-/** Serializes a job for mesoctl's own API, which supports `timeout`, `files`, `scope`, `resourceLimits` and `pull_secret`. */
-export function writeJob({ description, id, labels, run }: JobSpec): Record<string, unknown> {
-  return { id, ...(description === undefined ? {} : { description }), labels, run: writeRun(run) };
+/** Serializes a job for mesoctl's own API, including the keys that Metronome lacks. */
+export function writeJob({ dependencies, description, id, labels, run, suspended }: JobSpec): Record<string, unknown> {
+  return {
+    id,
+    description,
+    labels,
+    after: dependencies,
+    suspended,
+    run: { ...writeRun(run), ...writeBatchSettings(run) },
+  };
 }
 
 /**
@@ -25,7 +33,13 @@ export function writeMetronomeJob(spec: JobSpec): Record<string, unknown> {
     timeoutSeconds: undefined,
     retryDeadlineSeconds: retryDeadlineSeconds ?? timeoutSeconds,
   };
-  return { ...writeJob({ ...spec, run }), labels: withImageLabels(spec.labels, run), dependencies: [] };
+  return {
+    id: spec.id,
+    description: spec.description,
+    labels: withImageLabels(spec.labels, run),
+    run: writeRun(run),
+    dependencies: (spec.dependencies ?? []).map((id) => ({ id })),
+  };
 }
 
 function writeRun(run: RunSpec): object {
@@ -68,10 +82,14 @@ function writeRun(run: RunSpec): object {
  * changes them.
  */
 export function preserveJobExtensions(spec: JobSpec, before: JobSpec, json: unknown): JobSpec {
-  const sent = (json as { readonly run?: { readonly retries?: unknown; readonly role?: unknown } }).run ?? {};
+  const { run: sent = {}, suspended } = json as {
+    readonly run?: Readonly<Record<string, unknown>>;
+    readonly suspended?: unknown;
+  };
   const isSamePolicy = spec.run.retries > 0 === before.run.retries > 0;
   return {
     ...spec,
+    ...(suspended === undefined && before.suspended && spec.dependencies && { suspended: true }),
     run: {
       ...spec.run,
       ...(echoesTimeout(spec.run, before.run)

@@ -139,6 +139,7 @@ export function podSchemas(factory: SchemaFactory, size: z.ZodType<number> = non
     dependencies: app.dependencies,
     rollout: app.rollout,
     files: app.files,
+    priority: app.priority,
     routes: app.routes,
     // These keys are parsed so that `validatePod` can refuse them.
     scope: app.scope,

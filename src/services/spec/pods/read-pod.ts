@@ -9,7 +9,7 @@ import { isOnHostNetwork } from '../app-traits.js';
 import { completeApp, completePersistentVolume } from '../complete-app.js';
 import { podWarnings } from '../definition-warnings.js';
 import { instanceCountOf, requestsAllAgents, validateRequestedCount } from '../instance-count.js';
-import { type ReadAppOptions, readApp, resolveRolloutSpec, resolveRoutes } from '../read-app.js';
+import { type ReadAppOptions, readApp, resolvePriority, resolveRolloutSpec, resolveRoutes } from '../read-app.js';
 import { validatePod, validateResidentPodChange } from '../rules/pod-rules.js';
 import { parseWithSchema } from '../schema.js';
 import { nonEmptyFiles } from '../secrets/file-map.js';
@@ -25,7 +25,14 @@ import { writePod } from './write-pod.js';
 type Json = Readonly<Record<string, unknown>>;
 
 /** The pod fields that a partial update may change. */
-const PARTIAL_UPDATE_FIELDS: ReadonlySet<string> = new Set(['id', 'instances', 'allAgents', 'rollout', 'routes']);
+const PARTIAL_UPDATE_FIELDS: ReadonlySet<string> = new Set([
+  'id',
+  'instances',
+  'allAgents',
+  'priority',
+  'rollout',
+  'routes',
+]);
 
 export function readPod(
   json: unknown,
@@ -54,6 +61,7 @@ export function readPod(
     ...withInheritedFiles(whole, json, existing),
     ...buildAccountDefaultsField(whole, defaults, existing),
     ...resolveRoutes(json, pod, existing),
+    ...resolvePriority(json, pod, existing),
     rollout: resolveRolloutSpec(json, pod, { existing, isChecked: whole.healthChecks.length > 0 }),
   };
   const errors = [

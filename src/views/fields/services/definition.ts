@@ -2,7 +2,7 @@
 
 import { stringify } from '../../../base/text/yaml.js';
 import { isDeepEqual } from '../../../services/core/apps/configuration.js';
-import type { JobSpec } from '../../../services/jobs/job-spec.js';
+import { type JobSpec, UNLIMITED_WAIT_SECONDS } from '../../../services/jobs/job-spec.js';
 import type { AppSpec } from '../../../services/spec/app-spec.js';
 import { imageOptionsOfParameters } from '../../../services/spec/images/image-options.js';
 import type { ImageWorkload } from '../../../services/spec/images/image-semantics.js';
@@ -18,8 +18,8 @@ import { effectiveImageSemantics } from './image-fields.js';
 const MAIN_APP_KEYS = ['id', 'cmd', 'args', 'instances', 'cpus', 'mem', 'role'];
 
 export function formatAppDefinition(spec: AppSpec): string {
-  const { aliases, files, pod, rollout, routes, scope } = spec;
-  const extensions = { routes, scope, aliases, rollout, files };
+  const { aliases, files, pod, priority, rollout, routes, scope } = spec;
+  const extensions = { priority, routes, scope, aliases, rollout, files };
   if (pod !== undefined) {
     const scaling = { kind: 'fixed', instances: instanceCountOf(spec) };
     const { dependencies } = serializeApp(spec);
@@ -53,7 +53,8 @@ export function formatJobDefinition(spec: JobSpec): string {
   const image = run.container?.docker;
   // Metronome's `ucr` cannot express the options of an image.
   const options = run.container?.type === 'MESOS' && image !== undefined && imageOptionsOfParameters(image.parameters);
-  const extensions = { ...imageSettingsOf(run), ...options, retries: run.retries, role: run.role };
+  const wait = run.maxLaunchDelaySeconds === UNLIMITED_WAIT_SECONDS && { maxLaunchDelay: undefined, wait: 'unlimited' };
+  const extensions = { ...imageSettingsOf(run), ...options, ...wait, retries: run.retries, role: run.role };
   return toYaml(
     withoutEmptyValues({ ...job, run: withoutEmptyValues({ ...(job.run as object), ...extensions }), schedules }),
   );

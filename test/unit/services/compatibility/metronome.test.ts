@@ -9,7 +9,7 @@ import { matchOffersInTimeSlices } from '../../../../src/services/placement/matc
 import { buildTaskInfo } from '../../../../src/services/placement/task/task-info.js';
 import { jobRequestSchema } from '../../../../src/services/spec/jobs/job-schema.js';
 import { jobWarnings } from '../../../../src/services/spec/jobs/job-warnings.js';
-import { withMetronomeDialect } from '../../../../src/services/spec/jobs/metronome-job.js';
+import { withMetronomeDefaults } from '../../../../src/services/spec/jobs/metronome-job.js';
 import { readJob } from '../../../../src/services/spec/jobs/read-job.js';
 import { writeMetronomeJob } from '../../../../src/services/spec/jobs/write-job.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
@@ -44,7 +44,7 @@ function simulate(spec: JobSpec): unknown {
 
 describe('the keys of a job', () => {
   checkKeys(jobRequestSchema, [...jobKeys, ...ownJobKeys], (definition, { scenario }) => {
-    const spec = readJob(withMetronomeDialect(definition));
+    const spec = readJob(withMetronomeDefaults(definition));
     if (isSpecErrors(spec)) return { errors: spec.errors };
     // The only purpose of metadata is to be read back.
     const metadata = [writeMetronomeJob(spec).description, spec.schedules[0]?.id];

@@ -1,5 +1,8 @@
 /** New features of definitions in a cluster with masters or agents of an earlier release. */
 import { expect, it, vi } from 'vitest';
+import { UNLIMITED_WAIT_SECONDS } from '../../../../src/services/jobs/job-spec.js';
+import { FeatureGate } from '../../../../src/services/shell/feature-gate.js';
+import { JobSimulation, jobSpec } from '../../../sim/services/job-simulation.js';
 import { POD, startSimulatedPort, WEB } from './simulated-port.js';
 
 const files = { a: { content: 'text' } };
@@ -28,6 +31,12 @@ it.each([
   ['POST', '/v2/apps', { ...WEB, container: { type: 'MESOS', docker }, imageSemantics: 'docker' }],
   ['POST', '/v1/jobs', { id: 'report', run: { cmd: 'report', scope: 'shop' } }],
   ['POST', '/v1/jobs', { id: 'report', run: { cmd: 'report', resourceLimits: { cpus: 8 } } }],
+  ['POST', '/v2/apps', { ...WEB, priority: 60 }],
+  ['POST', '/v2/pods', { ...POD, priority: 60 }],
+  ['POST', '/v1/jobs', { id: 'report', run: { cmd: 'report', array: '1-2' } }],
+  ['POST', '/v1/jobs', { id: 'report', run: { cmd: 'report', nodes: 2 } }],
+  ['POST', '/v1/jobs', { id: 'report', run: { cmd: 'report', preemptible: true } }],
+  ['PUT', '/mesoctl/v1/dry-run/jobs/report', { after: ['extract'], run: { cmd: 'report' } }],
 ])('%s %s answers 409 and names the older master', async (method, path, body) => {
   const { ask, world } = await start(4);
   expect(await ask(method, path, body)).toMatchObject({
@@ -74,4 +83,21 @@ it('refuses to resize an app with volumes while an older master could take over'
   const put = (change: object) => ask('PUT', `/v2/apps${WEB.id}?force=true`, change);
   expect(await put({ mem: 256 })).toMatchObject({ status: 409, text: expect.stringContaining('resizing') });
   expect((await put({ cmd: './other' })).status).toBe(200);
+});
+
+it('refuses settings and conditions of a run next to an older master, but no plain job or run', async () => {
+  const world = new JobSimulation();
+  const gate = new FeatureGate({
+    machine: world.core,
+    listMasters: async () => mastersWith(4),
+    agentLacksSecretSupport: () => true,
+  });
+  const put = { type: 'put-job', spec: jobSpec([], { maxLaunchDelaySeconds: UNLIMITED_WAIT_SECONDS }) } as const;
+  expect(gate.checkJobChange(put)).toBeUndefined();
+  world.answerTo(put);
+  const run = { type: 'run-job', jobId: 'report' } as const;
+  expect(gate.checkJobChange(run)).toBeUndefined();
+  expect(await gate.checkJobChange({ ...run, settings: { array: '1-2' } })).toContain('uses array');
+  expect(await gate.checkJobChange({ ...run, after: [{ jobId: 'report', on: 'any' }] })).toContain('between runs');
+  expect(await gate.checkJobChange({ ...run, type: 'set-priority', priority: 1 })).toContain('uses priority');
 });

@@ -174,7 +174,7 @@ describe('cron patterns', () => {
 
 describe('a definition', () => {
   it.each([
-    ['/dependencies', job({}, { dependencies: [{ id: 'first' }] })],
+    ['/dependencies', job({}, { dependencies: [{ id: 'first' }, { id: 'first' }] })],
     ['/run/networks(0)', job({ networks: [{ mode: 'container' }] })],
     ['/run/networks', job({ networks: [{ mode: 'host' }, { mode: 'container/bridge' }] })],
     ['/schedules(1)/id', job({}, { schedules: [schedule('0 1 * * *'), schedule('0 2 * * *')] })],

@@ -155,7 +155,7 @@ describe('a scope', () => {
     const set = (spec: JobSpec, scope: string) =>
       job({ run: updateJobRunSpec(sent(writeJob(spec)).run, { ...INPUT, scope }, {}) }, spec);
     const spec = job({ run: buildJobRunSpec({ ...INPUT, scope: 'shop' }, {}) });
-    expect([spec.run.scope, spec.run.networks, newFeaturesOfJob(spec.run)]).toEqual(['shop', BRIDGE, ['scope']]);
+    expect([spec.run.scope, spec.run.networks, newFeaturesOfJob(spec)]).toEqual(['shop', BRIDGE, ['scope']]);
     expect(JSON.stringify(writeMetronomeJob(spec))).not.toContain('shop');
     expect(job(writeMetronomeJob(spec), spec)).toEqual(spec);
     expect(set(job({ run: buildJobRunSpec(INPUT, {}) }), 'shop')).toEqual(spec);

@@ -1,0 +1,45 @@
+/** Authorizes the references of a job or run to other jobs. A hidden job is reported exactly like one that does not exist. Pure. */
+import { ErrorReply } from '../http/reply.js';
+import { unknownParentMessage } from '../jobs/dependency-graph.js';
+import type { JobChange, JobsView, RequestedRunCondition } from '../jobs/protocol.js';
+import { conditionsOfRetry, unknownParentRunMessage } from '../jobs/run-conditions.js';
+import type { Permissions } from './permissions.js';
+
+export function authorizeParents(permissions: Permissions, jobs: JobsView, change: JobChange): ErrorReply | undefined {
+  for (const { jobId, runId } of newParentsOf(change, jobs)) {
+    const parent = jobs.jobs.get(jobId)?.spec.run;
+    if (parent === undefined || !permissions.maySee(parent)) return new ErrorReply(422, unknownParentMessage(jobId));
+    if (runId !== undefined && !jobs.runsOf(jobId).some(({ id, spec }) => id === runId && permissions.maySee(spec.run)))
+      return new ErrorReply(422, unknownParentRunMessage(runId));
+    const reason = change.type === 'put-job' ? permissions.whyNotStop(parent) : undefined;
+    if (reason !== undefined)
+      return new ErrorReply(403, `Cannot depend on job "${jobId}", because that would prevent its deletion: ${reason}`);
+  }
+  return undefined;
+}
+
+/** Omits the parents that the job already has, which an account with more roles may have added. */
+function newParentsOf(change: JobChange, jobs: JobsView): readonly Omit<RequestedRunCondition, 'on'>[] {
+  if (change.type === 'run-job') return change.after ?? [];
+  if (change.type === 'retry-run')
+    return jobs
+      .runsOf(change.jobId)
+      .filter(({ id }) => id === change.runId)
+      .flatMap(conditionsOfRetry);
+  if (change.type !== 'put-job' || change.isDryRun) return [];
+  const { dependencies = [], id } = change.spec;
+  const known = [id, ...(jobs.jobs.get(id)?.spec.dependencies ?? [])];
+  return dependencies.filter((parent) => !known.includes(parent)).map((jobId) => ({ jobId }));
+}
+
+/** Returns the message of a refusal without the ids of the jobs that the caller may not see. */
+export function withoutHiddenJobs(
+  permissions: Permissions,
+  { jobs }: JobsView,
+  { jobIds = [], message }: { readonly jobIds?: readonly string[]; readonly message: string },
+): string {
+  return message.replace(/"([^"]+)"/g, (quoted, id: string) => {
+    const job = jobIds.includes(id) ? jobs.get(id) : undefined;
+    return job === undefined || permissions.maySee(job.spec.run) ? quoted : '(a job that you may not see)';
+  });
+}
