@@ -1,4 +1,5 @@
 /** The limits of claims, and the task labels that holding and preemption read. Any framework may set the labels. */
+import type * as mesos from './gen/mesos.js';
 
 /** An integer from 1 to 100. A task without a valid value has the default priority. */
 export const PRIORITY_LABEL = 'mesoctl.priority';
@@ -9,6 +10,9 @@ export const GANG_LABEL = 'mesoctl.gang';
 /** `true` means that a claim must not wait for the task to finish. */
 export const LONG_RUNNING_LABEL = 'mesoctl.long_running';
 
+/** The text attribute of an offer that contains resources held for its framework's claim: `ready` or `backfill`. */
+export const CLAIM_OFFER_ATTRIBUTE = 'mesoctl.claim';
+
 export const PRIORITY = { min: 1, default: 50, max: 100 } as const;
 
 export const CLAIM_LIMITS = {
@@ -18,3 +22,9 @@ export const CLAIM_LIMITS = {
   excludedAgents: 10_000,
   nameChars: 255,
 } as const;
+
+/** Returns a task's `max_completion_time` if the agent enforces it. A custom executor may ignore it, and 0 means none. */
+export function enforcedTimeLimitMs({ executor, max_completion_time: limit }: mesos.TaskInfo): number | undefined {
+  if (limit === undefined || executor?.command !== undefined) return undefined;
+  return Number(limit.nanoseconds) / 1e6 || undefined;
+}

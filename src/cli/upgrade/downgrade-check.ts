@@ -35,6 +35,7 @@ const CONTENT_LABELS: Readonly<Record<api.Response_Releases_Content, string>> = 
   ACCOUNTS: 'accounts',
   CERTIFICATES: 'certificates',
   DRIVERS: 'driver addresses',
+  PREEMPTIBLE_ROLES: 'preemptible roles',
   STORE: 'the store',
   SECRETS: 'secrets',
 };

@@ -258,6 +258,8 @@ export interface Response {
   claim?: mesoctl_claims.ClaimStatus | undefined;
   /** LIST_CLAIMS: those that the caller may view, oldest first */
   claims?: mesoctl_claims.ClaimStatus[] | undefined;
+  /** LIST_CLAIMS: the roles that SET_PREEMPTIBLE has marked, sorted */
+  preemptible_roles?: string[] | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -283,6 +285,7 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 21, name: "secret_value", label: 'optional', kind: 'message', message: mesoctl_secrets.SecretValue },
   { no: 22, name: "claim", label: 'optional', kind: 'message', message: mesoctl_claims.ClaimStatus },
   { no: 23, name: "claims", label: 'repeated', kind: 'message', message: mesoctl_claims.ClaimStatus },
+  { no: 24, name: "preemptible_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface Response_Releases {
@@ -305,8 +308,8 @@ export const Response_Releases: MessageType<Response_Releases> = messageType('me
   { no: 5, name: "unreachable_agents", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
-export type Response_Releases_Content = 'UNKNOWN' | 'ACCOUNTS' | 'CERTIFICATES' | 'DRIVERS' | 'STORE' | 'SECRETS';
-export const Response_Releases_Content: EnumType<Response_Releases_Content> = enumType('mesoctl.api.v1.Response.Releases.Content', { UNKNOWN: 0, ACCOUNTS: 1, CERTIFICATES: 2, DRIVERS: 3, STORE: 4, SECRETS: 5 }, 'UNKNOWN');
+export type Response_Releases_Content = 'UNKNOWN' | 'ACCOUNTS' | 'CERTIFICATES' | 'DRIVERS' | 'STORE' | 'SECRETS' | 'PREEMPTIBLE_ROLES';
+export const Response_Releases_Content: EnumType<Response_Releases_Content> = enumType('mesoctl.api.v1.Response.Releases.Content', { UNKNOWN: 0, ACCOUNTS: 1, CERTIFICATES: 2, DRIVERS: 3, STORE: 4, SECRETS: 5, PREEMPTIBLE_ROLES: 6 }, 'UNKNOWN');
 
 export interface Response_AgentRelease {
   version: string;
@@ -828,6 +831,8 @@ export interface AgentUsage {
   offered?: Amounts | undefined;
   /** Resources used by or offered to frameworks that the caller may not see. The rest of the total is free. */
   others?: Amounts | undefined;
+  /** the part of the free resources that is held for a claim */
+  held?: Amounts | undefined;
 }
 export const AgentUsage: MessageType<AgentUsage> = messageType('mesoctl.api.v1.AgentUsage', () => [
   { no: 1, name: "agent_id", label: 'required', kind: 'message', message: mesos.AgentID },
@@ -835,6 +840,7 @@ export const AgentUsage: MessageType<AgentUsage> = messageType('mesoctl.api.v1.A
   { no: 3, name: "allocated", label: 'optional', kind: 'message', message: Amounts },
   { no: 4, name: "offered", label: 'optional', kind: 'message', message: Amounts },
   { no: 5, name: "others", label: 'optional', kind: 'message', message: Amounts },
+  { no: 6, name: "held", label: 'optional', kind: 'message', message: Amounts },
 ]);
 
 export interface Framework {

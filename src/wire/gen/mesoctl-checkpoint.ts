@@ -111,6 +111,8 @@ export interface Task {
   namesakes_until?: number | undefined;
   /** set for Docker semantics, once the image is available */
   image?: TaskImage | undefined;
+  /** the message of the terminal update, if the task is killed for a claim */
+  preemption?: string | undefined;
 }
 export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
@@ -130,6 +132,7 @@ export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task',
   { no: 15, name: "resize", label: 'optional', kind: 'message', message: TaskResize },
   { no: 16, name: "namesakes_until", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 17, name: "image", label: 'optional', kind: 'message', message: TaskImage },
+  { no: 18, name: "preemption", label: 'optional', kind: 'scalar', scalar: 'string' },
 ]);
 
 /** The effects of the image's Dockerfile instructions on a task. */

@@ -8,7 +8,7 @@ import * as scheduler from './scheduler.js';
 export interface Claim {
   framework_id: mesos.FrameworkID;
   role: string;
-  /** one piece, as plain scalars */
+  /** one piece, by name; the scalar `ports:2` means any two ports */
   resources?: mesos.Resource[] | undefined;
   /** number of pieces that are still needed, at most 1000 */
   count?: number | undefined;
@@ -79,8 +79,8 @@ export const ClaimStatus: MessageType<ClaimStatus> = messageType('mesoctl.claims
 export type ClaimStatus_State = 'UNKNOWN' | 'WAITING' | 'HOLDING' | 'READY';
 export const ClaimStatus_State: EnumType<ClaimStatus_State> = enumType('mesoctl.claims.v1.ClaimStatus.State', { UNKNOWN: 0, WAITING: 1, HOLDING: 2, READY: 3 });
 
-export type ClaimStatus_Reason = 'UNKNOWN_REASON' | 'PENDING' | 'TOO_LARGE' | 'QUOTA_LIMIT' | 'ABOVE_FAIR_SHARE' | 'AGENTS_CLAIMED' | 'LONG_RUNNING' | 'QUOTA_HEADROOM';
-export const ClaimStatus_Reason: EnumType<ClaimStatus_Reason> = enumType('mesoctl.claims.v1.ClaimStatus.Reason', { UNKNOWN_REASON: 0, PENDING: 1, TOO_LARGE: 2, QUOTA_LIMIT: 3, ABOVE_FAIR_SHARE: 4, AGENTS_CLAIMED: 5, LONG_RUNNING: 6, QUOTA_HEADROOM: 7 });
+export type ClaimStatus_Reason = 'UNKNOWN_REASON' | 'PENDING' | 'TOO_LARGE' | 'QUOTA_LIMIT' | 'ABOVE_FAIR_SHARE' | 'AGENTS_CLAIMED' | 'LONG_RUNNING' | 'QUOTA_HEADROOM' | 'EXCEEDS_LIMIT' | 'INACTIVE';
+export const ClaimStatus_Reason: EnumType<ClaimStatus_Reason> = enumType('mesoctl.claims.v1.ClaimStatus.Reason', { UNKNOWN_REASON: 0, PENDING: 1, TOO_LARGE: 2, QUOTA_LIMIT: 3, ABOVE_FAIR_SHARE: 4, AGENTS_CLAIMED: 5, LONG_RUNNING: 6, QUOTA_HEADROOM: 7, EXCEEDS_LIMIT: 8, INACTIVE: 9 });
 
 export interface ChosenAgent {
   agent_id: mesos.AgentID;

@@ -447,6 +447,8 @@ export interface Register {
   supports_scopes?: boolean | undefined;
   /** the machine's own host name; set only if `agent_info.hostname` is an IP address */
   machine_name?: string | undefined;
+  /** honours KillTask.preemption */
+  preempts_tasks?: boolean | undefined;
 }
 export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Register', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -465,6 +467,7 @@ export const Register: MessageType<Register> = messageType('mesoctl.link.v1.Regi
   { no: 14, name: "supports_secrets", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 15, name: "supports_scopes", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 16, name: "machine_name", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 17, name: "preempts_tasks", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Reregisters a known agent with its full state. `agent_info.id` is set. */
@@ -506,6 +509,9 @@ export interface Reregister {
   supports_scopes?: boolean | undefined;
   /** see Register.machine_name */
   machine_name?: string | undefined;
+  /** see Register.preempts_tasks */
+  preempts_tasks?: boolean | undefined;
+  task_deadlines?: TaskDeadline[] | undefined;
 }
 export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.Reregister', () => [
   { no: 1, name: "agent_info", label: 'required', kind: 'message', message: mesos.AgentInfo },
@@ -529,6 +535,22 @@ export const Reregister: MessageType<Reregister> = messageType('mesoctl.link.v1.
   { no: 19, name: "supports_secrets", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 20, name: "supports_scopes", label: 'optional', kind: 'scalar', scalar: 'bool' },
   { no: 21, name: "machine_name", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 22, name: "preempts_tasks", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 23, name: "task_deadlines", label: 'repeated', kind: 'message', message: TaskDeadline },
+]);
+
+/** The time by which the agent terminates a task that has a `max_completion_time` or is being preempted. */
+export interface TaskDeadline {
+  framework_id: mesos.FrameworkID;
+  task_id: mesos.TaskID;
+  remaining_ms: number;
+  preempted?: boolean | undefined;
+}
+export const TaskDeadline: MessageType<TaskDeadline> = messageType('mesoctl.link.v1.TaskDeadline', () => [
+  { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
+  { no: 2, name: "task_id", label: 'required', kind: 'message', message: mesos.TaskID },
+  { no: 3, name: "remaining_ms", label: 'required', kind: 'scalar', scalar: 'double' },
+  { no: 4, name: "preempted", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** Sent with both fields whenever either changes. */
@@ -743,11 +765,26 @@ export interface KillTask {
   framework_id: mesos.FrameworkID;
   task_id: mesos.TaskID;
   kill_policy?: mesos.KillPolicy | undefined;
+  preemption?: Preemption | undefined;
 }
 export const KillTask: MessageType<KillTask> = messageType('mesoctl.link.v1.KillTask', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
   { no: 2, name: "task_id", label: 'required', kind: 'message', message: mesos.TaskID },
   { no: 3, name: "kill_policy", label: 'optional', kind: 'message', message: mesos.KillPolicy },
+  { no: 4, name: "preemption", label: 'optional', kind: 'message', message: Preemption },
+]);
+
+/**
+ * The task is killed for a claim, together with its task group or custom executor. Whatever its exit status, it is
+ * reported as TASK_KILLED with REASON_CONTAINER_PREEMPTED.
+ */
+export interface Preemption {
+  message: string;
+  max_grace_ms: number;
+}
+export const Preemption: MessageType<Preemption> = messageType('mesoctl.link.v1.Preemption', () => [
+  { no: 1, name: "message", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "max_grace_ms", label: 'required', kind: 'scalar', scalar: 'double' },
 ]);
 
 /**

@@ -4,23 +4,17 @@ import { CLAIM_LIMITS, PRIORITY } from '../claims.js';
 import type * as api from '../gen/mesoctl-api.js';
 import type { Claim } from '../gen/mesoctl-claims.js';
 import type * as mesos from '../gen/mesos.js';
-import { validateOfferConstraints } from './offer-constraints.js';
 import { validateRole } from './roles.js';
-
-const MIN_AMOUNT = 0.001;
-/** Keeps the sum of all pieces, in thousandths, a safe integer. */
-const MAX_AMOUNT = 1e9;
 
 export function validateClaimCall({ claim, set_preemptible, type }: api.Call): Rejection | undefined {
   if (type === 'SET_PREEMPTIBLE' && set_preemptible !== undefined) return validateRole(set_preemptible.role);
   return type === 'CLAIM' && claim !== undefined ? validateClaim(claim) : undefined;
 }
 
+/** The master validates the amounts when it parses them, and the constraints with its configured limits. */
 function validateClaim(claim: Claim): Rejection | undefined {
-  const { constraints, role } = claim;
   const [expected] = unmetExpectations(claim);
-  if (expected !== undefined) return reject('invalid', `Expecting ${expected}`);
-  return validateRole(role) ?? (constraints && validateOfferConstraints({ role_constraints: { [role]: constraints } }));
+  return expected === undefined ? validateRole(claim.role) : reject('invalid', `Expecting ${expected}`);
 }
 
 function* unmetExpectations(claim: Claim): Iterable<string> {
@@ -33,15 +27,9 @@ function* unmetExpectations(claim: Claim): Iterable<string> {
     yield `'claim.name' to have at most ${limits.nameChars} characters and no control characters`;
   if (excluded_agents.length > limits.excludedAgents) yield `at most ${limits.excludedAgents} 'claim.excluded_agents'`;
   if (resources.length > limits.resources) yield `at most ${limits.resources} 'claim.resources'`;
-  if (!resources.every(isPlainScalar))
-    yield `'claim.resources' to be named scalars between 0 and ${MAX_AMOUNT} that are not reserved, revocable or volumes`;
-  if (!resources.some(({ scalar }) => (scalar?.value ?? 0) >= MIN_AMOUNT))
-    yield `'claim.resources' to have an amount of at least ${MIN_AMOUNT}`;
+  if (!resources.every(isPlain)) yield "'claim.resources' to have no reservations, volumes or revocable resources";
 }
 
-function isPlainScalar(resource: mesos.Resource): boolean {
-  const { disk, name, provider_id, reservation, reservations, revocable, role = '*', scalar, shared, type } = resource;
-  if (disk || provider_id || reservation || reservations?.length || revocable || shared || role !== '*') return false;
-  if (name === '' || name.length > CLAIM_LIMITS.nameChars) return false;
-  return type === 'SCALAR' && scalar !== undefined && scalar.value >= 0 && scalar.value <= MAX_AMOUNT;
+function isPlain({ disk, provider_id, reservations, revocable, role = '*' }: mesos.Resource): boolean {
+  return role === '*' && !(disk || provider_id || reservations?.length || revocable);
 }

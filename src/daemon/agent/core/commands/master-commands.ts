@@ -5,7 +5,7 @@
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { sendToExecutor } from '../executors/send.js';
-import { killGraceMs, stopExecutor, stopTask } from '../executors/stop.js';
+import { killGraceMs, preemptTask, stopExecutor, stopTask } from '../executors/stop.js';
 import { moveTaskToHistory } from '../executors/termination.js';
 import { isExecutorConnected } from '../model/executor-program.js';
 import { type FrameworkRecord, hasCapability } from '../model/framework.js';
@@ -21,7 +21,8 @@ export function killTask(context: TaskContext, message: link.KillTask): void {
     return;
   }
   const task = framework.tasks.get(taskId);
-  if (task !== undefined)
+  if (task !== undefined && message.preemption !== undefined) preemptTask(context, task, message.preemption);
+  else if (task !== undefined)
     stopTask(context, task, {
       cause: 'SCHEDULER',
       graceMs: killGraceMs(context, task, message.kill_policy),

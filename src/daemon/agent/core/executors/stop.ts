@@ -3,6 +3,7 @@
  * stops the task itself. The built-in executor terminates with its last task.
  */
 import { usesDockerDaemon } from '../../../../runtime/containerizer-names.js';
+import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../../wire/task-state.js';
 import { DEFAULT_KILL_GRACE_MS, SHUTDOWN_GRACE_MARGIN_MS } from '../limits.js';
@@ -37,6 +38,32 @@ export function stopTask(context: TaskContext, task: TaskRun, request: StopReque
     return;
   if (program === undefined) killContainer(context, task.container, request);
   else if (!isTerminal(task.state)) stopTaskOf(context, program, task, request);
+}
+
+/**
+ * Kills a task for a claim, together with its task group. A custom executor is shut down with all its tasks, because it
+ * holds resources itself and may ignore a KILL.
+ */
+export function preemptTask(context: TaskContext, task: TaskRun, { max_grace_ms, message }: link.Preemption): void {
+  if (isTerminal(task.state) || task.preemption !== undefined) return;
+  const executor = getContainerExecutor(context.state, task.container);
+  const isCustom = executor.program !== undefined;
+  const victims = listLiveExecutorTasks(executor).filter(({ group }) => isCustom || group === task.group);
+  // All are marked first, because stopping one can terminate the others.
+  for (const victim of victims) {
+    victim.preemption = message;
+    context.out.saveTask(victim, 'process');
+  }
+  let executorGraceMs = Math.min(shutdownGraceMs(context, executor), max_grace_ms);
+  for (const victim of victims) {
+    if (isTerminal(victim.state)) continue;
+    const graceMs = Math.min(killGraceMs(context, victim, undefined), max_grace_ms);
+    const policy = { grace_period: { nanoseconds: Math.round(graceMs * 1e6) } };
+    executorGraceMs = Math.max(executorGraceMs, graceMs);
+    if (isCustom) stopTask(context, victim, { cause: 'SCHEDULER', graceMs, policy });
+    else killContainer(context, victim.container, { cause: 'SCHEDULER', graceMs });
+  }
+  if (isCustom) killContainer(context, executor.container, { cause: 'SCHEDULER', graceMs: executorGraceMs });
 }
 
 function stopTaskOf(context: TaskContext, program: CustomExecutorSession, task: TaskRun, request: StopRequest): void {

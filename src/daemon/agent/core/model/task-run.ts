@@ -27,6 +27,8 @@ export interface TaskRun extends TaskView {
   readonly group: string | undefined;
   /** A kill sent to the custom executor, retained so that it can be resent. */
   killCall: checkpoint.KillCall | undefined;
+  /** The message of the terminal update, once the task is being killed for a claim. */
+  preemption: string | undefined;
   /** The uuids of the custom executor's latest updates, used to detect duplicates. */
   receivedUuids: readonly Uint8Array[];
   /** Timestamp in a v0 driver's clock. Updates up to this time may belong to earlier tasks with this id. */
@@ -64,6 +66,7 @@ export function createTaskRun({ info, container, group, isCommand, launchedAtMs 
     delivery: 'awaiting-resize',
     group,
     killCall: undefined,
+    preemption: undefined,
     receivedUuids: [],
     earlierTaskUpdatesUntil: undefined,
     image: undefined,
@@ -91,6 +94,7 @@ export function toCheckpointTask(task: TaskRun): checkpoint.Task {
     ...(task.earlierTaskUpdatesUntil === undefined ? {} : { namesakes_until: task.earlierTaskUpdatesUntil }),
     ...(task.checks === undefined ? {} : { checks: toCheckpointChecks(task.checks) }),
     ...(task.killCall === undefined ? {} : { kill_call: task.killCall }),
+    ...(task.preemption === undefined ? {} : { preemption: task.preemption }),
     ...(task.resize === undefined ? {} : { resize: task.resize }),
     ...(task.image === undefined ? {} : { image: task.image }),
   };
@@ -114,6 +118,7 @@ export function fromCheckpointTask(row: checkpoint.Task, container: ContainerRun
   if (row.checks !== undefined) task.checks = fromCheckpointChecks(row.checks);
   task.image = row.image;
   task.killCall = row.kill_call;
+  task.preemption = row.preemption;
   if (!isTerminal(row.state)) task.resize = row.resize;
   return task;
 }

@@ -3,13 +3,14 @@
  * rebuilds the cluster state (docs/protocol.md#after-an-election).
  */
 import { filterCheckpointedResources } from '../../../../offers/resources/checkpointed.js';
+import { enforcedTimeLimitMs } from '../../../../wire/claims.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { redactContainerSecrets, redactHealthCheckSecrets } from '../../../../wire/hide-secrets.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { toMesosOperation } from '../model/operation.js';
 import type { TaskView } from '../model/view.js';
-import { liveExecutors } from '../step/live.js';
+import { liveExecutors, liveTasks } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 
 /** The Mesos agent capabilities that are implemented. */
@@ -28,7 +29,8 @@ export interface RegistrationMessages {
   reregister(): link.Reregister;
 }
 
-export function buildRegistrationMessages({ options, state, streams }: TaskContext): RegistrationMessages {
+export function buildRegistrationMessages(context: TaskContext): RegistrationMessages {
+  const { options, state, streams } = context;
   const register: link.Register = {
     agent_info: state.agentInfo,
     version: options.version,
@@ -37,6 +39,7 @@ export function buildRegistrationMessages({ options, state, streams }: TaskConte
     ip: state.ip,
     tells_executor_ends: true,
     resizes_tasks: true,
+    preempts_tasks: true,
     docker_semantics: true,
     supports_secrets: true,
     ...(options.supportsScopes === true ? { supports_scopes: true } : {}),
@@ -63,9 +66,28 @@ export function buildRegistrationMessages({ options, state, streams }: TaskConte
         .filter(({ durable }) => durable)
         .map((operation) => toMesosOperation(operation, state.agentInfo.id));
       const drain = state.drain === undefined ? {} : { drain_config: state.drain.config };
-      return { ...register, tasks, executor_infos, frameworks, operations, ...drain };
+      return {
+        ...register,
+        tasks,
+        executor_infos,
+        frameworks,
+        operations,
+        task_deadlines: listDeadlines(context),
+        ...drain,
+      };
     },
   };
+}
+
+function listDeadlines({ now, state }: TaskContext): link.TaskDeadline[] {
+  return liveTasks(state).flatMap(({ container, frameworkId, info, launchedAtMs, preemption }) => {
+    const limitMs = enforcedTimeLimitMs(info);
+    const preempted = preemption !== undefined;
+    const endsAtMs = preempted ? container.kill?.deadlineAtMs : limitMs && launchedAtMs + limitMs;
+    if (endsAtMs === undefined) return [];
+    const remaining_ms = Math.max(0, endsAtMs - now.unixMs);
+    return { framework_id: { value: frameworkId }, task_id: info.task_id, remaining_ms, preempted };
+  });
 }
 
 export function agentCapabilities(): mesos.AgentInfo_Capability[] {
