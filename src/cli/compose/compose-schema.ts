@@ -14,10 +14,6 @@ const MAX_SERVICES = 500;
 
 export type Json = Readonly<Record<string, unknown>>;
 
-export function isJsonObject(value: unknown): value is Json {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
-}
-
 const { fields } = strictSchemaFactory;
 const isScalar = (value: unknown) => ['string', 'number', 'boolean'].includes(typeof value);
 const text = z.preprocess((value) => (isScalar(value) ? String(value) : value), z.string());

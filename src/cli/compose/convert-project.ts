@@ -1,11 +1,13 @@
 /** Converts a Compose project to the documents of ordinary definition files. Pure. */
+
 import { createHash } from 'node:crypto';
 import { getErrorMessage } from '../../base/error.js';
+import { isJsonObject } from '../../base/json-object.js';
 import { parseImageReference } from '../../runtime/provision/reference.js';
 import { PORT_VARIABLES_LABEL } from '../../services/spec/app-traits.js';
 import type { FieldPath } from '../../services/spec/spec-errors.js';
 import { isEmpty } from '../../services/spec/warnings.js';
-import { EXTENSION_KEY, isJsonObject, type Json } from './compose-schema.js';
+import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import { convertPlacement, convertResources, convertUpdates } from './convert-deploy.js';
 import { convertMounts, readSecretValue } from './convert-mounts.js';
 import { convertNetwork, isInScope, isTraefikLabel } from './convert-network.js';

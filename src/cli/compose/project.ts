@@ -1,6 +1,8 @@
 /** Reads a Compose document into a project: interpolated, type-checked, and with its profiles and start order resolved. Pure. */
+
 import { basename, resolve } from 'node:path';
 import type { z } from 'zod';
+import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
 import type { YAMLMap } from '../../base/text/yaml.js';
@@ -16,7 +18,6 @@ import {
   EXTENSION_KEY,
   FILE_KEYS,
   IGNORED_KEYS,
-  isJsonObject,
   type Json,
   REFUSED_KEYS,
   SECRET_KEYS,

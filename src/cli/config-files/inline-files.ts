@@ -1,5 +1,7 @@
 /** Replaces each `{from: PATH}` in the `files` of a definition document with the contents of local files. */
+
 import { isAbsolute } from 'node:path';
+import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import type { FieldError, FieldPath } from '../../services/spec/spec-errors.js';
 import { directoryPrefix, type FileEntry, readLocalFiles } from './local-files.js';
@@ -23,10 +25,10 @@ export class FileInliner {
   /** Returns a copy of `value` with the files inlined. An entry that cannot be read is omitted and added to `errors`. */
   inline(value: unknown, at: FieldPath = []): unknown {
     if (Array.isArray(value)) return value.map((item, i) => this.inline(item, [...at, i]));
-    if (!isObject(value)) return value;
+    if (!isJsonObject(value)) return value;
     return Object.fromEntries(
       Object.entries(value).map(([key, child]) => {
-        if (key === 'files' && isObject(child)) return [key, this.#inlineMap(child, [...at, key])];
+        if (key === 'files' && isJsonObject(child)) return [key, this.#inlineMap(child, [...at, key])];
         return [key, NESTING_KEYS.has(key) ? this.inline(child, [...at, key]) : child];
       }),
     );
@@ -51,7 +53,7 @@ export class FileInliner {
   }
 
   #entriesOf(key: string, file: unknown, at: FieldPath): readonly (readonly [string, unknown])[] {
-    if (!isObject(file) || !('from' in file)) return [[key, file]];
+    if (!isJsonObject(file) || !('from' in file)) return [[key, file]];
     const { from, ...others } = file;
     const entries = this.#read(key, from, others);
     if (!isRejection(entries)) return entries.map(([path, content]) => [path, { ...others, ...content }]);
@@ -70,8 +72,4 @@ export class FileInliner {
     const entries = readLocalFiles(key, source);
     return isRejection(entries) ? reject('invalid', `cannot read ${from}: ${entries.message}`) : entries;
   }
-}
-
-function isObject(value: unknown): value is Json {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -2,6 +2,7 @@
  * Parses the Mesos JSON of --acls: `{"permissive": true, "ACTION": [{"principals": ENTITY, "OBJECT": ENTITY}]}`. Unlike
  * Mesos, it rejects unknown keys, because ignoring a typo could leave an action unprotected.
  */
+import { isJsonObject } from '../../base/json-object.js';
 import { isRejection, type Rejection, reject } from '../../base/rejection.js';
 import { findNearest } from '../../base/text/nearest.js';
 import { GET_ENDPOINTS_ACL_PATHS, isMesosAction, MESOS_ACTIONS, type MesosActionName } from './actions.js';
@@ -13,11 +14,9 @@ export interface Acls {
   readonly rules: ReadonlyMap<MesosActionName, readonly AclRule[]>;
 }
 
-type JsonObject = Readonly<Record<string, unknown>>;
-
 /** Validates already parsed JSON and converts it to rules. */
 export function parseAcls(value: unknown): Acls | Rejection {
-  if (!isObject(value)) return reject('invalid', 'must be a JSON object of actions and their rules');
+  if (!isJsonObject(value)) return reject('invalid', 'must be a JSON object of actions and their rules');
   const { permissive = true, ...actions } = value;
   if (!['true', 'false'].includes(String(permissive))) return reject('invalid', '"permissive" must be true or false');
   const rules = new Map<MesosActionName, readonly AclRule[]>();
@@ -47,7 +46,7 @@ function readRules(action: MesosActionName, list: unknown): readonly AclRule[] |
 function readRule(action: MesosActionName, item: unknown): AclRule | Rejection {
   const { object } = MESOS_ACTIONS[action];
   const known = ['principals', object];
-  if (!isObject(item)) return reject('malformed', `must be an object with "principals" and "${object}"`);
+  if (!isJsonObject(item)) return reject('malformed', `must be an object with "principals" and "${object}"`);
   const unknown = Object.keys(item).find((key) => !known.includes(key));
   if (unknown !== undefined)
     return reject('malformed', `has unknown key "${unknown}"; expected "principals" and "${object}"`);
@@ -75,7 +74,7 @@ function checkObjects(action: MesosActionName, objects: AclEntity): Rejection | 
  */
 function readColumn(entity: unknown, key: string, hierarchical: boolean): AclEntity | Rejection {
   const shape = `"${key}" must be {"values": [...]}, {"type": "ANY"} or {"type": "NONE"}`;
-  if (!isObject(entity) || Object.keys(entity).some((name) => name !== 'type' && name !== 'values'))
+  if (!isJsonObject(entity) || Object.keys(entity).some((name) => name !== 'type' && name !== 'values'))
     return reject('malformed', shape);
   const { type = 'SOME', values = [] } = entity;
   if (type === 'ANY') return 'any';
@@ -88,10 +87,6 @@ function readColumn(entity: unknown, key: string, hierarchical: boolean): AclEnt
 /** Mesos accepts a single value in place of a list. */
 function listOf(value: unknown): readonly unknown[] {
   return Array.isArray(value) ? value : [value];
-}
-
-function isObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function suggestionFor(typed: string, known: readonly string[]): string {

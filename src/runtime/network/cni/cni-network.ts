@@ -2,13 +2,15 @@
  * A network implemented by CNI plugins. Their input is computed once in `plan` and persisted, so DEL gets the same
  * configuration as ADD even if the file has changed.
  */
+
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { isJsonObject } from '../../../base/json-object.js';
 import { Semaphore } from '../../../base/system/semaphore.js';
 import type { AttachedInterface, AttachRequest, InterfaceRequest, Network, RecoveredInterface } from '../network.js';
 import type { NetworkConfiguration } from './configuration.js';
 import { killOrphanedPlugins } from './orphaned-plugins.js';
-import { isJsonObject, type PluginConfiguration, requiredPluginExecutables } from './plugin-configuration.js';
+import { type PluginConfiguration, requiredPluginExecutables } from './plugin-configuration.js';
 import { canMapPorts, describeUnassignedAddress, pluginInputs } from './plugin-input.js';
 import type { CniPlugins, PluginCall } from './plugins.js';
 import { parseCniResult } from './result.js';

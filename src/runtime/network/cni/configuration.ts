@@ -1,12 +1,8 @@
 /** Parses a CNI network configuration with a single plugin or a plugin list. Pure. */
+import { isJsonObject } from '../../../base/json-object.js';
 import { type Rejection, reject } from '../../../base/rejection.js';
 import { expandMesosPortMapper } from './mesos-port-mapper.js';
-import {
-  isJsonObject,
-  type JsonObject,
-  type PluginConfiguration,
-  requiredPluginExecutables,
-} from './plugin-configuration.js';
+import { type JsonObject, type PluginConfiguration, requiredPluginExecutables } from './plugin-configuration.js';
 
 export interface NetworkConfiguration {
   readonly name: string;

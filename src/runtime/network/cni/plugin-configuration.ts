@@ -1,5 +1,6 @@
 /** The JSON configuration of a CNI plugin. Pure. */
 
+import { isJsonObject } from '../../../base/json-object.js';
 export type JsonObject = Readonly<Record<string, unknown>>;
 
 /** A plugin's configuration. Fields other than `type` are plugin-specific. */
@@ -8,10 +9,6 @@ export type PluginConfiguration = JsonObject & { readonly type: string };
 /** Returns the executables that a plugin needs: itself and its IPAM plugin. */
 export function requiredPluginExecutables({ type, ipam }: PluginConfiguration): readonly string[] {
   return isJsonObject(ipam) && typeof ipam.type === 'string' && ipam.type !== '' ? [type, ipam.type] : [type];
-}
-
-export function isJsonObject(value: unknown): value is JsonObject {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** Parses JSON, or returns undefined if it is invalid. */

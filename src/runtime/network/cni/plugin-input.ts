@@ -1,9 +1,10 @@
 /** Builds each plugin's input by adding container-specific fields to its configuration. Pure. */
+import { isJsonObject } from '../../../base/json-object.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { encodeJson } from '../../../wire/json/json.js';
 import type { AttachedInterface, AttachRequest } from '../network.js';
 import { MESOS_CNI_ARGS_KEY, type NetworkConfiguration } from './configuration.js';
-import { isJsonObject, type PluginConfiguration } from './plugin-configuration.js';
+import type { PluginConfiguration } from './plugin-configuration.js';
 
 export function pluginInputs(
   { name, plugins }: NetworkConfiguration,

@@ -1,12 +1,14 @@
 /** Locates and runs CNI plugins, and queries the versions that they support. */
+
 import { constants } from 'node:fs';
 import { access, stat } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { getErrorMessage, MesoError, type MesoErrorOptions } from '../../../base/error.js';
+import { isJsonObject } from '../../../base/json-object.js';
 import { type CommandResult, runCommand } from '../../process/run-command.js';
 import { SEARCH_PATH } from '../../process/search-path.js';
 import type { InterfaceRequest } from '../network.js';
-import { isJsonObject, type PluginConfiguration, tryParseJson } from './plugin-configuration.js';
+import { type PluginConfiguration, tryParseJson } from './plugin-configuration.js';
 import { KNOWN_VERSIONS } from './versions.js';
 
 export interface PluginCall extends InterfaceRequest {

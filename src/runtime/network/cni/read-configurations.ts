@@ -1,14 +1,16 @@
 /**
  * Reads the CNI configuration directory. It is small and is read on every lookup, so changes take effect immediately.
  */
+
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { getErrorMessage } from '../../../base/error.js';
+import { isJsonObject } from '../../../base/json-object.js';
 import { isRejection } from '../../../base/rejection.js';
 import { readTextFile } from '../../../base/system/read-text.js';
 import { parseHandwrittenJson } from '../../../wire/json/json-parse.js';
 import { type NetworkConfiguration, parseConfiguration } from './configuration.js';
-import { isJsonObject, requiredPluginExecutables } from './plugin-configuration.js';
+import { requiredPluginExecutables } from './plugin-configuration.js';
 import type { CniPlugins } from './plugins.js';
 
 /** An error in a CNI configuration file. */

@@ -1,7 +1,7 @@
 /** Parses plugin results of all CNI versions. Pure. */
+import { isJsonObject } from '../../../base/json-object.js';
 import { isIpAddress } from '../../../net/ip.js';
 import type { AttachedInterface, ResolverConfig } from '../network.js';
-import { isJsonObject } from './plugin-configuration.js';
 
 /** Extracts addresses and DNS settings. Returns undefined if the result is invalid. */
 export function parseCniResult(result: unknown): Omit<AttachedInterface, 'result'> | undefined {

@@ -1,4 +1,5 @@
 /** Parses the registry credentials that `docker login` stores in `config.json` or the older `.dockercfg`. Pure. */
+import { isJsonObject } from '../../../base/json-object.js';
 import { ImageFailure } from '../image-source.js';
 import { isDockerHub, type RegistryEndpoint, refersToRegistry } from './endpoints.js';
 
@@ -70,7 +71,7 @@ export function parseStringFields(text: string): ReadonlyMap<string, string> {
 }
 
 function stringFieldsOf(value: unknown): ReadonlyMap<string, string> {
-  const entries = isObject(value) ? Object.entries(value) : [];
+  const entries = isJsonObject(value) ? Object.entries(value) : [];
   return new Map(entries.flatMap(([key, field]) => (isText(field) ? [[key.toLowerCase(), field] as const] : [])));
 }
 
@@ -81,7 +82,8 @@ function readConfig(text: string): Fields {
   } catch {
     // The error below replaces the parser's, which could quote secrets.
   }
-  if (isObject(config) && (!('auths' in config) || config.auths === null || isObject(config.auths))) return config;
+  if (isJsonObject(config) && (!('auths' in config) || config.auths === null || isJsonObject(config.auths)))
+    return config;
   throw new ImageFailure(
     'cannot be pulled: the registry credentials are not a valid Docker configuration',
     'provide the content of a config.json, as written by `docker login`',
@@ -128,10 +130,6 @@ function readCredentials(entry: unknown): Credentials | undefined {
     registryToken: registrytoken,
   };
   return hasPasswordOrToken(credentials) ? credentials : undefined;
-}
-
-function isObject(value: unknown): value is Fields {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 function isText(value: unknown): value is string {
