@@ -25,14 +25,15 @@ let scratch: string;
 let layer: string;
 
 beforeEach(() => {
-  scratch = mkdtempSync(join(tmpdir(), 'mesoctl-layer-'));
+  // The tests also inspect the parent directory, so no other program may write there.
+  scratch = join(mkdtempSync(join(tmpdir(), 'mesoctl-layer-')), 'scratch');
   layer = join(scratch, 'layer');
-  mkdirSync(layer);
+  mkdirSync(layer, { recursive: true });
   mkdirSync(join(scratch, 'outside'));
   writeFileSync(join(scratch, 'outside/kept'), 'as it was');
 });
 afterEach(() => {
-  rmSync(scratch, { recursive: true, force: true });
+  rmSync(join(scratch, '..'), { recursive: true, force: true });
 });
 
 const unpack = (archive: Buffer) => unpackInto(layer, archive);
