@@ -166,13 +166,9 @@ export class ReservationResizer implements ResizeHandler {
       const appEntry = state.appEntry(reservation.appId);
       if (appEntry === undefined || !this.isSettled(context, reservation)) continue;
       const progress = this.#progressOf(appEntry, reservation.instanceId);
-      const planned = planResize(appEntry, reservation, entry.contents, state.principal);
-      // An offer with all volumes shows an idle reservation as it is now. The inventory may predate an UNRESERVE.
-      const offered = reservationContentsOf(reservedResourcesByInstance(offer).get(entry.instanceId)?.resources ?? []);
-      const plan =
-        planned.surplus !== undefined && offered.volumes.size === entry.contents.volumes.size
-          ? { ...planned, surplus: planResize(appEntry, reservation, offered, state.principal).surplus }
-          : planned;
+      const plan = planForOffer(offer, entry, (contents) =>
+        planResize(appEntry, reservation, contents, state.principal),
+      );
       const { missing } = progress;
       const operations = buildOperations(context, offer, { entry, plan, progress, reservation });
       // Reconciling the app can revive offers, so doing it for every declined offer would loop.
@@ -202,6 +198,21 @@ interface Resize {
   readonly entry: InventoryEntry;
   readonly plan: ResizePlan;
   readonly progress: Progress;
+}
+
+/**
+ * Plans from the inventory, which may predate an UNRESERVE. An offer with all volumes shows an idle reservation as it
+ * is now, so the surplus then comes from the offer.
+ */
+function planForOffer(
+  offer: mesos.Offer,
+  { contents, instanceId }: InventoryEntry,
+  planFor: (contents: InventoryEntry['contents']) => ResizePlan,
+): ResizePlan {
+  const plan = planFor(contents);
+  if (plan.surplus === undefined) return plan;
+  const offered = reservationContentsOf(reservedResourcesByInstance(offer).get(instanceId)?.resources ?? []);
+  return offered.volumes.size === contents.volumes.size ? { ...plan, surplus: planFor(offered).surplus } : plan;
 }
 
 /** Builds the next step of a plan. Surplus is released before anything is reserved, because the shortfall may need it. */
