@@ -5,10 +5,10 @@ import { routableAddressesOf } from '../core/instances/task-addresses.js';
 import { type Instance, type InstancePlacement, taskIdOf } from '../core/model.js';
 import type { ServicesView } from '../core/view.js';
 import type { Run } from '../jobs/protocol.js';
-import { declaredPortsOf } from '../placement/host-ports.js';
 import { protocolsOf } from '../placement/task/task-ports.js';
 import { taskNameOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
+import { declaredPortsOf } from '../spec/app-traits.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
 
 export interface DnsTask {

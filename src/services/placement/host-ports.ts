@@ -1,14 +1,9 @@
 /** The host ports that an app needs, in the order of its declared ports. */
-import type { AppSpec, PortDefinition, PortMapping } from '../spec/app-spec.js';
+import type { AppSpec } from '../spec/app-spec.js';
 import { isOnHostNetwork } from '../spec/app-traits.js';
 
 /** A host port requirement: a specific number, undefined for any port, or null for no host port. */
 export type HostPortRequirement = number | undefined | null;
-
-/** Returns the app's port definitions on the host network, or its port mappings otherwise. */
-export function declaredPortsOf(spec: AppSpec): readonly (PortDefinition | PortMapping)[] {
-  return isOnHostNetwork(spec) ? spec.portDefinitions : (spec.container?.portMappings ?? []);
-}
 
 export function hostPortRequirements(spec: AppSpec): readonly HostPortRequirement[] {
   if (isOnHostNetwork(spec))

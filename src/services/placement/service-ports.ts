@@ -5,8 +5,7 @@
 import type { Random } from '../../base/random.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import type { AppSpec, PortDefinition, PortMapping } from '../spec/app-spec.js';
-import { isOnHostNetwork } from '../spec/app-traits.js';
-import { declaredPortsOf } from './host-ports.js';
+import { declaredPortsOf, isOnHostNetwork } from '../spec/app-traits.js';
 
 const FIRST = 10_000;
 const LAST = 20_000;

@@ -41,8 +41,8 @@ export function isOnHostNetwork({ networks }: Pick<AppSpec, 'networks'>): boolea
 }
 
 /** Returns the ports of an app, or the endpoints of a pod, in the order that a `portIndex` refers to. */
-export function declaredPortsOf({ container, portDefinitions }: AppSpec): readonly (PortDefinition | PortMapping)[] {
-  return container?.portMappings ?? portDefinitions;
+export function declaredPortsOf(spec: AppSpec): readonly (PortDefinition | PortMapping)[] {
+  return isOnHostNetwork(spec) ? spec.portDefinitions : (spec.container?.portMappings ?? []);
 }
 
 /** Whether the app has local persistent volumes, which pin its instances to their agents. */

@@ -1,8 +1,7 @@
 /** Resolves a task's ports for its environment, container and discovery information. */
 import type { Random } from '../../../base/random.js';
 import type { AppSpec, PortDefinition, PortMapping } from '../../spec/app-spec.js';
-import { isOnHostNetwork } from '../../spec/app-traits.js';
-import { declaredPortsOf } from '../host-ports.js';
+import { declaredPortsOf, isOnHostNetwork } from '../../spec/app-traits.js';
 
 export interface TaskPort {
   readonly declared: PortDefinition | PortMapping;
