@@ -7,7 +7,7 @@
 import type { ScopeID } from '../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { RunSpec } from '../jobs/job-spec.js';
-import type { JobEffect, JobEvent, JobRecord } from '../jobs/protocol.js';
+import type { JobEffect, JobEvent, JobRecord, JobRecordId } from '../jobs/protocol.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
 import type { FieldPath, SpecErrors } from '../spec/spec-errors.js';
 import type { AppEvent } from './events/app-event.js';
@@ -58,9 +58,9 @@ export type StoredRecord =
   | JobRecord;
 
 export type StoredRecordId =
-  | { readonly kind: 'app' | 'versions' | 'group' | 'reservation' | 'deployment' | 'job' | 'runs'; readonly id: string }
+  | { readonly kind: 'app' | 'versions' | 'group' | 'reservation' | 'deployment'; readonly id: string }
   | { readonly kind: 'instance'; readonly appId: string; readonly id: string }
-  | { readonly kind: 'run'; readonly jobId: string; readonly id: string };
+  | JobRecordId;
 
 /* ---------------------------------------------------------------- events */
 

@@ -9,7 +9,8 @@ import { pause } from '../../base/system/pause.js';
 import { appIdFromInstanceId, parseTaskId } from '../core/instances/instance-id.js';
 import type { PublishedEvent } from '../core/protocol.js';
 import type { Run } from '../jobs/protocol.js';
-import { jobIdFromRunId } from '../jobs/run-id.js';
+import { unitsOf } from '../jobs/run.js';
+import { formatMemberId, jobIdFromRunId, splitMemberId } from '../jobs/run-id.js';
 import type { ActiveScheduler } from '../shell/services.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
 import { type DnsTaskChange, dnsChangeOfInstance, dnsChangeOfRun } from './dns-task.js';
@@ -68,8 +69,10 @@ export async function* streamDnsTaskChanges(
   }
 }
 
-function note(touched: Map<string, TaskReader>, { body: { instanceId, runId, taskId }, type }: PublishedEvent): void {
-  if (type === 'run_changed_event') touched.set(String(runId), readRun);
+function note(touched: Map<string, TaskReader>, { body, type }: PublishedEvent): void {
+  const { index, instanceId, runId, taskId } = body;
+  if (type === 'run_changed_event')
+    touched.set(typeof index === 'number' ? formatMemberId(String(runId), index) : String(runId), readRun);
   else if (INSTANCE_EVENTS.has(type)) touched.set(String(instanceId), readInstance);
   else if (type === 'status_update_event') {
     const name = parseTaskId(String(taskId));
@@ -94,7 +97,11 @@ function readInstance({ view }: ActiveScheduler, key: string): DnsTaskChange {
 }
 
 function readRun({ jobs }: ActiveScheduler, key: string, appLabels: () => ReadonlySet<string>): DnsTaskChange {
-  const run = jobs.runsOf(jobIdFromRunId(key)).find(({ id }) => id === key);
+  const { index, runId } = splitMemberId(key);
+  const run =
+    index === undefined
+      ? jobs.runsOf(jobIdFromRunId(key)).find(({ id }) => id === key)
+      : jobs.activeMembersOf(runId).get(index);
   return run?.state === 'running' ? dnsChangeOfRun(run, appLabels()) : { key };
 }
 
@@ -108,7 +115,8 @@ function lazyAppLabels({ view }: ActiveScheduler): () => ReadonlySet<string> {
 }
 
 function* runningRuns({ jobs }: ActiveScheduler): Generator<Run, void> {
-  for (const jobId of jobs.jobs.keys()) for (const run of jobs.runsOf(jobId)) if (run.state === 'running') yield run;
+  for (const jobId of jobs.jobs.keys())
+    for (const run of jobs.runsOf(jobId)) yield* unitsOf(run, jobs).filter(({ state }) => state === 'running');
 }
 
 function* allTasks(services: ActiveScheduler): Generator<DnsTaskChange, void> {

@@ -7,7 +7,7 @@ import type { App, Instance } from '../core/model.js';
 import { describeMissingInstances } from '../core/problems.js';
 import type { ServicesView } from '../core/view.js';
 import type { JobsView } from '../jobs/protocol.js';
-import { isRunFinished } from '../jobs/run.js';
+import { isRunFinished, unitsOf } from '../jobs/run.js';
 import type { ApiRequest } from './api-request.js';
 import { change } from './marathon/change.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from './reply.js';
@@ -52,7 +52,7 @@ function killTimeOf({ spec }: App, { phaseSince }: Instance): number {
 
 function* jobTasksOn(jobs: JobsView, permissions: Permissions, agentId: string): Iterable<EvacuatedTask> {
   for (const id of jobs.jobs.keys())
-    for (const run of jobs.runsOf(id))
+    for (const run of jobs.runsOf(id).flatMap((one) => unitsOf(one, jobs)))
       if (run.place?.agentId === agentId && run.state !== 'waiting' && !isRunFinished(run))
         yield { id: permissions.maySee(run.spec.run) ? id : undefined, state: 'job' };
 }

@@ -1,4 +1,6 @@
 /** The indexes of an array in Slurm's syntax, such as "1,5,10-20:5%2": a list of ranges with steps, and a limit on concurrent tasks. */
+import { assert } from '../../base/assert.js';
+import type { RunSpec } from './job-spec.js';
 
 const MAX_INDEXES = 100_000;
 const MAX_INDEX = 2 ** 31 - 1;
@@ -68,6 +70,13 @@ export function parseArrayIndexes(text: string): ArrayIndexes | string {
     ranges.push(range);
   }
   return new ArrayIndexes(isSorted ? ranges : sortRanges(ranges), limit === undefined ? undefined : Number(limit));
+}
+
+/** Returns the indexes of a validated array, or the ranks of a gang. */
+export function memberIndexesOf({ array, nodes = 1 }: RunSpec): ArrayIndexes {
+  const indexes = parseArrayIndexes(array ?? `0-${nodes - 1}`);
+  assert(typeof indexes !== 'string', 'the indexes of a stored array must be valid');
+  return indexes;
 }
 
 /** Formats ascending indexes so that `parseArrayIndexes` reads them back. */

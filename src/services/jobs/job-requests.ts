@@ -9,6 +9,7 @@ import type { DependencyTracker } from './dependency-tracker.js';
 import { type NextDueTimeFn, nextJobDueTime } from './due-times.js';
 import type { JobSpec, RunSettings, RunSpec, Schedule } from './job-spec.js';
 import type { JobTable } from './job-table.js';
+import { type ArrayRest, findArrayRest } from './member-rules.js';
 import type { Job, JobChange, JobChangeResult, Run } from './protocol.js';
 import { isRunFinished, newRun } from './run.js';
 import { conditionsOfRetry, withConditions } from './run-conditions.js';
@@ -170,8 +171,9 @@ function runJob(
     args,
     env,
     isAttached,
+    rest,
     settings,
-  }: RunOverrides & Pick<RunJob, 'account' | 'after' | 'isAttached'>,
+  }: RunOverrides & Pick<RunJob, 'account' | 'after' | 'isAttached'> & { readonly rest?: ArrayRest | undefined },
   { dependencies, table, host, tracker, random }: JobRequestContext,
 ): JobChangeResult {
   if (isQueueFull(table))
@@ -183,6 +185,7 @@ function runJob(
   const own = {
     ...spec.run,
     ...settings,
+    ...(rest && { array: rest.array, nodes: undefined }),
     env: { ...spec.run.env, ...env },
     ...(args === undefined ? {} : { cmd: undefined, args }),
   };
@@ -191,7 +194,8 @@ function runJob(
   const isAsIs = args === undefined && env === undefined && settings === undefined;
   const created = newRun({
     id: manualRunId(spec.id, now, random),
-    spec: isAsIs ? spec : { ...spec, run: own },
+    spec: isAsIs && rest === undefined ? spec : { ...spec, run: own },
+    arrayCount: rest?.arrayCount,
     given: isAsIs ? undefined : { hasArgs: args !== undefined, variables: Object.keys(env ?? {}), settings },
     account,
     ...(isAttached === true ? { isAttached } : {}),
@@ -225,7 +229,9 @@ function retryRun(job: Job, { account, isAttached, runId }: RetryRun, context: J
   if (run === undefined) return unknownRun(job.spec, runId);
   if (!isRunFinished(run))
     return refuse(409, `cannot retry ${runId}: the run is still active. Wait for it, or stop it`);
-  return runJob(job, { ...overridesOf(run), after: conditionsOfRetry(run), account, isAttached }, context);
+  const rest = findArrayRest(run, context.table.members.find(runId));
+  if (typeof rest === 'string') return refuse(409, `cannot retry ${runId}: ${rest}. Start a new run instead`);
+  return runJob(job, { ...overridesOf(run), rest, after: conditionsOfRetry(run), account, isAttached }, context);
 }
 
 function overridesOf({ given, spec: { run } }: Run): RunOverrides {

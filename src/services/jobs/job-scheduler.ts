@@ -29,15 +29,14 @@ import type { Job, JobEvent, JobRecord, JobsView } from './protocol.js';
 import {
   applyRunStatus,
   createMissedOrSkippedRun,
-  isRunFinished,
+  endTask,
+  isGang,
   type NewRunOptions,
   newRun,
-  placeRun,
-  requeueRejectedRun,
   runIdFromTaskId,
   withLateExitStatus,
 } from './run.js';
-import { jobIdFromRunId, scheduledRunId } from './run-id.js';
+import { jobIdFromRunId, scheduledRunId, unitIdFromTaskId } from './run-id.js';
 import { RunTracker } from './run-tracker.js';
 
 export interface JobsOptions {
@@ -60,7 +59,7 @@ export class JobScheduler implements JobSchedulerHooks {
   /** Job ids, ordered by due time in Unix ms. */
   readonly #due = new Timers<string>();
   readonly #dueHandles = new Map<string, TimerHandle>();
-  /** Ids of runs whose task reconciliation is pending or unanswered. */
+  /** Ids of runs and members whose task reconciliation is pending or unanswered. */
   readonly #unconfirmed = new Set<string>();
   #reconcileAt: number | undefined;
   #round = 0;
@@ -89,8 +88,7 @@ export class JobScheduler implements JobSchedulerHooks {
       this.#arm(job);
     }
     this.#reviseDueTimes(host.now.unixMs);
-    for (const run of this.#table.live()) this.#tracker.follow(run, host);
-    for (const run of this.#table.live()) if (run.ending !== undefined) this.#tracker.killAgain(run, host);
+    for (const run of this.#table.live()) this.#tracker.resume(run, host);
   }
 
   request({ change, id }: JobEvent, host: JobSchedulerContext): void {
@@ -115,7 +113,7 @@ export class JobScheduler implements JobSchedulerHooks {
   }
 
   isWaiting(taskId: string): boolean {
-    return this.#tracker.isWaiting(taskId, runIdFromTaskId(taskId) ?? '');
+    return this.#tracker.isWaiting(taskId);
   }
 
   secretsChanged(host: JobSchedulerContext): void {
@@ -123,43 +121,43 @@ export class JobScheduler implements JobSchedulerHooks {
   }
 
   demands(): readonly PlacementDemand[] {
-    return this.#tracker.demands();
+    return [...this.#table.queue.demands((run, limit) => this.#tracker.demandOf(run, limit))];
   }
 
   placed(tasks: readonly PlacedTask[], host: JobSchedulerContext): void {
-    for (const { instanceId, place } of tasks) {
-      const run = this.#table.run(instanceId);
-      if (run !== undefined) this.#tracker.put(placeRun(run, place), host);
-    }
+    for (const { instanceId, place } of tasks) this.#tracker.place(instanceId, place, host);
   }
 
   status(status: mesos.TaskStatus, host: JobSchedulerContext): void {
     const taskId = status.task_id.value;
-    const runId = runIdFromTaskId(taskId) ?? '';
-    const run = this.#table.run(runId);
+    const unitId = unitIdFromTaskId(taskId);
+    const run = this.#table.unit(unitId);
     const statusClass = classifyTaskStatus(status);
     if (statusClass === 'ended') host.killed(taskId);
-    if (run === undefined || run.taskId !== taskId || run.state === 'waiting') {
+    if (run === undefined || run.taskId !== taskId || run.place === undefined) {
       if (statusClass === 'ended')
-        this.#table.correct(taskId, jobIdFromRunId(runId), (ended) => withLateExitStatus(ended, status), host);
+        this.#table.correct(taskId, jobIdFromRunId(unitId), (ended) => withLateExitStatus(ended, status), host);
       // The master reports the task again if its agent returns. Until then every KILL would be dropped.
       else if (statusClass === 'unreachable') host.killed(taskId);
       else host.kill({ taskId, agentId: status.agent_id?.value });
       return;
     }
-    this.#unconfirmed.delete(runId);
-    const stall = status.state === 'TASK_KILLED' ? this.#tracker.stallOf(runId) : undefined;
+    this.#unconfirmed.delete(unitId);
+    const stall = status.state === 'TASK_KILLED' ? this.#tracker.stallOf(unitId) : undefined;
     const later = applyRunStatus(run, stall === undefined ? status : { ...status, message: stall }, host.now.unixMs);
     if (later !== run) this.#tracker.put(later, host);
-    if (!isRunFinished(later)) this.#tracker.recordReachability(later, statusClass !== 'unreachable', host);
+    if (statusClass !== 'ended') this.#tracker.recordReachability(later, statusClass !== 'unreachable', host);
   }
 
   notAccepted(event: Extract<ServicesEvent, { readonly kind: 'not-accepted' }>, host: JobSchedulerContext): void {
     for (const taskId of event.taskIds) {
-      const run = this.#table.run(runIdFromTaskId(taskId) ?? '');
+      const run = this.#table.unit(unitIdFromTaskId(taskId));
       if (run?.taskId !== taskId || run.state !== 'starting' || run.isSeen === true) continue;
-      if (event.outcome === 'refused') this.#tracker.put(requeueRejectedRun(run, host.now.unixMs), host);
+      if (event.outcome === 'refused')
+        this.#tracker.put(endTask(run, { state: 'TASK_DROPPED' }, host.now.unixMs), host);
       else {
+        // A gang's KILL could overtake this ACCEPT, so TASK_GONE would not prove that the member never starts.
+        if (isGang(run)) this.#tracker.put({ ...run, isSeen: true }, host);
         this.#unconfirmed.add(run.id);
         // The ACCEPT may still be in flight, so use the longest delay.
         this.#round = FIRST_ROUND_AT_MAX_BACKOFF;
@@ -169,16 +167,16 @@ export class JobScheduler implements JobSchedulerHooks {
   }
 
   rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void {
-    for (const [id, reasons] of rejects) this.#tracker.rejected(id, reasons);
+    for (const [id, reasons] of rejects) this.#table.queue.rejected(id, reasons);
   }
 
   tasksToReconcile(): readonly TaskToReconcile[] {
     const tasks = [...this.#tracker.tasks()];
     this.#unconfirmed.clear();
-    for (const { runId } of tasks) this.#unconfirmed.add(runId);
+    for (const { taskId } of tasks) this.#unconfirmed.add(unitIdFromTaskId(taskId));
     this.#round = 0;
     this.#scheduleReconciliation();
-    return tasks.map(({ agentId, taskId }) => ({ taskId, agentId }));
+    return tasks;
   }
 
   run(host: JobSchedulerContext): void {
@@ -194,18 +192,24 @@ export class JobScheduler implements JobSchedulerHooks {
     }
     this.#tracker.runTimers(host);
     this.#dependencies.flush(host);
+    this.#tracker.applyMemberLimit(host);
+    this.#table.members.expire(host);
     this.#reconcileIfDue(host);
-    if (!this.#tracker.hasNewDemand) return;
-    this.#tracker.hasNewDemand = false;
+    if (!this.#table.queue.hasNewDemand) return;
+    this.#table.queue.hasNewDemand = false;
     host.demandChanged();
   }
 
   nextDeadlineMs(): number | undefined {
     const { monotonicMs, unixMs } = this.#now;
-    if (this.#tracker.hasNewDemand) return monotonicMs;
+    if (this.#table.queue.hasNewDemand) return monotonicMs;
     const dueAt = this.#due.nextDeadlineMs();
     const due = dueAt && monotonicMs + Math.min(CLOCK_CHECK_MS, Math.max(0, dueAt - unixMs));
-    const deadlines = [due, this.#tracker.nextDeadlineMs(), this.#reconcileAt].filter((time) => time !== undefined);
+    const { nextExpiryAt } = this.#table.members;
+    const expiry = nextExpiryAt && monotonicMs + Math.max(0, nextExpiryAt - unixMs);
+    const deadlines = [due, expiry, this.#tracker.nextDeadlineMs(), this.#reconcileAt].filter(
+      (time) => time !== undefined,
+    );
     return deadlines.length === 0 ? undefined : Math.min(...deadlines);
   }
 
@@ -285,9 +289,7 @@ export class JobScheduler implements JobSchedulerHooks {
 
   #reconcileIfDue(host: JobSchedulerContext): void {
     if (this.#reconcileAt === undefined || this.#reconcileAt > host.now.monotonicMs) return;
-    const tasks: TaskToReconcile[] = [];
-    for (const { agentId, runId, taskId } of this.#tracker.tasks())
-      if (this.#unconfirmed.has(runId)) tasks.push({ taskId, agentId });
+    const tasks = [...this.#tracker.tasks()].filter(({ taskId }) => this.#unconfirmed.has(unitIdFromTaskId(taskId)));
     if (tasks.length > 0) host.push({ type: 'now', kind: 'reconcile', tasks });
     this.#scheduleReconciliation();
   }

@@ -3,13 +3,19 @@ import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
 import { addToHistory } from './history.js';
+import { MemberTable } from './member-table.js';
 import type { Job, JobRecord, JobsView, Run, RunMember } from './protocol.js';
 import { isRunFinished } from './run.js';
+import { splitMemberId } from './run-id.js';
+import { RunQueue } from './run-queue.js';
 
 const NONE: ReadonlyMap<string, Run> = new Map();
+const NO_MEMBERS: ReadonlyMap<number, Run> = new Map();
 
 export class JobTable implements JobsView {
   readonly jobs = new Map<string, Job>();
+  readonly queue = new RunQueue();
+  readonly members = new MemberTable();
   /** Active runs by job id, in start order. */
   readonly #live = new Map<string, Map<string, Run>>();
   readonly #ended = new Map<string, readonly Run[]>();
@@ -24,7 +30,7 @@ export class JobTable implements JobsView {
     for (const record of records) {
       if (record.kind === 'job') this.#setJob(record.job, host);
       else if (record.kind === 'runs') this.#setHistory(record.jobId, record.runs);
-      else this.#addActive(record.run);
+      else if (record.kind === 'run') this.#addActive(record.run);
     }
     // Remove active records of runs that are already in the history, left by a partly stored multi-write step.
     for (const run of [...this.live()])
@@ -32,18 +38,23 @@ export class JobTable implements JobsView {
         this.#removeActive(run);
         host.remove({ kind: 'run', jobId: run.jobId, id: run.id });
       }
+    const withMembers = [...this.live(), ...[...this.#ended.values()].flat()].filter(
+      (run) => run.members !== undefined,
+    );
+    this.members.load(records, new Map(withMembers.map((run) => [run.id, run])), host);
+    for (const run of withMembers) if (!isRunFinished(run)) this.#addActive(this.#withCounts(run));
   }
 
   runsOf(jobId: string): readonly Run[] {
     return [...[...this.liveOf(jobId).values()].reverse(), ...(this.#ended.get(jobId) ?? [])];
   }
 
-  membersOf(): Iterable<RunMember> {
-    return [];
+  membersOf(runId: string, fromIndex?: number): Iterable<RunMember> {
+    return this.members.find(runId)?.list(fromIndex) ?? [];
   }
 
-  activeMembersOf(): ReadonlyMap<number, Run> {
-    return new Map();
+  activeMembersOf(runId: string): ReadonlyMap<number, Run> {
+    return this.members.find(runId)?.live ?? NO_MEMBERS;
   }
 
   liveOf(jobId: string): ReadonlyMap<string, Run> {
@@ -71,6 +82,12 @@ export class JobTable implements JobsView {
     return this.liveOf(this.#jobOfRun.get(runId) ?? '').get(runId);
   }
 
+  /** Returns the active run or live member with this id. */
+  unit(id: string): Run | undefined {
+    const { index, runId } = splitMemberId(id);
+    return index === undefined ? this.run(id) : this.activeMembersOf(runId).get(index);
+  }
+
   hasDnsLabel(label: string): boolean {
     return this.#dnsLabels.has(label);
   }
@@ -87,6 +104,7 @@ export class JobTable implements JobsView {
       this.#addActive(run);
       host.put({ kind: 'run', run });
     } else {
+      this.members.close(run, host);
       const totals = { jobs: this.jobs.size, runs: this.#endedCount };
       this.#putHistory(jobId, addToHistory(this.#ended.get(jobId) ?? [], run, totals), host);
       if (this.run(id) !== undefined) host.remove({ kind: 'run', jobId, id });
@@ -94,6 +112,29 @@ export class JobTable implements JobsView {
     }
     publishRunChange(run, host);
     if (isRunFinished(run)) this.onRunEnded?.(run, host);
+  }
+
+  /**
+   * Stores a member, and returns its run with the new counts. The run's record is not written, because it has the whole
+   * definition. A takeover counts the members again.
+   */
+  putMember(run: Run, member: Run, host: JobSchedulerContext): Run {
+    const before = this.unit(member.id)?.state ?? 'waiting';
+    this.members.put(run, member, host);
+    const counted = this.#withCounts(run);
+    this.#addActive(counted);
+    if (member.state !== before) publishRunChange({ ...run, index: member.index }, host);
+    return counted;
+  }
+
+  /** Deletes the members of a gang's ended attempt, and returns the run with the new counts. */
+  clearMembers(run: Run, host: JobSchedulerContext): Run {
+    this.members.delete(run.id, host);
+    return this.#withCounts(run);
+  }
+
+  #withCounts(run: Run): Run {
+    return { ...run, members: this.members.of(run).counts };
   }
 
   /** Updates a finished run with information from a late status update. */
@@ -106,6 +147,11 @@ export class JobTable implements JobsView {
   }
 
   remove(jobId: string, host: JobSchedulerContext): void {
+    for (const run of this.runsOf(jobId)) {
+      for (const index of this.activeMembersOf(run.id).keys())
+        publishRunChange({ ...run, index, state: 'stopped' }, host);
+      this.members.delete(run.id, host);
+    }
     for (const run of [...this.liveOf(jobId).values()]) {
       this.#removeActive(run);
       host.remove({ kind: 'run', jobId, id: run.id });
@@ -133,6 +179,8 @@ export class JobTable implements JobsView {
   }
 
   #putHistory(jobId: string, runs: readonly Run[], host: JobSchedulerContext): void {
+    for (const { id, members } of this.#ended.get(jobId) ?? [])
+      if (members !== undefined && !runs.some((run) => run.id === id)) this.members.delete(id, host);
     this.#setHistory(jobId, runs);
     host.put({ kind: 'runs', jobId, runs });
   }
@@ -156,8 +204,8 @@ export class JobTable implements JobsView {
   }
 }
 
-function publishRunChange({ id, jobId, spec, state }: Run, host: JobSchedulerContext): void {
-  const body = { jobId, runId: id, state };
+function publishRunChange({ id, index, jobId, spec, state }: Run, host: JobSchedulerContext): void {
+  const body = { jobId, runId: id, state, index };
   const event = { isExtension: true, type: 'run_changed_event', at: host.now.unixMs, body, subjects: [spec.run] };
   host.push({ type: 'afterPersist', kind: 'publish', event });
 }

@@ -1,13 +1,13 @@
 /** Job-specific events, effects and records of the services core. */
 
 import type { FailureCause } from '../../wire/failure-cause.js';
+import type * as mesos from '../../wire/gen/mesos.js';
 import type { EndedTask } from '../core/instances/ended-tasks.js';
 import type { InstancePlacement } from '../core/model.js';
 import type { SpecErrors } from '../spec/spec-errors.js';
 import type { JobSpec, RunSettings } from './job-spec.js';
 
 export type RunState =
-  | 'blocked'
   | 'waiting'
   | 'starting'
   | 'running'
@@ -113,14 +113,23 @@ export interface Run {
   readonly failedIndex?: number | undefined;
   /** Set for a member: its array index or rank. */
   readonly index?: number | undefined;
+  /** Set for an ended gang member. The gang's next state depends on how all its tasks ended. */
+  readonly taskEnd?: TaskEnd | undefined;
+  /** Set for the retry of an array: the size of the original, because tasks divide their work by MESOCTL_ARRAY_COUNT. */
+  readonly arrayCount?: number | undefined;
 }
 
-export interface MemberCounts {
+export type TaskEnd = Pick<mesos.TaskStatus, 'reason' | 'state'>;
+
+export interface MemberCounts extends OutcomeCounts {
   readonly total: number;
   /** Members that wait for a task. In a finished run, those that never had one. */
   readonly waiting: number;
   /** Members whose task is starting or running. */
   readonly active: number;
+}
+
+export interface OutcomeCounts {
   readonly succeeded: number;
   /** Members that failed or timed out. */
   readonly failed: number;
@@ -135,6 +144,15 @@ export interface RunMember
   readonly host?: string | undefined;
 }
 
+/** The outcomes of up to 1,000 consecutive members of a run. */
+export interface OutcomePage {
+  readonly runId: string;
+  readonly number: number;
+  readonly counts: OutcomeCounts;
+  /** The outcomes in the format of outcome-pages.ts. */
+  readonly text: string;
+}
+
 export interface RunTotals {
   readonly succeeded: number;
   readonly failed: number;
@@ -143,11 +161,14 @@ export interface RunTotals {
 export type JobRecord =
   | { readonly kind: 'job'; readonly job: Job }
   | { readonly kind: 'run'; readonly run: Run }
+  /** A member is stored without the definition, which its run has. */
+  | { readonly kind: 'member'; readonly member: Omit<Run, 'spec'> }
+  | { readonly kind: 'outcomes'; readonly page: OutcomePage }
   /** A job's finished runs, newest first. */
   | { readonly kind: 'runs'; readonly jobId: string; readonly runs: readonly Run[] };
 
 export type JobRecordId =
-  | { readonly kind: 'job' | 'runs'; readonly id: string }
+  | { readonly kind: 'job' | 'runs' | 'member' | 'outcomes'; readonly id: string }
   | { readonly kind: 'run'; readonly jobId: string; readonly id: string };
 
 /** A change, with the account that requests it. */

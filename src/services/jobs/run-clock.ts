@@ -9,13 +9,15 @@ export function applyRunDeadlines(run: Run, now: number, missedMessage: string):
   if (run.state !== 'waiting') return isTooLong && run.ending === undefined ? { ...run, ending: 'timed-out' } : run;
   if (isTooLong) return finishRun(run, 'timed-out', now);
   if ((run.startBy ?? Number.POSITIVE_INFINITY) > now) return run;
-  const isFirst = run.attempt === 1 && run.startedAt === undefined;
+  const isFirst = run.attempt === 1 && run.startedAt === undefined && run.preemptions === undefined;
   return finishRun({ ...run, message: missedMessage }, isFirst ? 'missed' : 'failed', now);
 }
 
 /** Returns when the run's next deadline or backoff expires, or undefined if it has none. */
 export function nextRunDeadline(run: Run, now: number): number | undefined {
   const { ending, startBy, state } = run;
+  // Once an array or gang has started, its members have the deadlines.
+  if (run.members !== undefined && state !== 'waiting') return undefined;
   if (isAheadOfClock(run, now)) return now;
   if (state !== 'waiting') return ending === undefined ? finite(limitOf(run)) : undefined;
   const pauseMs = backoffLeftMs(run, now);

@@ -1,7 +1,7 @@
 /** Presents a run to placement as an app instance, with extra environment variables that identify the run. */
 import { ATTACHED_OUTPUT_LABEL } from '../../wire/launch-label.js';
 import type { InstancePlacement } from '../core/model.js';
-import type { PlacementDemand } from '../placement/placement.js';
+import type { PlacementDemand, WaitingTask } from '../placement/placement.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { JobSpec } from './job-spec.js';
 import type { Run } from './protocol.js';
@@ -9,27 +9,37 @@ import type { Run } from './protocol.js';
 /** Converted specs are reused, because placement caches its results by spec identity. */
 const specs = new WeakMap<JobSpec, AppSpec>();
 
-/** Returns a run's placement demand. `placed` holds the placements of the job's other runs. */
+/** Returns the demand for `units`: the run itself, or members of it. `placed` holds the placements of the job's other tasks. */
 export function buildRunPlacementDemand(
   run: Run,
   version: string,
   placed: readonly InstancePlacement[],
+  units: readonly Run[] = [run],
 ): PlacementDemand {
-  const { attempt, dueAt, id, jobId, notBefore, taskId } = run;
   const spec = appSpecOf(run.spec);
-  // Metronome launches each run as a Marathon app below the job's path.
-  const extraEnv = {
-    MARATHON_APP_ID: `${spec.id}/${id}`,
-    MESOCTL_JOB_ID: jobId,
-    MESOCTL_RUN_ID: id,
-    MESOCTL_RUN_ATTEMPT: String(attempt),
-  };
-  const extraLabels = run.isAttached === true ? [ATTACHED_OUTPUT_LABEL] : undefined;
-  const task = { taskId, instanceId: id, since: notBefore ?? dueAt, isReplacement: false, extraEnv, extraLabels };
-  return { id, spec, version, waiting: [task], placed, launching: 0 };
+  const waiting = units.map((unit) => buildWaitingTask(run, unit, spec.id));
+  return { id: run.id, spec, version, waiting, placed, launching: 0 };
 }
 
-function appSpecOf(job: JobSpec): AppSpec {
+function buildWaitingTask(run: Run, unit: Run, appId: string): WaitingTask {
+  const { attempt, dueAt, id, index, isAttached, notBefore, preemptions = 0, taskId } = unit;
+  const extraEnv: Record<string, string> = {
+    // Metronome launches each run as a Marathon app below the job's path.
+    MARATHON_APP_ID: `${appId}/${run.id}`,
+    MESOCTL_JOB_ID: run.jobId,
+    MESOCTL_RUN_ID: run.id,
+    MESOCTL_RUN_ATTEMPT: String(attempt),
+    MESOCTL_RUN_PREEMPTIONS: String(preemptions),
+  };
+  if (run.spec.run.array !== undefined) {
+    extraEnv.MESOCTL_ARRAY_INDEX = String(index);
+    extraEnv.MESOCTL_ARRAY_COUNT = String(run.arrayCount ?? run.members?.total);
+  }
+  const extraLabels = isAttached === true ? [ATTACHED_OUTPUT_LABEL] : undefined;
+  return { taskId, instanceId: id, since: notBefore ?? dueAt, isReplacement: false, extraEnv, extraLabels };
+}
+
+export function appSpecOf(job: JobSpec): AppSpec {
   const known = specs.get(job);
   if (known !== undefined) return known;
   const { constraints, container, env, files, networks, pullSecret, role, secrets, user } = job.run;

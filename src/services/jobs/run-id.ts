@@ -33,3 +33,8 @@ export function splitMemberId(id: string): { readonly runId: string; readonly in
 export function unitIdFromTaskId(taskId: string): string {
   return taskId.slice(0, taskId.lastIndexOf('.'));
 }
+
+/** Returns the number of a task among those of its run or member, starting at 1. */
+export function taskNumberOf(taskId: string): number {
+  return Number(taskId.slice(taskId.lastIndexOf('.') + 1));
+}

@@ -1,24 +1,33 @@
 /**
  * Tracks active runs: which need an offer, which need reconciliation, and their timers. All changes of active runs go
- * through this class.
+ * and their members go through this class. Timers and task state belong to units: single runs and members.
  */
+import { assertPresent } from '../../base/assert.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import { launchTimeoutMessage } from '../core/instances/launch-timeout.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
+import type { InstancePlacement } from '../core/model.js';
 import type { TaskToReconcile } from '../core/protocol.js';
 import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
 import { describeUnavailableSecret } from '../core/secrets/secret-messages.js';
-import type { OfferRejectionCount } from '../core/view.js';
 import type { PlacementDemand } from '../placement/placement.js';
 import type { JobTable } from './job-table.js';
+import {
+  applyMemberChange,
+  concludeRun,
+  findStartableMembers,
+  listStartableMembers,
+  mustStopMembers,
+  newMember,
+  type StartableMembers,
+} from './member-rules.js';
 import type { Run } from './protocol.js';
-import { failAttempt, finishRun, isRunBlocked, isRunFinished } from './run.js';
+import type { RunHold } from './queue-view.js';
+import { endTask, hasWaitingTask, isGang, isRunBlocked, isRunFinished, placeRun, stopRun, unitsOf } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
 import { buildRunPlacementDemand } from './run-demand.js';
-import { describeOfferRejections } from './why-waiting.js';
+import { splitMemberId, unitIdFromTaskId } from './run-id.js';
 
-/** Maximum number of runs per placement pass. More could not launch anyway. */
-const MAX_DEMANDS = 1_000;
 /** How long a task may be unreachable before its attempt fails. */
 const UNREACHABLE_MS = 10 * 60_000;
 /** Grace period after reconnecting, in which the master can report that an unreachable agent has returned. */
@@ -28,18 +37,15 @@ export class RunTracker {
   readonly #table: JobTable;
   readonly #alarms = new Timers<string>();
   readonly #handles = new Map<string, TimerHandle>();
-  /** Ids of runs that may be placed now, in the order in which they became eligible. */
-  readonly #ready = new Set<string>();
   /** When each run became unreachable, in monotonic ms. */
   readonly #unreachable = new Map<string, number>();
   /** Runs between ACCEPT and RUNNING, with the monotonic time of their last status update. */
   readonly #launching = new Map<string, number>();
   /** Runs whose task is being killed because its launch timed out, with the message to record. */
   readonly #stalled = new Map<string, string>();
-  /** Why the last placement pass rejected offers, by waiting run. */
-  readonly #rejections = new Map<string, readonly OfferRejectionCount[]>();
-  /** True if the set of runs that need offers has changed. */
-  hasNewDemand = false;
+  /** The members that the queue was last told may start, by run id. */
+  readonly #startable = new Map<string, StartableMembers>();
+  #wasMemberTableFull = false;
 
   constructor(table: JobTable) {
     this.#table = table;
@@ -49,53 +55,62 @@ export class RunTracker {
     return this.#launching.size;
   }
 
+  /** Stores a run or a member. A member's change may also stop the other members, or end the run. */
   put(run: Run, host: JobSchedulerContext): void {
-    this.#table.putRun(run, host);
-    this.follow(run, host);
+    if (run.index === undefined) {
+      this.#table.putRun(run, host);
+      this.#follow(run, host);
+      return;
+    }
+    const before = this.#putMember(run, host);
+    const after = applyMemberChange(before, run, host.now.unixMs);
+    if (after !== before) this.put(after, host);
+    this.#advance(after, host);
   }
 
-  /** Updates the timers and queues for a run that is already stored. */
-  follow(run: Run, host: JobSchedulerContext): void {
-    const { id, jobId } = run;
-    if (run.state !== 'starting') this.#launching.delete(id);
-    else if (!this.#launching.has(id)) this.#launching.set(id, host.now.monotonicMs);
-    if (run.state === 'waiting' || isRunFinished(run))
-      for (const runs of [this.#unreachable, this.#stalled]) runs.delete(id);
-    this.#arm(run, host);
-    this.#updateQueue(run, host);
-    if (isRunFinished(run)) for (const other of this.#table.liveOf(jobId).values()) this.#updateQueue(other, host);
+  /** Tracks a run after a takeover, and repeats the KILLs that the previous scheduler may not have sent. */
+  resume(run: Run, host: JobSchedulerContext): void {
+    for (const member of this.#table.activeMembersOf(run.id).values()) this.#watch(member, host);
+    this.#follow(run, host);
+    for (const unit of unitsOf(run, this.#table)) if (unit.ending !== undefined) this.#kill(unit, host);
+  }
+
+  place(unitId: string, place: InstancePlacement, host: JobSchedulerContext): void {
+    const unit = this.#findWaiting(unitId);
+    if (unit === undefined) return;
+    if (unit.index !== undefined && !isGang(unit)) {
+      // Lower indexes may belong to an offer that is accepted later, or was rescinded. They wait with a record.
+      const run = this.#runOf(unit);
+      const set = this.#table.members.of(run);
+      while (set.created < set.indexes.positionOf(unit.index))
+        this.#putMember(newMember(run, set.indexes.at(set.created)), host);
+    }
+    this.put(placeRun(unit, place), host);
   }
 
   stop(run: Run, host: JobSchedulerContext): void {
-    if (run.state === 'waiting' || run.state === 'blocked') this.put(finishRun(run, 'stopped', host.now.unixMs), host);
-    else if (run.ending === undefined) {
-      this.put({ ...run, ending: 'stopped', stoppedAt: host.now.unixMs }, host);
-      this.#kill(run, host);
-    }
+    if (run.ending !== undefined) return;
+    const stopped = stopRun(run, host.now.unixMs);
+    this.put(stopped, host);
+    this.#kill(run, host);
+    if (run.members !== undefined && !isRunFinished(stopped)) this.#advance(stopped, host);
   }
 
   /**
    * Kills and stops tracking a run whose job is being deleted. If its task is reported later, it is killed as unknown.
    */
   drop(run: Run, host: JobSchedulerContext): void {
-    if (run.place !== undefined) this.#kill(run, host);
-    this.#alarms.cancel(this.#handles.get(run.id));
-    for (const runs of [
-      this.#handles,
-      this.#ready,
-      this.#unreachable,
-      this.#launching,
-      this.#stalled,
-      this.#rejections,
-    ])
-      runs.delete(run.id);
-    this.hasNewDemand = true;
+    for (const one of [run, ...this.#table.activeMembersOf(run.id).values()]) {
+      this.#kill(one, host);
+      this.#watch({ ...one, state: 'stopped' }, host);
+    }
+    this.#updateQueue({ ...run, state: 'stopped' }, host);
   }
 
   /** Re-evaluates the waiting runs. A run that has got its secrets now stops the runs that it replaces. */
   secretsChanged(host: JobSchedulerContext): void {
     const waiting = [...this.#table.live()].filter(
-      ({ spec, state }) => state === 'waiting' && secretsNamedBy(spec.run).length > 0,
+      (run) => hasWaitingTask(run) && secretsNamedBy(run.spec.run).length > 0,
     );
     for (const run of waiting) this.#updateQueue(run, host);
     for (const { dueAt, id, isReplacing, jobId, spec } of waiting) {
@@ -103,11 +118,6 @@ export class RunTracker {
       for (const old of [...this.#table.liveOf(jobId).values()])
         if (old.id !== id && old.dueAt <= dueAt) this.stop(old, host);
     }
-  }
-
-  /** Repeats a KILL that the previous scheduler may not have sent. */
-  killAgain(run: Run, host: JobSchedulerContext): void {
-    this.#kill(run, host);
   }
 
   /** Why the run's task was killed, if its launch timed out. */
@@ -123,36 +133,35 @@ export class RunTracker {
     this.#arm(run, host);
   }
 
-  rejected(runId: string, rejects: readonly OfferRejectionCount[]): void {
-    if (this.#ready.has(runId)) this.#rejections.set(runId, rejects);
+  isWaiting(taskId: string): boolean {
+    const unitId = unitIdFromTaskId(taskId);
+    return this.#table.queue.isReady(splitMemberId(unitId).runId) && this.#findWaiting(unitId)?.taskId === taskId;
   }
 
-  isWaiting(taskId: string, runId: string): boolean {
-    return this.#ready.has(runId) && this.#table.run(runId)?.taskId === taskId;
+  /** Returns the demand of a ready run: up to `limit` indexes of an array, or all members of a gang. */
+  demandOf(run: Run, limit: number): PlacementDemand {
+    const table = this.#table;
+    const startable = this.#startable.get(run.id);
+    const units = startable === undefined ? [run] : listStartableMembers(run, table.members.of(run), startable, limit);
+    const others = run.spec.run.constraints.length === 0 ? [] : [...table.liveOf(run.jobId).values()];
+    const placed = others.flatMap((other) => unitsOf(other, table)).flatMap(({ place }) => place ?? []);
+    return buildRunPlacementDemand(run, table.jobs.get(run.jobId)?.version ?? '', placed, units);
   }
 
-  demands(): readonly PlacementDemand[] {
-    const demands: PlacementDemand[] = [];
-    for (const id of this.#ready) {
-      const run = this.#table.run(id);
-      if (run === undefined) continue;
-      const others = run.spec.run.constraints.length === 0 ? [] : [...this.#table.liveOf(run.jobId).values()];
-      const version = this.#table.jobs.get(run.jobId)?.version ?? '';
-      demands.push(
-        buildRunPlacementDemand(
-          run,
-          version,
-          others.flatMap(({ place }) => place ?? []),
-        ),
-      );
-      if (demands.length === MAX_DEMANDS) break;
-    }
-    return demands;
+  *tasks(): Iterable<TaskToReconcile> {
+    for (const run of this.#table.live())
+      for (const { place, taskId } of unitsOf(run, this.#table))
+        if (place !== undefined) yield { taskId, agentId: place.agentId };
   }
 
-  *tasks(): Iterable<TaskToReconcile & { readonly runId: string }> {
-    for (const { id, place, taskId } of this.#table.live())
-      if (place !== undefined) yield { runId: id, taskId, agentId: place.agentId };
+  /** Pauses or resumes all arrays if the number of member records has crossed its limit. */
+  applyMemberLimit(host: JobSchedulerContext): void {
+    const { members } = this.#table;
+    if (members.isFull === this.#wasMemberTableFull) return;
+    const runs = [...this.#table.live()].filter((run) => run.members !== undefined);
+    for (const run of runs) members.compactArray(run, host);
+    this.#wasMemberTableFull = members.isFull;
+    for (const run of runs) this.#updateQueue(run, host);
   }
 
   /** Handles the runs whose timers have expired. */
@@ -161,7 +170,7 @@ export class RunTracker {
       const id = this.#alarms.pop(host.now.monotonicMs);
       if (id === undefined) return;
       this.#handles.delete(id);
-      const run = this.#table.run(id);
+      const run = this.#table.unit(id);
       if (run !== undefined) this.#checkDeadlines(run, host);
     }
   }
@@ -170,14 +179,67 @@ export class RunTracker {
     return this.#alarms.nextDeadlineMs();
   }
 
+  /** Returns a single run or a member that has no task, including a member that has no record yet. */
+  #findWaiting(unitId: string): Run | undefined {
+    const unit = this.#table.unit(unitId);
+    if (unit !== undefined) return unit.state === 'waiting' ? unit : undefined;
+    const { index, runId } = splitMemberId(unitId);
+    const run = this.#table.run(runId);
+    if (run === undefined || index === undefined) return undefined;
+    const { created, ended, indexes } = this.#table.members.of(run);
+    const hasEnded = isGang(run) ? ended.has(index) : indexes.positionOf(index) < created;
+    return hasEnded ? undefined : newMember(run, index);
+  }
+
+  #runOf({ id }: Run): Run {
+    return assertPresent(this.#table.run(splitMemberId(id).runId), 'the run of a live member must be active');
+  }
+
+  /** Stores a member, and returns its run. */
+  #putMember(member: Run, host: JobSchedulerContext): Run {
+    this.#watch(member, host);
+    return this.#table.putMember(this.#runOf(member), member, host);
+  }
+
+  /** Stops the members of an array or gang that cannot continue, and concludes the run once all have ended. */
+  #advance(before: Run, host: JobSchedulerContext): void {
+    const now = host.now.unixMs;
+    const set = this.#table.members.of(before);
+    let run = before;
+    for (const member of mustStopMembers(run, set) ? set.live.values() : []) {
+      if (member.ending !== undefined) continue;
+      run = this.#putMember(stopRun(member, now), host);
+      this.#kill(member, host);
+    }
+    const next = concludeRun(run, set, now);
+    if (next === undefined) this.#updateQueue(run, host);
+    else this.put(isRunFinished(next) ? next : this.#table.clearMembers(next, host), host);
+  }
+
+  /** Updates the timers and the queue for a run or member that is already stored. */
+  #follow(run: Run, host: JobSchedulerContext): void {
+    this.#watch(run, host);
+    this.#updateQueue(run.index === undefined ? run : this.#runOf(run), host);
+    // The last run of a job may have waited to replace the others.
+    const others = this.#table.liveOf(run.jobId);
+    if (isRunFinished(run) && others.size === 1) for (const last of others.values()) this.#updateQueue(last, host);
+  }
+
+  #watch(run: Run, host: JobSchedulerContext): void {
+    const { id, members, state } = run;
+    if (state !== 'starting' || members !== undefined) this.#launching.delete(id);
+    else if (!this.#launching.has(id)) this.#launching.set(id, host.now.monotonicMs);
+    if (state === 'waiting' || isRunFinished(run))
+      for (const runs of [this.#unreachable, this.#stalled]) runs.delete(id);
+    this.#arm(run, host);
+  }
+
   #checkDeadlines(run: Run, host: JobSchedulerContext): void {
     const now = host.now.unixMs;
     if (this.#unreachableLeftMs(run, host) < 1) {
-      const lost = { ...run, message: 'its agent is unreachable' };
       // If the agent returns, the task is unknown and is killed then.
       host.killed(run.taskId);
-      const state = 'TASK_UNREACHABLE';
-      this.put(run.ending === undefined ? failAttempt(lost, now, { state }) : finishRun(lost, run.ending, now), host);
+      this.put(endTask(run, { state: 'TASK_UNREACHABLE' }, now, { message: 'its agent is unreachable' }), host);
       return;
     }
     if (this.#launchLeftMs(run, host) < 1) {
@@ -185,7 +247,7 @@ export class RunTracker {
       this.#kill(run, host);
     }
     const later = applyRunDeadlines(run, now, this.#missedMessage(run, host));
-    if (later === run) this.follow(run, host);
+    if (later === run) this.#follow(run, host);
     else this.put(later, host);
     if (later.ending !== undefined && run.ending === undefined) this.#kill(run, host);
   }
@@ -194,7 +256,7 @@ export class RunTracker {
     const secret = host.secrets.findUnavailable(spec.run);
     if (secret !== undefined)
       return `a secret was unavailable at the start deadline: ${describeUnavailableSecret(secret)}`;
-    const why = describeOfferRejections(this.#rejections.get(id) ?? [], spec.run);
+    const why = this.#table.queue.describeRejections(id);
     return `no suitable offer before the start deadline${why === undefined ? '' : `: ${why}`}`;
   }
 
@@ -227,22 +289,39 @@ export class RunTracker {
     return launchTimeoutMs - Math.min(now.monotonicMs - updatedAt, connectedForMs);
   }
 
-  /** Adds the run to the placement queue or removes it, depending on whether it may launch now. */
+  /** Reports to the queue how many of the run's tasks are live, and how many may start now. */
   #updateQueue(run: Run, host: JobSchedulerContext): void {
-    const { id, isReplacing, jobId, state } = run;
-    const isAlone = isReplacing !== true || this.#table.liveOf(jobId).size === 1;
-    const hasSecrets = host.secrets.findUnavailable(run.spec.run) === undefined;
-    if (!hasSecrets) host.watchSecrets();
-    const isReady =
-      state === 'waiting' && !isRunBlocked(run) && backoffLeftMs(run, host.now.unixMs) === 0 && isAlone && hasSecrets;
-    if (isReady === this.#ready.has(id)) return;
-    if (isReady) this.#ready.add(id);
-    else this.#ready.delete(id);
-    this.#rejections.delete(id);
-    this.hasNewDemand = true;
+    const { members, queue } = this.#table;
+    this.#startable.delete(run.id);
+    if (isRunFinished(run)) {
+      queue.delete(run.id);
+      return;
+    }
+    const live = run.members?.active ?? Number(run.place !== undefined);
+    const hold = hasWaitingTask(run) ? this.#findHold(run, host) : undefined;
+    if (hold !== undefined || !hasWaitingTask(run)) queue.update(run, { ready: 0, live, hold }, host);
+    else if (run.members === undefined) queue.update(run, { ready: 1, live }, host);
+    else {
+      const startable = findStartableMembers(run, members.of(run), !this.#wasMemberTableFull, host.now.unixMs);
+      this.#startable.set(run.id, startable);
+      queue.update(run, { ready: startable.count, live, hold: startable.hold }, host);
+    }
+  }
+
+  #findHold(run: Run, host: JobSchedulerContext): RunHold | undefined {
+    const { blockedBy = [], isReplacing, jobId, notBefore = 0, spec } = run;
+    if (isRunBlocked(run)) return { type: 'parent', runIds: blockedBy.map(({ runId }) => runId) };
+    const secret = host.secrets.findUnavailable(spec.run);
+    if (secret !== undefined) {
+      host.watchSecrets();
+      return { type: 'secret', message: describeUnavailableSecret(secret) };
+    }
+    if (isReplacing === true && this.#table.liveOf(jobId).size > 1) return { type: 'replacing' };
+    return backoffLeftMs(run, host.now.unixMs) > 0 ? { type: 'backoff', until: notBefore } : undefined;
   }
 
   #kill({ place, spec, taskId }: Run, host: JobSchedulerContext): void {
-    host.kill({ taskId, agentId: place?.agentId, graceSeconds: spec.run.taskKillGracePeriodSeconds });
+    if (place !== undefined)
+      host.kill({ taskId, agentId: place.agentId, graceSeconds: spec.run.taskKillGracePeriodSeconds });
   }
 }

@@ -1,5 +1,5 @@
 /**
- * State transitions of a job run, as pure functions of its record. Execution is at most once: a task id is stored
+ * State transitions of a job run, array index or gang member, as pure functions of its record. Execution is at most once: a task id is stored
  * before its ACCEPT is sent, and a new task is created only if the previous command certainly never started or the job
  * retries failures.
  */
@@ -14,8 +14,10 @@ import { isDroppedAtLaunch } from '../../wire/task-state.js';
 import { withEndedTasks } from '../core/instances/ended-tasks.js';
 import { classifyTaskStatus } from '../core/instances/statuses.js';
 import type { InstancePlacement } from '../core/model.js';
+import { memberIndexesOf } from './array-indexes.js';
 import { type JobSpec, UNLIMITED_RETRIES } from './job-spec.js';
-import type { Run, RunState } from './protocol.js';
+import type { JobsView, Run, RunState, TaskEnd } from './protocol.js';
+import { taskNumberOf } from './run-id.js';
 
 /** Maximum delay before a run's next task. */
 export const MAX_RUN_BACKOFF_MS = 60_000;
@@ -28,6 +30,8 @@ const RETRY_MS = MAX_RUN_BACKOFF_MS;
 const FIRST_PAUSE_MS = 1_000;
 const SIGNAL_BASE = 128;
 
+type TaskResult = Pick<Run, 'exitStatus' | 'message' | 'cause' | 'killedAfterGraceSeconds'>;
+
 export interface NewRunOptions {
   readonly id: string;
   readonly spec: JobSpec;
@@ -35,12 +39,21 @@ export interface NewRunOptions {
   readonly startBy: number;
   readonly isReplacing?: boolean | undefined;
   readonly given?: Run['given'];
+  readonly arrayCount?: number | undefined;
   readonly account?: string | undefined;
   readonly isAttached?: boolean | undefined;
 }
 
 export function newRun({ spec, ...run }: NewRunOptions): Run {
-  return { ...run, jobId: spec.id, spec, state: 'waiting', attempt: 1, taskId: `${run.id}.1` };
+  const single: Run = { ...run, jobId: spec.id, spec, state: 'waiting', attempt: 1, taskId: `${run.id}.1` };
+  if (spec.run.array === undefined && spec.run.nodes === undefined) return single;
+  const total = memberIndexesOf(spec.run).count;
+  return { ...single, members: { total, waiting: total, active: 0, succeeded: 0, failed: 0, stopped: 0 } };
+}
+
+/** Whether this is a gang or a member of one. */
+export function isGang({ spec }: Run): boolean {
+  return spec.run.nodes !== undefined;
 }
 
 /** Returns the history entry for a due time that was missed or skipped. */
@@ -53,8 +66,19 @@ export function createMissedOrSkippedRun(
   return { ...newRun(run), state, endedAt: at, message };
 }
 
+/** Returns the units of a run, which have one task at a time: the live members of an array or gang, or else the run itself. */
+export function unitsOf(run: Run, view: Pick<JobsView, 'activeMembersOf'>): readonly Run[] {
+  return run.members === undefined ? [run] : [...view.activeMembersOf(run.id).values()];
+}
+
+/** Whether the run waits, or is an active array with indexes that wait. */
+export function hasWaitingTask(run: Run): boolean {
+  const { ending, members, state } = run;
+  return state === 'waiting' || ((members?.waiting ?? 0) > 0 && ending === undefined && !isRunFinished(run));
+}
+
 export function isRunFinished({ state }: Run): boolean {
-  return state !== 'blocked' && state !== 'waiting' && state !== 'starting' && state !== 'running';
+  return state !== 'waiting' && state !== 'starting' && state !== 'running';
 }
 
 /** Whether the run waits for other runs. It then has no place in the queue and no start deadline. */
@@ -70,7 +94,8 @@ export function runIdFromTaskId(taskId: string): string | undefined {
   return /^(.+\.\d{8}T\d{6}Z(?:-[a-z0-9]+)?)(?:_\d+)?\.\d+$/.exec(taskId)?.[1];
 }
 
-export function placeRun(run: Run, place: InstancePlacement): Run {
+/** `place` is undefined for an array or gang, whose members have the tasks. */
+export function placeRun(run: Run, place: InstancePlacement | undefined): Run {
   return {
     ...run,
     state: 'starting',
@@ -96,7 +121,7 @@ export function applyRunStatus(run: Run, status: mesos.TaskStatus, at: number): 
       if (run.state === 'running') return run;
       return { ...withoutDownload(run), state: 'running', isSeen: true, startedAt: run.startedAt ?? at };
     case 'ended':
-      return endOfTask(withoutDownload(run), status, at);
+      return endTask(withoutDownload(run), status, at, resultOf(status));
   }
 }
 
@@ -104,25 +129,47 @@ function withoutDownload(run: Run): Run {
   return run.isDownloading === true ? { ...run, isDownloading: undefined, message: undefined } : run;
 }
 
-function endOfTask(run: Run, status: mesos.TaskStatus, at: number): Run {
-  const { killedAfterGraceSeconds } = parseNoticeLabels(status.labels);
-  const outcome = {
-    exitStatus: exitStatusOf(status),
+function resultOf(status: mesos.TaskStatus): TaskResult {
+  return {
+    exitStatus: status.state === 'TASK_FINISHED' ? 0 : exitStatusOf(status),
     message: status.message,
     cause: parseFailureCause(status),
-    killedAfterGraceSeconds,
+    killedAfterGraceSeconds: parseNoticeLabels(status.labels).killedAfterGraceSeconds,
   };
-  if (status.state === 'TASK_FINISHED') return finishRun({ ...run, ...outcome, exitStatus: 0 }, 'succeeded', at);
-  if (run.ending !== undefined) return finishRun({ ...run, ...outcome }, run.ending, at);
-  if (hasNeverRun(run, status)) return requeue(run, at + pauseAfter(run), at);
-  return failAttempt({ ...run, ...outcome }, at, status);
+}
+
+/** Finishes or requeues a run whose task has ended. A gang member always finishes, because only whole gangs are retried. */
+export function endTask(run: Run, { reason, state }: TaskEnd, at: number, result: TaskResult = {}): Run {
+  const taskEnd = { state, reason };
+  const isGangMember = run.index !== undefined && isGang(run);
+  const ended = isGangMember ? { ...run, ...result, taskEnd } : { ...run, ...result };
+  const isPreempted = reason === 'REASON_CONTAINER_PREEMPTED';
+  if (state === 'TASK_FINISHED' && !isPreempted) return finishRun(ended, 'succeeded', at);
+  if (run.ending !== undefined) return finishRun(ended, run.ending, at);
+  if (reason === 'REASON_MAX_COMPLETION_TIME_REACHED') return finishRun(ended, 'timed-out', at);
+  if (isGangMember) return finishRun(ended, 'failed', at);
+  if (isPreempted) return preempt(ended, at, taskEnd);
+  if (hasNeverRun(run, taskEnd)) return requeue(run, at + pauseAfter(run), at);
+  return failAttempt(ended, at, taskEnd);
+}
+
+/**
+ * Requeues a preempted run without a delay. It starts from the beginning, and so does its timeout. Only `preemptible` is
+ * consent to start twice, so a run that was preempted because of its role uses up an attempt.
+ */
+function preempt(run: Run, at: number, end: TaskEnd): Run {
+  // A victim may exit with 0 on SIGTERM, which must not look like success.
+  const victim = { ...run, exitStatus: run.exitStatus || undefined, preemptions: (run.preemptions ?? 0) + 1 };
+  const next =
+    run.spec.run.preemptible === true ? requeue(withEndedTask(victim, at, end), at, at) : failAttempt(victim, at, end);
+  return isRunFinished(next) ? next : { ...next, notBefore: undefined, startedAt: undefined };
 }
 
 /**
  * Whether the command certainly never started: the agent never reported the task, and the status confirms that it does
  * not have it.
  */
-function hasNeverRun({ isSeen }: Run, { reason, state }: mesos.TaskStatus): boolean {
+export function hasNeverRun({ isSeen }: Run, { reason, state }: TaskEnd): boolean {
   if (isSeen === true) return false;
   if (state === 'TASK_DROPPED') return !isDroppedAtLaunch({ reason, state });
   if (state === 'TASK_LOST') return reason === 'REASON_INVALID_OFFERS';
@@ -133,35 +180,43 @@ function hasNeverRun({ isSeen }: Run, { reason, state }: mesos.TaskStatus): bool
  * Fails the current attempt, and also the run if its retries are exhausted or its retry deadline has passed.
  * `run.message` gives the cause.
  */
-export function failAttempt(run: Run, at: number, { reason, state }: Pick<mesos.TaskStatus, 'reason' | 'state'>): Run {
+function failAttempt(run: Run, at: number, end: TaskEnd): Run {
   const { retries, retryDeadlineSeconds } = run.spec.run;
   const deadline = run.dueAt + (retryDeadlineSeconds ?? Number.POSITIVE_INFINITY) * 1000;
   if (run.attempt > retries || at >= deadline) return finishRun(run, 'failed', at);
   const isCounted = retries < UNLIMITED_RETRIES && retryDeadlineSeconds === undefined;
   const retryAt = Math.min(deadline, at + (isCounted ? RETRY_MS : pauseAfter(run)));
-  const { earlierTasks: known = [], message, place, taskId } = run;
-  const ended = place === undefined ? [] : [{ taskId, agentId: place.agentId, state, reason, message, at }];
-  return requeue({ ...run, attempt: run.attempt + 1, earlierTasks: withEndedTasks(known, ended) }, retryAt, at);
+  return requeue({ ...withEndedTask(run, at, end), attempt: run.attempt + 1 }, retryAt, at);
 }
 
-/** Requeues a run whose ACCEPT was rejected, without using up an attempt. */
-export function requeueRejectedRun(run: Run, at: number): Run {
-  return run.ending === undefined ? requeue(run, at + pauseAfter(run), at) : finishRun(run, run.ending, at);
+function withEndedTask(run: Run, at: number, { reason, state }: TaskEnd): Run {
+  // The record of an index must stay small.
+  if (run.index !== undefined) return run;
+  const { earlierTasks: known = [], message, place, taskId } = run;
+  const ended = place === undefined ? [] : [{ taskId, agentId: place.agentId, state, reason, message, at }];
+  return { ...run, earlierTasks: withEndedTasks(known, ended) };
 }
 
 function requeue(run: Run, notBefore: number, at: number): Run {
   const startBy = Math.max(notBefore, at) + run.spec.run.maxLaunchDelaySeconds * 1000;
-  const taskId = `${run.id}.${countTasks(run) + 1}`;
+  const taskId = `${run.id}.${taskNumberOf(run.taskId) + 1}`;
   return {
     ...run,
     state: 'waiting',
     taskId,
     notBefore,
-    startBy,
+    // An index has no start deadline, because it also waits for the other indexes.
+    startBy: run.index === undefined ? startBy : undefined,
+    failedIndex: undefined,
     isSeen: undefined,
     isDownloading: undefined,
     place: undefined,
   };
+}
+
+/** Finishes a waiting run or member. Any other is marked, and finishes when its tasks have been killed. */
+export function stopRun(run: Run, at: number): Run {
+  return run.state === 'waiting' ? finishRun(run, 'stopped', at) : { ...run, ending: 'stopped', stoppedAt: at };
 }
 
 export function finishRun(run: Run, state: RunState, at: number): Run {
@@ -183,10 +238,6 @@ function exitStatusOf(status: mesos.TaskStatus): number | undefined {
   return found.kind === 'exited' ? found.exitStatus : SIGNAL_BASE + found.signal;
 }
 
-function countTasks({ taskId }: Run): number {
-  return Number(taskId.slice(taskId.lastIndexOf('.') + 1));
-}
-
 function pauseAfter(run: Run): number {
-  return backoffMs(FIRST_PAUSE_MS, MAX_RUN_BACKOFF_MS, countTasks(run) - 1);
+  return backoffMs(FIRST_PAUSE_MS, MAX_RUN_BACKOFF_MS, taskNumberOf(run.taskId) - 1);
 }

@@ -2,6 +2,9 @@
 import { isDeepEqual } from '../core/apps/configuration.js';
 import type { ServicesChange } from '../core/protocol.js';
 import type { ServicesView } from '../core/view.js';
+import { parseArrayIndexes } from '../jobs/array-indexes.js';
+import type { RunSpec } from '../jobs/job-spec.js';
+import { OUTCOMES_PER_PAGE } from '../jobs/outcome-pages.js';
 import type { Job, JobChange, JobsView } from '../jobs/protocol.js';
 import { assignServicePorts } from '../placement/service-ports.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -21,6 +24,8 @@ const INSTANCE_BYTES = 100;
 const KEYS_PER_APP = 3;
 /** Store keys of a new job: the job and its history. */
 const KEYS_PER_JOB = 2;
+/** Estimated size of a member's outcome in a deflated page. */
+const OUTCOME_BYTES = 16;
 
 export function costOfChange(
   change: ServicesChange,
@@ -41,18 +46,31 @@ export function costOfChange(
 
 export function costOfJobChange(
   change: JobChange,
-  { jobs }: Pick<JobsView, 'jobs'>,
+  view: Pick<JobsView, 'jobs' | 'runsOf'>,
   isStored: IsContentStored,
 ): StoreCost {
   if (change.type === 'put-job') {
-    const before = jobs.get(change.spec.id);
+    const before = view.jobs.get(change.spec.id);
     const bytes = Math.max(0, sizeOfJob(change) - sizeOfJob(before));
     return costsOfContents([change.spec.run], isStored).reduce(add, { bytes, keys: before ? 0 : KEYS_PER_JOB });
   }
   if (change.type !== 'run-job' && change.type !== 'retry-run') return FREE;
   // A run has its own copy of the definition.
-  const job = jobs.get(change.jobId);
-  return { bytes: sizeOf([change, job && mapJobFiles(job, toStoredFile).spec]), keys: 1 };
+  const job = view.jobs.get(change.jobId);
+  const run = { bytes: sizeOf([change, job && mapJobFiles(job, toStoredFile).spec]), keys: 1 };
+  if (change.type === 'run-job') return add(run, costOfMembers(countMembers({ ...job?.spec.run, ...change.settings })));
+  const { succeeded = 0, total = 0 } = view.runsOf(change.jobId).find(({ id }) => id === change.runId)?.members ?? {};
+  return add(run, costOfMembers(total - succeeded));
+}
+
+function countMembers({ array, nodes = 0 }: Pick<RunSpec, 'array' | 'nodes'>): number {
+  const indexes = array === undefined ? undefined : parseArrayIndexes(array);
+  return typeof indexes === 'object' ? indexes.count : nodes;
+}
+
+/** Counts only the outcomes. The records of live members use the share of the store that is reserved for running tasks. */
+function costOfMembers(count: number): StoreCost {
+  return { bytes: count * OUTCOME_BYTES, keys: Math.ceil(count / OUTCOMES_PER_PAGE) };
 }
 
 function costOfApp(spec: AppSpec, before: AppSpec | undefined): StoreCost {

@@ -145,6 +145,8 @@ export class RecordCodec {
       case 'reservation':
       case 'job':
       case 'run':
+      case 'member':
+      case 'outcomes':
         out.set(recordStoreKey(storedRecordIdOf(record)), encodeValue(this.#detachFiles(record)));
         return;
       case 'versions':

@@ -14,6 +14,7 @@ import type {
   StoredRecord,
 } from '../../../src/services/core/protocol.js';
 import { ServicesCore, type ServicesCoreOptions } from '../../../src/services/core/services-core.js';
+import { storedRecordIdOf } from '../../../src/services/core/state/record-name.js';
 import type { JobChange, JobChangeResult } from '../../../src/services/jobs/protocol.js';
 import { FakeCluster } from './cluster.js';
 import { FakeSecrets } from './fake-secrets.js';
@@ -259,28 +260,8 @@ export class ServicesSimulation {
 }
 
 function keyOf(record: StoredRecord): string {
-  switch (record.kind) {
-    case 'framework':
-      return 'framework';
-    case 'app':
-      return `app ${record.app.spec.id}`;
-    case 'instance':
-      return `instance ${record.instance.id}`;
-    case 'reservation':
-      return `reservation ${record.reservation.instanceId}`;
-    case 'group':
-      return `group ${record.group.id}`;
-    case 'deployment':
-      return `deployment ${record.deployment.id}`;
-    case 'versions':
-      return `versions ${record.appId}`;
-    case 'job':
-      return `job ${record.job.spec.id}`;
-    case 'runs':
-      return `runs ${record.jobId}`;
-    case 'run':
-      return `run ${record.run.id}`;
-  }
+  if (record.kind === 'framework') return 'framework';
+  return `${record.kind} ${record.kind === 'instance' ? record.instance.id : storedRecordIdOf(record).id}`;
 }
 
 /** Strips the fields that the real store does not persist. */

@@ -2,6 +2,7 @@
 import type { SecretReference } from '../../../security/secrets/secret-rules.js';
 import type { RunSpec } from '../../jobs/job-spec.js';
 import type { Run } from '../../jobs/protocol.js';
+import { hasWaitingTask } from '../../jobs/run.js';
 import { findLastHealthyVersion } from '../apps/releases.js';
 import { type App, secretVersionIn } from '../model.js';
 import { isRolloutHalted } from '../rollouts/rollouts.js';
@@ -102,7 +103,5 @@ export function findSecretAwaitedByRuns(
   catalog: SecretCatalogView,
   runs: readonly Run[],
 ): UnavailableSecret | undefined {
-  return runs
-    .filter(({ state }) => state === 'waiting')
-    .flatMap(({ spec }) => catalog.findUnavailable(spec.run) ?? [])[0];
+  return runs.filter(hasWaitingTask).flatMap(({ spec }) => catalog.findUnavailable(spec.run) ?? [])[0];
 }

@@ -1,4 +1,5 @@
 /** Derives the identity of a stored record. Writing a record replaces the one with the same name. */
+import { outcomePageId } from '../../jobs/outcome-pages.js';
 import type { StoredRecord, StoredRecordId } from '../protocol.js';
 
 /** Every record kind except the singleton framework record and instances, which are stored in pages. */
@@ -18,6 +19,10 @@ export function storedRecordIdOf(record: NamedRecord): Exclude<StoredRecordId, {
       return { kind: 'deployment', id: record.deployment.id };
     case 'job':
       return { kind: 'job', id: record.job.spec.id };
+    case 'member':
+      return { kind: 'member', id: record.member.id };
+    case 'outcomes':
+      return { kind: 'outcomes', id: outcomePageId(record.page) };
     case 'runs':
       return { kind: 'runs', id: record.jobId };
     case 'run':

@@ -11,7 +11,6 @@ import { nextDue } from '../../jobs/schedule/next-due.js';
 import { writeMetronomeJob } from '../../spec/jobs/write-job.js';
 
 const STATUSES: Readonly<Record<RunState, string>> = {
-  blocked: 'INITIAL',
   waiting: 'STARTING',
   starting: 'ACTIVE',
   running: 'ACTIVE',
@@ -99,8 +98,9 @@ function lastOf([newest]: readonly Run[]): string | null {
   return newest === undefined ? null : time(newest.endedAt ?? newest.dueAt);
 }
 
-function writeFinished({ dueAt, earlierTasks = [], endedAt, id, taskId }: Run): object {
-  const tasks = [...earlierTasks.map((task) => task.taskId).reverse(), taskId];
+function writeFinished({ dueAt, earlierTasks = [], endedAt, id, spec, taskId }: Run): object {
+  // An array has too many tasks to list, and none of its own.
+  const tasks = spec.run.array === undefined ? [...earlierTasks.map((task) => task.taskId).reverse(), taskId] : [];
   return { id, createdAt: time(dueAt), finishedAt: time(endedAt ?? dueAt), tasks };
 }
 

@@ -147,6 +147,17 @@ describe('a job with a secret', () => {
     expect(runJob().taskVersions).toBe('1 2');
   });
 
+  it('holds the remaining indexes of an array while the secret is missing', () => {
+    const { runs, sim } = start();
+    sim.set('good').world.submitJobChange({ type: 'run-job', jobId: 'report', settings: { array: '0-1%1' } });
+    sim.run().secrets.delete(DB);
+    const { cluster } = sim.run().world;
+    for (const taskId of cluster.tasks.keys()) cluster.update(taskId, 'TASK_FINISHED');
+    expect(sim.run(120).takeOver().taskVersions).toBe('');
+    expect(findSecretAwaitedByRuns(sim.view.secrets, runs())).toBeDefined();
+    expect(sim.set('good').taskVersions).toBe('2');
+  });
+
   it('misses its run at the start deadline, and names the secret', () => {
     const { runJob, runs } = start();
     runJob().run(60);

@@ -121,6 +121,22 @@ test('a run is published under the name of its job while it is running', async (
   await untilRecords(zone, 'report-team.marathon', 'NXDOMAIN');
 });
 
+test('the running members of an array are published under the name of its job', async () => {
+  const services = new FakeServices();
+  const job = { spec: { id: 'sweep' } as JobSpec, version: '' };
+  services.jobs.jobs.set('sweep', job);
+  const members = { total: 1, waiting: 0, active: 1, succeeded: 0, failed: 0, stopped: 0 };
+  const run = services.startRun(job, { id: 'sweep.20260101T000000Z', state: 'running', members });
+  const place = { agentId: 'S1', host: 'a1', values: {}, ports: [], launchedAt: 0 };
+  const active = new Map([[7, { ...run, id: `${run.id}_7`, index: 7, place }]]);
+  services.jobs.activeMembersOf = () => active;
+  const zone = follow({ services: () => services });
+  await untilRecords(zone, 'sweep.marathon', ['10.0.1.1']);
+  active.clear();
+  services.publish('run_changed_event', { jobId: run.jobId, runId: run.id, index: 7 }, true);
+  await untilRecords(zone, 'sweep.marathon', 'NXDOMAIN');
+});
+
 test('a run has no record while an app has the name of its job', async () => {
   const services = new FakeServices();
   const job = { spec: { id: 'b-a' } as JobSpec, version: '' };

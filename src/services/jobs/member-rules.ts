@@ -1,0 +1,123 @@
+/** Decides which members of an array or gang may start, and derives the run's state from theirs. Pure; times are Unix ms. */
+import { assertPresent } from '../../base/assert.js';
+import { formatArrayIndexes } from './array-indexes.js';
+import type { MemberSet } from './member-set.js';
+import type { Run } from './protocol.js';
+import type { RunHold } from './queue-view.js';
+import { endTask, finishRun, hasNeverRun, isGang, placeRun } from './run.js';
+import { backoffLeftMs } from './run-clock.js';
+import { formatMemberId, taskNumberOf } from './run-id.js';
+
+/** The maximum number of an array's indexes that have a task or wait for a retry. */
+const MAX_LIVE_INDEXES = 1_000;
+
+/** The members that may start now: `count` in total, first from `retries` and then from those without a record. */
+export interface StartableMembers {
+  readonly count: number;
+  readonly retries: readonly Run[];
+  /** Why no member may start, although some wait. */
+  readonly hold?: RunHold | undefined;
+}
+
+/** The indexes that the retry of an array runs, and the size of the original array. */
+export interface ArrayRest {
+  readonly array: string;
+  readonly arrayCount: number;
+}
+
+/** Returns the indexes of a finished run that did not succeed, or why it cannot be retried. Undefined if it is no array. */
+export function findArrayRest(run: Run, set: MemberSet | undefined): ArrayRest | string | undefined {
+  const { members, spec } = run;
+  if (spec.run.array === undefined || members === undefined) return undefined;
+  const arrayCount = run.arrayCount ?? members.total;
+  if (members.succeeded === 0) return { array: spec.run.array, arrayCount };
+  if (members.succeeded === members.total) return 'all its indexes have succeeded';
+  if (set === undefined) return 'the outcomes of its indexes have expired';
+  return { array: formatArrayIndexes(set.unsuccessfulIndexes(), set.indexes.maxActive), arrayCount };
+}
+
+/** Returns a waiting member. An index has its own attempts and timeout, and a rank shares those of its gang. */
+export function newMember(run: Run, index: number): Run {
+  const { attempt, dueAt, isAttached, jobId, preemptions, spec, startedAt } = run;
+  const id = formatMemberId(run.id, index);
+  const taskId = `${id}.${taskNumberOf(run.taskId)}`;
+  const member: Run = { id, jobId, index, dueAt, spec, state: 'waiting', attempt, taskId };
+  return isGang(run) ? { ...member, isAttached, preemptions, startedAt } : member;
+}
+
+export function findStartableMembers(run: Run, set: MemberSet, mayCreate: boolean, now: number): StartableMembers {
+  const { active, total, waiting } = set.counts;
+  if (isGang(run)) return { count: run.state === 'waiting' ? total : 0, retries: [] };
+  if (waiting === 0 || mustStopMembers(run, set)) return { count: 0, retries: [] };
+  const limit = Math.min(set.indexes.maxActive ?? MAX_LIVE_INDEXES, MAX_LIVE_INDEXES);
+  const retries = [...set.waiting.values()].filter((member) => backoffLeftMs(member, now) === 0);
+  const fresh = mayCreate ? Math.min(total - set.created, MAX_LIVE_INDEXES - set.live.size) : 0;
+  const count = Math.min(retries.length + fresh, limit - active);
+  if (count > 0) return { count, retries };
+  if (active >= limit || set.waiting.size === 0)
+    return { count, retries, hold: { type: 'array-limit', limit: active } };
+  const until = Math.min(...Array.from(set.waiting.values(), ({ notBefore = now }) => notBefore));
+  return { count, retries, hold: { type: 'backoff', until } };
+}
+
+/** Returns up to `limit` of the startable members, lowest index first. */
+export function listStartableMembers(run: Run, set: MemberSet, startable: StartableMembers, limit: number): Run[] {
+  const count = isGang(run) ? startable.count : Math.min(startable.count, limit);
+  const members = startable.retries.toSorted((a, b) => (a.index ?? 0) - (b.index ?? 0)).slice(0, count);
+  for (let position = set.created; members.length < count; position++)
+    members.push(newMember(run, set.indexes.at(position)));
+  return members;
+}
+
+/** Returns the run after a change of one of its members. Most changes leave it as it is. */
+export function applyMemberChange(run: Run, member: Run, at: number): Run {
+  const { index, state } = member;
+  if (state === 'starting' && run.state === 'waiting')
+    return { ...placeRun(run, undefined), exitStatus: undefined, message: undefined };
+  if (state === 'running' && run.state === 'starting') return { ...run, state, startedAt: run.startedAt ?? at };
+  const hasFailed = state === 'failed' || state === 'timed-out';
+  return hasFailed && isGang(run) && run.failedIndex === undefined ? { ...run, failedIndex: index } : run;
+}
+
+export function mustStopMembers(run: Run, set: MemberSet): boolean {
+  const maxFailures = isGang(run) ? 1 : (run.spec.run.maxFailures ?? Number.POSITIVE_INFINITY);
+  return run.ending !== undefined || set.counts.failed >= maxFailures;
+}
+
+/** Returns the finished run, or a gang that waits for its next attempt. Undefined while a member is live or may still start. */
+export function concludeRun(run: Run, set: MemberSet, at: number): Run | undefined {
+  if (set.live.size > 0 || (set.counts.waiting > 0 && !mustStopMembers(run, set))) return undefined;
+  return isGang(run) ? concludeGang(run, set, at) : concludeArray(run, set, at);
+}
+
+function concludeArray(run: Run, set: MemberSet, at: number): Run {
+  const { failed, succeeded, total } = set.counts;
+  if (succeeded === total) return finishRun({ ...run, exitStatus: 0 }, 'succeeded', at);
+  const lowest = set.findLowestFailed();
+  if (lowest === undefined) return finishRun(run, 'stopped', at);
+  const { cause, exitStatus, index, state } = lowest;
+  const isCutShort = run.ending === undefined && failed + succeeded < total;
+  const summary = `${failed} of ${total} indexes failed${isCutShort ? ', so the others were stopped' : ''}`;
+  const message = `${summary}; index ${index}: ${lowest.message ?? state}`;
+  return finishRun({ ...run, failedIndex: index, exitStatus, cause, message }, run.ending ?? state, at);
+}
+
+/** Ends the attempt of a gang as if the run had had one task: that of the member that caused the end. */
+function concludeGang(run: Run, set: MemberSet, at: number): Run {
+  const members = [...set.ended.values()];
+  // A member that loses a preempted or timed-out peer may fail before that peer's end is reported.
+  const decisive =
+    members.find(({ state }) => state === 'timed-out') ??
+    members.find(({ taskEnd }) => taskEnd?.reason === 'REASON_CONTAINER_PREEMPTED') ??
+    set.ended.get(run.failedIndex ?? -1) ??
+    members.find(({ state }) => state !== 'succeeded') ??
+    assertPresent(set.ended.get(0), 'a gang must have rank 0');
+  const { cause, exitStatus, index, killedAfterGraceSeconds, place, state, taskId } = decisive;
+  const taskEnd = assertPresent(decisive.taskEnd, 'an ended gang member must have the end of its task');
+  const message = state === 'succeeded' ? decisive.message : `rank ${index}: ${decisive.message ?? taskEnd.state}`;
+  const isSeen = members.some((member) => member.taskEnd === undefined || !hasNeverRun(member, member.taskEnd));
+  const ending = run.ending ?? (state === 'timed-out' ? state : undefined);
+  const failedIndex = run.failedIndex === undefined ? undefined : index;
+  const asSingle = { ...run, place, taskId, isSeen, ending, failedIndex };
+  return endTask(asSingle, taskEnd, at, { exitStatus, cause, message, killedAfterGraceSeconds });
+}

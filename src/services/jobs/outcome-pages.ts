@@ -1,0 +1,65 @@
+/**
+ * The compact form of the outcomes of ended members. A page stays one string in memory, so that a takeover does not
+ * parse it and an outcome takes about 25 bytes. The store deflates it.
+ */
+import type { OutcomeCounts, OutcomePage, Run, RunMember, RunState } from './protocol.js';
+import { formatMemberId, taskNumberOf } from './run-id.js';
+
+export const OUTCOMES_PER_PAGE = 1_000;
+/** Only the first distinct results of a page keep their message, because messages may differ for every task. */
+const MAX_MESSAGES = 50;
+const MAX_MESSAGE_CHARS = 200;
+
+type Agent = Pick<RunMember, 'agentId' | 'host'>;
+type Result = Pick<RunMember, 'state' | 'exitStatus' | 'cause' | 'message'>;
+/** `agent` and `result` are positions in the page's lists of distinct values. */
+type Row = [index: number, agent: number, result: number, task: number, attempt: number, preemptions: number];
+
+export function toRunMember(member: Run): RunMember {
+  const { attempt, cause, exitStatus, index = 0, message, place, preemptions, state, taskId } = member;
+  const { agentId, host } = place ?? {};
+  return { index, state, attempt, taskId, agentId, host, preemptions, exitStatus, cause, message };
+}
+
+export function outcomeOf(state: RunState): keyof OutcomeCounts {
+  return state === 'succeeded' || state === 'stopped' ? state : 'failed';
+}
+
+/** `members` must be in ascending order. */
+export function encodeOutcomePage(runId: string, number: number, members: readonly RunMember[]): OutcomePage {
+  const agents = new Map<string, number>();
+  const results = new Map<string, number>();
+  const counts = { succeeded: 0, failed: 0, stopped: 0 };
+  const rows = members.map((member): Row => {
+    const { agentId, attempt, cause, exitStatus, host, index, preemptions = 0, state, taskId } = member;
+    counts[outcomeOf(state)]++;
+    const message = results.size < MAX_MESSAGES ? member.message?.slice(0, MAX_MESSAGE_CHARS) : undefined;
+    const result = intern(results, { state, exitStatus, cause, message });
+    return [index, intern(agents, { agentId, host }), result, taskNumberOf(taskId), attempt, preemptions];
+  });
+  const text = `[[${[...agents.keys()].join()}],[${[...results.keys()].join()}],${JSON.stringify(rows)}]`;
+  return { runId, number, counts, text };
+}
+
+export function decodeOutcomePage({ runId, text }: OutcomePage): RunMember[] {
+  const [agents, results, rows] = JSON.parse(text) as [Agent[], Result[], Row[]];
+  return rows.map(([index, agent, result, task, attempt, preemptions]) => ({
+    index,
+    attempt,
+    taskId: `${formatMemberId(runId, index)}.${task}`,
+    preemptions: preemptions || undefined,
+    ...agents[agent],
+    ...(results[result] as Result),
+  }));
+}
+
+export function outcomePageId({ number, runId }: OutcomePage): string {
+  return `${runId}/${number}`;
+}
+
+function intern(known: Map<string, number>, value: Agent | Result): number {
+  const text = JSON.stringify(value);
+  const position = known.get(text) ?? known.size;
+  known.set(text, position);
+  return position;
+}
