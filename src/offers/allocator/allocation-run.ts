@@ -322,3 +322,21 @@ function shuffleSlots(slots: Int32Array, random: Random): void {
     slots[j] = held;
   }
 }
+
+/** Returns the slots of agents with free resources, sorted so that the order of `agentIds` has no effect. */
+export function candidateSlots(
+  { agentOfId, freeAgents }: Ledger,
+  agentIds: ReadonlySet<string> | undefined,
+): Int32Array {
+  const slots = new Int32Array(agentIds?.size ?? freeAgents.size);
+  if (agentIds === undefined) {
+    freeAgents.copyTo(slots);
+    return slots;
+  }
+  let count = 0;
+  for (const id of agentIds) {
+    const slot = agentOfId.get(id)?.slot ?? -1;
+    if (slot >= 0 && freeAgents.has(slot)) slots[count++] = slot;
+  }
+  return slots.subarray(0, count).sort();
+}

@@ -90,6 +90,8 @@ export class RoleNode {
   readonly allocatedQuota = new Quantities();
   /** Resources of any kind in use by tasks and executors. */
   readonly allocated = new Quantities();
+  /** Charged resources that are held for claims and are not on offer. */
+  readonly held = new Quantities();
   /** State maintained by `QuotaTracker`. */
   readonly quotaState = new RoleQuotaState();
   /** Sort order of the active children. Includes `ownSlot` while the role is both a leaf and an inner node. */

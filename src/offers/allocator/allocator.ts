@@ -10,6 +10,7 @@ import type { Rejection } from '../../base/rejection.js';
 import type * as wire from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
+import type { AllocatorClaims, ClaimRescind } from '../claims/types.js';
 import type { ExplainMasterState, ExplainQuery, ExplainResult, IncrementalExplain } from '../explain/types.js';
 import type { Resources } from '../resources/resources.js';
 import type { DeclineRecord } from './refuse-filters.js';
@@ -57,6 +58,8 @@ export interface OfferDecision {
   readonly role: string;
   /** The resources, tagged with allocation_info.role. */
   readonly resources: Resources;
+  /** Set if the offer contains resources that are held for a claim: whole pieces, or a part to use until then. */
+  readonly claim?: 'ready' | 'backfill';
 }
 
 /** An inverse offer to make, asking a framework to vacate an agent before maintenance. */
@@ -73,11 +76,15 @@ export interface AllocationResult {
   readonly offers: readonly OfferDecision[];
   /** Inverse offers to make. Only the last slice of a run returns any. */
   readonly inverseOffers: readonly InverseOfferDecision[];
+  /** Offers that claims need back. The caller rescinds them after it has made `offers`. */
+  readonly rescinds?: readonly ClaimRescind[];
   /** True if the budget ran out before the run finished. Call `allocate` again with the same arguments. */
   readonly more: boolean;
 }
 
 export interface Allocator {
+  readonly claims: AllocatorClaims;
+
   addFramework(framework: AllocatorFramework, used: ReadonlyMap<string, Resources>): void;
   /** Removes a framework. Its offers and allocations must be recovered first. */
   removeFramework(frameworkId: string): void;
@@ -142,9 +149,10 @@ export interface Allocator {
 
   /**
    * Must be called once per `OfferDecision` when the offer is no longer outstanding, for any reason. Returns true if
-   * the framework dropped below its offer limit, so the next run may offer to it.
+   * the framework dropped below its offer limit, so the next run may offer to it. A caller that uses claims must pass
+   * `offer`, and must call this before it reports the offer's launches and returns the rest.
    */
-  offerEnded(frameworkId: string): boolean;
+  offerEnded(frameworkId: string, offer?: { readonly agentId: string; readonly resources: Resources }): boolean;
   /**
    * Whether another framework that has no offers would receive some of this offer's resources if they were free.
    * Ignores quota headroom.
@@ -205,6 +213,8 @@ export interface RoleUsage {
   readonly frameworks: number;
   readonly allocated: ReadonlyMap<string, number>;
   readonly offered: ReadonlyMap<string, number>;
+  /** Resources that are held for claims and are not on offer. */
+  readonly held: ReadonlyMap<string, number>;
   /** Resources reserved for the role and its descendants on all agents. */
   readonly reserved: ReadonlyMap<string, number>;
   /** The largest allocated fraction of any cluster scalar, from 0 to 1, unweighted. */
@@ -216,7 +226,7 @@ export interface RoleUsage {
   readonly fairShare: number | undefined;
   /** Quota consumption: unreserved resources in use, plus all reservations. */
   readonly consumed: ReadonlyMap<string, number>;
-  /** The unreserved, non-revocable part of `offered`, which counts against quota. */
+  /** The unreserved, non-revocable part of `offered` and `held`, which counts against quota. */
   readonly offeredQuota: ReadonlyMap<string, number>;
   /** The quota guarantee, if one is set. */
   readonly guarantee: ReadonlyMap<string, number> | undefined;

@@ -6,7 +6,10 @@
 import type { ResourceEntry, ResourceKind } from '../resources/resource-kind.js';
 import type { Resources } from '../resources/resources.js';
 import { isAllocatableToRole } from '../resources/roles.js';
+import type { AllocatorAgent, AllocatorOptions } from './allocator.js';
 import {
+  AGENT_HIERARCHICAL_ROLE_BIT,
+  AGENT_MULTI_ROLE_BIT,
   type AgentState,
   FRAMEWORK_GPU_CAPABILITY_BIT,
   FRAMEWORK_REGION_AWARE_BIT,
@@ -90,4 +93,25 @@ export function findOfferBlocker(
     : isAllocatable(offer, client.minAllocatable ?? context.minimum);
   if (!isLargeEnough) return 'too-small';
   return context.filters.blocks(client.slot, agent.slot, offer) ? 'filtered' : undefined;
+}
+
+export function agentCapabilityBits(capabilities: AllocatorAgent['capabilities']): number {
+  return (
+    (capabilities.has('MULTI_ROLE') ? AGENT_MULTI_ROLE_BIT : 0) |
+    (capabilities.has('HIERARCHICAL_ROLE') ? AGENT_HIERARCHICAL_ROLE_BIT : 0)
+  );
+}
+
+/** Returns the bits of the capabilities that a framework needs to be offered the agent. */
+export function agentDemands({ total, info }: AgentState, options: AllocatorOptions): number {
+  const hasGpus = options.filterGpuResources && total.scalarMilli('gpus') > 0;
+  const own = options.domain?.fault_domain?.region.name;
+  const other = info.domain?.fault_domain?.region.name;
+  const isRemote = own !== undefined && other !== undefined && own !== other;
+  return (hasGpus ? FRAMEWORK_GPU_CAPABILITY_BIT : 0) | (isRemote ? FRAMEWORK_REGION_AWARE_BIT : 0);
+}
+
+/** Whether the resources include both cpus and memory, which nearly every task needs. */
+export function canRunTask(resources: Resources): boolean {
+  return resources.scalarMilli('cpus') > 0 && resources.scalarMilli('mem') > 0;
 }

@@ -11,6 +11,7 @@ import { type Random, seededRandom } from '../../base/random.js';
 import { type Rejection, reject } from '../../base/rejection.js';
 import type * as wire from '../../wire/gen/allocator.js';
 import type * as mesos from '../../wire/gen/mesos.js';
+import { ClaimTable } from '../claims/claim-table.js';
 import type { ExplainContext } from '../explain/context.js';
 import { explain, explainInSlices } from '../explain/explain.js';
 import {
@@ -23,7 +24,7 @@ import {
 import { sameAttributes } from '../resources/attributes.js';
 import { toMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
-import { AllocationRun } from './allocation-run.js';
+import { AllocationRun, candidateSlots } from './allocation-run.js';
 import type {
   AllocationResult,
   Allocator,
@@ -34,16 +35,9 @@ import type {
   InverseOfferStatuses,
   RoleUsage,
 } from './allocator.js';
-import {
-  AGENT_HIERARCHICAL_ROLE_BIT,
-  AGENT_MULTI_ROLE_BIT,
-  type AgentState,
-  FRAMEWORK_GPU_CAPABILITY_BIT,
-  FRAMEWORK_REGION_AWARE_BIT,
-  type FrameworkState,
-  subscribedRoles,
-} from './allocator-state.js';
+import { type AgentState, type FrameworkState, subscribedRoles } from './allocator-state.js';
 import { couldOtherFrameworkUseOffer } from './awaited.js';
+import { agentCapabilityBits, agentDemands } from './eligibility.js';
 import { InverseOffers } from './inverse-offers.js';
 import { Ledger } from './ledger.js';
 import { type MinAllocatable, toMinAllocatable } from './min-allocatable.js';
@@ -64,6 +58,7 @@ const NOTHING: AllocationResult = { offers: [], inverseOffers: [], more: false }
 
 /** The `Allocator` implementation, exported so that subclasses can observe its calls. */
 export class HierarchicalAllocator implements Allocator {
+  readonly claims: ClaimTable;
   readonly #random: Random;
   readonly #ledger: Ledger;
   readonly #minimum: MinAllocatable;
@@ -82,6 +77,7 @@ export class HierarchicalAllocator implements Allocator {
     this.#random = seededRandom(options.seed);
     this.#minimum = toMinAllocatable(options.minAllocatable);
     this.#ledger = new Ledger({ ...options, random: this.#random, minimum: this.#minimum });
+    this.claims = new ClaimTable(this.#ledger, this.#minimum, (agentId) => this.#inverseOffers.has(agentId));
     this.#roleOrder =
       options.roleSorter === 'drf'
         ? new DrfRoleOrder(this.#ledger.tree)
@@ -111,6 +107,7 @@ export class HierarchicalAllocator implements Allocator {
     const framework = this.#ledger.frameworks.get(frameworkId);
     if (framework === undefined) return;
     this.#dropHeld({ frameworkId });
+    for (const role of framework.roles) this.claims.release({ frameworkId, role });
     const clients = [...this.#ledger.clientsOf(framework)];
     this.#ledger.frameworks.delete(frameworkId);
     this.#inverseOffers.forgetFramework(frameworkId);
@@ -125,6 +122,7 @@ export class HierarchicalAllocator implements Allocator {
     const framework = this.#getFramework(frameworkId);
     this.#dropHeld({ frameworkId });
     framework.active = false;
+    this.claims.revalidate(frameworkId);
     this.#inverseOffers.dropFilters(frameworkId);
     for (const client of this.#ledger.clientsOf(framework)) {
       this.#ledger.updateActivity(client);
@@ -136,6 +134,7 @@ export class HierarchicalAllocator implements Allocator {
   activateFramework(frameworkId: string): void {
     const framework = this.#getFramework(frameworkId);
     framework.active = true;
+    this.claims.revalidate(frameworkId);
     for (const client of this.#ledger.clientsOf(framework)) this.#ledger.updateActivity(client);
   }
 
@@ -145,7 +144,9 @@ export class HierarchicalAllocator implements Allocator {
     const former = [...this.#ledger.clientsOf(state)];
     const formerlySuppressed = new Set(state.suppressedRoles);
     state.info = framework.info;
-    state.roles = subscribedRoles(framework.info);
+    const roles = subscribedRoles(framework.info);
+    for (const role of state.roles) if (!roles.has(role)) this.claims.release({ frameworkId: state.id, role });
+    state.roles = roles;
     state.offerConstraints = framework.offerConstraints;
     state.active = framework.active;
     state.suppressedRoles.clear();
@@ -162,6 +163,7 @@ export class HierarchicalAllocator implements Allocator {
       this.#ledger.filters.removeClient(client.slot);
       this.#ledger.removeClientIfUnused(client);
     }
+    this.claims.revalidate(state.id);
   }
 
   suppressRoles(frameworkId: string, roles: readonly string[]): void {
@@ -169,12 +171,14 @@ export class HierarchicalAllocator implements Allocator {
     this.#dropHeld({ frameworkId });
     for (const role of roles.length === 0 ? framework.roles : roles) framework.suppressedRoles.add(role);
     for (const client of this.#ledger.clientsOf(framework)) this.#ledger.updateActivity(client);
+    this.claims.revalidate(frameworkId);
   }
 
   reviveRoles(frameworkId: string, roles: readonly string[]): void {
     const framework = this.#getFramework(frameworkId);
     const revived = roles.length === 0 ? framework.roles : new Set(roles);
     for (const role of revived) framework.suppressedRoles.delete(role);
+    this.claims.revalidate(frameworkId);
     this.#inverseOffers.dropFilters(frameworkId);
     for (const client of this.#ledger.clientsOf(framework)) {
       if (!revived.has(client.role.path)) continue;
@@ -192,7 +196,8 @@ export class HierarchicalAllocator implements Allocator {
     for (const client of this.#ledger.clientsOf(framework)) this.#ledger.updateActivity(client);
   }
 
-  offerEnded(frameworkId: string): boolean {
+  offerEnded(frameworkId: string, offer?: { readonly agentId: string; readonly resources: Resources }): boolean {
+    if (offer !== undefined) this.claims.onOfferEnded(frameworkId, offer);
     return this.#ledger.countOffer(frameworkId, -1);
   }
 
@@ -212,12 +217,14 @@ export class HierarchicalAllocator implements Allocator {
     const state = this.#ledger.addAgent(agent.id, agent.info, agent.total);
     this.#applyAgentInfo(state, agent.info, agent.capabilities);
     for (const [frameworkId, resources] of agent.used) this.#chargeUsed(state, frameworkId, resources);
+    this.claims.onFreed(state, true);
   }
 
   removeAgent(agentId: string): void {
     const agent = this.#ledger.agentOfId.get(agentId);
     if (agent === undefined) return;
     this.#dropHeld({ agentSlot: agent.slot });
+    this.claims.onAgentLost(agent);
     this.#ledger.removeAgent(agent);
     this.#isQuotaOfRunStale = true;
     this.#inverseOffers.update(agentId, undefined);
@@ -237,10 +244,12 @@ export class HierarchicalAllocator implements Allocator {
     this.#isQuotaOfRunStale = true;
     if (change.info !== undefined && !sameAttributes(agent.info.attributes ?? [], change.info.attributes ?? []))
       ledger.filters.removeAgent(agent.slot, ledger.clients.length);
+    this.claims.suspend(agent);
     if (change.total !== undefined) ledger.changeTotal(agent, change.total);
     this.#applyAgentInfo(agent, change.info ?? agent.info, change.capabilities);
     ledger.forgetConstraintOutcomes(agent);
     agent.clearAllSkipped();
+    this.claims.revalidateAgent(agent);
   }
 
   activateAgent(agentId: string): void {
@@ -251,6 +260,7 @@ export class HierarchicalAllocator implements Allocator {
     const agent = this.#getAgent(agentId);
     this.#dropHeld({ agentSlot: agent.slot });
     this.#ledger.setAgentFlags(agent, { active: false });
+    this.claims.onAgentLost(agent);
   }
 
   updateUnavailability(agentId: string, unavailability: mesos.Unavailability | undefined): void {
@@ -274,6 +284,7 @@ export class HierarchicalAllocator implements Allocator {
     this.#whitelist = hostnames;
     for (const agent of this.#ledger.agentOfId.values())
       this.#ledger.setAgentFlags(agent, { whitelisted: this.#isWhitelisted(agent.info) });
+    this.claims.revalidate();
   }
 
   // Accounting.
@@ -281,6 +292,7 @@ export class HierarchicalAllocator implements Allocator {
   transitionOfferedToAllocated(agentId: string, resources: Resources): void {
     const agent = this.#ledger.agentOfId.get(agentId);
     if (agent !== undefined) this.#ledger.markAllocated(agent, resources);
+    this.claims.onLaunched(agentId);
   }
 
   addAllocated(frameworkId: string, agentId: string, resources: Resources): void {
@@ -304,17 +316,19 @@ export class HierarchicalAllocator implements Allocator {
       );
     }
     // On an overcommitted agent the conversion can add resources to the total, possibly GPUs.
-    this.#updateDemands(agent);
+    agent.demands = agentDemands(agent, this.options);
   }
 
   updateAvailable(agentId: string, from: Resources, to: Resources): Rejection | undefined {
     const agent = this.#ledger.agentOfId.get(agentId);
     if (agent === undefined) return reject('not-found', `agent ${agentId} is not registered`);
+    this.claims.suspend(agent);
     if (!agent.available.contains(from))
       return reject('conflict', `agent ${agentId} has ${agent.available} free, which does not contain ${from}`);
     this.#dropHeld({});
     this.#isQuotaOfRunStale = true;
     this.#ledger.changeTotal(agent, agent.total.subtract(from).add(to));
+    this.claims.revalidateAgent(agent);
     return undefined;
   }
 
@@ -332,6 +346,7 @@ export class HierarchicalAllocator implements Allocator {
     if (recovered.refuse !== undefined) this.#dropHeld({ agentSlot: agent.slot, frameworkId });
     // These resources may have been satisfying a guarantee.
     this.#isQuotaOfRunStale = true;
+    this.claims.onFreed(agent, recovered.allocated);
     const onlyRole = resources.allocationRole;
     const parts = onlyRole === undefined ? resources.byAllocationRole() : ([[onlyRole, resources]] as const);
     for (const [role, part] of parts) {
@@ -367,6 +382,7 @@ export class HierarchicalAllocator implements Allocator {
     this.#isQuotaOfRunStale = true;
     const { tree } = this.#ledger;
     const node = tree.getOrCreate(role);
+    this.claims.onQuotaChanged(node);
     const isDefault = quota.guarantees.size === 0 && quota.limits.size === 0;
     tree.quota.set(
       node,
@@ -393,6 +409,19 @@ export class HierarchicalAllocator implements Allocator {
     if (this.#paused) return NOTHING;
     const limit = Math.max(1, budget);
     if (this.#run === undefined && !this.#dropExpiredFilters(nowMs, limit)) return { ...NOTHING, more: true };
+    return this.claims.isIdle ? this.#runSlice(agentIds, nowMs, limit) : this.#sliceWithClaims(agentIds, nowMs, limit);
+  }
+
+  #sliceWithClaims(agentIds: ReadonlySet<string> | undefined, nowMs: number, limit: number): AllocationResult {
+    const pass = this.#run === undefined ? this.claims.step(agentIds, nowMs, limit) : undefined;
+    if (pass?.done === false) return { offers: pass.offers, rescinds: pass.rescinds, inverseOffers: [], more: true };
+    if (this.claims.fill()) this.#isQuotaOfRunStale = true;
+    if (pass === undefined) return this.#runSlice(agentIds, nowMs, limit);
+    const result = this.#runSlice(this.claims.takeRunAgents(agentIds), nowMs, limit);
+    return { ...result, offers: [...pass.offers, ...result.offers], rescinds: pass.rescinds };
+  }
+
+  #runSlice(agentIds: ReadonlySet<string> | undefined, nowMs: number, limit: number): AllocationResult {
     this.#run ??= this.#startRun(agentIds);
     if (this.#isQuotaOfRunStale) this.#run.takeQuota(this.#quotaRun());
     this.#isQuotaOfRunStale = false;
@@ -422,6 +451,7 @@ export class HierarchicalAllocator implements Allocator {
       ledger: this.#ledger,
       minimum: this.#minimum,
       quota: this.#quotaRun(),
+      holds: this.claims.holds,
       maxOfferFraction: options.maxOfferFraction,
       isPaused: this.#paused,
       roleSorter: options.roleSorter,
@@ -463,7 +493,7 @@ export class HierarchicalAllocator implements Allocator {
       random: this.#random,
       maxOfferFraction: this.options.maxOfferFraction,
     };
-    return new AllocationRun(context, this.#candidates(agentIds), this.#quotaRun());
+    return new AllocationRun(context, candidateSlots(this.#ledger, agentIds), this.#quotaRun());
   }
 
   /**
@@ -472,22 +502,6 @@ export class HierarchicalAllocator implements Allocator {
    */
   #dropHeld(which: { readonly agentSlot?: number; readonly frameworkId?: string }): void {
     if (this.#run?.dropHeld(which) === true) this.#isQuotaOfRunStale = true;
-  }
-
-  /** Returns the slots of agents with free resources, sorted so that the order of `agentIds` has no effect. */
-  #candidates(agentIds: ReadonlySet<string> | undefined): Int32Array {
-    const { agentOfId, freeAgents } = this.#ledger;
-    const slots = new Int32Array(agentIds?.size ?? freeAgents.size);
-    if (agentIds === undefined) {
-      freeAgents.copyTo(slots);
-      return slots;
-    }
-    let count = 0;
-    for (const id of agentIds) {
-      const slot = agentOfId.get(id)?.slot ?? -1;
-      if (slot >= 0 && freeAgents.has(slot)) slots[count++] = slot;
-    }
-    return slots.subarray(0, count).sort();
   }
 
   #quotaRun(): AllocationRunQuotaState | undefined {
@@ -524,6 +538,7 @@ export class HierarchicalAllocator implements Allocator {
 
   #chargeUsed(agent: AgentState, frameworkId: string, resources: Resources): void {
     this.#isQuotaOfRunStale = true;
+    this.claims.suspend(agent);
     for (const [role, part] of resources.byAllocationRole())
       this.#ledger.chargeKnown(agent, this.#ledger.getOrCreateClient(frameworkId, role), part.unallocated());
     this.#ledger.markAllocated(agent, resources);
@@ -540,23 +555,8 @@ export class HierarchicalAllocator implements Allocator {
   ): void {
     agent.info = info;
     this.#ledger.setAgentFlags(agent, { whitelisted: this.#isWhitelisted(info) });
-    if (capabilities !== undefined)
-      agent.capabilityBits =
-        (capabilities.has('MULTI_ROLE') ? AGENT_MULTI_ROLE_BIT : 0) |
-        (capabilities.has('HIERARCHICAL_ROLE') ? AGENT_HIERARCHICAL_ROLE_BIT : 0);
-    this.#updateDemands(agent);
-  }
-
-  #updateDemands(agent: AgentState): void {
-    const hasGpus = this.options.filterGpuResources && agent.total.scalarMilli('gpus') > 0;
-    agent.demands =
-      (hasGpus ? FRAMEWORK_GPU_CAPABILITY_BIT : 0) | (this.#isRemote(agent.info) ? FRAMEWORK_REGION_AWARE_BIT : 0);
-  }
-
-  #isRemote(info: mesos.AgentInfo): boolean {
-    const own = this.options.domain?.fault_domain?.region.name;
-    const other = info.domain?.fault_domain?.region.name;
-    return own !== undefined && other !== undefined && own !== other;
+    if (capabilities !== undefined) agent.capabilityBits = agentCapabilityBits(capabilities);
+    agent.demands = agentDemands(agent, this.options);
   }
 
   #byIndex(amounts: ReadonlyMap<string, number>): ReadonlyMap<number, number> {

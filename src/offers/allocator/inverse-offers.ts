@@ -24,6 +24,11 @@ interface Maintenance {
 export class InverseOffers {
   readonly #ofAgent = new Map<string, Maintenance>();
 
+  /** Whether the agent has a maintenance window. */
+  has(agentId: string): boolean {
+    return this.#ofAgent.has(agentId);
+  }
+
   /** Sets or clears the agent's maintenance window, and discards responses to the previous one. */
   update(agentId: string, unavailability: mesos.Unavailability | undefined): void {
     if (unavailability === undefined) this.#ofAgent.delete(agentId);

@@ -106,6 +106,21 @@ export class Ledger {
     return computeDrfSortKeys(this.#shares, client.slot);
   }
 
+  /** Returns the amount of scalar `index` that is charged to the client, in thousandths. */
+  chargedTo(client: FrameworkRoleClient, index: number): number {
+    return this.#shares.allocatedOf(client.slot, index);
+  }
+
+  /** Returns the largest fraction of any cluster scalar that the amounts make up. `milliOf` takes a name index. */
+  dominantShare(milliOf: (index: number) => number): number {
+    let dominant = 0;
+    for (const [index, excluded] of this.names.excluded.entries()) {
+      const total = this.totals.all.get(index);
+      if (total > 0 && excluded === 0) dominant = Math.max(dominant, milliOf(index) / total);
+    }
+    return dominant;
+  }
+
   /** Yields the framework's client for each subscribed role. */
   *clientsOf(framework: FrameworkState): Iterable<FrameworkRoleClient> {
     for (const role of framework.roles) {

@@ -88,6 +88,17 @@ export class AllocationRunQuotaState {
     return target;
   }
 
+  /**
+   * Returns how much quota allows the role to receive, by name index: its unmet guarantee plus the spare headroom, capped
+   * by its limits.
+   */
+  allowance(role: RoleNode): Float64Array {
+    const limits = this.remainingLimits(role);
+    const spare = this.boundByHeadroom(limits.slice());
+    const missing = this.findMissing(role);
+    return spare.map((milli, index) => Math.min(limits[index] ?? 0, milli + (missing?.[index] ?? 0)));
+  }
+
   /** Whether limits and headroom prevent every role from receiving a minimum offer of unreserved resources. */
   get isSpent(): boolean {
     const { minimum, openRoles, rolesWithOwnMinimum } = this.#tracker;

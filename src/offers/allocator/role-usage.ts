@@ -20,11 +20,15 @@ export function describeRoles(ledger: Ledger): RoleUsage[] {
     weight: node.weight,
     frameworks: node.clients.size,
     allocated: amounts(ledger, (index) => node.allocated.get(index)),
-    offered: amounts(ledger, (index) => ledger.tree.chargedOf(node, index) - node.allocated.get(index)),
+    offered: amounts(
+      ledger,
+      (index) => ledger.tree.chargedOf(node, index) - node.allocated.get(index) - node.held.get(index),
+    ),
+    held: amounts(ledger, (index) => node.held.get(index)),
     reserved: amounts(ledger, (index) => node.reservations.get(index)),
     consumed: amounts(ledger, (index) => node.allocatedQuota.get(index) + node.reservations.get(index)),
     offeredQuota: amounts(ledger, (index) => node.chargedQuota.get(index) - node.allocatedQuota.get(index)),
-    dominantShare: dominantShare(ledger, node),
+    dominantShare: ledger.dominantShare((index) => node.allocated.get(index)),
     fairShare: fairShareOf.get(node),
     ...describeQuota(ledger, node.quota),
   }));
@@ -49,15 +53,6 @@ function amounts({ names }: Ledger, milliOf: (index: number) => number): Amounts
     if (milli > 0) out.set(name, fromMilli(milli));
   }
   return out;
-}
-
-function dominantShare({ names, totals }: Ledger, node: RoleNode): number {
-  let dominant = 0;
-  for (const [index, excluded] of names.excluded.entries()) {
-    const total = totals.all.get(index);
-    if (total > 0 && excluded === 0) dominant = Math.max(dominant, node.allocated.get(index) / total);
-  }
-  return dominant;
 }
 
 /** Computes the fair share of every active role. O(roles). */

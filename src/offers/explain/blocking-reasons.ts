@@ -4,15 +4,10 @@
  * the two cannot disagree. Unlike the run, it continues after the first reason, to show how far the agent is from an
  * offer. The fair-share order is not considered here.
  */
-import {
-  FRAMEWORK_GPU_CAPABILITY_BIT,
-  FRAMEWORK_REGION_AWARE_BIT,
-  type RoleNode,
-} from '../allocator/allocator-state.js';
-import { isResourceVisible, resourcesVisibleToClient } from '../allocator/eligibility.js';
+import { FRAMEWORK_GPU_CAPABILITY_BIT, FRAMEWORK_REGION_AWARE_BIT } from '../allocator/allocator-state.js';
+import { canRunTask, isResourceVisible, resourcesVisibleToClient } from '../allocator/eligibility.js';
 import { isAllocatable } from '../allocator/min-allocatable.js';
 import { limitToOfferFraction } from '../allocator/offer-fraction.js';
-import type { AllocationRunQuotaState } from '../allocator/quota-run.js';
 import { CONSTANT_RANDOM, shrinkQuotaResources } from '../allocator/shrink.js';
 import { Resources } from '../resources/resources.js';
 import { isAllocatableToRole } from '../resources/roles.js';
@@ -87,7 +82,7 @@ function addAmountReasons(
 ): void {
   const { agent, client } = pair;
   const visible = visibleFreeResources(context, pair);
-  const held = availabilityReason(context, pair, visible, request);
+  const held = isClaimed(context, pair, request) ? 'CLAIMED' : availabilityReason(context, pair, visible, request);
   const isByOthers = held === 'OFFERED' || held === 'IN_USE';
   // Report the quota limit first if it would still block the request after the resources are released.
   if (isByOthers && isBeyondLimits(context, pair, request, held)) codes.push('QUOTA_LIMIT');
@@ -140,6 +135,23 @@ function availabilityReason(
   return isRequestMet(request, withOffered) ? 'OFFERED' : 'IN_USE';
 }
 
+/** Whether the request fails only because of what is held for a claim, or is on offer to another claimant. */
+function isClaimed(
+  { holds, query }: ExplainQueryContext,
+  { agent, client }: AgentClientPair,
+  request: ResourceRequest,
+): boolean {
+  const hold = holds.get(agent);
+  if (hold === undefined) return false;
+  const unused = agent.total
+    .subtract(agent.allocated.unallocated())
+    .filter((entry) => isResourceVisible(client, entry));
+  const rest = unused.subtract(hold.claim.client === client ? hold.held : hold.secured);
+  // Leftover memory is still offered, but a user who names no resources wants to know why no task can start.
+  if (query.wanted.isEmpty && canRunTask(unused) && !canRunTask(rest)) return true;
+  return isRequestMet(request, unused) && !isRequestMet(request, rest);
+}
+
 /** Whether the limits forbid the request even after all offers are declined (OFFERED), or all tasks have exited too (IN_USE). */
 function isBeyondLimits(
   { quota, ledger }: ExplainQueryContext,
@@ -162,14 +174,14 @@ function quotaReason(
   if (quota === undefined || !isRequestMet(request, free)) return undefined;
   const shrunk = (target: Float64Array) => shrinkQuotaResources(free, target, ledger.names);
   if (!isRequestMet(request, shrunk(quota.remainingLimits(client.role)))) return 'QUOTA_LIMIT';
-  return isRequestMet(request, shrunk(quotaAllowance(quota, client.role))) ? undefined : 'HEADROOM';
+  return isRequestMet(request, shrunk(quota.allowance(client.role))) ? undefined : 'HEADROOM';
 }
 
 /** Returns the part of `visible` that would be offered after applying the offer fraction and quota. */
 export function offerableResources(context: ExplainQueryContext, pair: AgentClientPair, visible: Resources): Resources {
   const { quota, ledger } = context;
   const part = applyOfferFraction(context, pair, visible);
-  return quota === undefined ? part : shrinkQuotaResources(part, quotaAllowance(quota, pair.client.role), ledger.names);
+  return quota === undefined ? part : shrinkQuotaResources(part, quota.allowance(pair.client.role), ledger.names);
 }
 
 /** Returns the part of `visible` that `maxOfferFraction` allows in one offer. */
@@ -180,15 +192,4 @@ export function applyOfferFraction(
 ): Resources {
   const context = { maxOfferFraction, minimum, names: ledger.names, random: CONSTANT_RANDOM };
   return limitToOfferFraction(context, pair, visible, Resources.empty);
-}
-
-/**
- * Returns how much quota allows the role to receive, by name index: its unmet guarantee plus the spare headroom, capped
- * by its limits.
- */
-export function quotaAllowance(quota: AllocationRunQuotaState, role: RoleNode): Float64Array {
-  const limits = quota.remainingLimits(role);
-  const spare = quota.boundByHeadroom(limits.slice());
-  const missing = quota.findMissing(role);
-  return spare.map((milli, index) => Math.min(limits[index] ?? 0, milli + (missing?.[index] ?? 0)));
 }

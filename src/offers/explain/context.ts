@@ -5,6 +5,7 @@ import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import type { AgentPredicate } from '../allocator/offer-constraints.js';
 import type { AllocationRunQuotaState } from '../allocator/quota-run.js';
+import type { Hold } from '../claims/claim.js';
 import { buildResourceRequest, type ResourceRequest } from './resource-request.js';
 import type { ExplainMasterState, ExplainQuery } from './types.js';
 
@@ -16,6 +17,7 @@ export interface ExplainContext {
   readonly quota: AllocationRunQuotaState | undefined;
   /** If undefined, an offer may contain a whole agent. */
   readonly maxOfferFraction: number | undefined;
+  readonly holds: ReadonlyMap<AgentState, Hold>;
   readonly isPaused: boolean;
   readonly roleSorter: 'drf' | 'random';
   readonly frameworkSorter: 'drf' | 'random';

@@ -1,6 +1,7 @@
 /**
  * Computes the structured data of a reason for one agent and client. Only called for reasons that are reported. Pure.
  */
+import { assertPresent } from '../../base/assert.js';
 import { roundToThousandths } from '../../base/text/format.js';
 import type { RoleNode } from '../allocator/allocator-state.js';
 import { isResourceVisible, missingCapabilityForKind } from '../allocator/eligibility.js';
@@ -48,6 +49,8 @@ export function buildReasonDetail(
     case 'IN_USE':
     case 'OFFERED':
       return heldDetail(context, code, pair);
+    case 'CLAIMED':
+      return claimedDetail(context, pair);
     case 'QUOTA_LIMIT':
       return limitDetail(context, pair);
     case 'HEADROOM':
@@ -133,6 +136,18 @@ function heldDetail(context: ExplainQueryContext, code: 'IN_USE' | 'OFFERED', pa
   return { code, shortages, holders: listed, sinceUnixMs, ...(isOwn ? { isOwn } : {}) };
 }
 
+function claimedDetail(context: ExplainQueryContext, pair: AgentClientPair): ReasonDetail {
+  const { claim, secured } = assertPresent(context.holds.get(pair.agent), 'a claimed agent must have a hold');
+  const { frameworkId, role } = claim.request;
+  const frameworkName = context.masterState.findFrameworkName(frameworkId);
+  const request = resourceRequestForClient(context, pair.client);
+  return {
+    code: 'CLAIMED',
+    shortages: findResourceShortfalls(request, visibleFreeResources(context, pair)),
+    holders: [{ frameworkId, frameworkName, role, resources: secured }],
+  };
+}
+
 function isQueried(
   { query }: ExplainQueryContext,
   { client }: AgentClientPair,
@@ -166,10 +181,13 @@ function offerHolders(
 }
 
 function taskHolders(
-  { masterState, ledger }: ExplainQueryContext,
+  { masterState, ledger, holds }: ExplainQueryContext,
   { agent }: AgentClientPair,
 ): readonly ResourceHolder[] {
-  const offers = Array.from(masterState.offersOn(agent.id));
+  const offers: ResourceHolder[] = Array.from(masterState.offersOn(agent.id));
+  const hold = holds.get(agent);
+  // Held resources are charged like an offer, and no task uses them.
+  if (hold !== undefined) offers.push({ ...hold.claim.request, resources: hold.held });
   if (offers.length === 0)
     return holdersOf(masterState, agent, ledger.clients, (held, used) => held.subtract(held.subtract(used)));
   const offeredTo = (holder: ResourceHolder) =>

@@ -36,6 +36,7 @@ export const REASON_LABELS: Readonly<Partial<Record<ExplainReasonCode, string>>>
   DRF_ORDER: 'free, others first',
   FILTERED: 'recently declined',
   OFFERED: 'offered to others',
+  CLAIMED: 'held for a claim',
   IN_USE: 'in use',
   BELOW_MINIMUM: 'below the minimum offer',
   HEADROOM: 'held for quota guarantees',
@@ -107,6 +108,8 @@ export function formatReason(context: ReasonMessageContext): string {
       return `${agents} ${is} in use: ${nearest(context)} has only ${formatShortfalls(detail.shortages)}${usedText(detail.holders)}`;
     case 'OFFERED':
       return offeredSentence(context, agents, is);
+    case 'CLAIMED':
+      return `${agents} ${is} held for waiting work${claimText(detail.holders?.[0], best)}`;
     case 'QUOTA_LIMIT':
       return `the quota limit of role ${detail.role} leaves ${limitText(detail.shortages)}`;
     case 'HEADROOM':
@@ -222,6 +225,11 @@ export function recommendedStepFor(
       );
     case 'OFFERED':
       return offeredStep(context);
+    case 'CLAIMED':
+      return step(
+        `Wait until the work that has claimed ${best} has run, or add agents.`,
+        sh`mesoctl task list --filter host==${best}`,
+      );
     case 'QUOTA_LIMIT':
       return step(
         `Raise the limit of role ${detail.role} to ${raisedText(detail.shortages)}${orFree(detail.shortages)}.`,
@@ -452,6 +460,13 @@ function usedText(holders: readonly ResourceHolder[] | undefined): string {
   // Users of the built-in scheduler know their apps and roles, but not the name under which it subscribes.
   const subject = name === 'marathon' ? `apps and jobs of role ${first.role} use` : `${name} uses`;
   return `; ${subject} ${formatResourceAmounts(first.resources)}${more}`;
+}
+
+function claimText(holder: ResourceHolder | undefined, host: string): string {
+  if (holder === undefined) return '';
+  const name = holderName(holder);
+  const subject = name === 'marathon' ? 'an app or job' : name;
+  return `: ${subject} in role ${holder.role} has claimed ${formatResourceAmounts(holder.resources)} on ${host}`;
 }
 
 function holderName({ frameworkName, frameworkId, role }: ResourceHolder): string {

@@ -46,6 +46,7 @@ const DISTANCE: Readonly<Record<ExplainReasonCode, number>> = {
   OFFER_LIMIT: 3,
   BACKPRESSURE: 4,
   SUPPRESSED: 4,
+  CLAIMED: 4,
   IN_USE: 5,
   BELOW_MINIMUM: 5,
   HEADROOM: 8,

@@ -39,6 +39,8 @@ export type ExplainReasonCode =
   | 'OFFER_FRACTION'
   | 'IN_USE'
   | 'OFFERED'
+  /** The resources are held for a claim. */
+  | 'CLAIMED'
   // The role's quota.
   | 'QUOTA_LIMIT'
   | 'HEADROOM'
@@ -79,7 +81,7 @@ export interface ResourceShortfall {
   readonly consumed?: number | undefined;
 }
 
-/** A framework or role that ties up resources through tasks, an offer, a reservation or a guarantee. */
+/** A framework or role that ties up resources through tasks, an offer, a claim, a reservation or a guarantee. */
 export interface ResourceHolder {
   readonly frameworkId?: string | undefined;
   readonly frameworkName?: string | undefined;

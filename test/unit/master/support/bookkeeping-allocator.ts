@@ -2,6 +2,7 @@
  * A test oracle for the core's accounting, not an allocation policy. It offers all free resources to the first eligible
  * framework, and asserts that only resources that were handed out are recovered and that none is handed out twice.
  */
+
 import { assert, assertPresent } from '../../../../src/base/assert.js';
 import { type Rejection, reject } from '../../../../src/base/rejection.js';
 import type {
@@ -16,6 +17,7 @@ import type {
 } from '../../../../src/offers/allocator/allocator.js';
 import type { ExplainResult, IncrementalExplain } from '../../../../src/offers/explain/types.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
+import { newAllocator } from '../../offers/fixtures.js';
 
 interface Agent {
   total: Resources;
@@ -42,6 +44,8 @@ function rolesOf({ info }: AllocatorFramework): readonly string[] {
 }
 
 export class BookkeepingAllocator implements Allocator {
+  /** An empty table. Tests of claims use the real allocator. */
+  readonly claims = newAllocator().claims;
   readonly #agents = new Map<string, Agent>();
   readonly #frameworks = new Map<string, Framework>();
   #whitelist: ReadonlySet<string> | null = null;
@@ -285,6 +289,7 @@ export class BookkeepingAllocator implements Allocator {
       offered: new Map(),
       reserved: new Map(),
       consumed: resources.scalars(),
+      held: new Map(),
       offeredQuota: new Map(),
       dominantShare: 0,
       fairShare: undefined,

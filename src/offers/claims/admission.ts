@@ -1,0 +1,207 @@
+/**
+ * Decides whether quota and fair sharing allow a claim to be served. It counts only what tasks use. Offers come and go,
+ * and a claim that counted its own held resources would lose them again. Read-only.
+ */
+import { DEFAULT_WEIGHT, type FrameworkRoleClient, type RoleNode } from '../allocator/allocator-state.js';
+import { isQuotaResource } from '../allocator/eligibility.js';
+import type { Ledger } from '../allocator/ledger.js';
+import { Quantities } from '../allocator/quantities.js';
+import { Resources } from '../resources/resources.js';
+import { isStrictSubroleOf } from '../resources/roles.js';
+import type { Claim, ClaimPlacement, ClaimRank } from './claim.js';
+import type { ClaimBlocker } from './types.js';
+
+/** Returns an amount in thousandths for a name index. */
+type AmountOf = (index: number) => number;
+
+/** The tolerance for rounding errors when shares are compared. */
+const EPSILON = 1e-9;
+
+export function rankClaim(ledger: Ledger, claim: Claim): ClaimRank {
+  const { client, request, remaining } = claim;
+  const piece = amountsOf(ledger, request.piece);
+  const yielded = yieldedUse(claim);
+  const shares = pathOf(client.role).map((role) => usedShare(ledger, role, yielded) / role.weight);
+  return {
+    isGuaranteed: isWithinGuarantee(ledger, client.role, (index) => piece(index) * remaining, yielded),
+    shares: [...shares, frameworkShare(ledger, client, yielded)],
+  };
+}
+
+/**
+ * Returns why the claim may not hold `placement`. The quota that the other served `claims` need counts as taken, because
+ * two claims that each held a part of it would wait for each other.
+ */
+export function findAdmissionBlocker(
+  ledger: Ledger,
+  claim: Claim,
+  placement: ClaimPlacement,
+  claims: Iterable<Claim>,
+): ClaimBlocker | undefined {
+  const { client } = claim;
+  const yielded = yieldedUse(claim);
+  if (!ledger.tree.quota.isEmpty) {
+    const others = [...claims].filter((other) => other !== claim && other.holds.size > 0);
+    const demand = amountsOf(ledger, quotaDemand(claim, placement));
+    const byLimit = findLimitBlocker(ledger, client.role, demand, yielded, others);
+    if (byLimit !== undefined || isWithinGuarantee(ledger, client.role, demand, yielded)) return byLimit;
+    const byHeadroom = findHeadroomBlocker(ledger, claim, demand, others);
+    if (byHeadroom !== undefined) return byHeadroom;
+  }
+  return isAboveFairShare(ledger, client, yielded) ? 'FAIR_SHARE' : undefined;
+}
+
+/** Whether the limits allow the placement once the role-tagged `victims` have been released. */
+export function fitsLimits(
+  ledger: Ledger,
+  claim: Claim,
+  placement: ClaimPlacement,
+  victims: Resources,
+  claims: Iterable<Claim>,
+): boolean {
+  // Claims without a plan give way at their next review.
+  const others = [...claims].filter((other) => other !== claim && other.hasHold((hold) => hold.pinned > 0));
+  const demand = amountsOf(ledger, quotaDemand(claim, placement));
+  return findLimitBlocker(ledger, claim.client.role, demand, victims, others) === undefined;
+}
+
+/** Returns the quota that the pieces would consume. Reservations have consumed theirs already. */
+export function quotaDemand({ piece }: Claim, placement: ClaimPlacement): Resources {
+  return Resources.sum(
+    Array.from(placement, ([agent, count]) => piece.take(agent.total, count).filter(isQuotaResource)),
+  );
+}
+
+/** Returns the unused guarantees that do not serve `role`, by name index. */
+export function headroomOfOthers(role: RoleNode): Quantities {
+  const headroom = new Quantities();
+  for (const { quota, allocatedQuota, reservations } of pathOf(role).flatMap(siblingsOf))
+    for (const [index, milli] of quota?.guarantees ?? [])
+      headroom.add(index, Math.max(0, milli - allocatedQuota.get(index) - reservations.get(index)));
+  return headroom;
+}
+
+/** Checks the demand against what the guarantees of other roles and long-running tasks leave of the cluster. */
+function findHeadroomBlocker(
+  ledger: Ledger,
+  claim: Claim,
+  demand: AmountOf,
+  others: readonly Claim[],
+): ClaimBlocker | undefined {
+  const { totals, tree } = ledger;
+  const longRunning = amountsOf(ledger, claim.longRunning);
+  const claimed = demandOf(
+    ledger,
+    others.filter((other) => !other.rank.isGuaranteed),
+  );
+  let blocker: ClaimBlocker | undefined;
+  for (const [index, headroom] of headroomOfOthers(claim.client.role).values.entries()) {
+    if (headroom === 0 || demand(index) === 0) continue;
+    const total = totals.all.get(index) - totals.revocable.get(index) - tree.root.reservations.get(index);
+    const left = total - headroom - longRunning(index);
+    if (demand(index) > left) return 'HEADROOM';
+    if (demand(index) + claimed(index) > left) blocker = 'OTHER_CLAIMS';
+  }
+  return blocker;
+}
+
+function demandOf(ledger: Ledger, claims: readonly Claim[]): AmountOf {
+  return amountsOf(ledger, Resources.sum(claims.map((claim) => claim.quotaDemand)));
+}
+
+/** Returns the role's own use that the claim waits for, such as backfill. The pieces replace it, so it is not counted. */
+function yieldedUse({ holds, piece, client }: Claim): Resources {
+  const parts = Array.from(holds.values(), ({ agent, pieces, secured }) => {
+    const own = agent.allocated.filter(({ allocationRole }) => allocationRole === client.role.path);
+    return piece.take(own, pieces, secured);
+  });
+  return Resources.sum(parts);
+}
+
+function findLimitBlocker(
+  ledger: Ledger,
+  role: RoleNode,
+  demand: AmountOf,
+  released: Resources,
+  others: readonly Claim[],
+): ClaimBlocker | undefined {
+  let blocker: ClaimBlocker | undefined;
+  for (const at of pathOf(role)) {
+    const consumed = consumedBy(ledger, at, released);
+    const claimed = demandOf(
+      ledger,
+      others.filter((other) => other.client.role.isWithin(at)),
+    );
+    const limits = [...(at.quota?.limits ?? [])].filter(([index]) => demand(index) > 0);
+    for (const [index, limit] of limits) {
+      if (demand(index) + at.reservations.get(index) > limit) return 'EXCEEDS_LIMIT';
+      if (demand(index) + consumed(index) > limit) blocker = 'QUOTA_LIMIT';
+      if (demand(index) + consumed(index) + claimed(index) > limit) blocker ??= 'OTHER_CLAIMS';
+    }
+  }
+  return blocker;
+}
+
+/** Whether the role or an ancestor has a guarantee for some of the demand, and stays within it. */
+function isWithinGuarantee(ledger: Ledger, role: RoleNode, demand: AmountOf, released: Resources): boolean {
+  return pathOf(role).some((at) => {
+    const consumed = consumedBy(ledger, at, released);
+    const relevant = [...(at.quota?.guarantees ?? [])].filter(([index]) => demand(index) > 0);
+    return relevant.length > 0 && relevant.every(([index, milli]) => consumed(index) + demand(index) <= milli);
+  });
+}
+
+/**
+ * Whether the role or the framework uses more than its weight entitles it to among those that want offers. Roles with
+ * different dominant resources can all exceed that fraction, so the lowest share of a top-level role is always fair.
+ */
+function isAboveFairShare(ledger: Ledger, client: FrameworkRoleClient, yielded: Resources): boolean {
+  const { role } = client;
+  let fair = 1;
+  for (const at of pathOf(role)) {
+    const rivals = siblingsOf(at).filter((sibling) => sibling.isActive);
+    const parentWeight = (at.parent?.activeClients ?? 0) > 0 ? DEFAULT_WEIGHT : 0;
+    fair *= at.weight / rivals.reduce((sum, { weight }) => sum + weight, at.weight + parentWeight);
+    if (at.parent?.parent !== undefined || rivals.length === 0) continue;
+    const lowest = rivals.reduce((min, rival) => Math.min(min, usedShare(ledger, rival) / rival.weight), Infinity);
+    fair = Math.max(fair, lowest * at.weight);
+  }
+  if (usedShare(ledger, role, yielded) > fair + EPSILON) return true;
+  const frameworks = role.activeClients + (client.active ? 0 : 1);
+  return frameworkShare(ledger, client, yielded) > fair / frameworks + EPSILON;
+}
+
+function usedShare(ledger: Ledger, role: RoleNode, yielded = Resources.empty): number {
+  const less = amountsOf(ledger, yielded);
+  return ledger.dominantShare((index) => role.allocated.get(index) - less(index));
+}
+
+/** Returns a lower bound of the framework's share in use. The ledger separates offers from use only for roles. */
+function frameworkShare(ledger: Ledger, client: FrameworkRoleClient, yielded: Resources): number {
+  const { role } = client;
+  const less = amountsOf(ledger, yielded);
+  const unused: AmountOf = (index) => ledger.tree.chargedOf(role, index) - role.allocated.get(index);
+  return ledger.dominantShare((index) => ledger.chargedTo(client, index) - unused(index) - less(index));
+}
+
+/** Returns the subtree's quota consumption without offers, and without its part of the role-tagged `released`. */
+function consumedBy(ledger: Ledger, role: RoleNode, released: Resources): AmountOf {
+  const within = released.filter(
+    ({ allocationRole = '' }) => allocationRole === role.path || isStrictSubroleOf(allocationRole, role.path),
+  );
+  const less = amountsOf(ledger, within.filter(isQuotaResource));
+  return (index) => role.allocatedQuota.get(index) + role.reservations.get(index) - less(index);
+}
+
+function amountsOf({ names }: Ledger, resources: Resources): AmountOf {
+  return (index) => resources.scalarMilli(names.names[index] ?? '');
+}
+
+/** Returns the role and its ancestors, the top-level role first. */
+function pathOf(role: RoleNode): RoleNode[] {
+  return role.parent === undefined ? [] : [...pathOf(role.parent), role];
+}
+
+function siblingsOf(role: RoleNode): RoleNode[] {
+  return [...(role.parent?.children.values() ?? [])].filter((sibling) => sibling !== role);
+}

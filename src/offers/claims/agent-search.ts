@@ -1,0 +1,112 @@
+/**
+ * Chooses the agents of one claim. The caller presents agents one at a time, so a search can be sliced. It keeps only
+ * the best position for each piece, which takes O(agents * log(pieces)). Read-only.
+ */
+import { Heap } from '../../base/heap.js';
+import type { AgentState } from '../allocator/allocator-state.js';
+import { Resources } from '../resources/resources.js';
+import type { Claim, ClaimPlacement, Hold } from './claim.js';
+import type { ClaimBlocker } from './types.js';
+
+/** A chosen agent whose shortfall has not decreased for this long is replaced, if another agent is eligible. */
+const STALLED_AFTER_MS = 3_600_000;
+
+/** The kinds of positions for a piece, best first. The shortfall decides within a kind. */
+const PREFERENCE = {
+  pinned: 0,
+  chosenAndFree: 1,
+  free: 2,
+  chosen: 3,
+  busy: 4,
+  stalled: 5,
+  maintenance: 6,
+  ofOtherClaim: 7,
+} as const;
+
+interface Position {
+  readonly agent: AgentState;
+  readonly preference: number;
+  readonly shortfall: number;
+}
+
+function isWorse(a: Position, b: Position): boolean {
+  return (a.preference - b.preference || a.shortfall - b.shortfall) > 0;
+}
+
+class WorstFirst extends Heap<Position> {
+  protected isBefore(a: Position, b: Position): boolean {
+    return isWorse(a, b);
+  }
+}
+
+export interface SearchContext {
+  readonly holds: ReadonlyMap<AgentState, Hold>;
+  readonly hasMaintenance: (agentId: string) => boolean;
+  readonly nowMs: number;
+}
+
+export class AgentSearch {
+  readonly #best = new WorstFirst();
+  /** The number of pieces that fit on empty agents, and next to long-running tasks. Exact only if the search fails. */
+  #fitEmpty = 0;
+  #fitEventually = 0;
+
+  constructor(
+    private readonly claim: Claim,
+    private readonly context: SearchContext,
+  ) {}
+
+  consider(agent: AgentState): void {
+    const { claim } = this;
+    const hold = this.context.holds.get(agent);
+    const unused = claim.piece.measure(agent.total, agent.allocated);
+    if (!this.#improves(this.#position(agent, hold, unused, 1))) return;
+    const fitEmpty = claim.countFitting(agent, Resources.empty);
+    if (fitEmpty === 0 || !claim.accepts(agent)) return;
+    const pinned = hold?.claim === claim ? hold.pinned : 0;
+    const capacity = Math.max(pinned, claim.countFitting(agent, claim.request.longRunningOn(agent.id)));
+    this.#fitEmpty += fitEmpty;
+    this.#fitEventually += capacity;
+    if (hold !== undefined && hold.claim !== claim && !claim.mayDisplace(hold.claim)) return;
+    for (let nth = 1; nth <= capacity; nth++) {
+      const position = this.#position(agent, hold, unused, nth);
+      if (!this.#improves(position)) return;
+      this.#best.push(position);
+      if (this.#best.size > claim.remaining) this.#best.pop();
+    }
+  }
+
+  /** Ends the search. Returns agents for all remaining pieces, or the reason why there are too few. */
+  finish(): ClaimPlacement | ClaimBlocker {
+    const { remaining } = this.claim;
+    if (this.#best.size < remaining) {
+      if (this.#fitEmpty < remaining) return 'TOO_LARGE';
+      return this.#fitEventually < remaining ? 'LONG_RUNNING' : 'OTHER_CLAIMS';
+    }
+    const placement = new Map<AgentState, number>();
+    for (let next = this.#best.pop(); next !== undefined; next = this.#best.pop())
+      placement.set(next.agent, (placement.get(next.agent) ?? 0) + 1);
+    return placement;
+  }
+
+  #improves(position: Position): boolean {
+    const worst = this.#best.first;
+    return worst === undefined || this.#best.size < this.claim.remaining || isWorse(worst, position);
+  }
+
+  /** Rates the agent for its `nth` piece. */
+  #position(agent: AgentState, hold: Hold | undefined, unused: readonly number[], nth: number): Position {
+    const shortfall = this.claim.piece.shortfall(unused, nth);
+    return { agent, shortfall, preference: this.#preference(agent, hold, nth, shortfall === 0) };
+  }
+
+  #preference(agent: AgentState, hold: Hold | undefined, nth: number, isFree: boolean): number {
+    if (hold !== undefined && hold.claim !== this.claim) return PREFERENCE.ofOtherClaim;
+    if (nth <= (hold?.pinned ?? 0)) return PREFERENCE.pinned;
+    if (this.context.hasMaintenance(agent.id)) return PREFERENCE.maintenance;
+    const isChosen = nth <= (hold?.pieces ?? 0);
+    if (isFree) return isChosen ? PREFERENCE.chosenAndFree : PREFERENCE.free;
+    if (hold !== undefined && this.context.nowMs - hold.progressAtMs >= STALLED_AFTER_MS) return PREFERENCE.stalled;
+    return isChosen ? PREFERENCE.chosen : PREFERENCE.busy;
+  }
+}

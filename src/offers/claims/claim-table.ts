@@ -1,0 +1,494 @@
+/**
+ * The allocator's claims. Calls and events only record what has changed. A pass at the start of each allocation run
+ * then chooses agents, holds what is free and makes the claimants' offers.
+ *
+ * Invariants: an agent has at most one hold, and no slice of a run starts before the changed holds have been filled.
+ */
+import { assert } from '../../base/assert.js';
+import type { AgentState, FrameworkRoleClient, RoleNode } from '../allocator/allocator-state.js';
+import { isQuotaResource } from '../allocator/eligibility.js';
+import type { Ledger } from '../allocator/ledger.js';
+import type { MinAllocatable } from '../allocator/min-allocatable.js';
+import { compileConstraintGroups } from '../allocator/offer-constraints.js';
+import { Resources } from '../resources/resources.js';
+import { findAdmissionBlocker, fitsLimits, headroomOfOthers, quotaDemand, rankClaim } from './admission.js';
+import { AgentSearch } from './agent-search.js';
+import { Claim, type ClaimPlacement, compareClaims, Hold } from './claim.js';
+import { type ClaimDecisions, Holding } from './holding.js';
+import type { AllocatorClaims, ClaimBlocker, ClaimKey, ClaimRequest, ClaimStatus } from './types.js';
+
+/** A claim that is repeated unchanged this long after a launch asks for new pieces. An earlier repeat may be stale. */
+const RECLAIM_AFTER_MS = 5000;
+
+/** The token bucket that limits how many agents all searches together examine. */
+const SEARCH_RATE = { agentsPerMs: 200, burst: 100_000 };
+
+/** The approximate costs of rating an agent and of serving a hold, in the agent-client pairs of a run's budget. */
+const AGENT_COST = 8;
+const HOLD_COST = 200;
+
+/** Work that can be sliced. It yields the cost of each step. */
+type Work = Generator<number, void>;
+
+export class ClaimTable implements AllocatorClaims {
+  readonly #claims = new Map<FrameworkRoleClient, Claim>();
+  readonly #holds = new Map<AgentState, Hold>();
+  readonly #holding: Holding;
+  /** The claims that need a search for agents, and those that need to be served. */
+  readonly #toReview = new Set<Claim>();
+  readonly #toServe = new Set<Claim>();
+  readonly #toFill = new Set<Hold>();
+  /** The agents on which tasks have released resources since the last pass. */
+  readonly #grown = new Set<AgentState>();
+  /** The agents on which holds have released resources. The next run covers them too. */
+  readonly #freedAgentIds = new Set<string>();
+  #pass: Work | undefined;
+  #searchTokens = SEARCH_RATE.burst;
+  #sequence = 0;
+  #nowMs = 0;
+
+  constructor(
+    private readonly ledger: Ledger,
+    minimum: MinAllocatable,
+    private readonly hasMaintenance: (agentId: string) => boolean,
+  ) {
+    this.#holding = new Holding(ledger, minimum);
+  }
+
+  get holds(): ReadonlyMap<AgentState, Hold> {
+    return this.#holds;
+  }
+
+  /** Whether a run can ignore claims. */
+  get isIdle(): boolean {
+    return this.#claims.size === 0 && this.#freedAgentIds.size === 0 && this.#pass === undefined;
+  }
+
+  // The caller's interface.
+
+  set(request: ClaimRequest, nowMs: number): void {
+    assert(!request.piece.isEmpty && request.count >= 1, 'a claim must request resources');
+    this.#advanceTo(nowMs);
+    const claim = this.#findOrCreate(request);
+    const isReclaimed = claim.launched > 0 && nowMs - claim.launchedAtMs >= RECLAIM_AFTER_MS;
+    if (isReclaimed || request.count !== claim.request.count) {
+      if (claim.launched > 0) claim.sequence = this.#sequence++;
+      if (request.together) this.#unpin(claim);
+      claim.launched = 0;
+      claim.revision++;
+    }
+    claim.request = request;
+    claim.constraints = request.constraints && compileConstraintGroups(request.constraints);
+    claim.rank = rankClaim(this.ledger, claim);
+    this.#revalidate(claim);
+  }
+
+  release(key: ClaimKey): void {
+    const claim = this.#find(key);
+    if (claim === undefined) return;
+    this.#place(claim, new Map());
+    this.#claims.delete(claim.client);
+    this.#toReview.delete(claim);
+    this.#toServe.delete(claim);
+    for (const other of this.#claims.values()) if (other.blocker === 'OTHER_CLAIMS') this.#toReview.add(other);
+  }
+
+  status(key: ClaimKey): ClaimStatus | undefined {
+    return this.#find(key)?.status();
+  }
+
+  heldOn(agentId: string): (ClaimKey & { readonly resources: Resources }) | undefined {
+    const hold = this.#holdOn(agentId);
+    if (hold === undefined) return undefined;
+    const { frameworkId, role } = hold.claim.request;
+    return { frameworkId, role, resources: hold.held };
+  }
+
+  countFitting(key: ClaimKey, agentId: string, freed: Resources): number {
+    const claim = this.#find(key);
+    const agent = this.ledger.agentOfId.get(agentId);
+    if (claim === undefined || agent === undefined || !this.#mayUse(claim, agent)) return 0;
+    return claim.countFitting(agent, agent.allocated.unallocated().subtract(freed.unallocated()));
+  }
+
+  pin(key: ClaimKey, pieces: ReadonlyMap<string, number>, victims: Resources): boolean {
+    const claim = this.#find(key);
+    if (claim === undefined) return false;
+    const plan = this.#resolvePlan(claim, pieces);
+    if (plan === undefined || !fitsLimits(this.ledger, claim, plan, victims, this.#claims.values())) return false;
+    if (plan.size > 0) this.#place(claim, plan);
+    for (const hold of claim.holds.values()) hold.pinned = plan.get(hold.agent) ?? 0;
+    claim.revision++;
+    this.#toReview.add(claim);
+    return true;
+  }
+
+  // Events in the allocator.
+
+  /** Checks the claims of a framework that has changed, or all claims. */
+  revalidate(frameworkId?: string): void {
+    for (const claim of this.#claims.values())
+      if (frameworkId === undefined || claim.client.frameworkId === frameworkId) this.#revalidate(claim);
+  }
+
+  /** Checks the hold on an agent that has changed. */
+  revalidateAgent(agent: AgentState): void {
+    const hold = this.#holds.get(agent);
+    if (hold !== undefined) this.#revalidate(hold.claim);
+  }
+
+  /** Frees the agent's held resources until the next slice, so that the ledger can change them. */
+  suspend(agent: AgentState): void {
+    const hold = this.#holds.get(agent);
+    if (hold === undefined) return;
+    this.#empty(hold);
+    this.#touch(hold);
+  }
+
+  /** Makes the claims that a changed quota covers hold their resources anew, within that quota. */
+  onQuotaChanged(top: RoleNode): void {
+    for (const claim of this.#claims.values()) {
+      if (!claim.client.role.isWithin(top)) continue;
+      for (const agent of claim.holds.keys()) this.suspend(agent);
+      this.#toReview.add(claim);
+    }
+  }
+
+  /** Ends the hold on an agent that its claim can no longer use. The next pass looks for a replacement. */
+  onAgentLost(agent: AgentState): void {
+    const hold = this.#holds.get(agent);
+    if (hold === undefined) return;
+    const { claim } = hold;
+    this.#resize(hold, 0);
+    if (claim.request.together) this.#unpin(claim);
+    claim.reviewedAtMs = undefined;
+    this.#toReview.add(claim);
+  }
+
+  /** Records that an agent has more free resources. `isNew` is false if they were only on offer. */
+  onFreed(agent: AgentState, isNew: boolean): void {
+    if (this.#claims.size === 0) return;
+    if (isNew) this.#grown.add(agent);
+    const hold = this.#holds.get(agent);
+    if (hold === undefined) return;
+    hold.acceptedPieces = 0;
+    this.#touch(hold);
+  }
+
+  onOfferEnded(frameworkId: string, offer: { readonly agentId: string; readonly resources: Resources }): void {
+    const hold = this.#holdOn(offer.agentId);
+    if (hold?.claim.client.frameworkId !== frameworkId || hold.offer?.resources.equals(offer.resources) !== true)
+      return;
+    hold.acceptedPieces = hold.offer.pieces;
+    hold.offer = undefined;
+    this.#touch(hold);
+  }
+
+  /** Uses up the pieces of a ready offer, so that they are not held again before the claim is released. */
+  onLaunched(agentId: string): void {
+    const hold = this.#holdOn(agentId);
+    if (hold === undefined || hold.acceptedPieces === 0) return;
+    const { claim } = hold;
+    const pieces = Math.min(hold.acceptedPieces, hold.pieces, claim.remaining);
+    claim.launched += pieces;
+    claim.launchedAtMs = this.#nowMs;
+    hold.acceptedPieces = 0;
+    hold.readyOffers = 0;
+    hold.retryAtMs = this.#nowMs;
+    hold.pinned = Math.max(0, hold.pinned - pieces);
+    this.#resize(hold, hold.pieces - pieces);
+  }
+
+  // The pass.
+
+  /** Runs one slice of the pass that precedes a run over `agentIds`. */
+  step(
+    agentIds: ReadonlySet<string> | undefined,
+    nowMs: number,
+    budget: number,
+  ): ClaimDecisions & { readonly done: boolean } {
+    this.#advanceTo(nowMs);
+    this.#pass ??= this.#runPass(agentIds);
+    for (let cost = 0; this.#pass !== undefined && cost < budget; ) {
+      const next = this.#pass.next();
+      if (next.done === true) this.#pass = undefined;
+      else cost += next.value;
+    }
+    return { ...this.#holding.takeDecisions(), done: this.#pass === undefined };
+  }
+
+  /** Holds what has become free on chosen agents since the last slice. Returns whether holds may have changed. */
+  fill(): boolean {
+    const isChanged = this.#toFill.size > 0 || this.#freedAgentIds.size > 0;
+    for (const hold of this.#toFill) this.#fill(hold);
+    return isChanged;
+  }
+
+  /** Returns the agents of the run that starts now: `agentIds`, and those on which holds have released resources. */
+  takeRunAgents(agentIds: ReadonlySet<string> | undefined): ReadonlySet<string> | undefined {
+    const freed = drain(this.#freedAgentIds);
+    return agentIds === undefined || freed.length === 0 ? agentIds : new Set([...agentIds, ...freed]);
+  }
+
+  *#runPass(agentIds: ReadonlySet<string> | undefined): Work {
+    const due = this.#selectReviews();
+    const grown = drain(this.#grown);
+    for (const claim of [...(grown.length > 0 ? this.#claims.values() : due)].sort(compareClaims)) {
+      if (due.has(claim)) yield* this.#review(claim);
+      else if (claim.holds.size > 0) yield* this.#moveToFreeAgents(claim, grown);
+    }
+    for (const claim of [...(agentIds === undefined ? this.#claims.values() : this.#toServe)]) {
+      this.#toServe.delete(claim);
+      for (const hold of claim.holds.values()) this.#fill(hold);
+      this.#holding.serve(claim, agentIds, this.#nowMs);
+      yield claim.holds.size * HOLD_COST;
+    }
+  }
+
+  #fill(hold: Hold): void {
+    this.#toFill.delete(hold);
+    // Quota can become free on any agent, so a hold that it restricts is tried again in every pass.
+    if (!this.#holding.fill(hold)) this.#toServe.add(hold.claim);
+  }
+
+  /** Returns as many claims to review as the rate limit allows, the least recently reviewed first. */
+  #selectReviews(): ReadonlySet<Claim> {
+    const cost = Math.max(1, this.ledger.agents.length);
+    const count = Math.ceil(this.#searchTokens / cost);
+    if (count <= 0) return new Set();
+    const due = [...this.#toReview]
+      .sort((a, b) => (a.reviewedAtMs ?? -1) - (b.reviewedAtMs ?? -1) || compareClaims(a, b))
+      .slice(0, count);
+    this.#searchTokens -= due.length * cost;
+    return new Set(due);
+  }
+
+  *#review(claim: Claim): Work {
+    if (!headroomOfOthers(claim.client.role).isEmpty) yield* sumLongRunning(this.ledger, claim);
+    if (!this.#toReview.delete(claim) || !this.#isMovable(claim)) return;
+    const result = yield* this.#search(claim, this.ledger.agents);
+    if (result === undefined) return;
+    claim.reviewedAtMs = this.#nowMs;
+    if (typeof result === 'string') this.#block(claim, result);
+    else {
+      const blocker = findAdmissionBlocker(this.ledger, claim, result, this.#claims.values());
+      if (blocker === undefined) this.#place(claim, result);
+      else this.#block(claim, blocker);
+    }
+    yield claim.holds.size * HOLD_COST;
+  }
+
+  /** Replaces chosen agents with those of `grown` on which a piece fits now, before the run offers them to others. */
+  *#moveToFreeAgents(claim: Claim, grown: readonly AgentState[]): Work {
+    const free: AgentState[] = [];
+    for (const agent of grown) {
+      const hold = this.#holds.get(agent);
+      const isOwnOrFree = hold === undefined || hold.claim === claim;
+      if (isOwnOrFree && claim.countFitting(agent, agent.allocated) > (hold?.pieces ?? 0)) free.push(agent);
+      yield AGENT_COST;
+    }
+    if (free.length === 0 || !claim.isPlaced || !this.#isMovable(claim)) return;
+    const result = yield* this.#search(claim, new Set([...claim.holds.keys(), ...free]));
+    if (
+      typeof result === 'object' &&
+      findAdmissionBlocker(this.ledger, claim, result, this.#claims.values()) === undefined
+    )
+      this.#place(claim, result);
+  }
+
+  /** Returns undefined, and schedules another search, if a change between slices has invalidated the result. */
+  *#search(
+    claim: Claim,
+    agents: Iterable<AgentState | undefined>,
+  ): Generator<number, ClaimPlacement | ClaimBlocker | undefined> {
+    const { revision } = claim;
+    const search = new AgentSearch(claim, {
+      holds: this.#holds,
+      hasMaintenance: this.hasMaintenance,
+      nowMs: this.#nowMs,
+    });
+    for (const agent of agents) {
+      if (claim.revision !== revision) break;
+      if (agent !== undefined && this.#exists(agent)) search.consider(agent);
+      yield AGENT_COST;
+    }
+    const result = search.finish();
+    if (claim.revision === revision && (typeof result === 'string' || this.#mayPlace(claim, result))) return result;
+    if (this.#claims.get(claim.client) === claim) this.#toReview.add(claim);
+    return undefined;
+  }
+
+  // Changes of holds.
+
+  /** Makes `placement` the claim's agents. A claim that loses an agent to it loses all its agents. */
+  #place(claim: Claim, placement: ClaimPlacement): void {
+    claim.revision++;
+    claim.blocker = undefined;
+    claim.quotaDemand = quotaDemand(claim, placement);
+    for (const hold of claim.holds.values()) if (!placement.has(hold.agent)) this.#resize(hold, 0);
+    for (const [agent, pieces] of placement) {
+      const holder = this.#holds.get(agent)?.claim ?? claim;
+      if (holder !== claim) {
+        this.#block(holder, 'OTHER_CLAIMS');
+        this.#toReview.add(holder);
+      }
+      const hold = claim.holds.get(agent) ?? new Hold(claim, agent, this.#nowMs);
+      claim.holds.set(agent, hold);
+      this.#holds.set(agent, hold);
+      hold.checksOffers = true;
+      this.#resize(hold, pieces);
+    }
+  }
+
+  /** Stops serving a claim, except for the pieces for which tasks have been preempted. */
+  #block(claim: Claim, blocker: ClaimBlocker): void {
+    if (blocker === 'INACTIVE' || (claim.request.together && blocker === 'EXCEEDS_LIMIT')) this.#unpin(claim);
+    const pinned = new Map<AgentState, number>();
+    let left = claim.remaining;
+    for (const hold of claim.holds.values()) {
+      const pieces = Math.min(left, hold.pinned);
+      if (pieces > 0) pinned.set(hold.agent, pieces);
+      left -= pieces;
+    }
+    this.#place(claim, pinned);
+    claim.blocker = blocker;
+  }
+
+  #resize(hold: Hold, pieces: number): void {
+    if (pieces < hold.pieces) this.#empty(hold);
+    hold.pieces = pieces;
+    hold.pinned = Math.min(hold.pinned, pieces);
+    hold.claim.revision++;
+    this.#touch(hold);
+    if (pieces > 0) return;
+    hold.claim.holds.delete(hold.agent);
+    this.#holds.delete(hold.agent);
+    this.#toFill.delete(hold);
+  }
+
+  #empty(hold: Hold): void {
+    if (!hold.held.isEmpty) this.#freedAgentIds.add(hold.agent.id);
+    this.#holding.empty(hold);
+  }
+
+  #touch(hold: Hold): void {
+    this.#toFill.add(hold);
+    this.#toServe.add(hold.claim);
+  }
+
+  #unpin(claim: Claim): void {
+    for (const hold of claim.holds.values()) hold.pinned = 0;
+  }
+
+  #revalidate(claim: Claim): void {
+    if (!this.#wantsOffers(claim)) this.#block(claim, 'INACTIVE');
+    else {
+      if (claim.blocker === 'INACTIVE') claim.blocker = undefined;
+      for (const { agent, pieces } of claim.holds.values())
+        if (!claim.accepts(agent) || claim.piece.countIn(claim.piece.measure(agent.total)) < pieces)
+          this.onAgentLost(agent);
+      this.#toReview.add(claim);
+      this.#toServe.add(claim);
+    }
+  }
+
+  // Lookups and checks.
+
+  #advanceTo(nowMs: number): void {
+    const earned = Math.max(0, nowMs - this.#nowMs) * SEARCH_RATE.agentsPerMs;
+    this.#searchTokens = Math.min(SEARCH_RATE.burst, this.#searchTokens + earned);
+    this.#nowMs = nowMs;
+  }
+
+  #find({ frameworkId, role }: ClaimKey): Claim | undefined {
+    const client = this.ledger.findClient(frameworkId, role);
+    return client && this.#claims.get(client);
+  }
+
+  #findOrCreate(request: ClaimRequest): Claim {
+    assert(this.#isSubscribed(request), 'a framework must be subscribed to the role of its claim');
+    const known = this.#find(request);
+    if (known !== undefined && hasSamePieces(known.request, request)) return known;
+    this.release(request);
+    const claim = new Claim(
+      this.ledger.getOrCreateClient(request.frameworkId, request.role),
+      request,
+      this.#sequence++,
+    );
+    this.#claims.set(claim.client, claim);
+    return claim;
+  }
+
+  #holdOn(agentId: string): Hold | undefined {
+    const agent = this.#holds.size === 0 ? undefined : this.ledger.agentOfId.get(agentId);
+    return agent && this.#holds.get(agent);
+  }
+
+  /** Returns the agents of a preemption plan, or undefined if the claim cannot follow it. */
+  #resolvePlan(claim: Claim, pieces: ReadonlyMap<string, number>): ClaimPlacement | undefined {
+    const plan = new Map<AgentState, number>();
+    if (pieces.size === 0) return plan;
+    let left = claim.remaining;
+    for (const [agentId, count] of pieces) {
+      const agent = this.ledger.agentOfId.get(agentId);
+      if (agent === undefined) return undefined;
+      plan.set(agent, count);
+      left -= count;
+    }
+    const hasValidCount = claim.request.together ? left === 0 : left >= 0;
+    return hasValidCount && !claim.isLaunched && this.#wantsOffers(claim) && this.#mayPlace(claim, plan)
+      ? plan
+      : undefined;
+  }
+
+  #isSubscribed({ frameworkId, role }: ClaimKey): boolean {
+    return this.ledger.frameworks.get(frameworkId)?.roles.has(role) === true;
+  }
+
+  /** Back-pressure does not count, because it is brief. It only delays the claimant's offers. */
+  #wantsOffers({ request }: Claim): boolean {
+    const framework = this.ledger.frameworks.get(request.frameworkId);
+    return framework?.active === true && !framework.suppressedRoles.has(request.role);
+  }
+
+  /** Whether the claim's agents may change. They may not while the framework is launching on them. */
+  #isMovable(claim: Claim): boolean {
+    const isOffered = claim.isPlaced && !claim.hasHold((hold) => !hold.hasReadyOffer);
+    return this.#wantsOffers(claim) && !claim.isLaunched && !isOffered;
+  }
+
+  #exists(agent: AgentState): boolean {
+    return this.ledger.agents[agent.slot] === agent;
+  }
+
+  #mayUse(claim: Claim, agent: AgentState): boolean {
+    const holder = this.#holds.get(agent)?.claim ?? claim;
+    return this.#exists(agent) && claim.accepts(agent) && (holder === claim || claim.mayDisplace(holder));
+  }
+
+  #mayPlace(claim: Claim, placement: ClaimPlacement): boolean {
+    return [...placement].every(
+      ([agent, pieces]) => this.#mayUse(claim, agent) && claim.countFitting(agent, Resources.empty) >= pieces,
+    );
+  }
+}
+
+function* sumLongRunning(ledger: Ledger, claim: Claim): Work {
+  let sum = Resources.empty;
+  for (const id of ledger.agentOfId.keys()) {
+    sum = sum.add(claim.request.longRunningOn(id).unallocated().filter(isQuotaResource));
+    yield AGENT_COST;
+  }
+  claim.longRunning = sum;
+}
+
+function hasSamePieces(a: ClaimRequest, b: ClaimRequest): boolean {
+  return a.piece.equals(b.piece) && a.together === b.together && a.onePerAgent === b.onePerAgent;
+}
+
+/** Empties the set and returns its former members. */
+function drain<Item>(set: Set<Item>): Item[] {
+  const items = [...set];
+  set.clear();
+  return items;
+}

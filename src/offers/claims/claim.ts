@@ -1,0 +1,175 @@
+/** The allocator's records of a claim and of its hold on each chosen agent. */
+import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
+import { findAgentClientMismatch } from '../allocator/eligibility.js';
+import type { AgentPredicate } from '../allocator/offer-constraints.js';
+import { Resources } from '../resources/resources.js';
+import { Piece } from './piece.js';
+import type { ClaimBlocker, ClaimRequest, ClaimStatus } from './types.js';
+
+/** The number of pieces on each chosen agent. */
+export type ClaimPlacement = ReadonlyMap<AgentState, number>;
+
+/** A claim's position in the order of fair sharing. */
+export interface ClaimRank {
+  readonly isGuaranteed: boolean;
+  /** The weighted shares in use, from the top-level role down to the framework. */
+  readonly shares: readonly number[];
+}
+
+export class Claim {
+  readonly piece: Piece;
+  readonly holds = new Map<AgentState, Hold>();
+  constraints: AgentPredicate | undefined;
+  rank: ClaimRank = { isGuaranteed: false, shares: [] };
+  blocker: ClaimBlocker | undefined;
+  /** The quota that the pieces on the chosen agents will consume. */
+  quotaDemand = Resources.empty;
+  /** The quota resources of all long-running tasks. They are summed only while other roles have unused guarantees. */
+  longRunning = Resources.empty;
+  /** The number of pieces that were launched and that `request.count` still includes. */
+  launched = 0;
+  launchedAtMs = 0;
+  /** The time of the last search for agents. Undefined if the claim is new or has lost an agent. */
+  reviewedAtMs: number | undefined;
+  /** Increases with each change that invalidates a search in progress. */
+  revision = 0;
+
+  constructor(
+    readonly client: FrameworkRoleClient,
+    public request: ClaimRequest,
+    /** The order of arrival. An older claim has a lower number. */
+    public sequence: number,
+  ) {
+    this.piece = new Piece(request.piece, client);
+  }
+
+  get remaining(): number {
+    return this.request.count - this.launched;
+  }
+
+  /** Whether the claim has nothing more to be offered. A gang is launched with one ACCEPT for each agent. */
+  get isLaunched(): boolean {
+    return this.request.together ? this.launched > 0 : this.remaining <= 0;
+  }
+
+  /** Whether every remaining piece has an agent. */
+  get isPlaced(): boolean {
+    let pieces = 0;
+    for (const hold of this.holds.values()) pieces += hold.pieces;
+    return pieces === this.remaining;
+  }
+
+  hasHold(predicate: (hold: Hold) => boolean): boolean {
+    for (const hold of this.holds.values()) if (predicate(hold)) return true;
+    return false;
+  }
+
+  /** Whether the agent is eligible, regardless of its resources and of other claims. */
+  accepts(agent: AgentState): boolean {
+    return (
+      agent.active &&
+      agent.whitelisted &&
+      !agent.overcommitted &&
+      this.request.excludedAgentIds?.has(agent.id) !== true &&
+      findAgentClientMismatch(agent, this.client) === undefined &&
+      this.constraints?.matches(agent.info) !== false
+    );
+  }
+
+  /** Returns how many of the remaining pieces fit on the agent in addition to `used`. */
+  countFitting(agent: AgentState, used: Resources): number {
+    const max = this.request.onePerAgent ? 1 : this.remaining;
+    return Math.min(max, this.piece.countIn(this.piece.measure(agent.total, used)));
+  }
+
+  /**
+   * Whether this claim may take the agents of `other`. Without that, a stream of small claims could starve a large
+   * one. Unless a guarantee decides, only the older claim may, so two claims do not displace each other in turn.
+   */
+  mayDisplace(other: Claim): boolean {
+    const isEntitled = this.rank.isGuaranteed !== other.rank.isGuaranteed || this.sequence < other.sequence;
+    if (!isEntitled || compareClaims(this, other) > 0) return false;
+    return !other.hasHold((hold) => hold.pinned > 0 || hold.hasReadyOffer);
+  }
+
+  status(): ClaimStatus {
+    const { frameworkId, role } = this.request;
+    const state = this.#state();
+    const agents = Array.from(this.holds.values(), (hold) => ({
+      agentId: hold.agent.id,
+      pieces: hold.pieces,
+      held: hold.secured,
+      missing: this.piece.missing(hold.unused, hold.pieces),
+      isPinned: hold.pinned > 0,
+    }));
+    const blocker = state === 'blocked' ? this.blocker : undefined;
+    return { frameworkId, role, state, blocker, remaining: this.remaining, agents };
+  }
+
+  #state(): ClaimStatus['state'] {
+    if (this.isLaunched) return 'launched';
+    if (this.holds.size === 0) return this.blocker === undefined ? 'pending' : 'blocked';
+    return this.isPlaced && !this.hasHold((hold) => hold.shortfall > 0) ? 'ready' : 'holding';
+  }
+}
+
+/** Orders claims by guarantee, then by share, then by age. */
+export function compareClaims(a: Claim, b: Claim): number {
+  let order = Number(b.rank.isGuaranteed) - Number(a.rank.isGuaranteed);
+  const depth = Math.max(a.rank.shares.length, b.rank.shares.length);
+  for (let i = 0; i < depth && order === 0; i++) order = (a.rank.shares[i] ?? 0) - (b.rank.shares[i] ?? 0);
+  return order || a.sequence - b.sequence;
+}
+
+/** An outstanding offer that contains held resources. */
+interface HoldOffer {
+  /** The whole offer, tagged with the role. */
+  readonly resources: Resources;
+  readonly held: Resources;
+  /** The number of ready pieces in the offer. It is 0 for backfill. */
+  readonly pieces: number;
+}
+
+export class Hold {
+  pieces = 0;
+  /** The number of `pieces` that a preemption plan has fixed here. */
+  pinned = 0;
+  /** The untagged resources that are charged to the claimant and are not on offer. */
+  held = Resources.empty;
+  offer: HoldOffer | undefined;
+  /** The number of pieces in the ready offer that has just ended. A launch that follows uses them up. */
+  acceptedPieces = 0;
+  /** The number of ready offers since the last launch, and the earliest time of the next one. */
+  readyOffers = 0;
+  retryAtMs = Number.NEGATIVE_INFINITY;
+  /** The time since which outstanding offers have prevented a ready offer. */
+  obstructedSinceMs: number | undefined;
+  /** Whether the next pass checks for offers to other frameworks that must be rescinded. */
+  checksOffers = true;
+  /** The shortfall at the last pass. `progressAtMs` is the time at which it last decreased. */
+  lastShortfall = Number.POSITIVE_INFINITY;
+
+  constructor(
+    readonly claim: Claim,
+    readonly agent: AgentState,
+    public progressAtMs: number,
+  ) {}
+
+  /** The held resources, including those on offer to the claimant. */
+  get secured(): Resources {
+    return this.held.add(this.offer?.held ?? Resources.empty);
+  }
+
+  get hasReadyOffer(): boolean {
+    return (this.offer?.pieces ?? 0) > 0;
+  }
+
+  /** The amounts on the agent that no task uses. */
+  get unused(): readonly number[] {
+    return this.claim.piece.measure(this.agent.total, this.agent.allocated);
+  }
+
+  get shortfall(): number {
+    return this.claim.piece.shortfall(this.unused, this.pieces);
+  }
+}

@@ -1,0 +1,187 @@
+/**
+ * Holds free resources on chosen agents, and offers them to the claimant. Held resources are charged to the claimant in
+ * the ledger, like an offer that has not been sent. They therefore count towards its share and quota, and an allocation
+ * run cannot see them.
+ */
+import type { OfferDecision } from '../allocator/allocator.js';
+import type { RoleNode } from '../allocator/allocator-state.js';
+import { canRunTask, findOfferBlocker } from '../allocator/eligibility.js';
+import type { Ledger } from '../allocator/ledger.js';
+import type { MinAllocatable } from '../allocator/min-allocatable.js';
+import { CategorizedQuantitiesBuffer } from '../allocator/quantities.js';
+import { AllocationRunQuotaState } from '../allocator/quota-run.js';
+import { shrinkQuotaResources } from '../allocator/shrink.js';
+import { Resources } from '../resources/resources.js';
+import type { Claim, Hold } from './claim.js';
+import { isClaimable } from './piece.js';
+import type { ClaimRescind } from './types.js';
+
+/** The exponential backoff between ready offers that the claimant does not use. */
+const READY_RETRY = { firstMs: 1000, maxMs: 30_000 };
+
+/** How long the claimant's own offers may delay a ready offer. It may be about to launch on them. */
+const OWN_OFFER_GRACE_MS = 2000;
+
+export interface ClaimDecisions {
+  readonly offers: OfferDecision[];
+  readonly rescinds: ClaimRescind[];
+}
+
+export class Holding {
+  readonly #amounts: CategorizedQuantitiesBuffer;
+  #decisions: ClaimDecisions = { offers: [], rescinds: [] };
+
+  constructor(
+    private readonly ledger: Ledger,
+    private readonly minimum: MinAllocatable,
+  ) {
+    this.#amounts = new CategorizedQuantitiesBuffer(ledger.names);
+  }
+
+  /** Returns the decisions that were made since the last call. */
+  takeDecisions(): ClaimDecisions {
+    const decisions = this.#decisions;
+    this.#decisions = { offers: [], rescinds: [] };
+    return decisions;
+  }
+
+  /** Holds the free resources that the pieces still lack. Returns false if quota allowed only a part of them. */
+  fill(hold: Hold): boolean {
+    const { agent, claim } = hold;
+    hold.acceptedPieces = 0;
+    const wanted = claim.piece.take(agent.available, hold.pieces, hold.secured);
+    if (wanted.isEmpty) return true;
+    const allowed = this.#withinQuota(claim.client.role, wanted, hold.pinned > 0);
+    this.ledger.charge(agent, claim.client, allowed);
+    this.#setHeld(hold, hold.held.add(allowed));
+    return allowed === wanted;
+  }
+
+  /** Returns the held resources to the agent's free resources. */
+  empty(hold: Hold): void {
+    const { agent, claim, held } = hold;
+    if (held.isEmpty) return;
+    this.#setHeld(hold, Resources.empty);
+    this.ledger.release(agent, claim.client, held.allocatedTo(claim.request.role), false);
+  }
+
+  /** Decides the offers and rescinds of a claim whose holds are filled. Backfill is limited to the run's `agentIds`. */
+  serve(claim: Claim, agentIds: ReadonlySet<string> | undefined, nowMs: number): void {
+    const holds = [...claim.holds.values()];
+    for (const hold of holds) {
+      recordProgress(hold, nowMs);
+      this.#rescindFromOthers(hold);
+    }
+    const { together } = claim.request;
+    if (!claim.client.active || claim.isLaunched || (together && !claim.isPlaced)) return;
+    for (const group of together ? [holds] : holds.map((hold) => [hold])) {
+      if (group.every((hold) => isEnough(hold, hold.unused))) this.#offerReady(group, nowMs);
+      else for (const hold of group) this.#offerBackfill(hold, agentIds);
+    }
+  }
+
+  #rescindFromOthers(hold: Hold): void {
+    if (!hold.checksOffers) return;
+    hold.checksOffers = false;
+    const { frameworkId, role } = hold.claim.request;
+    if (lacksOfferedResources(hold))
+      this.#decisions.rescinds.push({ agentId: hold.agent.id, except: { frameworkId, role } });
+  }
+
+  /** Offers holds whose pieces no task uses any more, either all of them or none. */
+  #offerReady(group: readonly Hold[], nowMs: number): void {
+    if (group.every((hold) => hold.hasReadyOffer) || group.some((hold) => nowMs < hold.retryAtMs)) return;
+    const obstructed = group.filter(
+      (hold) => hold.offer !== undefined || !isEnough(hold, hold.claim.piece.measure(hold.held)),
+    );
+    for (const hold of obstructed) this.#rescindAfterGrace(hold, nowMs);
+    if (obstructed.length > 0) return;
+    for (const hold of group) {
+      const { piece } = hold.claim;
+      hold.obstructedSinceMs = undefined;
+      hold.retryAtMs = nowMs + Math.min(READY_RETRY.maxMs, READY_RETRY.firstMs * 2 ** hold.readyOffers++);
+      this.#offer(hold, this.#extras(hold), Math.min(hold.pieces, piece.countIn(piece.measure(hold.held))));
+    }
+  }
+
+  #rescindAfterGrace(hold: Hold, nowMs: number): void {
+    if (hold.offer === undefined && !lacksOfferedResources(hold)) return;
+    hold.obstructedSinceMs ??= nowMs;
+    if (nowMs - hold.obstructedSinceMs < OWN_OFFER_GRACE_MS) return;
+    hold.obstructedSinceMs = undefined;
+    this.#decisions.rescinds.push({ agentId: hold.agent.id, except: undefined });
+  }
+
+  /** Offers an incomplete hold by the rules of an ordinary offer, so that a decline has its usual effect. */
+  #offerBackfill(hold: Hold, agentIds: ReadonlySet<string> | undefined): void {
+    const { ledger, minimum } = this;
+    const { agent, claim, held } = hold;
+    hold.obstructedSinceMs = undefined;
+    if (held.isEmpty || hold.offer !== undefined || hold.pinned > 0) return;
+    if (agentIds?.has(agent.id) === false || !ledger.isOpen(claim.client.slot)) return;
+    const extras = this.#extras(hold);
+    const blocker = findOfferBlocker(agent, claim.client, held.add(extras), { minimum, filters: ledger.filters });
+    if (blocker === undefined) this.#offer(hold, extras, 0);
+  }
+
+  /** Returns the free resources that accompany held ones: the ports, or everything if no task could run on the rest. */
+  #extras({ agent, claim: { client } }: Hold): Resources {
+    const rest = agent.available.filter((entry) => isClaimable(client, entry));
+    return canRunTask(agent.available)
+      ? rest.filter(({ kind }) => kind.name === 'ports' && kind.type === 'RANGES')
+      : this.#withinQuota(client.role, rest, false);
+  }
+
+  #offer(hold: Hold, extras: Resources, pieces: number): void {
+    const { agent, claim, held } = hold;
+    const { frameworkId, role } = claim.request;
+    this.ledger.charge(agent, claim.client, extras);
+    this.ledger.countOffer(frameworkId, 1);
+    const resources = held.add(extras).allocatedTo(role);
+    hold.offer = { resources, held, pieces };
+    this.#setHeld(hold, Resources.empty);
+    this.#decisions.offers.push({
+      frameworkId,
+      agentId: agent.id,
+      role,
+      resources,
+      claim: pieces > 0 ? 'ready' : 'backfill',
+    });
+  }
+
+  /** A pinned hold ignores the headroom of guarantees, because its victims would otherwise be killed for nothing. */
+  #withinQuota(role: RoleNode, resources: Resources, isPinned: boolean): Resources {
+    const { ledger } = this;
+    if (ledger.tree.quota.isEmpty) return resources;
+    const quota = new AllocationRunQuotaState(ledger);
+    return shrinkQuotaResources(
+      resources,
+      isPinned ? quota.remainingLimits(role) : quota.allowance(role),
+      ledger.names,
+    );
+  }
+
+  #setHeld(hold: Hold, held: Resources): void {
+    for (let at: RoleNode | undefined = hold.claim.client.role; at !== undefined; at = at.parent) {
+      at.held.addAll(this.#amounts.take(hold.held).all, -1);
+      at.held.addAll(this.#amounts.take(held).all, 1);
+    }
+    hold.held = held;
+  }
+}
+
+/** Whether `amounts` suffices for a ready offer. */
+function isEnough({ claim, pieces }: Hold, amounts: readonly number[]): boolean {
+  return claim.piece.countIn(amounts) >= (claim.request.together ? pieces : 1);
+}
+
+/** Whether ordinary offers contain resources that the hold needs. */
+function lacksOfferedResources({ claim: { piece }, agent, secured, pieces, shortfall }: Hold): boolean {
+  return piece.shortfall(piece.measure(secured.add(agent.available)), pieces) > shortfall;
+}
+
+function recordProgress(hold: Hold, nowMs: number): void {
+  const { shortfall } = hold;
+  if (shortfall === 0 || shortfall < hold.lastShortfall) hold.progressAtMs = nowMs;
+  hold.lastShortfall = shortfall;
+}

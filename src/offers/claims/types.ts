@@ -1,0 +1,105 @@
+/**
+ * The allocator's interface for claims. A claim names the resources that a framework waits for. The allocator chooses
+ * agents for it and holds their resources as they become free. Expiry and preemption are the caller's responsibility.
+ */
+import type * as scheduler from '../../wire/gen/scheduler.js';
+import type { Resources } from '../resources/resources.js';
+
+/** Identifies a claim. A framework has at most one for each role. */
+export interface ClaimKey {
+  readonly frameworkId: string;
+  readonly role: string;
+}
+
+export interface ClaimRequest extends ClaimKey {
+  /**
+   * The resources of one piece, matched by name. It must not be empty. Ranges and sets request those exact elements. A
+   * scalar with the name of such a resource (`ports:2`) requests any elements.
+   */
+  readonly piece: Resources;
+  /** The number of pieces that the framework still waits for, at least 1. */
+  readonly count: number;
+  readonly together: boolean;
+  readonly onePerAgent: boolean;
+  /** Constraints that apply in addition to the framework's own offer constraints. */
+  readonly constraints?: scheduler.OfferConstraints_RoleConstraints | undefined;
+  readonly excludedAgentIds?: ReadonlySet<string> | undefined;
+  /** Returns the resources of an agent's tasks that never finish. It is called during `allocate`. */
+  readonly longRunningOn: (agentId: string) => Resources;
+}
+
+/** Why a claim is not served. */
+export type ClaimBlocker =
+  /** The framework is disconnected or has suppressed the role. */
+  | 'INACTIVE'
+  /** The eligible agents would be too few or too small even if they were empty. */
+  | 'TOO_LARGE'
+  /** The pieces would fit only if long-running tasks finished. */
+  | 'LONG_RUNNING'
+  /** The claim alone is larger than a limit of the role or of an ancestor. */
+  | 'EXCEEDS_LIMIT'
+  /** The claim and the role's present use together are larger than a limit. */
+  | 'QUOTA_LIMIT'
+  /** The claim needs resources that are set aside for the guarantees of other roles. */
+  | 'HEADROOM'
+  | 'FAIR_SHARE'
+  /** Other claims hold the agents or the quota that this one needs. */
+  | 'OTHER_CLAIMS';
+
+export interface ClaimedAgent {
+  readonly agentId: string;
+  readonly pieces: number;
+  /** The untagged resources that are held, including those on offer to the claimant. */
+  readonly held: Resources;
+  /** The amounts that tasks must still release, by name, in natural units. Empty if all pieces are free. */
+  readonly missing: ReadonlyMap<string, number>;
+  /** Whether a preemption plan has fixed this agent. */
+  readonly isPinned: boolean;
+}
+
+export interface ClaimStatus extends ClaimKey {
+  /**
+   * - `pending`: no allocation run has examined the claim yet.
+   * - `blocked`: nothing is held, and `blocker` says why.
+   * - `holding`: agents are chosen, and tasks still use some of what the claim needs.
+   * - `ready`: all pieces on the chosen agents are free.
+   * - `launched`: the framework has launched on the offered pieces.
+   */
+  readonly state: 'pending' | 'blocked' | 'holding' | 'ready' | 'launched';
+  readonly blocker: ClaimBlocker | undefined;
+  /** The requested count minus the pieces that were just launched. */
+  readonly remaining: number;
+  readonly agents: readonly ClaimedAgent[];
+}
+
+/** A request to rescind the offers on an agent without filters, and then to run an allocation for the agent. */
+export interface ClaimRescind {
+  readonly agentId: string;
+  /** The framework and role whose offers stay. If undefined, all offers are rescinded. */
+  readonly except: ClaimKey | undefined;
+}
+
+export interface AllocatorClaims {
+  /**
+   * Adds, changes or repeats a claim for a role that the framework is subscribed to. The next run, over any agents,
+   * reviews it. A claim keeps its agents and its age unless `piece`, `together` or `onePerAgent` changes.
+   */
+  set(request: ClaimRequest, nowMs: number): void;
+  /** Ends a claim, if it exists. Removing the framework or its role also does. The caller should request a full run. */
+  release(key: ClaimKey): void;
+  status(key: ClaimKey): ClaimStatus | undefined;
+  /** Returns the claim that an agent serves, and the untagged resources that are held there and not on offer. */
+  heldOn(agentId: string): (ClaimKey & { readonly resources: Resources }) | undefined;
+  /**
+   * Returns how many pieces would fit on an agent if tasks released `freed`. Offered and held resources count as free.
+   * Returns 0 if the claim may not use the agent.
+   */
+  countFitting(key: ClaimKey, agentId: string, freed: Resources): number;
+  /**
+   * Fixes agents for a preemption plan, in place of any earlier plan. `pieces` has the count for each agent id, and
+   * `victims` is the role-tagged sum of the tasks to be killed. Pinned agents are held regardless of fair share, and
+   * are neither replaced nor backfilled. Returns false and changes nothing if an agent is not eligible or a limit
+   * would be exceeded. An empty map removes the plan.
+   */
+  pin(key: ClaimKey, pieces: ReadonlyMap<string, number>, victims: Resources): boolean;
+}

@@ -1,0 +1,255 @@
+/** Random claims, plans, launches and failures, also between the slices of a run. */
+import assert from 'node:assert/strict';
+import fc from 'fast-check';
+import { describe, it } from 'vitest';
+import type { OfferDecision } from '../../../src/offers/allocator/allocator.js';
+import type { ClaimKey, ClaimRequest } from '../../../src/offers/claims/types.js';
+import { Resources } from '../../../src/offers/resources/resources.js';
+import { ClaimCluster, isOf, sumOf } from './claim-cluster.js';
+import { agent, framework, NO_USE, res } from './fixtures.js';
+
+const SHAPES = ['cpus:4;mem:512;ports:[1-4]', 'cpus:2;cpus(eng):2;mem:256', 'cpus:8;mem:1024;ports:[1-9]'];
+const ANY_TWO_PORTS = Resources.of([{ name: 'ports', type: 'SCALAR', scalar: { value: 2 } }]);
+const PIECES = [
+  res('cpus:1').add(ANY_TWO_PORTS),
+  ...['cpus:4;mem:256', 'cpus:2;mem:64', 'cpus:3;ports:[1-1]'].map(res),
+];
+const TASKS = ['cpus:1;mem:64', 'cpus:2;ports:[1-2]', 'cpus:3;cpus(eng):2;mem:256'].map(res);
+const ROLES: Readonly<Record<string, string[]>> = { f0: ['eng/a', 'ops'], f1: ['eng/b'], f2: ['ops', 'eng'] };
+const KEYS = Object.entries(ROLES).flatMap(([frameworkId, roles]) => roles.map((role) => ({ frameworkId, role })));
+const AGENTS = ['a0', 'a1', 'a2', 'a3'];
+const QUOTA_ROLES = ['eng', 'ops'];
+
+const pick = <Item>(items: readonly Item[], n: number) => items[n % items.length] as Item;
+const isUnder = (role: string, top: string) => role === top || role.startsWith(`${top}/`);
+
+class Model extends ClaimCluster {
+  readonly requests = new Map<ClaimKey, Pick<ClaimRequest, 'piece' | 'count' | 'together' | 'onePerAgent'>>();
+  readonly limits = new Map<string, number>();
+
+  constructor(seed: number) {
+    super({ seed, ...pick([{}, { roleSorter: 'random' as const }, { maxOffersPerFramework: 2 }], seed) });
+    for (const [id, roles] of Object.entries(ROLES)) this.allocator.addFramework(framework(id, roles), NO_USE);
+    for (const [i, id] of AGENTS.entries()) this.allocator.addAgent(agent(id, pick(SHAPES, i)));
+  }
+
+  repeat(): void {
+    for (const [key, { piece, ...more }] of this.requests) this.claim(key, piece, more);
+  }
+
+  clear(matches: (item: OfferDecision) => boolean): void {
+    this.declineAll(matches);
+    for (const task of this.tasks) if (matches(task)) this.finish(task);
+  }
+
+  statuses() {
+    return KEYS.flatMap((key) => this.allocator.claims.status(key) ?? []);
+  }
+
+  /** Returns the cpus that count against a role's limit. */
+  consumed(top: string): number {
+    const agents = [...this.allocator.snapshot().agents.values()];
+    const charged = Resources.sum(agents.map(({ offeredOrAllocated }) => offeredOrAllocated.unreserved()));
+    const reserved = Resources.sum(agents.map(({ total }) => total.reservedTo(top)));
+    return charged
+      .filter(({ allocationRole = '' }) => isUnder(allocationRole, top))
+      .add(reserved)
+      .scalar('cpus');
+  }
+
+  override slice(budget?: number, agentIds?: ReadonlySet<string>) {
+    const allowed = [...this.limits].map(([role, limit]) => [role, Math.max(limit, this.consumed(role))] as const);
+    const result = super.slice(budget, agentIds);
+    for (const [role, cpus] of allowed) assert(this.consumed(role) <= cpus, `${role} exceeds its limit`);
+    for (const [key, { piece, count, together }] of this.requests) {
+      const agents = this.allocator.claims.status(key)?.agents ?? [];
+      const cpus = piece.scalar('cpus');
+      const ready = result.offers.filter((offer) => offer.claim === 'ready' && isOf(key, offer));
+      if (together && ready.length > 0)
+        assert(sumOf(ready).scalar('cpus') >= count * cpus, 'a gang is offered in part');
+      // Quota can keep a claim from holding what is free.
+      if (this.limits.size > 0) continue;
+      const lacking = agents
+        .filter(({ held, pieces }) => held.scalar('cpus') < pieces * cpus)
+        .map(({ agentId }) => agentId);
+      const leaked = result.offers.filter(
+        (offer) => !isOf(key, offer) && lacking.includes(offer.agentId) && this.offers.has(offer),
+      );
+      assert.equal(sumOf(leaked).allocatableTo(key.role).scalar('cpus'), 0, 'claimed cpus went to another framework');
+    }
+    return result;
+  }
+
+  checkClaims(): void {
+    const statuses = this.statuses();
+    const chosen = statuses.flatMap(({ agents }) => agents.map(({ agentId }) => agentId));
+    assert.equal(new Set(chosen).size, chosen.length, 'an agent serves two claims');
+    const { agents } = this.allocator.snapshot();
+    for (const id of chosen) assert(agents.get(id)?.active, 'an inactive agent is chosen');
+  }
+
+  /** Checks the accounting between runs. */
+  checkSums(): void {
+    const holds = AGENTS.flatMap((agentId) => {
+      const hold = this.allocator.claims.heldOn(agentId);
+      return hold === undefined ? [] : [{ ...hold, agentId }];
+    });
+    for (const [id, { total, available }] of this.allocator.snapshot().agents) {
+      const taken = sumOf([...this.tasks, ...this.offers, ...holds].filter(({ agentId }) => agentId === id));
+      assert(taken.add(available).equals(total), `${id} lost or gained resources`);
+    }
+    for (const { name, held } of this.allocator.roles())
+      assert.deepEqual(held, sumOf(holds.filter(({ role }) => isUnder(role, name))).scalars());
+  }
+
+  /** Finishes the run in progress and makes a full one. `explain` ignores skip bits, so it exposes stale ones. */
+  settle(afterMs: number): void {
+    this.run(afterMs);
+    this.run();
+    this.checkSums();
+    if (this.limits.size > 0) return;
+    const now = { monotonicMs: this.nowMs, unixMs: this.nowMs };
+    for (const key of KEYS)
+      assert.equal(
+        this.allocator.explain({ ...key, wanted: res('cpus:1') }, now).available,
+        0,
+        'free cpus are not offered',
+      );
+  }
+
+  /** Ends all tasks, offers, filters and pauses. */
+  reset(): void {
+    this.run();
+    this.clear(() => true);
+    for (const id of AGENTS) this.allocator.activateAgent(id);
+    for (const id of Object.keys(ROLES)) resume(this, id);
+  }
+}
+
+function resume({ allocator }: Model, id: string): void {
+  allocator.activateFramework(id);
+  allocator.setBackPressure(id, false);
+  allocator.reviveRoles(id, []);
+}
+
+const STEPS = {
+  claim(model, a, b) {
+    model.requests.set(pick(KEYS, a), {
+      piece: pick(PIECES, b),
+      count: 1 + (a % 3),
+      together: b % 3 > 0,
+      onePerAgent: b % 5 > 1,
+    });
+    model.repeat();
+  },
+  recount(model, a, b) {
+    const request = model.requests.get(pick(KEYS, a));
+    if (request !== undefined) model.requests.set(pick(KEYS, a), { ...request, count: 1 + (b % 3) });
+    model.repeat();
+  },
+  release(model, a) {
+    model.requests.delete(pick(KEYS, a));
+    model.allocator.claims.release(pick(KEYS, a));
+  },
+  pin(model, a, b) {
+    const pieces = AGENTS.filter((_, i) => (b >> i) & 1).map((id) => [id, 1] as const);
+    model.allocator.claims.pin(pick(KEYS, a), new Map(pieces), Resources.empty);
+  },
+  slice: (model, a, b) => model.slice(1 + a, b % 2 === 0 ? undefined : new Set([pick(AGENTS, a)])),
+  run: (model, a) => model.settle(pick([0, 1000, 6000, 3_600_000], a)),
+  launch(model, a, b) {
+    if (model.offers.size === 0) return;
+    const offer = pick([...model.offers], a);
+    const task = pick(TASKS, b);
+    model.answer(offer, task.subtract(task.subtract(offer.resources.unallocated())), pick([0, 5000], b), b % 7 === 0);
+  },
+  decline: (model, a, b) => model.declineAll((offer) => isOf(pick(KEYS, a), offer), pick([0, 5000, 1e9], b)),
+  finish: (model, a) => model.tasks.size > 0 && model.finish(pick([...model.tasks], a)),
+  agent(model, a, b) {
+    const id = pick(AGENTS, a);
+    if (b % 4 === 0) return model.allocator.activateAgent(id);
+    if (b % 4 === 1) return model.allocator.deactivateAgent(id);
+    model.clear(({ agentId }) => agentId === id);
+    if (b % 4 === 2) return model.allocator.updateAgent(id, { total: res(pick(SHAPES, b)) });
+    model.allocator.removeAgent(id);
+    model.allocator.addAgent(agent(id, pick(SHAPES, b)));
+  },
+  pause({ allocator }, a, b) {
+    const { frameworkId, role } = pick(KEYS, a);
+    if (b % 3 === 0) allocator.deactivateFramework(frameworkId);
+    else if (b % 3 === 1) allocator.suppressRoles(frameworkId, [role]);
+    else allocator.setBackPressure(frameworkId, true);
+  },
+  resume: (model, a) => resume(model, pick(KEYS, a).frameworkId),
+  resubscribe(model, a, b) {
+    const { allocator } = model;
+    const key = pick(KEYS, a);
+    const id = key.frameworkId;
+    model.clear(({ frameworkId }) => frameworkId === id);
+    if (b % 2 === 0) {
+      allocator.removeFramework(id);
+      allocator.addFramework(framework(id, []), NO_USE);
+    } else allocator.updateFramework(framework(id, []));
+    allocator.updateFramework(framework(id, ROLES[id]));
+    assert.equal(allocator.claims.status(key), undefined);
+  },
+  quota(model, a, b) {
+    const role = pick(QUOTA_ROLES, a);
+    const limit = b % 14;
+    model.limits.set(role, limit);
+    model.allocator.updateQuota(role, {
+      guarantees: new Map([['cpus', Math.min(limit, a % 7)]]),
+      limits: new Map([['cpus', limit]]),
+    });
+  },
+} satisfies Record<string, (model: Model, a: number, b: number) => unknown>;
+
+type StepName = keyof typeof STEPS;
+const FREQUENT: StepName[] = ['claim', 'slice', 'slice', 'run', 'launch', 'launch', 'decline', 'finish'];
+
+/** Checks the invariants after each step of random sequences, and calls `atEnd` on the emptied cluster. */
+function checkSequences(hasQuota: boolean, atEnd: (model: Model) => void): void {
+  const names = (Object.keys(STEPS) as StepName[]).filter((name) => hasQuota || name !== 'quota');
+  const step = fc.tuple(fc.constantFrom(...FREQUENT, ...FREQUENT, ...names), fc.nat(419), fc.nat(419));
+  const property = fc.property(fc.nat(), fc.array(step, { maxLength: 100, size: 'max' }), (seed, steps) => {
+    const model = new Model(seed);
+    for (const [name, a, b] of steps) {
+      STEPS[name](model, a, b);
+      model.checkClaims();
+    }
+    model.reset();
+    atEnd(model);
+  });
+  fc.assert(property, { numRuns: 1000 });
+}
+
+describe.each([false, true])('claims under random load (quota: %s)', { timeout: 900_000 }, (hasQuota) => {
+  it('keep the invariants, and everything is offered again after their release', () => {
+    checkSequences(hasQuota, (model) => {
+      for (const key of KEYS) model.allocator.claims.release(key);
+      for (const role of QUOTA_ROLES) model.allocator.updateQuota(role, { guarantees: new Map(), limits: new Map() });
+      model.limits.clear();
+      for (const { total, available } of model.allocator.snapshot().agents.values()) assert(available.equals(total));
+      model.settle(0);
+    });
+  });
+
+  it('are all offered in turn once tasks have finished, unless they can never fit', () => {
+    checkSequences(hasQuota, (model) => {
+      for (const key of KEYS) model.allocator.claims.pin(key, new Map(), Resources.empty);
+      for (let round = 0; round < 2 * KEYS.length; round++) {
+        model.nowMs += 30_000;
+        model.repeat();
+        const ready = model.run().filter(({ claim }) => claim === 'ready');
+        model.declineAll();
+        for (const offer of ready)
+          STEPS.release(
+            model,
+            KEYS.findIndex((key) => isOf(key, offer)),
+          );
+      }
+      for (const { state, blocker } of model.statuses())
+        assert.match(blocker ?? state, /TOO_LARGE|EXCEEDS_LIMIT|HEADROOM/);
+    });
+  });
+});
