@@ -7,6 +7,8 @@ export const PRIORITY_LABEL = 'mesoctl.priority';
 export const PREEMPTIBLE_LABEL = 'mesoctl.preemptible';
 /** The tasks of a framework that have the same value are preempted together or not at all. */
 export const GANG_LABEL = 'mesoctl.gang';
+/** The seconds after its launch by which a task without `max_completion_time` should terminate. It is not enforced. */
+export const EXPECTED_SECONDS_LABEL = 'mesoctl.expected_seconds';
 /** `true` means that a claim must not wait for the task to finish. */
 export const LONG_RUNNING_LABEL = 'mesoctl.long_running';
 

@@ -10,15 +10,16 @@ import type { Rejection } from '../../base/rejection.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { JobRecord } from '../jobs/protocol.js';
+import { ClusterCapacity, type measureOffers } from '../placement/capacity.js';
 import type { PlacementInput, PlacementResult } from '../placement/placement.js';
 import type { TakenPorts } from '../placement/service-ports.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { KillTracker } from './instances/kills.js';
 import { DEFAULT_LAUNCH_TIMEOUT_MS } from './instances/launch-timeout.js';
-import type { JobSchedulerContext, JobSchedulerHooks } from './job-hooks.js';
+import type { ClaimsView, JobSchedulerContext, JobSchedulerHooks } from './job-hooks.js';
 import type { Reservation, Rollout } from './model.js';
 import { PortCooldown } from './offers/port-cooldown.js';
-import type { ServicesEvent } from './protocol.js';
+import type { ClaimResult, ServicesEvent } from './protocol.js';
 import type { AppEntry } from './state/app-entry.js';
 import { IncrementalWork } from './state/incremental-work.js';
 import { Outbox } from './state/outbox.js';
@@ -29,6 +30,8 @@ export interface ServicesCoreOptions {
   readonly uuid: () => string;
   /** The placement function, `matchOffersInTimeSlices`. Each `next()` does a small amount of work. */
   readonly match: (input: PlacementInput) => Iterator<undefined, PlacementResult>;
+  /** Estimates what `match` can place. A different placement function needs its own. */
+  readonly measureOffers?: typeof measureOffers | undefined;
   /**
    * Assigns the service ports that are 0, preferring those of `previous`. `taken` holds the ports of all other apps.
    */
@@ -51,6 +54,7 @@ export interface ServicesCoreOptions {
 
 /** Holds offers and places waiting instances on them. `OfferManager` implements and documents the methods. */
 export interface OfferHandler {
+  readonly claims: ClaimHandler;
   offered(context: ServicesContext, offers: readonly mesos.Offer[]): void;
   rescinded(offerId: string): void;
   restart(): void;
@@ -60,6 +64,12 @@ export interface OfferHandler {
   jobsChanged(context: ServicesContext): void;
   volumesChanged(roles: readonly string[]): void;
   run(context: ServicesContext): boolean;
+}
+
+/** Keeps the scheduler's claims. `ClaimManager` implements it. */
+export interface ClaimHandler extends ClaimsView {
+  requestReview(): void;
+  handleResult(context: ServicesContext, role: string, result: ClaimResult): void;
 }
 
 /** Keeps reservations and their records consistent. `ReservationReconciler` implements and documents the methods. */
@@ -117,6 +127,7 @@ export class ServicesContext {
   readonly endedRollouts: Rollout[] = [];
   /** Pending timer by instance id. An instance has at most one. */
   readonly #instanceTimers = new Map<string, TimerHandle>();
+  #capacity: ClusterCapacity | undefined;
   #stepAt: number | undefined;
   #lastVersionMs = 0;
   #isWatchingSecrets = false;
@@ -143,6 +154,17 @@ export class ServicesContext {
   /** Age of the current master connection, or 0 while disconnected. No status updates arrive while disconnected. */
   get connectedForMs(): number {
     return this.state.framework.isConnected ? this.#now.monotonicMs - this.connectedAtMs : 0;
+  }
+
+  get capacity(): ClusterCapacity {
+    this.#capacity ??= new ClusterCapacity(this.state.agents.values(), this.state.region);
+    return this.#capacity;
+  }
+
+  /** Call this after the agents or the master's region have changed. */
+  invalidateCapacity(): void {
+    this.#capacity = undefined;
+    this.offerManager.claims.requestReview();
   }
 
   get launchTimeoutMs(): number {
@@ -214,6 +236,10 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     get connectedForMs() {
       return context.connectedForMs;
     },
+    get capacity() {
+      return context.capacity;
+    },
+    claims: context.offerManager.claims,
     launchTimeoutMs: context.launchTimeoutMs,
     secrets: context.state.secrets,
     watchSecrets: () => context.watchSecrets(),

@@ -5,7 +5,10 @@
 import type { Instant } from '../../base/clock.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { JobEvent, JobRecord, JobRecordId, JobsView } from '../jobs/protocol.js';
-import type { PlacedTask, PlacementDemand } from '../placement/placement.js';
+import type { WaitReason } from '../jobs/queue-view.js';
+import type { ClusterCapacity, OffersByRole } from '../placement/capacity.js';
+import type { PlacedTask, PlacementDemand, RoleClaim } from '../placement/placement.js';
+import type { AppSpec } from '../spec/app-spec.js';
 import type { KillRequest } from './instances/kills.js';
 import type { ServicesEffect, ServicesEvent, TaskToReconcile } from './protocol.js';
 import type { SecretCatalogView } from './secrets/secret-catalog.js';
@@ -18,6 +21,8 @@ export interface JobSchedulerContext {
   readonly connectedForMs: number;
   readonly launchTimeoutMs: number;
   readonly secrets: SecretCatalogView;
+  readonly capacity: ClusterCapacity;
+  readonly claims: ClaimsView;
   /** Requests the masters' list of secrets. Until it arrives, every secret is unavailable. */
   watchSecrets(): void;
   put(record: JobRecord): void;
@@ -35,6 +40,7 @@ export interface JobSchedulerContext {
 
 export interface JobSchedulerHooks {
   readonly view: JobsView;
+  readonly queue: JobQueueHooks;
   /** Loads all job and run records. Called before any other method. */
   load(records: readonly JobRecord[], host: JobSchedulerContext): void;
   request(event: JobEvent, host: JobSchedulerContext): void;
@@ -50,16 +56,52 @@ export interface JobSchedulerHooks {
   notAccepted(event: Extract<ServicesEvent, { readonly kind: 'not-accepted' }>, host: JobSchedulerContext): void;
   /** Re-evaluates the waiting runs after the list of secrets has changed. */
   secretsChanged(host: JobSchedulerContext): void;
-  /** Returns the runs that are waiting for an offer. Called in each placement pass. */
-  demands(now: Instant): readonly PlacementDemand[];
   /** Records the placement of job tasks. Their ACCEPT is sent after these records are stored. */
   placed(tasks: readonly PlacedTask[], host: JobSchedulerContext): void;
-  /** Records why offers did not match, by demand id. */
-  rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void;
   /** Returns the tasks to reconcile after a SUBSCRIBE. */
   tasksToReconcile(): readonly TaskToReconcile[];
   /** Processes due schedules and timers. Called once per step, after its events. */
   run(host: JobSchedulerContext): void;
   /** Returns when `run` next has work, in monotonic ms. */
   nextDeadlineMs(): number | undefined;
+}
+
+export interface JobQueueHooks {
+  /** The roles in which runs wait for offers. */
+  readonly roles: readonly string[];
+  /** Increases whenever an offer that was declined may have become useful. */
+  readonly demandVersion: number;
+  /** Whether the run waits for offers. */
+  isReady(runId: string): boolean;
+  hasLiveTasks(role: string): boolean;
+  /** Returns the runs for a placement pass, in order. */
+  demands(offersOf: OffersByRole, claims: ReadonlyMap<string, RoleClaim>): readonly PlacementDemand[];
+  /** Records why offers did not match, by demand id. */
+  rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void;
+  /** Returns the first candidate in the role's order that the caller accepts. */
+  findClaimCandidate(role: string, accepts: (candidate: ClaimCandidate) => boolean): ClaimCandidate | undefined;
+}
+
+/** Waiting work that one claim can serve: a configuration of an app, or runs that differ only in age. */
+export interface ClaimCandidate {
+  /** The id of the app or of the oldest run. */
+  readonly id: string;
+  /** The `claimKey` of its demands. */
+  readonly key: string;
+  readonly spec: AppSpec;
+  readonly priority: number;
+  /** The start of its wait, in Unix ms. */
+  readonly since: number;
+  readonly isApp?: boolean | undefined;
+  /** The size of a gang. */
+  readonly nodes?: number | undefined;
+  /** Returns the details that are too expensive to compute for every candidate. The numbers count tasks. */
+  describe(): { readonly demand: PlacementDemand; readonly waiting: number; readonly live: number };
+}
+
+export interface ClaimsView {
+  /** Returns the first work in the role's order that could ever fit. It can be a fraction of a second out of date. */
+  firstOf(role: string): ClaimCandidate | undefined;
+  /** Returns what the leader has said about a claim for this run, if anything. */
+  reasonOf(run: Pick<ClaimCandidate, 'id' | 'key' | 'nodes'> & { readonly role: string }): WaitReason | undefined;
 }

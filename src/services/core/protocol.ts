@@ -4,10 +4,12 @@
  * write ends this process's term as scheduler, and the effects that waited for it are dropped.
  */
 
+import type * as claims from '../../wire/gen/mesoctl-claims.js';
 import type { ScopeID } from '../../wire/gen/mesoctl-scopes.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { RunSpec } from '../jobs/job-spec.js';
 import type { JobEffect, JobEvent, JobRecord, JobRecordId } from '../jobs/protocol.js';
+import type { TaskSize } from '../jobs/queue-view.js';
 import type { AppSpec, HealthCheck, ReadinessCheck } from '../spec/app-spec.js';
 import type { FieldPath, SpecErrors } from '../spec/spec-errors.js';
 import type { AppEvent } from './events/app-event.js';
@@ -106,14 +108,26 @@ export type ServicesEvent =
       readonly change: ServicesChange;
       readonly by: ChangeAuthorAndMessage;
     }
+  /** The outcome of a `claim` effect. Each effect has exactly one. */
+  | { readonly kind: 'claim-result'; readonly role: string; readonly result: ClaimResult }
   | JobEvent
   | { readonly kind: 'tick' };
+
+export type ClaimRequest = Omit<claims.Claim, 'framework_id' | 'role' | 'epoch'> & { readonly count: number };
+
+export type ClaimResult =
+  | { readonly type: 'status'; readonly status: claims.ClaimStatus }
+  | { readonly type: 'released' }
+  /** `unsupported`: the leader is of an earlier release or runs with --no-claims. */
+  | { readonly type: 'unsupported' | 'failed'; readonly message: string };
 
 export interface SchedulerAgent {
   readonly id: string;
   readonly host: string;
   /** Undefined until the agent has registered with the current leader. */
   readonly ip?: string | undefined;
+  /** The agent's resources without revocable ones. Undefined if the leader does not know them. */
+  readonly total?: TaskSize | undefined;
   readonly isDraining: boolean;
   /** True if the agent is disconnected from the master. */
   readonly isAway?: boolean | undefined;
@@ -282,6 +296,13 @@ export type ServicesEffect =
   | { readonly type: 'afterPersist'; readonly kind: 'acknowledge'; readonly status: mesos.TaskStatus }
   | { readonly type: 'afterPersist'; readonly kind: 'acknowledge-operation'; readonly status: mesos.OperationStatus }
   | { readonly type: 'afterPersist'; readonly kind: 'answer'; readonly id: number; readonly answer: AppChangeResult }
+  /** Sends CLAIM or, without a request, RELEASE_CLAIM. It waits for the store in order to follow earlier ACCEPTs. */
+  | {
+      readonly type: 'afterPersist';
+      readonly kind: 'claim';
+      readonly role: string;
+      readonly request: ClaimRequest | undefined;
+    }
   /** The names, ports or backends of these scopes may have changed. It precedes the step's `accept` effects. */
   | { readonly type: 'afterPersist'; readonly kind: 'scopes-changed'; readonly ids: readonly ScopeID[] }
   | { readonly type: 'afterPersist'; readonly kind: 'publish'; readonly event: PublishedEvent }

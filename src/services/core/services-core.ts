@@ -27,7 +27,13 @@ import { ReservationReconciler } from './volumes/reservation-reconciler.js';
 
 export type { ServicesCoreOptions } from './context.js';
 
-const NO_JOBS: JobsView = { jobs: new Map(), runsOf: () => [], membersOf: () => [], activeMembersOf: () => new Map() };
+const NO_JOBS: JobsView = {
+  jobs: new Map(),
+  queue: { list: () => [], find: () => undefined },
+  runsOf: () => [],
+  membersOf: () => [],
+  activeMembersOf: () => new Map(),
+};
 const DEFAULT_STEP_BUDGET = 500;
 
 export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
@@ -108,6 +114,7 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         handleConnected(context, event.frameworkId, event.region);
         state.principal = event.principal;
         volumes.connected(context);
+        context.invalidateCapacity();
         break;
       case 'disconnected':
         handleDisconnected(context);
@@ -138,6 +145,10 @@ export class ServicesCore implements Core<ServicesEvent, ServicesEffect> {
         handleAgentReturns(context, event);
         volumes.agentsChanged(context, event);
         applyAgentUpdates(context, event);
+        context.invalidateCapacity();
+        break;
+      case 'claim-result':
+        offerManager.claims.handleResult(context, event.role, event.result);
         break;
       case 'secrets':
         handleSecretListChange(context, event);

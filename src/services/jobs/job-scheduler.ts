@@ -12,8 +12,7 @@ import { classifyTaskStatus } from '../core/instances/statuses.js';
 import type { JobSchedulerContext, JobSchedulerHooks } from '../core/job-hooks.js';
 import type { ServicesEvent, TaskToReconcile } from '../core/protocol.js';
 import { FIRST_ROUND_AT_MAX_BACKOFF, reconcileRetryDelayMs } from '../core/takeover/reconcile-retry.js';
-import type { OfferRejectionCount } from '../core/view.js';
-import type { PlacedTask, PlacementDemand } from '../placement/placement.js';
+import type { PlacedTask } from '../placement/placement.js';
 import { DependencyTracker } from './dependency-tracker.js';
 import {
   isDueTimeFromFutureClock,
@@ -54,6 +53,7 @@ const CLOCK_CHECK_MS = 30_000;
 export class JobScheduler implements JobSchedulerHooks {
   readonly #options: JobsOptions;
   readonly #table = new JobTable();
+  readonly queue = this.#table.queue;
   readonly #tracker = new RunTracker(this.#table);
   readonly #dependencies: DependencyTracker;
   /** Job ids, ordered by due time in Unix ms. */
@@ -81,6 +81,7 @@ export class JobScheduler implements JobSchedulerHooks {
 
   load(records: readonly JobRecord[], host: JobSchedulerContext): void {
     this.#now = host.now;
+    this.queue.load(records, { host, demandOf: this.#tracker.demandOf.bind(this.#tracker) });
     this.#table.load(records, host);
     this.#dependencies.load();
     for (const job of this.#table.jobs.values()) {
@@ -118,10 +119,6 @@ export class JobScheduler implements JobSchedulerHooks {
 
   secretsChanged(host: JobSchedulerContext): void {
     this.#tracker.secretsChanged(host);
-  }
-
-  demands(): readonly PlacementDemand[] {
-    return [...this.#table.queue.demands((run, limit) => this.#tracker.demandOf(run, limit))];
   }
 
   placed(tasks: readonly PlacedTask[], host: JobSchedulerContext): void {
@@ -166,10 +163,6 @@ export class JobScheduler implements JobSchedulerHooks {
     }
   }
 
-  rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void {
-    for (const [id, reasons] of rejects) this.#table.queue.rejected(id, reasons);
-  }
-
   tasksToReconcile(): readonly TaskToReconcile[] {
     const tasks = [...this.#tracker.tasks()];
     this.#unconfirmed.clear();
@@ -195,21 +188,22 @@ export class JobScheduler implements JobSchedulerHooks {
     this.#tracker.applyMemberLimit(host);
     this.#table.members.expire(host);
     this.#reconcileIfDue(host);
-    if (!this.#table.queue.hasNewDemand) return;
-    this.#table.queue.hasNewDemand = false;
-    host.demandChanged();
+    this.queue.run(host);
   }
 
   nextDeadlineMs(): number | undefined {
     const { monotonicMs, unixMs } = this.#now;
-    if (this.#table.queue.hasNewDemand) return monotonicMs;
     const dueAt = this.#due.nextDeadlineMs();
     const due = dueAt && monotonicMs + Math.min(CLOCK_CHECK_MS, Math.max(0, dueAt - unixMs));
     const { nextExpiryAt } = this.#table.members;
     const expiry = nextExpiryAt && monotonicMs + Math.max(0, nextExpiryAt - unixMs);
-    const deadlines = [due, expiry, this.#tracker.nextDeadlineMs(), this.#reconcileAt].filter(
-      (time) => time !== undefined,
-    );
+    const deadlines = [
+      due,
+      expiry,
+      this.#tracker.nextDeadlineMs(),
+      this.queue.nextDeadlineMs(),
+      this.#reconcileAt,
+    ].filter((time) => time !== undefined);
     return deadlines.length === 0 ? undefined : Math.min(...deadlines);
   }
 

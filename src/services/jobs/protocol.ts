@@ -6,6 +6,7 @@ import type { EndedTask } from '../core/instances/ended-tasks.js';
 import type { InstancePlacement } from '../core/model.js';
 import type { SpecErrors } from '../spec/spec-errors.js';
 import type { JobSpec, RunSettings } from './job-spec.js';
+import type { QueueView } from './queue-view.js';
 
 export type RunState =
   | 'waiting'
@@ -158,7 +159,19 @@ export interface RunTotals {
   readonly failed: number;
 }
 
+/** The usage of accounts at the time `at`, largest first (account-usage.ts). */
+export interface UsageRecord {
+  readonly kind: 'usage';
+  readonly at: number;
+  readonly accounts: readonly {
+    readonly role: string;
+    readonly account?: string | undefined;
+    readonly usage: number;
+  }[];
+}
+
 export type JobRecord =
+  | UsageRecord
   | { readonly kind: 'job'; readonly job: Job }
   | { readonly kind: 'run'; readonly run: Run }
   /** A member is stored without the definition, which its run has. */
@@ -233,6 +246,7 @@ export type JobEffect = {
 
 /** Read-only view of jobs and runs, consistent between core steps. */
 export interface JobsView {
+  readonly queue: QueueView;
   readonly jobs: ReadonlyMap<string, Job>;
   /** Returns the active runs, then the finished ones, newest first. */
   runsOf(jobId: string): readonly Run[];

@@ -44,8 +44,8 @@ export type WaitReason =
   | { readonly type: 'too-large'; readonly agents: number; readonly suitable: number; readonly largest: TaskSize }
   /** `ahead` is the id of the first app or run in the role's order. `usage` means that its account has used less. */
   | { readonly type: 'behind'; readonly ahead: string; readonly because: 'priority' | 'app' | 'usage' | 'age' }
-  /** The run would exceed a quota limit. `message` is the master's explanation. */
-  | { readonly type: 'limit'; readonly message?: string | undefined }
+  /** The run would exceed a quota limit. `isPermanent` means that it alone is larger than the limit. */
+  | { readonly type: 'limit'; readonly isPermanent?: boolean | undefined; readonly message?: string | undefined }
   | ({ readonly type: 'claim' } & ClaimProgress)
   /** The leader is of an earlier release or runs with --no-claims. `message` is its response. */
   | { readonly type: 'no-claims'; readonly message: string }

@@ -1,55 +1,312 @@
-/** The runs that may be placed now, oldest first. */
-import type { JobSchedulerContext } from '../core/job-hooks.js';
+/**
+ * The queue of active runs. It supplies placement passes and claims in the order of run-order.ts, charges accounts, and
+ * explains why a run waits. An array or gang is one entry.
+ */
+import { assertPresent } from '../../base/assert.js';
+import type { ClaimCandidate, JobQueueHooks, JobSchedulerContext } from '../core/job-hooks.js';
 import type { OfferRejectionCount } from '../core/view.js';
-import type { PlacementDemand } from '../placement/placement.js';
-import type { Run } from './protocol.js';
-import type { RunHold } from './queue-view.js';
+import { buildTaskSize, type OffersByRole } from '../placement/capacity.js';
+import { hasCountedConstraints } from '../placement/counted-constraints.js';
+import type { PlacementDemand, RoleClaim, SchedulingTraits } from '../placement/placement.js';
+import { resourceProfileOf } from '../placement/resource-profile.js';
+import { effectiveKillGraceSeconds } from '../spec/app-traits.js';
+import { priorityOf } from '../spec/priority.js';
+import { AccountUsage, dominantShareOf } from './account-usage.js';
+import type { JobRecord, Run } from './protocol.js';
+import type { QueuedRun, QueueView, RunHold, WaitReason } from './queue-view.js';
+import { appSpecOf } from './run-demand.js';
+import {
+  isOlder,
+  MAX_TASKS_PER_PASS,
+  type OrderedRun,
+  type RoleQueue,
+  type RunGroup,
+  selectForOffers,
+  visitInOrder,
+} from './run-order.js';
 import { describeOfferRejections } from './why-waiting.js';
 
-/** Maximum number of tasks per placement pass. More could not launch anyway. */
-const MAX_TASKS = 1_000;
+/** Time for a task to start and for the agents' default grace period, which a run's `timeout` does not include. */
+const RUNTIME_MARGIN_SECONDS = 60;
+/** The longest `max_completion_time` whose nanoseconds are a safe integer. */
+const MAX_ENFORCED_SECONDS = 9_000_000;
 
-export class RunQueue {
-  readonly #ready = new Map<string, { run: Run; rejects?: readonly OfferRejectionCount[] }>();
-  hasNewDemand = false;
+interface RunCounts {
+  /** The number of tasks that may start now. */
+  readonly ready: number;
+  /** The number of tasks that are placed and have not terminated. */
+  readonly live: number;
+  /** Why `ready` is 0 although a task waits. */
+  readonly hold?: RunHold | undefined;
+}
 
-  update(
-    run: Run,
-    { ready }: { ready: number; live: number; hold?: RunHold | undefined },
-    _: JobSchedulerContext,
-  ): void {
-    if (ready === 0) this.delete(run.id);
-    else {
-      this.#ready.set(run.id, { ...this.#ready.get(run.id), run });
-      this.hasNewDemand = true;
+interface Group extends RunGroup {
+  /** Why the last placement pass rejected offers. */
+  rejections?: readonly OfferRejectionCount[];
+}
+
+interface Entry extends OrderedRun, RunCounts {
+  /** Set while `ready` is positive. */
+  group?: Group | undefined;
+}
+
+interface QueueDeps {
+  readonly host: JobSchedulerContext;
+  /** Returns the demand of the run's first `limit` ready tasks. */
+  demandOf(run: Run, limit: number): PlacementDemand;
+}
+
+export class RunQueue implements QueueView, JobQueueHooks {
+  readonly #entries = new Map<string, Entry>();
+  /** The groups by role and key. */
+  readonly #groups = new Map<string, Map<string, Group>>();
+  /** Cached positions by role, in ascending order. */
+  readonly #positions = new Map<string, ReadonlyMap<OrderedRun, number>>();
+  readonly #usage = new AccountUsage();
+  #loaded: QueueDeps | undefined;
+  #sequence = 0;
+  #hasChanged = false;
+  demandVersion = 0;
+
+  /** Call this before any other method. */
+  load(records: readonly JobRecord[], deps: QueueDeps): void {
+    this.#loaded = deps;
+    this.#usage.load(
+      records.find((record) => record.kind === 'usage'),
+      deps.host,
+    );
+  }
+
+  get #deps(): QueueDeps {
+    return assertPresent(this.#loaded, 'the run queue must be loaded');
+  }
+
+  /** Records a change of an active run or of its tasks. An increase of `live` is charged as a launch. */
+  update(run: Run, { hold, live, ready }: RunCounts, host: JobSchedulerContext): void {
+    this.#advanceUsage(host);
+    const entry = this.#entries.get(run.id) ?? { run, ready: 0, live: 0, sequence: this.#sequence++ };
+    this.#entries.set(run.id, entry);
+    this.#usage.count(run, live - entry.live);
+    const isRedefined = run.spec !== entry.run.spec;
+    if (isRedefined || ready !== entry.ready || live !== entry.live) {
+      this.#hasChanged = true;
+      this.#positions.delete(run.spec.run.role);
     }
+    // The exit of a task can make a declined agent eligible.
+    if (live < entry.live && hasCountedConstraints(run.spec.run.constraints)) this.demandVersion++;
+    if (ready === 0 || isRedefined) this.#leaveGroup(entry);
+    Object.assign(entry, { run, ready, live, hold });
+    if (ready > 0) this.#joinGroup(entry);
   }
 
   delete(runId: string): void {
-    if (this.#ready.delete(runId)) this.hasNewDemand = true;
+    const entry = this.#entries.get(runId);
+    if (entry !== undefined) this.update(entry.run, { ready: 0, live: 0 }, this.#deps.host);
+    this.#entries.delete(runId);
+  }
+
+  /** Charges usage and reports changed demand. Called once in each step. */
+  run(host: JobSchedulerContext): void {
+    this.#advanceUsage(host);
+    if (this.#hasChanged) host.demandChanged();
+    this.#hasChanged = false;
+  }
+
+  nextDeadlineMs(): number | undefined {
+    return this.#hasChanged ? this.#deps.host.now.monotonicMs : this.#usage.nextDeadlineMs();
+  }
+
+  #advanceUsage(host: JobSchedulerContext): void {
+    if (this.#usage.advance(host)) this.#positions.clear();
+  }
+
+  #joinGroup(entry: Entry): void {
+    if (entry.group !== undefined) return;
+    const created = createGroup(entry.run);
+    const groups = this.#groups.get(created.profile.role) ?? new Map<string, Group>();
+    const group = groups.get(created.key) ?? created;
+    this.#groups.set(group.profile.role, groups.set(group.key, group));
+    group.runs.splice(countOlder(group.runs, entry), 0, entry);
+    entry.group = group;
+    this.demandVersion++;
+  }
+
+  #leaveGroup(entry: Entry): void {
+    if (entry.group === undefined) return;
+    const { key, profile, runs } = entry.group;
+    entry.group = undefined;
+    runs.splice(countOlder(runs, entry), 1);
+    const groups = this.#groups.get(profile.role);
+    if (runs.length === 0) groups?.delete(key);
+    if (groups?.size === 0) this.#groups.delete(profile.role);
+  }
+
+  /* -------------------------------------------------------------- placement and claims */
+
+  get roles(): readonly string[] {
+    return [...this.#groups.keys()];
   }
 
   isReady(runId: string): boolean {
-    return this.#ready.has(runId);
+    return this.#entries.get(runId)?.group !== undefined;
   }
 
-  rejected(runId: string, rejects: readonly OfferRejectionCount[]): void {
-    const entry = this.#ready.get(runId);
-    if (entry !== undefined) entry.rejects = rejects;
+  hasLiveTasks(role: string): boolean {
+    return this.#usage.hasLiveTasks(role);
+  }
+
+  demands(offersOf: OffersByRole, claims: ReadonlyMap<string, RoleClaim>): readonly PlacementDemand[] {
+    return this.roles.flatMap((role) => {
+      const offers = offersOf(role);
+      const selected = offers === undefined ? [] : selectForOffers(this.#queueOf(role), offers, claims.get(role));
+      return Array.from(selected, ([{ run }, positions]) => this.#demandOf(run, positions));
+    });
+  }
+
+  findClaimCandidate(role: string, accepts: (candidate: ClaimCandidate) => boolean): ClaimCandidate | undefined {
+    let found: ClaimCandidate | undefined;
+    visitInOrder(this.#queueOf(role), ({ run }, { key, priority, runs }) => {
+      const { dueAt: since, id, spec } = run;
+      const describe = () => ({
+        demand: this.#demandOf(run, [0]),
+        waiting: runs.slice(0, MAX_TASKS_PER_PASS).reduce((sum, { ready }) => sum + ready, 0),
+        live: this.#entries.get(id)?.live ?? 0,
+      });
+      const candidate = { id, key, priority, since, spec: appSpecOf(spec), nodes: spec.run.nodes, describe };
+      if (!accepts(candidate)) return 'skip-group';
+      found = candidate;
+      return 'stop';
+    });
+    return found;
+  }
+
+  rejected(rejects: ReadonlyMap<string, readonly OfferRejectionCount[]>): void {
+    for (const [id, rejections] of rejects) {
+      const group = this.#entries.get(id)?.group;
+      if (group !== undefined) group.rejections = rejections;
+    }
+  }
+
+  #queueOf(role: string): RoleQueue {
+    const { total } = this.#deps.host.capacity;
+    return {
+      groups: [...(this.#groups.get(role)?.values() ?? [])],
+      usageOf: (run) => this.#usage.of(run, total),
+      chargeOf: ({ spec }) => dominantShareOf(spec.run, total) * (spec.run.nodes ?? 1),
+    };
+  }
+
+  #demandOf(run: Run, positions: readonly number[]): PlacementDemand {
+    const { nodes, preemptible } = run.spec.run;
+    const demand = this.#deps.demandOf(run, nodes ?? positions.length);
+    const traits = {
+      priority: priorityOf(run.spec.run),
+      claimKey: this.#entries.get(run.id)?.group?.key ?? '',
+      isPreemptible: preemptible,
+      gangId: nodes === undefined ? undefined : demand.waiting[0]?.taskId,
+      maxRuntime: maxRuntimeOf(run),
+    };
+    return { ...demand, positions, traits };
+  }
+
+  /* -------------------------------------------------------------- view */
+
+  list(role?: string): readonly QueuedRun[] {
+    const positionOf = ({ position }: QueuedRun) => position ?? Number.MAX_SAFE_INTEGER;
+    return [...this.#entries.values()]
+      .filter(({ run }) => role === undefined || run.spec.run.role === role)
+      .flatMap(({ run }) => this.find(run.id) ?? [])
+      .sort((a, b) => Number(a.role > b.role) - Number(a.role < b.role) || positionOf(a) - positionOf(b));
+  }
+
+  find(runId: string): QueuedRun | undefined {
+    const entry = this.#entries.get(runId);
+    const reason = entry?.group === undefined ? entry?.hold : this.#reasonOf(entry, entry.group);
+    if (entry === undefined || reason === undefined) return undefined;
+    const { account, dueAt: since, jobId, spec } = entry.run;
+    const { nodes, role } = spec.run;
+    const needs = {
+      ...buildTaskSize((name) => spec.run[name]),
+      count: nodes ?? entry.ready,
+      isGang: nodes !== undefined,
+    };
+    const position = this.#positionsIn(role).get(entry);
+    return { runId, jobId, role, position, account, priority: priorityOf(spec.run), needs, since, reason };
   }
 
   describeRejections(runId: string): string | undefined {
-    const entry = this.#ready.get(runId);
-    return entry && describeOfferRejections(entry.rejects ?? [], entry.run.spec.run);
+    const entry = this.#entries.get(runId);
+    return entry && describeOfferRejections(entry.group?.rejections ?? [], entry.run.spec.run);
   }
 
-  *demands(demandOf: (run: Run, limit: number) => PlacementDemand): Iterable<PlacementDemand> {
-    let left = MAX_TASKS;
-    for (const { run } of [...this.#ready.values()].sort((a, b) => a.run.dueAt - b.run.dueAt)) {
-      const demand = demandOf(run, left);
-      yield demand;
-      left -= demand.waiting.length;
-      if (left <= 0) return;
-    }
+  #positionsIn(role: string): ReadonlyMap<OrderedRun, number> {
+    const known = this.#positions.get(role);
+    if (known !== undefined) return known;
+    const positions = new Map<OrderedRun, number>();
+    visitInOrder(this.#queueOf(role), (current) => {
+      positions.set(current, positions.size + 1);
+      return 'launch-last';
+    });
+    this.#positions.set(role, positions);
+    return positions;
   }
+
+  #reasonOf(entry: Entry, group: Group): WaitReason {
+    const { capacity, claims } = this.#deps.host;
+    const { id, spec } = entry.run;
+    const { agents, largest, suitable } = capacity.of(group.profile);
+    if (capacity.agents.length > 0 && agents < (spec.run.nodes ?? 1))
+      return { type: 'too-large', agents, suitable, largest };
+    return (
+      claims.reasonOf({ id, key: group.key, role: spec.run.role, nodes: spec.run.nodes }) ??
+      this.#findAhead(entry, group) ?? { type: 'offers', message: this.describeRejections(id) }
+    );
+  }
+
+  /** Names the first work of the role that could ever fit, if it precedes the run. */
+  #findAhead(entry: Entry, { priority, profile }: Group): WaitReason | undefined {
+    const { capacity, claims } = this.#deps.host;
+    const first = claims.firstOf(profile.role);
+    if (first === undefined || first.priority < priority) return undefined;
+    const behind = { type: 'behind', ahead: first.id } as const;
+    if (first.priority > priority) return { ...behind, because: 'priority' };
+    if (first.isApp === true) return { ...behind, because: 'app' };
+    const other = this.#entries.get(first.id);
+    if (other?.group === undefined) return undefined;
+    const difference = this.#usage.of(entry.run, capacity.total) - this.#usage.of(other.run, capacity.total);
+    if (difference > 0) return { ...behind, because: 'usage' };
+    return difference === 0 && isOlder(other, entry) ? { ...behind, because: 'age' } : undefined;
+  }
+}
+
+function createGroup(run: Run): Group {
+  const { constraints, nodes } = run.spec.run;
+  const profile = resourceProfileOf(appSpecOf(run.spec));
+  const priority = priorityOf(run.spec.run);
+  const counted = hasCountedConstraints(constraints) && [run.jobId, constraints];
+  const needsKey = JSON.stringify([nodes, maxRuntimeOf(run)?.seconds, counted]) + profile.key;
+  return { key: JSON.stringify([priority, run.account]) + needsKey, needsKey, profile, priority, runs: [] };
+}
+
+/** Returns the index of `entry` in a group, by binary search. */
+function countOlder(runs: readonly OrderedRun[], entry: OrderedRun): number {
+  let [low, high] = [0, runs.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (isOlder(runs[middle] ?? entry, entry)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
+/**
+ * Returns how long a task of the run may hold its resources. The scheduler's own timeout expires first, because it
+ * allows a grace period. Downloads do not count against `timeout`, so the agent must not enforce a limit on such a run.
+ */
+function maxRuntimeOf({ spec }: Run): SchedulingTraits['maxRuntime'] {
+  const { container, fetch, timeoutSeconds } = spec.run;
+  if (timeoutSeconds === undefined) return undefined;
+  const seconds = Math.ceil(timeoutSeconds + (effectiveKillGraceSeconds(spec.run) ?? 0) + RUNTIME_MARGIN_SECONDS);
+  const mayDownload = fetch.length > 0 || container?.docker !== undefined;
+  return { seconds, isEnforced: !mayDownload && seconds <= MAX_ENFORCED_SECONDS };
 }

@@ -18,9 +18,14 @@ import type { ConstraintValues } from './spread.js';
 import { buildTaskOrTaskGroup } from './task/task-group.js';
 import type { TaskBuildInput } from './task/task-info.js';
 
+interface TaskToPlace extends Pick<PendingApp, 'demand' | 'next'> {
+  /** Returns additional environment variables, which may depend on the assigned ports. */
+  readonly envOf?: (place: InstancePlacement) => Readonly<Record<string, string>>;
+}
+
 /** Places the app's next waiting instance on the offer. The caller must have checked that it fits. */
 export function placeOnOffer(
-  { demand, next }: Pick<PendingApp, 'demand' | 'next'>,
+  { demand, envOf, next }: TaskToPlace,
   offer: OpenOffer,
   values: ConstraintValues,
   input: PlacementInput,
@@ -54,7 +59,7 @@ export function placeOnOffer(
   const { instanceId, taskId } = waiting;
   const buildInput = {
     demand,
-    waiting,
+    waiting: envOf === undefined ? waiting : { ...waiting, extraEnv: { ...waiting.extraEnv, ...envOf(place) } },
     place,
     hasEngine,
     lacksDockerSemantics,

@@ -4,9 +4,11 @@
  * offer or a launch limit was reached.
  */
 
+import { mayBackfill } from '../../offers/claims/backfill.js';
 import type { UnusedOffer } from '../core/view.js';
 import { CountedConstraints, constraintFieldsOf, hasCountedConstraints } from './counted-constraints.js';
 import { constraintValuesOf } from './field-value.js';
+import { placeGang } from './gang-placement.js';
 import { placeOnOffer } from './launch.js';
 import { markOfferUsed, type OpenOffer, openOffer } from './open-offer.js';
 import { PendingApp } from './pending-app.js';
@@ -35,6 +37,7 @@ const OFFERS_PER_SLICE = 500;
 export function* matchOffersInTimeSlices(input: PlacementInput): Generator<undefined, PlacementResult, undefined> {
   const pass = new Pass(input);
   yield* pass.open();
+  yield* pass.placeGangs();
   while (yield* pass.round());
   return yield* pass.result();
 }
@@ -46,6 +49,9 @@ class Pass {
   readonly #queues = new PriorityQueue<ProfileQueue>();
   readonly #placed: PlacedTask[] = [];
   readonly #counters = new Map<string, CountedConstraints>();
+  readonly #gangs = new PriorityQueue<PendingApp>();
+  /** The demands that each role's claim serves, in order. */
+  readonly #claimants = new Map<string, PendingApp[]>();
   #residents: ResidentPlacement | undefined;
   /** The outcome for each demand with pinned tasks, with the demand's id. */
   readonly #pinned: (PinnedPlacementResult & { readonly id: string })[] = [];
@@ -73,10 +79,8 @@ class Pass {
     }
     yield* this.#placeResidents();
     yield* this.#placePinned();
-    this.#open = [
-      ...this.#offers.filter(({ isLastChoice }) => !isLastChoice),
-      ...this.#offers.filter(({ isLastChoice }) => isLastChoice),
-    ];
+    const cost = ({ claimMark, isLastChoice }: OpenOffer) => (claimMark === 'backfill' ? 2 : Number(isLastChoice));
+    this.#open = this.#offers.toSorted((a, b) => cost(a) - cost(b));
     const known = new SpreadCandidates(this.#input, this.#offers);
     const queues = new Map<string, ProfileQueue>();
     for (const demand of demands) {
@@ -116,10 +120,20 @@ class Pass {
   #enter(demand: PlacementDemand, queues: Map<string, ProfileQueue>, known: SpreadCandidates): void {
     const profile = resourceProfileOf(demand.spec);
     const pendingApp = new PendingApp(demand, this.#countersOf(demand, known));
+    this.#pendingApps.push(pendingApp);
+    const { traits } = demand;
+    if (traits !== undefined && traits.claimKey === this.#input.claims?.get(profile.role)?.key) {
+      const claimants = this.#claimants.get(profile.role) ?? [];
+      claimants.push(pendingApp);
+      this.#claimants.set(profile.role, claimants);
+    }
+    if (traits?.gangId !== undefined) {
+      if (this.#input.allowsGangs === true) this.#gangs.add(pendingApp);
+      return;
+    }
     const profileQueue = queues.get(profile.key) ?? new ProfileQueue(profile);
     queues.set(profile.key, profileQueue);
     profileQueue.apps.add(pendingApp);
-    this.#pendingApps.push(pendingApp);
     this.#left += pendingApp.left;
     this.#waitingApps++;
   }
@@ -143,6 +157,46 @@ class Pass {
 
   get #isOver(): boolean {
     return this.#left === 0 || this.#launching >= this.#input.maxLaunching;
+  }
+
+  /** Places each gang after the work that precedes it. A gang may exceed the launch limit, because it cannot be split. */
+  *placeGangs(): Generator<undefined, void, undefined> {
+    const offers = this.#open;
+    for (let gang = this.#gangs.first; gang !== undefined; gang = this.#gangs.first) {
+      while (this.#queues.first?.apps.first?.isBefore(gang) === true && (yield* this.round()));
+      this.#open = offers;
+      this.#gangs.removeFirst();
+      if (this.#launching < this.#input.maxLaunching) yield* this.#placeGang(gang);
+      yield;
+    }
+  }
+
+  *#placeGang(gang: PendingApp): Generator<undefined, void, undefined> {
+    const offers = this.#open
+      .filter((offer) => this.#allows(gang, offer))
+      .sort((a, b) => Number(b.claimMark === 'ready') - Number(a.claimMark === 'ready'));
+    for (const member of yield* placeGang(gang.demand, offers, this.#input)) {
+      this.#placed.push(member);
+      gang.place(member.place.values);
+      this.#launching++;
+    }
+  }
+
+  #allows(gang: PendingApp, offer: OpenOffer): boolean {
+    return !this.#delaysClaim(gang, offer) && gang.allows(constraintValuesOf(offer.agentProperties, gang.fields));
+  }
+
+  /** Whether a launch would take what a claim waits for. Work that precedes the claimant in the order may do that. */
+  #delaysClaim(pendingApp: PendingApp, { claimMark, role }: OpenOffer): boolean {
+    const { at, claims } = this.#input;
+    const claim = claims?.get(role);
+    if (claim === undefined) return false;
+    const { positions, traits } = pendingApp.demand;
+    if (claimMark === undefined && !(claim.blocksRuns && positions !== undefined)) return false;
+    const claimant = this.#claimants.get(role)?.find(({ left }) => left > 0);
+    if (claimant?.isBefore(pendingApp) !== true) return false;
+    const maxRuntimeMs = traits?.maxRuntime && traits.maxRuntime.seconds * 1000;
+    return claimMark !== 'backfill' || !mayBackfill(at, maxRuntimeMs, claim.expectedAt);
   }
 
   /** Runs one round over all open offers. Returns whether another round may place more. */
@@ -189,6 +243,7 @@ class Pass {
       const profileQueue = this.#queues.first;
       const pendingApp = profileQueue?.apps.first;
       if (profileQueue === undefined || pendingApp === undefined) return undefined;
+      if (this.#gangs.first?.isBefore(pendingApp) === true) return undefined;
       if (!fitsOffer(profileQueue.profile, offer, this.#input.region)) this.#queues.setFirstAside();
       else if (this.#suits(pendingApp, offer)) return profileQueue;
       else {
@@ -201,8 +256,9 @@ class Pass {
     }
   }
 
-  #suits(pendingApp: PendingApp, { agentId, agentProperties }: OpenOffer): boolean {
-    if (pendingApp.demand.avoidedAgents?.has(agentId) === true) return false;
+  #suits(pendingApp: PendingApp, offer: OpenOffer): boolean {
+    const { agentId, agentProperties } = offer;
+    if (pendingApp.demand.avoidedAgents?.has(agentId) === true || this.#delaysClaim(pendingApp, offer)) return false;
     if (this.#waitingApps > 1 && pendingApp.launching >= this.#input.maxLaunching / 2) {
       this.#hasHeldBack = true;
       return false;

@@ -1,9 +1,10 @@
 /** An offer during a placement pass: its remaining resources and its agent's properties. */
 
 import { type AcceptedReservationKinds, RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
+import { CLAIM_OFFER_ATTRIBUTE } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { SchedulerAgent } from '../core/protocol.js';
-import { type AgentProperties, agentPropertiesOf } from './field-value.js';
+import { type AgentProperties, agentConstraintValue, agentPropertiesOf } from './field-value.js';
 import { OfferDisks } from './offer-disks.js';
 import type { PlacementInput } from './placement.js';
 import { isReservedForInstance } from './reserved-resources.js';
@@ -25,6 +26,8 @@ export interface OpenOffer {
    */
   readonly isLastChoice: boolean;
   readonly hasGpus: boolean;
+  /** `ready` or `backfill` if the offer contains resources that are held for the role's claim. */
+  readonly claimMark: string | undefined;
   /** True if the agent has Docker Engine in addition to the built-in containerizer. */
   readonly hasEngine: boolean;
   readonly lacksDockerSemantics: boolean;
@@ -48,7 +51,10 @@ type Content = Pick<OpenOffer, 'disks' | 'hasGpus' | 'kinds' | 'remaining' | 'ag
 /** Cache of parsed offers, for those held across passes. An entry is dropped when resources are taken from it. */
 const contents = new WeakMap<mesos.Offer, Content>();
 
-export function openOffer(offer: mesos.Offer, { agents, at, isPortCoolingDown }: PlacementInput): OpenOffer {
+export function openOffer(
+  offer: mesos.Offer,
+  { agents, at, isPortCoolingDown }: Omit<PlacementInput, 'demands'>,
+): OpenOffer {
   const agentId = offer.agent_id.value;
   const agent = agents.get(agentId);
   const content = contents.get(offer) ?? readOffer(offer);
@@ -60,6 +66,7 @@ export function openOffer(offer: mesos.Offer, { agents, at, isPortCoolingDown }:
     agentId,
     role: offer.allocation_info?.role ?? '*',
     ...content,
+    claimMark: agentConstraintValue(content.agentProperties, CLAIM_OFFER_ATTRIBUTE),
     hasEngine: agent?.hasEngine === true,
     lacksDockerSemantics: agent?.lacksDockerSemantics === true,
     lacksSecretSupport: agent === undefined || agent.lacksSecretSupport === true,

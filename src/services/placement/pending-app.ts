@@ -1,4 +1,6 @@
 /** Tracks one app's waiting instances during a placement pass. */
+
+import { PRIORITY } from '../../wire/claims.js';
 import { type CountedConstraints, constraintFieldsOf } from './counted-constraints.js';
 import type { PlacementDemand, WaitingTask } from './placement.js';
 import type { ConstraintValues } from './spread.js';
@@ -9,6 +11,9 @@ export class PendingApp {
   readonly fields: readonly string[];
   readonly #waiting: readonly WaitingTask[];
   readonly #counted: CountedConstraints | undefined;
+  readonly #priority: number;
+  /** The position of a run's next task. It is -1 for apps, which precede runs. */
+  #position = -1;
   #next = 0;
   #placed: number;
   #since = 0;
@@ -24,6 +29,7 @@ export class PendingApp {
       : waiting;
     this.#placed = placed.length;
     this.#counted = counted;
+    this.#priority = demand.traits?.priority ?? PRIORITY.default;
     this.#rank();
   }
 
@@ -62,15 +68,18 @@ export class PendingApp {
 
   #rank(): void {
     const { isReplacement = false, since = 0 } = this.next ?? {};
+    this.#position = this.demand.positions?.[this.#next] ?? this.#position;
     this.#since = since;
     this.#isReplacement = isReplacement;
   }
 
   /**
-   * Placement priority: replacements of lost instances, then fewest placed instances, then longest wait. Both apps must
-   * have a waiting task.
+   * Placement order: higher priority, then apps, then runs by position. Among apps: replacements of lost instances, then
+   * fewest placed instances, then longest wait. Both must have a waiting task.
    */
   isBefore(other: PendingApp): boolean {
+    if (this.#priority !== other.#priority) return this.#priority > other.#priority;
+    if (this.#position !== other.#position) return this.#position < other.#position;
     if (this.#isReplacement !== other.#isReplacement) return this.#isReplacement;
     if (this.#placed !== other.#placed) return this.#placed < other.#placed;
     if (this.#since !== other.#since) return this.#since < other.#since;

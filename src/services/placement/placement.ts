@@ -38,6 +38,32 @@ export interface PlacementDemand {
   readonly spreadOver?: readonly ConstraintValues[] | undefined;
   /** Number of this demand's instances that are launching (between ACCEPT and TASK_RUNNING). */
   readonly launching: number;
+  readonly traits?: SchedulingTraits | undefined;
+  /** Job runs only: the position of each waiting task among the runs of its role. A gang has one position. */
+  readonly positions?: readonly number[] | undefined;
+}
+
+/** What the order within a role, claims and preemption need to know about a demand. */
+export interface SchedulingTraits {
+  readonly priority: number;
+  /** Equal for the demands that one claim serves. */
+  readonly claimKey: string;
+  readonly isLongRunning?: boolean | undefined;
+  readonly isPreemptible?: boolean | undefined;
+  /** Set if the waiting tasks are a gang, in the order of their ranks. It is unique for each attempt. */
+  readonly gangId?: string | undefined;
+  /** How long a task may hold its resources, and whether its agent kills it then. */
+  readonly maxRuntime?: { readonly seconds: number; readonly isEnforced: boolean } | undefined;
+}
+
+/** The scheduler's claim in one role. */
+export interface RoleClaim {
+  /** The `claimKey` of the demands that it serves. */
+  readonly key: string;
+  /** When it is expected to be ready, in Unix ms. */
+  readonly expectedAt: number | undefined;
+  /** True if it waits for the role's use to drop below a limit, so that no run behind it may start. */
+  readonly blocksRuns: boolean;
 }
 
 export interface WaitingTask {
@@ -75,6 +101,10 @@ export interface PlacementInput {
   readonly maxLaunching: number;
   /** The identity for new reservations. Required if any demand needs new persistent volumes. */
   readonly reserver?: ReservingFramework | undefined;
+  /** The claims by role. */
+  readonly claims?: ReadonlyMap<string, RoleClaim> | undefined;
+  /** Gangs start only under a leader that accepts claims. */
+  readonly allowsGangs?: boolean | undefined;
 }
 
 export interface PlacedTask {

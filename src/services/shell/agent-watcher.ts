@@ -141,6 +141,7 @@ export class AgentWatcher {
       id: agent_id.value,
       host: hostname ?? ip,
       ip: isIpAddress(ip) ? unmapIpv4(ip) : undefined,
+      total: totalOf(agent),
       isDraining: UNSCHEDULABLE_STATES.has(state),
       isAway: AWAY.has(state) || undefined,
       isRecovered: state === 'RECOVERED' || undefined,
@@ -170,6 +171,12 @@ export class AgentWatcher {
     }
     return undefined;
   }
+}
+
+function totalOf({ revocable, total }: extension.Agent): SchedulerAgent['total'] {
+  if (total === undefined) return undefined;
+  const amountOf = (name: keyof extension.Amounts) => (total[name] ?? 0) - (revocable?.[name] ?? 0);
+  return { cpus: amountOf('cpus'), mem: amountOf('mem_mb'), disk: amountOf('disk_mb'), gpus: amountOf('gpus') };
 }
 
 /** Returns the start of each machine's next maintenance window, ignoring windows that have ended. */

@@ -18,6 +18,7 @@ import type { ServicesView } from '../core/view.js';
 import type { JobsView } from '../jobs/protocol.js';
 import { RecordCodec } from '../store/record-codec.js';
 import { AgentWatcher } from './agent-watcher.js';
+import { type ClaimEffect, sendClaim } from './claim-call.js';
 import { EventLoop, type ShellEffect } from './event-loop.js';
 import { FeatureGate } from './feature-gate.js';
 import { FrameworkConnection } from './framework.js';
@@ -98,6 +99,10 @@ export async function runSchedulingTerm(
   });
   const agents = new AgentWatcher({ operator, logger, signal, post });
   const startSecretWatch = () => void watchSecrets({ operator, clock, logger, signal, post });
+  const claim = async (effect: ClaimEffect) => {
+    const result = await sendClaim(effect, { operator, frameworkId: machine.view.framework.id ?? '', epoch, signal });
+    post({ kind: 'claim-result', role: effect.role, result });
+  };
   const prober = new Prober({
     clock,
     logger,
@@ -122,7 +127,7 @@ export async function runSchedulingTerm(
     records,
     writer,
     answer: (effect) => dispatcher.answer(effect),
-    perform: (effect) => performOne(effect, { dispatcher, framework, logger, prober, scopes, startSecretWatch }),
+    perform: (effect) => performOne(effect, { claim, dispatcher, framework, logger, prober, scopes, startSecretWatch }),
     onFatal: fail,
   });
   try {
@@ -155,6 +160,7 @@ export async function runSchedulingTerm(
 }
 
 interface Parts {
+  readonly claim: (effect: ClaimEffect) => Promise<void>;
   readonly dispatcher: RequestDispatcher;
   readonly framework: FrameworkConnection;
   readonly logger: Logger;
@@ -165,11 +171,14 @@ interface Parts {
 
 function performOne(
   effect: ShellEffect,
-  { dispatcher, framework, logger, prober, scopes, startSecretWatch }: Parts,
+  { claim, dispatcher, framework, logger, prober, scopes, startSecretWatch }: Parts,
 ): void {
   switch (effect.kind) {
     case 'publish':
       dispatcher.publish(effect.event);
+      return;
+    case 'claim':
+      void claim(effect);
       return;
     case 'probe':
       prober.watch(effect.target);

@@ -18,13 +18,14 @@ import {
   FRAMEWORK_KEY,
   instancePageKey,
   recordStoreKey,
+  USAGE_KEY,
 } from './record-keys.js';
 import { fromStoredRuns, type StoredRuns, toStoredRuns } from './stored-runs.js';
 import { type KeyChanges, type KeyValueEntry, LargeValueSplitter } from './value-parts.js';
 
 export type RecordChange = Extract<ServicesEffect, { readonly type: 'persist' }>;
 
-type KeyedRecord = Exclude<StoredRecord, { readonly kind: 'framework' | 'instance' }>;
+type KeyedRecord = Exclude<StoredRecord, { readonly kind: 'framework' | 'usage' | 'instance' }>;
 type Originals = Deployment['original'];
 type DeploymentHead = Omit<Deployment, 'original'>;
 
@@ -139,6 +140,12 @@ export class RecordCodec {
     switch (record.kind) {
       case 'framework':
         out.set(FRAMEWORK_KEY, encodeValue(record));
+        return;
+      case 'usage':
+        out.set(
+          USAGE_KEY,
+          encodeWhatFits(record.accounts, (accounts) => ({ ...record, accounts })),
+        );
         return;
       case 'app':
       case 'group':

@@ -10,6 +10,8 @@ export const FRAMEWORK_KEY = 'framework';
 export const STAGED_VALUE_PREFIX = 'part/-1/';
 export const STAGED_DELETIONS_PREFIX = 'part/-2/';
 export const RECEIPT_PREFIX = 'part/-3/';
+/** The usage of accounts. It is a record, but an earlier release may delete it like the keys above. */
+export const USAGE_KEY = 'part/-4/usage';
 /** Prefix of file contents, followed by their SHA-256. It is not under `part/`, so that no earlier release deletes them. */
 export const FILE_CONTENT_PREFIX = 'file/';
 /** Maximum size of an id within a key. Keys are limited to 512 bytes, including prefix and suffix. */
@@ -34,9 +36,9 @@ export function valueChunkKey(number: number, at: number): string {
   return `part/${number}/${at}`;
 }
 
-/** Returns the number in a `part/` key, or undefined for any other key. */
+/** Returns the number in a `part/` key, or undefined for the key of a record. */
 export function parsePartKeyNumber(key: string): number | undefined {
-  return key.startsWith('part/') ? Number(key.split('/')[1]) : undefined;
+  return key.startsWith('part/') && key !== USAGE_KEY ? Number(key.split('/')[1]) : undefined;
 }
 
 /**

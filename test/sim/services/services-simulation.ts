@@ -18,7 +18,7 @@ import { storedRecordIdOf } from '../../../src/services/core/state/record-name.j
 import type { JobChange, JobChangeResult } from '../../../src/services/jobs/protocol.js';
 import { FakeCluster } from './cluster.js';
 import { FakeSecrets } from './fake-secrets.js';
-import { simpleMatch } from './simple-match.js';
+import { measureNothing, simpleMatch } from './simple-match.js';
 
 const START_UNIX_MS = Date.UTC(2026, 0, 1);
 /** The maximum number of steps without time advancing. A core that needs more is in a livelock. */
@@ -170,6 +170,7 @@ export class ServicesSimulation {
       random: seededRandom(this.#options.seed ?? 1),
       uuid: () => `${++this.#uuids}`,
       match: simpleMatch,
+      measureOffers: measureNothing,
       assignServicePorts: (spec) => spec,
       jobs: this.#options.jobs?.(),
       ...this.#options.core,
@@ -260,7 +261,7 @@ export class ServicesSimulation {
 }
 
 function keyOf(record: StoredRecord): string {
-  if (record.kind === 'framework') return 'framework';
+  if (record.kind === 'framework' || record.kind === 'usage') return record.kind;
   return `${record.kind} ${record.kind === 'instance' ? record.instance.id : storedRecordIdOf(record).id}`;
 }
 

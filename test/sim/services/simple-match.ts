@@ -2,8 +2,15 @@
  * A simple placement that puts each task on the offer with the most free CPUs, to test the core in isolation from real
  * placement.
  */
+
+import type { OffersByRole } from '../../../src/services/placement/capacity.js';
 import type { PlacedTask, PlacementInput, PlacementResult } from '../../../src/services/placement/placement.js';
 import type { PodSpec } from '../../../src/services/spec/pods/pod-spec.js';
+
+/** Passes every run to placement, because the offers of `FakeCluster` have neither a role nor memory. */
+export function measureNothing(): OffersByRole {
+  return () => ({ hasHeld: false, countFitting: () => Number.POSITIVE_INFINITY });
+}
 
 export function* simpleMatch({
   offers,

@@ -188,6 +188,7 @@ test('the metrics name the apps and jobs with problems, but only those that the 
   const jobs = {
     jobs: new Map([['report', jobOf(true)]]),
     runsOf: () => runsOf(['missed'], 0),
+    queue: { list: () => [], find: () => undefined },
     membersOf: () => [],
     activeMembersOf: () => new Map(),
   };

@@ -1,10 +1,13 @@
 /** Builds the input of a placement pass from the instances that are waiting for offers. */
 
+import { assertPresent } from '../../../base/assert.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
+import { priorityOf } from '../../spec/priority.js';
+import type { ClaimCandidate } from '../job-hooks.js';
 import { type Instance, type InstancePlacement, taskIdOf } from '../model.js';
 import { requestedSecretVersions } from '../secrets/pinned-versions.js';
 import type { AppEntry } from '../state/app-entry.js';
@@ -38,6 +41,7 @@ export function buildAppPlacementDemands(
       spec,
       version,
       secretVersions,
+      traits: { priority: priorityOf(appEntry.app.spec), claimKey: claimKeyOf(spec, version), isLongRunning: true },
       ...(appEntry.slots === undefined
         ? {
             waiting: waitingOf(byStatus.waiting, limit),
@@ -52,6 +56,57 @@ export function buildAppPlacementDemands(
     };
   });
   return hasPersistentVolumes(appEntry.app.spec) ? withOneVolumeCreator(demands) : demands;
+}
+
+function claimKeyOf({ id }: AppSpec, version: string): string {
+  return `${id} ${version}`;
+}
+
+/** Returns the waiting configurations in the order of placement. Instances that are bound to one agent do not claim. */
+export function listAppClaimCandidates(
+  state: ServicesState,
+  appIds: Iterable<string>,
+  monotonicMs: number,
+): readonly ClaimCandidate[] {
+  const candidates = [...appIds].flatMap((id) => {
+    const appEntry = state.appEntry(id);
+    if (appEntry === undefined || appEntry.slots !== undefined) return [];
+    return wantedOf(state, appEntry, monotonicMs).flatMap((wanted) => claimCandidateOf(state, appEntry, wanted) ?? []);
+  });
+  return candidates.sort(
+    (a, b) =>
+      b.priority - a.priority ||
+      Number(b.isReplacement) - Number(a.isReplacement) ||
+      a.live - b.live ||
+      a.since - b.since,
+  );
+}
+
+function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, version }: Wanted) {
+  const byStatus = appEntry.instanceIndex.of(version);
+  const buildDemand = () => {
+    const options = { state, monotonicMs: state.monotonicMs, limit: 1, offers: [], spreadOver: undefined };
+    const demand = buildAppPlacementDemands(appEntry, options).find((one) => one.version === version);
+    return assertPresent(demand, 'a waiting configuration must have a demand');
+  };
+  const withoutVolumes = hasPersistentVolumes(spec) ? buildDemand().waiting : undefined;
+  const [first] = withoutVolumes ?? waitingOf(byStatus.waiting, 1);
+  if (first === undefined) return undefined;
+  const { isReplacement, since } = first;
+  const live = PLACED.reduce((sum, status) => sum + byStatus[status].size, 0);
+  const describe = () => ({ demand: buildDemand(), waiting: withoutVolumes?.length ?? byStatus.waiting.size, live });
+  const priority = priorityOf(appEntry.app.spec);
+  return {
+    id: spec.id,
+    key: claimKeyOf(spec, version),
+    spec,
+    priority,
+    since,
+    isApp: true,
+    isReplacement,
+    live,
+    describe,
+  };
 }
 
 /** Returns the waiting tasks of an `instances: all` app for the agents that have made an offer, by agent id. */

@@ -7,6 +7,7 @@
 
 import { groupBy } from '../../../base/group-by.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
+import { measureOffers } from '../../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, PlacementResult } from '../../placement/placement.js';
 import { resourceProfileOf } from '../../placement/resource-profile.js';
 import type { OfferHandler, ServicesContext } from '../context.js';
@@ -14,6 +15,7 @@ import { appIdFromInstanceId, parseTaskId } from '../instances/instance-id.js';
 import { markInstancePlaced } from '../instances/instances.js';
 import { taskIdOf } from '../model.js';
 import { recordReservation } from '../volumes/reservations.js';
+import { ClaimManager } from './claim-manager.js';
 import { buildAppOfferDemand, buildAppPlacementDemands } from './demand.js';
 import { type OfferDemand, RoleDemandTracker } from './role-demand.js';
 import { SpreadWaits } from './spread-waits.js';
@@ -65,6 +67,7 @@ interface Pass {
 }
 
 export class OfferManager implements OfferHandler {
+  readonly claims = new ClaimManager();
   /** Outstanding offers by id, in order of arrival. */
   readonly #held = new Map<string, HeldOffer>();
   /** Ids of held offers that have not been matched against the current demand. */
@@ -98,6 +101,7 @@ export class OfferManager implements OfferHandler {
     this.#held.clear();
     this.#fresh.clear();
     this.#demand.restart();
+    this.claims.restart();
   }
 
   /**
@@ -125,10 +129,10 @@ export class OfferManager implements OfferHandler {
   }
 
   jobsChanged(context: ServicesContext): void {
-    const demands = context.options.jobs?.demands(context.now) ?? [];
-    const roles = new Set(demands.map(({ spec }) => spec.role));
-    this.#runSpreads.retain(context, demands);
-    this.#changed(JOBS, { roles: [...roles], key: String(++this.#demandSequence) });
+    const queue = context.options.jobs?.queue;
+    if (queue === undefined) return;
+    this.#runSpreads.retain(context, (id) => queue.isReady(id));
+    this.#changed(JOBS, { roles: queue.roles, key: String(queue.demandVersion) });
   }
 
   /** Requests offers for the roles of reservations that must be freed, resized or located. */
@@ -137,18 +141,20 @@ export class OfferManager implements OfferHandler {
   }
 
   #changed(requester: string, roleDemand: OfferDemand): void {
+    if (!this.#demand.isEmpty || roleDemand.roles.length > 0) this.claims.requestReview();
     if (this.#demand.setDemand(requester, roleDemand)) this.#hasNewDemand = true;
   }
 
   /** Runs one slice of a placement pass. Returns whether more work remains. */
   run(context: ServicesContext): boolean {
     if (!context.state.framework.isConnected) return false;
+    this.claims.run(context, this.#demand.waiting);
     this.#updateThrottle(countLaunching(context));
     if (this.#hasNewDemand) this.#fresh = new Set(this.#held.keys());
     this.#hasNewDemand = false;
     if (this.#pass === undefined && this.#demand.isEmpty) this.#spareOrDecline(context, [...this.#held.keys()]);
     else if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) this.#compare(context);
-    if (this.#pass !== undefined || (this.#fresh.size > 0 && !this.#isFull)) return true;
+    if (this.#pass !== undefined || this.#hasNewDemand || (this.#fresh.size > 0 && !this.#isFull)) return true;
     this.#declineOld(context);
     if (this.#isFull) return false;
     this.#demand.reviveAndSuppress(context, context.state.roles);
@@ -181,28 +187,37 @@ export class OfferManager implements OfferHandler {
     const { state, options, now, portCooldown } = context;
     const offers = Array.from(this.#fresh).flatMap((id) => this.#held.get(id)?.offer ?? []);
     this.#fresh = new Set();
-    const demands = this.#demands(context, offers);
-    for (const { spec } of demands)
-      if (resourceProfileOf(spec).needsSecretSupport || spec.scope !== undefined)
-        this.#rolesNeedingCapabilities.add(spec.role);
-    const work = options.match({
+    const claims = this.claims.forPlacement();
+    const input = {
       offers,
-      demands,
+      claims,
+      allowsGangs: this.claims.isSupported,
       agents: state.agents,
       random: options.random,
       at: now.unixMs,
-      isPortCoolingDown: (agentId, port) => portCooldown.has(agentId, port),
+      isPortCoolingDown: (agentId: string, port: number) => portCooldown.has(agentId, port),
       launching: countLaunching(context),
       maxLaunching: MAX_CONCURRENT_LAUNCHES,
       region: state.region,
       reserver: { frameworkId: state.framework.id ?? '', principal: state.principal },
-    });
+    };
+    const runs = options.jobs?.queue.demands((options.measureOffers ?? measureOffers)(input), claims) ?? [];
+    const demands = this.#demands(context, offers, runs);
+    for (const { spec } of demands)
+      if (resourceProfileOf(spec).needsSecretSupport || spec.scope !== undefined)
+        this.#rolesNeedingCapabilities.add(spec.role);
+    const work = options.match({ ...input, demands });
     const offeredRoles = new Set(offers.map(({ allocation_info }) => allocation_info?.role ?? '*'));
     return { work, demands, compared: offers.length, offeredRoles };
   }
 
   #finish(context: ServicesContext, pass: Pass, result: PlacementResult): void {
-    pass.accepting = [...groupBy(result.placed, ({ offerId }) => offerId)];
+    const placedIds = new Set(result.placed.map(({ demandId }) => demandId));
+    const placedDemands = pass.demands.filter(({ id }) => placedIds.has(id));
+    for (const demand of placedDemands) this.claims.launched(context, demand);
+    const byOffer = groupBy(result.placed, ({ offerId }) => offerId);
+    this.#acceptGangs(context, placedDemands, byOffer);
+    pass.accepting = [...byOffer];
     pass.isHeldBack = new Set(result.placed.map(({ offerId }) => offerId)).size + result.unused.length < pass.compared;
     if (result.placed.length === 0) this.#decline(context, result.unused);
     else {
@@ -220,6 +235,31 @@ export class OfferManager implements OfferHandler {
   }
 
   /**
+   * Accepts all offers with gang members in this step, so that they are stored in one write, and removes them from
+   * `byOffer`. A gang that has lost an offer or a member during the pass is left out as a whole.
+   */
+  #acceptGangs(
+    context: ServicesContext,
+    demands: readonly PlacementDemand[],
+    byOffer: Map<string, readonly PlacedTask[]>,
+  ): void {
+    const sizes = new Map(
+      demands.filter(({ traits }) => traits?.gangId !== undefined).map(({ id, waiting }) => [id, waiting.length]),
+    );
+    const offers = [...byOffer].filter(([, tasks]) => tasks.some(({ demandId }) => sizes.has(demandId)));
+    for (const [offerId] of offers) byOffer.delete(offerId);
+    const tasks = offers.flatMap(([offerId, placed]) => this.#launchable(context, offerId, placed));
+    const byDemand = groupBy(tasks, ({ demandId }) => demandId);
+    const whole = tasks.filter(({ demandId }) => (byDemand.get(demandId)?.length ?? 0) >= (sizes.get(demandId) ?? 0));
+    if (whole.length < tasks.length) this.reconsiderOffers();
+    this.#accept(context, whole);
+  }
+
+  #launchable(context: ServicesContext, offerId: string, placed: readonly PlacedTask[]): readonly PlacedTask[] {
+    return this.#held.has(offerId) ? fitIntoAccept(placed.filter((task) => isStillWanted(context, task))) : [];
+  }
+
+  /**
    * Accepts the next batch of offers. Skips offers that were rescinded and tasks that were cancelled during the pass.
    */
   #acceptSome(context: ServicesContext, pass: Pass, accepting: NonNullable<Pass['accepting']>): void {
@@ -227,8 +267,7 @@ export class OfferManager implements OfferHandler {
     let offers = 0;
     for (const [offerId, placed] of accepting) {
       if (tasks >= TASKS_PER_STEP) break;
-      const wanted = this.#held.has(offerId) ? placed.filter((task) => isStillWanted(context, task)) : [];
-      if (wanted.length > 0) this.#accept(context, offerId, fitIntoAccept(wanted));
+      this.#accept(context, this.#launchable(context, offerId, placed));
       tasks += placed.length;
       offers++;
     }
@@ -238,7 +277,11 @@ export class OfferManager implements OfferHandler {
     if (pass.isHeldBack === true) this.#throttledAt = countLaunching(context);
   }
 
-  #demands({ state, options, now }: ServicesContext, offers: readonly mesos.Offer[]): readonly PlacementDemand[] {
+  #demands(
+    { state, now }: ServicesContext,
+    offers: readonly mesos.Offer[],
+    runs: readonly PlacementDemand[],
+  ): readonly PlacementDemand[] {
     const demands: PlacementDemand[] = [];
     const limit = Math.max(MIN_INSTANCES_PER_APP, Math.ceil((2 * MAX_CONCURRENT_LAUNCHES) / this.#demand.count));
     const wanted = { state, monotonicMs: now.monotonicMs, limit, offers };
@@ -247,16 +290,15 @@ export class OfferManager implements OfferHandler {
       const spreadOver = this.#appSpreads.candidatesOf(requester);
       if (appEntry !== undefined) demands.push(...buildAppPlacementDemands(appEntry, { ...wanted, spreadOver }));
     }
-    for (const demand of options.jobs?.demands(now) ?? []) {
+    for (const demand of runs) {
       const spreadOver = this.#runSpreads.candidatesOf(demand.id);
       demands.push(spreadOver === undefined ? demand : { ...demand, spreadOver });
     }
     return demands;
   }
 
-  #accept(context: ServicesContext, offerId: string, tasks: readonly PlacedTask[]): void {
+  #accept(context: ServicesContext, tasks: readonly PlacedTask[]): void {
     const { state, options, outbox } = context;
-    this.#held.delete(offerId);
     const ofJobs: PlacedTask[] = [];
     for (const placed of tasks) {
       const appEntry = state.appEntry(appIdFromInstanceId(placed.instanceId));
@@ -267,8 +309,11 @@ export class OfferManager implements OfferHandler {
         recordReservation(context, instance, placed.place);
     }
     if (ofJobs.length > 0) options.jobs?.placed(ofJobs, context.jobsHost);
-    const taskIds = tasks.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
-    outbox.push({ type: 'afterPersist', kind: 'accept', offerIds: [offerId], operations: launchesOf(tasks), taskIds });
+    for (const [offerId, own] of groupBy(tasks, (task) => task.offerId)) {
+      this.#held.delete(offerId);
+      const taskIds = own.flatMap(({ group, task }) => group?.task_group.tasks ?? [task]).map((it) => it.task_id.value);
+      outbox.push({ type: 'afterPersist', kind: 'accept', offerIds: [offerId], operations: launchesOf(own), taskIds });
+    }
   }
 
   /**
@@ -358,7 +403,7 @@ function countOffers(
     if (slots !== undefined)
       for (const { offer, reason } of counts.lastUnused) slots.rejections.set(offer.agent_id.value, reason);
   }
-  options.jobs?.rejected(rejects);
+  options.jobs?.queue.rejected(rejects);
 }
 
 /**

@@ -51,10 +51,8 @@ export class SpreadWaits {
     this.#narrowed.delete(id);
   }
 
-  /** Resets every demand except the given ones. */
-  retain(context: ServicesContext, demands: readonly { readonly id: string }[]): void {
-    if (this.#open.size + this.#narrowed.size === 0) return;
-    const waiting = new Set(demands.map(({ id }) => id));
-    for (const id of [...this.#open.keys(), ...this.#narrowed.keys()]) if (!waiting.has(id)) this.reset(context, id);
+  /** Resets every demand that no longer waits. */
+  retain(context: ServicesContext, isWaiting: (id: string) => boolean): void {
+    for (const id of [...this.#open.keys(), ...this.#narrowed.keys()]) if (!isWaiting(id)) this.reset(context, id);
   }
 }

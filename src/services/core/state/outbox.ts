@@ -36,7 +36,7 @@ export class Outbox {
 }
 
 function keyOf(record: StoredRecord): string {
-  if (record.kind === 'framework') return record.kind;
+  if (record.kind === 'framework' || record.kind === 'usage') return record.kind;
   if (record.kind === 'instance') return keyOfName({ kind: record.kind, id: record.instance.id });
   return keyOfName(storedRecordIdOf(record));
 }

@@ -2,8 +2,8 @@
 import { outcomePageId } from '../../jobs/outcome-pages.js';
 import type { StoredRecord, StoredRecordId } from '../protocol.js';
 
-/** Every record kind except the singleton framework record and instances, which are stored in pages. */
-type NamedRecord = Exclude<StoredRecord, { readonly kind: 'framework' | 'instance' }>;
+/** Every record kind except the singleton framework and usage records and instances, which are stored in pages. */
+type NamedRecord = Exclude<StoredRecord, { readonly kind: 'framework' | 'usage' | 'instance' }>;
 
 export function storedRecordIdOf(record: NamedRecord): Exclude<StoredRecordId, { readonly kind: 'instance' }> {
   switch (record.kind) {

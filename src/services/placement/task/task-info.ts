@@ -9,6 +9,7 @@ import type { AppSpec } from '../../spec/app-spec.js';
 import { effectiveKillGraceSeconds, isOnHostNetwork } from '../../spec/app-traits.js';
 import type { AgentDockerSupport } from '../docker-requirements.js';
 import type { PlacementDemand, WaitingTask } from '../placement.js';
+import { withClaimLabels } from './claim-labels.js';
 import { buildMesosCheckInfo, buildMesosHealthCheck } from './task-checks.js';
 import { buildContainerInfo, toMesosLabels } from './task-container.js';
 import { buildTaskEnvironment } from './task-environment.js';
@@ -17,7 +18,7 @@ import { resolveTaskPorts, type TaskPort } from './task-ports.js';
 import { buildFileModeLabels, withSecretsAndFiles } from './task-secrets.js';
 
 export interface TaskBuildInput extends AgentDockerSupport {
-  readonly demand: Pick<PlacementDemand, 'spec' | 'version' | 'enforcesRole' | 'secretVersions'>;
+  readonly demand: Pick<PlacementDemand, 'spec' | 'version' | 'enforcesRole' | 'secretVersions' | 'traits'>;
   readonly waiting: Pick<WaitingTask, 'taskId' | 'extraEnv' | 'extraLabels'>;
   readonly place: Pick<InstancePlacement, 'agentId' | 'host' | 'ports'>;
   readonly resources: mesos.Resource[];
@@ -30,7 +31,7 @@ const COMMAND_EXECUTOR = '//cmd';
 
 export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
   const { demand, place, random, resources, waiting } = order;
-  const { enforcesRole, secretVersions, spec, version } = demand;
+  const { enforcesRole, secretVersions, spec, traits, version } = demand;
   const { extraEnv, taskId } = waiting;
   const ports = resolveTaskPorts(spec, place.ports, random);
   const environment = buildTaskEnvironment({
@@ -65,7 +66,7 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
     if (container !== undefined) info.container = container;
   } else info.executor = executorOf(spec, taskId, command, container);
   const labels = [
-    ...(toMesosLabels(spec.labels).labels ?? []),
+    ...withClaimLabels(toMesosLabels(spec.labels).labels ?? [], traits),
     ...image.labels,
     ...buildFileModeLabels(spec.files),
     ...(spec.scope === undefined ? [] : [{ key: TASK_SCOPE_LABEL, value: spec.scope }]),
@@ -77,6 +78,8 @@ export function buildTaskInfo(order: TaskBuildInput): mesos.TaskInfo {
   const graceSeconds = effectiveKillGraceSeconds(spec);
   if (graceSeconds !== undefined)
     info.kill_policy = { grace_period: { nanoseconds: Math.round(graceSeconds * NS_PER_S) } };
+  if (traits?.maxRuntime?.isEnforced === true)
+    info.max_completion_time = { nanoseconds: traits.maxRuntime.seconds * NS_PER_S };
   if (spec.resourceLimits !== undefined) info.limits = limitsOf(spec.resourceLimits);
   return info;
 }

@@ -46,6 +46,7 @@ export class FakeServices implements ActiveScheduler {
   readonly jobs = {
     jobs: new Map<string, Job>(),
     runsOf: (id: string): readonly Run[] => this.runs.get(id) ?? [],
+    queue: { list: () => [], find: () => undefined },
     membersOf: () => [],
     activeMembersOf: () => new Map<number, Run>(),
   };

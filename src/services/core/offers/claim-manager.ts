@@ -1,0 +1,258 @@
+/**
+ * Keeps one claim in each role, for the first work in the role's order that could ever fit.
+ *
+ * Invariants: a role has at most one call in flight, so its calls arrive in order. Every call is built from the current
+ * queue, so a repetition never claims for work that has started. Nothing is stored.
+ */
+import { groupBy } from '../../../base/group-by.js';
+import { CLAIM_LIMITS } from '../../../wire/claims.js';
+import type * as claims from '../../../wire/gen/mesoctl-claims.js';
+import type { WaitReason } from '../../jobs/queue-view.js';
+import type { PlacementDemand, RoleClaim } from '../../placement/placement.js';
+import { resourceProfileOf } from '../../placement/resource-profile.js';
+import type { ClaimHandler, ServicesContext } from '../context.js';
+import type { ClaimCandidate, ClaimsView } from '../job-hooks.js';
+import type { ClaimRequest, ClaimResult } from '../protocol.js';
+import { buildClaimRequest, claimStateOf, toUnixMs, waitReasonOf } from './claim-request.js';
+import { listAppClaimCandidates } from './demand.js';
+
+/** How long work other than a gang waits before it claims. */
+const CLAIM_AFTER_MS = 5_000;
+const REPEAT_MS = 5_000;
+/** A new or larger claim is repeated early, because the leader preempts only for what two calls have claimed. */
+const CONFIRM_MS = 1_000;
+/** Minimum interval between two reviews of the queues. */
+const REVIEW_MS = 250;
+/** How long work whose claim cannot be served is skipped. The longer time applies if a retry would undo progress. */
+const SKIP_MS = { min: 30_000, max: 600_000 };
+/** How long the runs behind a claim are held back so that the role's use drops below its limit. */
+const MAX_BLOCK_MS = 3_600_000;
+/** A claim gives up agents whose free resources it has not used for this long. */
+const UNUSED_MS = 15_000;
+
+interface Claim {
+  candidate: ClaimCandidate;
+  /** The count of the last call; 0 before the first. */
+  count: number;
+  maxCount: number;
+  repeatAt: number;
+  /** When the claim was created or last led to a launch, in monotonic ms. */
+  progressAt: number;
+  /** Agents that placement rejects for a reason that a claim cannot express, such as the type of a disk. */
+  readonly unusableAgents: Set<string>;
+  readySince?: number | undefined;
+  status?: claims.ClaimStatus | undefined;
+  error?: string | undefined;
+}
+
+interface Skipped {
+  readonly at: number;
+  readonly status: claims.ClaimStatus | undefined;
+}
+
+export class ClaimManager implements ClaimHandler {
+  /** This map and the next two are keyed by role. */
+  readonly #claims = new Map<string, Claim>();
+  /** The claim of the call in flight, or undefined for a release. */
+  readonly #inFlight = new Map<string, Claim | undefined>();
+  readonly #first = new Map<string, ClaimCandidate>();
+  /** Work whose claim cannot be served, by candidate key. */
+  readonly #skipped = new Map<string, Skipped>();
+  /** The leader's response if it has no claims. */
+  #unsupported: string | undefined;
+  #reviewAt = Number.POSITIVE_INFINITY;
+  #notBefore = 0;
+  /** True once the current leader has accepted a claim. */
+  isSupported = false;
+
+  /** Discards all claims, as the leader does when the framework disconnects. */
+  restart(): void {
+    this.#claims.clear();
+    this.#skipped.clear();
+    this.#unsupported = undefined;
+    this.isSupported = false;
+    this.requestReview();
+  }
+
+  requestReview(monotonicMs = 0): void {
+    this.#reviewAt = Math.min(this.#reviewAt, monotonicMs);
+  }
+
+  forPlacement(): ReadonlyMap<string, RoleClaim> {
+    return new Map(Array.from(this.#claims, ([role, claim]) => [role, roleClaimOf(claim)]));
+  }
+
+  launched({ now }: ServicesContext, { spec, traits }: PlacementDemand): void {
+    const claim = this.#claims.get(spec.role);
+    if (claim === undefined || claim.candidate.key !== traits?.claimKey) return;
+    claim.progressAt = now.monotonicMs;
+    claim.readySince = undefined;
+    // The release travels on another connection. It must not overtake the ACCEPTs, or a rescind could split the gang.
+    if (traits.gangId !== undefined) this.#notBefore = now.monotonicMs + REVIEW_MS;
+  }
+
+  firstOf(role: string): ClaimCandidate | undefined {
+    return this.#first.get(role);
+  }
+
+  reasonOf({ id, key, nodes, role }: Parameters<ClaimsView['reasonOf']>[0]): WaitReason | undefined {
+    if (this.#unsupported !== undefined && nodes !== undefined)
+      return { type: 'no-claims', message: this.#unsupported };
+    const claim = this.#claims.get(role);
+    const own = claim?.candidate.id === id ? claim : undefined;
+    if (own?.error !== undefined) return { type: 'claim', state: 'pending', message: own.error, held: 0, awaited: [] };
+    const status = this.#skipped.get(key)?.status ?? own?.status;
+    return status && waitReasonOf(status);
+  }
+
+  /** Creates, repeats and releases claims if that is due. `appIds` are the apps that wait for offers. */
+  run(context: ServicesContext, appIds: Iterable<string>): void {
+    const { now, state } = context;
+    if (this.#reviewAt === Number.POSITIVE_INFINITY || !state.hasAgentList) return;
+    if (Math.max(this.#reviewAt, this.#notBefore) <= now.monotonicMs) this.#review(context, appIds);
+    if (this.#reviewAt < Number.POSITIVE_INFINITY) context.stepAt(Math.max(this.#reviewAt, this.#notBefore));
+  }
+
+  #review(context: ServicesContext, appIds: Iterable<string>): void {
+    const { now, options, state } = context;
+    this.#reviewAt = Number.POSITIVE_INFINITY;
+    this.#first.clear();
+    for (const [key, { at }] of this.#skipped) if (now.monotonicMs - at > 2 * SKIP_MS.max) this.#skipped.delete(key);
+    const apps = groupBy(listAppClaimCandidates(state, appIds, now.monotonicMs), ({ spec }) => spec.role);
+    for (const role of new Set([...this.#claims.keys(), ...apps.keys(), ...(options.jobs?.queue.roles ?? [])])) {
+      this.#notBefore = now.monotonicMs + REVIEW_MS;
+      const find = (accepts: (candidate: ClaimCandidate) => boolean) => {
+        const app = apps.get(role)?.find(accepts);
+        const run = options.jobs?.queue.findClaimCandidate(role, accepts);
+        return (run?.priority ?? 0) > (app?.priority ?? 0) ? run : app;
+      };
+      const first = find((one) => this.#couldFit(context, one));
+      if (first !== undefined) this.#first.set(role, first);
+      if (this.#inFlight.has(role) || this.#unsupported !== undefined) continue;
+      // Work that has only just arrived usually starts without a claim, so it does not displace one.
+      const isDue = (one: ClaimCandidate) => this.#hasWaited(context, one) && this.#couldFit(context, one);
+      this.#claimFor(context, role, first === undefined || isDue(first) ? first : find(isDue));
+    }
+  }
+
+  #couldFit({ capacity, now }: ServicesContext, { key, nodes, spec }: ClaimCandidate): boolean {
+    if (nodes !== undefined && this.#unsupported !== undefined) return false;
+    if (capacity.of(resourceProfileOf(spec)).agents < (nodes ?? 1)) return false;
+    const skipped = this.#skipped.get(key);
+    if (skipped === undefined) return true;
+    const isCostly =
+      this.#claims.get(spec.role)?.status?.state === 'HOLDING' || skipped.status?.reason === 'QUOTA_LIMIT';
+    const retryAt = skipped.at + (isCostly ? SKIP_MS.max : SKIP_MS.min);
+    if (retryAt > now.monotonicMs) this.requestReview(retryAt);
+    return retryAt <= now.monotonicMs;
+  }
+
+  #hasWaited({ now }: ServicesContext, { key, nodes, since, spec }: ClaimCandidate): boolean {
+    if (nodes !== undefined || this.#claims.get(spec.role)?.candidate.key === key) return true;
+    const leftMs = since + CLAIM_AFTER_MS - now.unixMs;
+    // More than the whole time is left only if the clock went backwards.
+    if (leftMs <= 0 || leftMs > CLAIM_AFTER_MS) return true;
+    this.requestReview(now.monotonicMs + leftMs);
+    return false;
+  }
+
+  #claimFor(context: ServicesContext, role: string, candidate: ClaimCandidate | undefined): void {
+    const { monotonicMs, unixMs } = context.now;
+    const known = this.#claims.get(role);
+    // A gang uses up its claim, so the next one needs a new claim even if it has the same size.
+    const isGangOver = known?.candidate.nodes !== undefined && known.candidate.id !== candidate?.id;
+    if (candidate === undefined || isGangOver) {
+      if (known !== undefined) this.#send(context, role);
+      return;
+    }
+    const claim = known?.candidate.key === candidate.key ? known : createClaim(candidate, monotonicMs);
+    claim.candidate = candidate;
+    const request = buildClaimRequest(candidate, { ...claim, capacity: context.capacity, unixMs });
+    if (request === undefined) this.#skip(context, candidate, undefined);
+    else if (request.count >= claim.count && monotonicMs < claim.repeatAt) this.requestReview(claim.repeatAt);
+    else {
+      const isConfirmed =
+        request.count <= claim.count && claim.repeatAt > 0 && monotonicMs - claim.progressAt >= CONFIRM_MS;
+      claim.repeatAt = monotonicMs + (isConfirmed ? REPEAT_MS : CONFIRM_MS);
+      claim.count = request.count;
+      this.#send(context, role, claim, request);
+    }
+  }
+
+  /** Sends a claim or, without one, releases the role's claim. */
+  #send(context: ServicesContext, role: string, claim?: Claim, request?: ClaimRequest): void {
+    const before = this.#claims.get(role);
+    if (claim === undefined) this.#claims.delete(role);
+    else this.#claims.set(role, claim);
+    if (before !== undefined && before !== claim) context.offerManager.reconsiderOffers([role]);
+    this.#inFlight.set(role, claim);
+    context.outbox.push({ type: 'afterPersist', kind: 'claim', role, request });
+  }
+
+  #skip({ now }: ServicesContext, { key }: ClaimCandidate, status: claims.ClaimStatus | undefined): void {
+    this.#skipped.set(key, { at: now.monotonicMs, status });
+    this.requestReview();
+  }
+
+  handleResult(context: ServicesContext, role: string, result: ClaimResult): void {
+    const claim = this.#inFlight.get(role);
+    this.#inFlight.delete(role);
+    this.requestReview();
+    if (claim === undefined || claim !== this.#claims.get(role)) return;
+    if (result.type === 'status') this.#handleStatus(context, claim, result.status);
+    else if (result.type === 'failed') claim.error = result.message;
+    else if (result.type === 'unsupported') {
+      this.#unsupported = result.message;
+      this.#claims.clear();
+      context.outbox.log('info', 'the leading master accepts no claims; gangs cannot start', {
+        reason: result.message,
+      });
+    }
+  }
+
+  #handleStatus(context: ServicesContext, claim: Claim, status: claims.ClaimStatus): void {
+    const { now, offerManager } = context;
+    const before = roleClaimOf(claim);
+    claim.status = status;
+    claim.error = undefined;
+    const after = roleClaimOf(claim);
+    if (!this.isSupported) offerManager.reconsiderOffers();
+    else if ((after.expectedAt ?? 0) > (before.expectedAt ?? 0) || after.blocksRuns !== before.blocksRuns)
+      offerManager.reconsiderOffers([claim.candidate.spec.role]);
+    this.isSupported = true;
+    const state = claimStateOf(status);
+    if (state === 'pending') claim.repeatAt = Math.min(claim.repeatAt, now.monotonicMs + CONFIRM_MS);
+    else this.#skipped.delete(claim.candidate.key);
+    if (state === 'no-agents') this.#handleRefusal(context, claim, status);
+    claim.readySince = status.state === 'READY' ? (claim.readySince ?? now.monotonicMs) : undefined;
+    if (claim.readySince === undefined || now.monotonicMs - claim.readySince < UNUSED_MS) return;
+    for (const { agent_id } of status.agents ?? []) claim.unusableAgents.add(agent_id.value);
+    claim.readySince = undefined;
+  }
+
+  /** Claims fewer pieces, keeps waiting, or lets the next work in the order claim. */
+  #handleRefusal(context: ServicesContext, claim: Claim, status: claims.ClaimStatus): void {
+    const { candidate, count, progressAt } = claim;
+    // The first response cannot reflect preemption.
+    const waitedMs = context.now.monotonicMs - progressAt;
+    if (waitedMs < CONFIRM_MS) return;
+    if (candidate.nodes === undefined && count > 1) {
+      claim.maxCount = Math.floor(count / 2);
+      return;
+    }
+    const mayDropBelowLimit = waitedMs < MAX_BLOCK_MS && context.options.jobs?.queue.hasLiveTasks(candidate.spec.role);
+    if (status.reason === 'AGENTS_CLAIMED' || (status.reason === 'QUOTA_LIMIT' && mayDropBelowLimit === true)) return;
+    this.#skip(context, candidate, status);
+  }
+}
+
+function createClaim(candidate: ClaimCandidate, progressAt: number): Claim {
+  return { candidate, count: 0, maxCount: CLAIM_LIMITS.pieces, repeatAt: 0, progressAt, unusableAgents: new Set() };
+}
+
+function roleClaimOf({ candidate, status }: Claim): RoleClaim {
+  // Separate pieces start one by one, so backfill must not delay the earliest.
+  const times = candidate.nodes === undefined ? (status?.agents ?? []).flatMap((it) => it.expected_at ?? []) : [];
+  const expectedAt = status?.expected_at === undefined ? undefined : Math.min(status.expected_at, ...times);
+  return { key: candidate.key, expectedAt: toUnixMs(expectedAt), blocksRuns: status?.reason === 'QUOTA_LIMIT' };
+}

@@ -1,0 +1,140 @@
+/** Translates waiting work into a claim, and the leader's response into a reason for waiting. Pure. */
+import { CLAIM_LIMITS } from '../../../wire/claims.js';
+import type * as claims from '../../../wire/gen/mesoctl-claims.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type * as scheduler from '../../../wire/gen/scheduler.js';
+import type { ClaimProgress, WaitReason } from '../../jobs/queue-view.js';
+import { type ClusterCapacity, SCALAR_NAMES } from '../../placement/capacity.js';
+import { CountedConstraints, constraintFieldsOf } from '../../placement/counted-constraints.js';
+import { agentConstraintValue, constraintValuesOf } from '../../placement/field-value.js';
+import { isAgentOnlyConstraint } from '../../placement/fixed-constraints.js';
+import { chooseGangAgents, withLeaderPort } from '../../placement/gang-placement.js';
+import type { PlacementDemand } from '../../placement/placement.js';
+import { type ResourceProfile, resourceProfileOf } from '../../placement/resource-profile.js';
+import type { Constraint } from '../../spec/common-spec.js';
+import type { ClaimCandidate } from '../job-hooks.js';
+import type { ClaimRequest, SchedulerAgent } from '../protocol.js';
+
+const MILLI = 1000;
+const PSEUDOATTRIBUTES = new Map<string, scheduler.AttributeConstraint_Selector_PseudoattributeType>([
+  ['hostname', 'HOSTNAME'],
+  ['@hostname', 'HOSTNAME'],
+  ['@region', 'REGION'],
+  ['@zone', 'ZONE'],
+]);
+
+interface ClaimOptions {
+  readonly capacity: ClusterCapacity;
+  readonly unixMs: number;
+  readonly maxCount: number;
+  readonly unusableAgents: ReadonlySet<string>;
+}
+
+/** Builds the claim of a candidate. Returns undefined if its constraints leave too few agents. */
+export function buildClaimRequest(candidate: ClaimCandidate, options: ClaimOptions): ClaimRequest | undefined {
+  const { id, nodes, priority, spec } = candidate;
+  const { capacity, maxCount, unixMs, unusableAgents } = options;
+  const { demand, live, waiting } = candidate.describe();
+  const profile = resourceProfileOf(nodes === undefined ? spec : withLeaderPort(spec));
+  const counted = spec.constraints.filter((constraint) => !isAgentOnlyConstraint(constraint));
+  // A claim cannot express that one piece restricts the agents of the next, as it does with UNIQUE on a rack.
+  const isCoupled = counted.some(
+    ([field, operator]) => PSEUDOATTRIBUTES.get(field) !== 'HOSTNAME' || operator === 'CLUSTER',
+  );
+  const usable = capacity.usableAgents(profile, unixMs).filter((agent) => !unusableAgents.has(agent.id));
+  const agents =
+    nodes !== undefined && isCoupled
+      ? chooseGangAgents(
+          demand,
+          usable.filter(({ isAway }) => isAway !== true),
+          (agent) => agent,
+        )
+      : allowedAgents(demand, usable);
+  if (agents.length < (nodes ?? 1)) return undefined;
+  const onePerAgent = nodes !== undefined || counted.length > 0 || profile.namedPorts.length > 0;
+  const slots = onePerAgent ? agents.length : Math.max(1, capacity.of(profile).tasks - live);
+  return {
+    name: id.slice(0, CLAIM_LIMITS.nameChars),
+    priority,
+    resources: pieceOf(profile),
+    count: nodes ?? (isCoupled ? 1 : Math.min(waiting, slots, maxCount)),
+    together: nodes !== undefined,
+    one_per_agent: onePerAgent,
+    ...restrictTo(new Set(agents), capacity.agents, profile.fixed),
+  };
+}
+
+function allowedAgents(demand: PlacementDemand, agents: readonly SchedulerAgent[]): readonly SchedulerAgent[] {
+  const { avoidedAgents, departing, placed, spec, waiting } = demand;
+  const total = Math.max(spec.instances, placed.length + waiting.length);
+  const counted = new CountedConstraints(spec.constraints, { placed, departing, total, candidates: () => [] });
+  const fields = constraintFieldsOf(spec.constraints);
+  return agents.filter(
+    (agent) => avoidedAgents?.has(agent.id) !== true && counted.allow(constraintValuesOf(agent, fields)),
+  );
+}
+
+function pieceOf({ amounts, anyPorts, namedPorts, volumes }: ResourceProfile): mesos.Resource[] {
+  const scalar = (name: string, value: number): mesos.Resource[] =>
+    value > 0 ? [{ name, type: 'SCALAR', scalar: { value } }] : [];
+  const volumeMb = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size : 0), 0);
+  const range = namedPorts.map((port) => ({ begin: port, end: port }));
+  return [
+    ...SCALAR_NAMES.flatMap((name) => scalar(name, amounts[name] / MILLI + (name === 'disk' ? volumeMb : 0))),
+    ...(range.length === 0
+      ? scalar('ports', anyPorts)
+      : [{ name: 'ports', type: 'RANGES', ranges: { range } } as const]),
+  ];
+}
+
+/**
+ * Restricts a claim to the `allowed` agents. Only equality with a name means the same in an offer constraint: patterns
+ * and numbers are compared differently. The agents that fail any other condition are listed.
+ */
+function restrictTo(
+  allowed: ReadonlySet<SchedulerAgent>,
+  all: readonly SchedulerAgent[],
+  fixed: readonly Constraint[],
+): Pick<ClaimRequest, 'constraints' | 'excluded_agents'> {
+  const equalities = fixed.filter(([, operator, value = '']) => !operator.endsWith('LIKE') && /^[a-z]/i.test(value));
+  const attribute_constraints = equalities.map(([field, , value = '']) => ({
+    selector: PSEUDOATTRIBUTES.has(field)
+      ? { pseudoattribute_type: PSEUDOATTRIBUTES.get(field) }
+      : { attribute_name: field },
+    predicate: { text_equals: { value } },
+  }));
+  // An attribute that is not text satisfies every offer constraint.
+  const passes = (agent: SchedulerAgent, [field, , value]: Constraint) =>
+    agentConstraintValue(agent, field) === value ||
+    agent.attributes.some(({ name, type }) => name === field && type !== 'TEXT');
+  const excluded = all.filter((agent) => !allowed.has(agent) && equalities.every((one) => passes(agent, one)));
+  return {
+    constraints: equalities.length === 0 ? undefined : { groups: [{ attribute_constraints }] },
+    excluded_agents: excluded.slice(0, CLAIM_LIMITS.excludedAgents).map(({ id }) => ({ value: id })),
+  };
+}
+
+export function waitReasonOf(status: claims.ClaimStatus): WaitReason {
+  const { agents = [], expected_at, message, reason } = status;
+  if (reason === 'QUOTA_LIMIT' || reason === 'EXCEEDS_LIMIT')
+    return { type: 'limit', isPermanent: reason === 'EXCEEDS_LIMIT', message };
+  const awaited = agents
+    .filter(({ shortfall = [] }) => shortfall.length > 0)
+    .map((agent) => ({
+      host: agent.hostname ?? agent.agent_id.value,
+      taskIds: (agent.tasks ?? []).map(({ task_id }) => task_id.value),
+      expectedAt: toUnixMs(agent.expected_at),
+    }));
+  const held = agents.length - awaited.length;
+  return { type: 'claim', state: claimStateOf(status), message, held, awaited, expectedAt: toUnixMs(expected_at) };
+}
+
+export function claimStateOf({ reason, state }: claims.ClaimStatus): ClaimProgress['state'] {
+  if (state === 'HOLDING' || state === 'READY') return 'holding';
+  if (reason === 'ABOVE_FAIR_SHARE') return 'over-share';
+  return reason === 'PENDING' || reason === 'INACTIVE' ? 'pending' : 'no-agents';
+}
+
+export function toUnixMs(seconds: number | undefined): number | undefined {
+  return seconds === undefined ? undefined : Math.round(seconds * 1000);
+}

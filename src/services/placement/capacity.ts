@@ -1,0 +1,119 @@
+/** Counts how many tasks of a resource profile fit the offers of a pass, or the agents if they were empty. */
+import { groupBy } from '../../base/group-by.js';
+import type { SchedulerAgent } from '../core/protocol.js';
+import type { TaskSize } from '../jobs/queue-view.js';
+import { isAgentLeaving, type OpenOffer, openOffer } from './open-offer.js';
+import type { PlacementInput } from './placement.js';
+import { agentSuitsProfile, fitsOffer, type ResourceProfile } from './resource-profile.js';
+
+export const SCALAR_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const;
+const MILLI = 1000;
+const MAX_CACHED_PROFILES = 20_000;
+
+export function buildTaskSize(amountOf: (name: keyof TaskSize) => number): TaskSize {
+  return { cpus: amountOf('cpus'), mem: amountOf('mem'), disk: amountOf('disk'), gpus: amountOf('gpus') };
+}
+
+/** What one role is offered in a pass. */
+export interface RoleOffers {
+  /** True if an offer contains resources that are held for the role's claim. */
+  readonly hasHeld: boolean;
+  /** Returns an upper limit for the number of tasks that fit, or for the number of gangs if `nodes` is set. */
+  countFitting(profile: ResourceProfile, nodes: number | undefined): number;
+}
+
+/** Returns undefined for a role without offers. */
+export type OffersByRole = (role: string) => RoleOffers | undefined;
+
+export function measureOffers(input: Omit<PlacementInput, 'demands'>): OffersByRole {
+  const byRole = groupBy(input.offers, ({ allocation_info }) => allocation_info?.role ?? '*');
+  return (role) => {
+    const offers = byRole.get(role)?.map((offer) => openOffer(offer, input));
+    return offers && measureRoleOffers(offers, input);
+  };
+}
+
+function measureRoleOffers(
+  offers: readonly OpenOffer[],
+  { maxLaunching, region }: Omit<PlacementInput, 'demands'>,
+): RoleOffers {
+  const largest = buildTaskSize((name) => offers.reduce((max, it) => Math.max(max, it.remaining.free()[name]), 0));
+  return {
+    hasHeld: offers.some(({ claimMark }) => claimMark !== undefined),
+    countFitting(profile, nodes = 1) {
+      if (countTasks(profile, largest) === 0) return 0;
+      let tasks = 0;
+      let fitting = 0;
+      for (const offer of offers) {
+        if (!fitsOffer(profile, offer, region)) continue;
+        tasks += countTasks(profile, offer.remaining.free(profile.accepted));
+        if (++fitting >= nodes && tasks >= maxLaunching) break;
+      }
+      return fitting < nodes ? 0 : Math.floor(tasks / nodes);
+    },
+  };
+}
+
+function countTasks({ amounts }: ResourceProfile, freeMilli: TaskSize): number {
+  let count = Number.MAX_SAFE_INTEGER;
+  for (const name of SCALAR_NAMES) if (amounts[name] > 0) count = Math.min(count, freeMilli[name] / amounts[name]);
+  return Math.floor(count);
+}
+
+/** What the cluster could run of one profile if it were empty. */
+interface ProfileCapacity {
+  /** The number of agents that meet the constraints, and their maximum of each resource. */
+  readonly suitable: number;
+  readonly largest: TaskSize;
+  /** The number of those agents that are large enough, and the tasks that they hold together. */
+  readonly agents: number;
+  readonly tasks: number;
+}
+
+/** A snapshot of the agents' sizes. Agents that are away or draining count, because they usually return. */
+export class ClusterCapacity {
+  readonly total: TaskSize;
+  readonly agents: readonly SchedulerAgent[];
+  readonly #region: string | undefined;
+  readonly #byProfile = new Map<string, ProfileCapacity>();
+
+  constructor(agents: Iterable<SchedulerAgent>, region: string | undefined) {
+    this.agents = [...agents].filter(({ total }) => total !== undefined);
+    this.total = buildTaskSize((name) => this.agents.reduce((sum, { total }) => sum + (total?.[name] ?? 0), 0));
+    this.#region = region;
+  }
+
+  of(profile: ResourceProfile): ProfileCapacity {
+    const known = this.#byProfile.get(profile.key);
+    if (known !== undefined) return known;
+    const suitable = this.agents.filter((agent) => this.#suits(profile, agent));
+    const counts = suitable.map((agent) => countOnAgent(profile, agent)).filter((count) => count > 0);
+    const capacity = {
+      suitable: suitable.length,
+      largest: buildTaskSize((name) => suitable.reduce((max, { total }) => Math.max(max, total?.[name] ?? 0), 0)),
+      agents: counts.length,
+      tasks: counts.reduce((sum, count) => sum + count, 0),
+    };
+    if (this.#byProfile.size >= MAX_CACHED_PROFILES) this.#byProfile.clear();
+    this.#byProfile.set(profile.key, capacity);
+    return capacity;
+  }
+
+  /** Returns the agents that would accept a task at the time `at` if they were empty. */
+  usableAgents(profile: ResourceProfile, at: number): readonly SchedulerAgent[] {
+    return this.agents.filter(
+      (agent) => !isAgentLeaving(agent, at) && this.#suits(profile, agent) && countOnAgent(profile, agent) > 0,
+    );
+  }
+
+  #suits(profile: ResourceProfile, agent: SchedulerAgent): boolean {
+    return (profile.mayWasteGpus || agent.total?.gpus === 0) && agentSuitsProfile(profile, agent, agent, this.#region);
+  }
+}
+
+function countOnAgent(profile: ResourceProfile, { total }: SchedulerAgent): number {
+  return countTasks(
+    profile,
+    buildTaskSize((name) => Math.round((total?.[name] ?? 0) * MILLI)),
+  );
+}

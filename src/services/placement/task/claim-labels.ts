@@ -1,0 +1,32 @@
+/** The task labels that the master reads when it holds resources or preempts tasks. They are in no definition. */
+import {
+  EXPECTED_SECONDS_LABEL,
+  GANG_LABEL,
+  LONG_RUNNING_LABEL,
+  PREEMPTIBLE_LABEL,
+  PRIORITY,
+  PRIORITY_LABEL,
+} from '../../../wire/claims.js';
+import type * as mesos from '../../../wire/gen/mesos.js';
+import type { SchedulingTraits } from '../placement.js';
+
+const VALUES = new Map<string, (traits: SchedulingTraits) => string | number | boolean | undefined>([
+  [PRIORITY_LABEL, ({ priority }) => priority !== PRIORITY.default && priority],
+  [PREEMPTIBLE_LABEL, ({ isPreemptible }) => isPreemptible],
+  [GANG_LABEL, ({ gangId }) => gangId],
+  [LONG_RUNNING_LABEL, ({ isLongRunning }) => isLongRunning],
+  [EXPECTED_SECONDS_LABEL, ({ maxRuntime }) => maxRuntime?.isEnforced === false && maxRuntime.seconds],
+]);
+
+/**
+ * Adds the labels for `traits` to those of a definition. A definition cannot set them itself: all accounts share this
+ * framework, so a task could join another account's gang.
+ */
+export function withClaimLabels(own: readonly mesos.Label[], traits: SchedulingTraits | undefined): mesos.Label[] {
+  const labels = own.filter(({ key }) => !VALUES.has(key));
+  for (const [key, read] of VALUES) {
+    const value = traits && read(traits);
+    if (value !== undefined && value !== false) labels.push({ key, value: String(value) });
+  }
+  return labels;
+}
