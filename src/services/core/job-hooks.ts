@@ -95,8 +95,10 @@ export interface ClaimCandidate {
   readonly isApp?: boolean | undefined;
   /** The size of a gang. */
   readonly nodes?: number | undefined;
-  /** Returns the details that are too expensive to compute for every candidate. The numbers count tasks. */
-  describe(): { readonly demand: PlacementDemand; readonly waiting: number; readonly live: number };
+  /** The number of its tasks that are placed. */
+  readonly live: number;
+  countWaiting(): number;
+  buildDemand(): PlacementDemand;
 }
 
 export interface ClaimsView {

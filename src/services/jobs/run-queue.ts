@@ -167,12 +167,17 @@ export class RunQueue implements QueueView, JobQueueHooks {
     let found: ClaimCandidate | undefined;
     visitInOrder(this.#queueOf(role), ({ run }, { key, priority, runs }) => {
       const { dueAt: since, id, spec } = run;
-      const describe = () => ({
-        demand: this.#demandOf(run, [0]),
-        waiting: runs.slice(0, MAX_TASKS_PER_PASS).reduce((sum, { ready }) => sum + ready, 0),
+      const candidate = {
+        id,
+        key,
+        priority,
+        since,
+        spec: appSpecOf(spec),
+        nodes: spec.run.nodes,
         live: this.#entries.get(id)?.live ?? 0,
-      });
-      const candidate = { id, key, priority, since, spec: appSpecOf(spec), nodes: spec.run.nodes, describe };
+        countWaiting: () => runs.slice(0, MAX_TASKS_PER_PASS).reduce((sum, { ready }) => sum + ready, 0),
+        buildDemand: () => this.#demandOf(run, [0]),
+      };
       if (!accepts(candidate)) return 'skip-group';
       found = candidate;
       return 'stop';
@@ -257,10 +262,9 @@ export class RunQueue implements QueueView, JobQueueHooks {
     const { agents, largest, suitable } = capacity.of(group.profile);
     if (capacity.agents.length > 0 && agents < (spec.run.nodes ?? 1))
       return { type: 'too-large', agents, suitable, largest };
-    return (
-      claims.reasonOf({ id, key: group.key, role: spec.run.role, nodes: spec.run.nodes }) ??
-      this.#findAhead(entry, group) ?? { type: 'offers', message: this.describeRejections(id) }
-    );
+    const claim = claims.reasonOf({ id, key: group.key, role: spec.run.role, nodes: spec.run.nodes });
+    if (claim !== undefined && claim.type !== 'claim') return claim;
+    return this.#findAhead(entry, group) ?? claim ?? { type: 'offers', message: this.describeRejections(id) };
   }
 
   /** Names the first work of the role that could ever fit, if it precedes the run. */

@@ -142,7 +142,9 @@ export class ClaimManager implements ClaimHandler {
     if (skipped === undefined) return true;
     const isCostly =
       this.#claims.get(spec.role)?.status?.state === 'HOLDING' || skipped.status?.reason === 'QUOTA_LIMIT';
-    const retryAt = skipped.at + (isCostly ? SKIP_MS.max : SKIP_MS.min);
+    // The time grows with the skipped work, whose retries would otherwise leave no turn for the work behind it.
+    const skipMs = Math.min(SKIP_MS.max, SKIP_MS.min + this.#skipped.size * REPEAT_MS);
+    const retryAt = skipped.at + (isCostly ? SKIP_MS.max : skipMs);
     if (retryAt > now.monotonicMs) this.requestReview(retryAt);
     return retryAt <= now.monotonicMs;
   }
@@ -167,16 +169,19 @@ export class ClaimManager implements ClaimHandler {
     }
     const claim = known?.candidate.key === candidate.key ? known : createClaim(candidate, monotonicMs);
     claim.candidate = candidate;
-    const request = buildClaimRequest(candidate, { ...claim, capacity: context.capacity, unixMs });
-    if (request === undefined) this.#skip(context, candidate, undefined);
-    else if (request.count >= claim.count && monotonicMs < claim.repeatAt) this.requestReview(claim.repeatAt);
-    else {
-      const isConfirmed =
-        request.count <= claim.count && claim.repeatAt > 0 && monotonicMs - claim.progressAt >= CONFIRM_MS;
-      claim.repeatAt = monotonicMs + (isConfirmed ? REPEAT_MS : CONFIRM_MS);
-      claim.count = request.count;
-      this.#send(context, role, claim, request);
+    if (monotonicMs < claim.repeatAt && claim.count <= Math.min(claim.maxCount, candidate.countWaiting())) {
+      this.requestReview(claim.repeatAt);
+      return;
     }
+    const request = buildClaimRequest(candidate, { ...claim, capacity: context.capacity, unixMs });
+    if (request === undefined) {
+      this.#skip(context, candidate, undefined);
+      return;
+    }
+    const isConfirmed = request.count <= claim.count && monotonicMs - claim.progressAt >= CONFIRM_MS;
+    claim.repeatAt = monotonicMs + (isConfirmed ? REPEAT_MS : CONFIRM_MS);
+    claim.count = request.count;
+    this.#send(context, role, claim, request);
   }
 
   /** Sends a claim or, without one, releases the role's claim. */

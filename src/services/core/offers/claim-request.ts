@@ -32,9 +32,9 @@ interface ClaimOptions {
 
 /** Builds the claim of a candidate. Returns undefined if its constraints leave too few agents. */
 export function buildClaimRequest(candidate: ClaimCandidate, options: ClaimOptions): ClaimRequest | undefined {
-  const { id, nodes, priority, spec } = candidate;
+  const { id, live, nodes, priority, spec } = candidate;
   const { capacity, maxCount, unixMs, unusableAgents } = options;
-  const { demand, live, waiting } = candidate.describe();
+  const demand = candidate.buildDemand();
   const profile = resourceProfileOf(nodes === undefined ? spec : withLeaderPort(spec));
   const counted = spec.constraints.filter((constraint) => !isAgentOnlyConstraint(constraint));
   // A claim cannot express that one piece restricts the agents of the next, as it does with UNIQUE on a rack.
@@ -57,7 +57,7 @@ export function buildClaimRequest(candidate: ClaimCandidate, options: ClaimOptio
     name: id.slice(0, CLAIM_LIMITS.nameChars),
     priority,
     resources: pieceOf(profile),
-    count: nodes ?? (isCoupled ? 1 : Math.min(waiting, slots, maxCount)),
+    count: nodes ?? (isCoupled ? 1 : Math.min(candidate.countWaiting(), slots, maxCount)),
     together: nodes !== undefined,
     one_per_agent: onePerAgent,
     ...restrictTo(new Set(agents), capacity.agents, profile.fixed),
@@ -66,6 +66,7 @@ export function buildClaimRequest(candidate: ClaimCandidate, options: ClaimOptio
 
 function allowedAgents(demand: PlacementDemand, agents: readonly SchedulerAgent[]): readonly SchedulerAgent[] {
   const { avoidedAgents, departing, placed, spec, waiting } = demand;
+  if (avoidedAgents === undefined && spec.constraints.every(isAgentOnlyConstraint)) return agents;
   const total = Math.max(spec.instances, placed.length + waiting.length);
   const counted = new CountedConstraints(spec.constraints, { placed, departing, total, candidates: () => [] });
   const fields = constraintFieldsOf(spec.constraints);

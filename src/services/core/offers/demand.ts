@@ -94,7 +94,6 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, vers
   if (first === undefined) return undefined;
   const { isReplacement, since } = first;
   const live = PLACED.reduce((sum, status) => sum + byStatus[status].size, 0);
-  const describe = () => ({ demand: buildDemand(), waiting: withoutVolumes?.length ?? byStatus.waiting.size, live });
   const priority = priorityOf(appEntry.app.spec);
   return {
     id: spec.id,
@@ -105,7 +104,8 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, vers
     isApp: true,
     isReplacement,
     live,
-    describe,
+    countWaiting: () => withoutVolumes?.length ?? byStatus.waiting.size,
+    buildDemand,
   };
 }
 

@@ -1,0 +1,284 @@
+/** The order within a role, gang placement, and the scheduler's side of claims. */
+import { describe, expect, it } from 'vitest';
+import type { UsageRecord } from '../../../src/services/jobs/protocol.js';
+import { RecordCodec } from '../../../src/services/store/record-codec.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { claimStatus, QueueSimulation } from './queue-simulation.js';
+
+const MINUTE_MS = 60_000;
+const PREEMPTED = { state: 'TASK_KILLED', reason: 'REASON_CONTAINER_PREEMPTED' } as const;
+
+function envOf(task: mesos.TaskInfo | undefined, name: string): string | undefined {
+  return task?.command?.environment?.variables?.find((variable) => variable.name === `MESOCTL_${name}`)?.value;
+}
+
+function labelsOf(task: mesos.TaskInfo | undefined): Record<string, string | undefined> {
+  return Object.fromEntries((task?.labels?.labels ?? []).map(({ key, value }) => [key, value]));
+}
+
+describe('the order within a role', () => {
+  it("starts Bob's 10 runs before the rest of Ann's 1,000, and priority 80 before both", () => {
+    const sim = new QueueSimulation([4]);
+    sim.submit('ann', {}, { account: 'ann', count: 1_000 });
+    sim.advance(5 * MINUTE_MS);
+    sim.submit('bob', {}, { account: 'bob', count: 10 });
+    expect(sim.reasonOf('ann')).toMatchObject({ type: 'behind', because: 'usage' });
+    expect(sim.world.core.jobs.queue.list('*')[10]).toMatchObject({ jobId: 'ann', position: 11, account: 'ann' });
+    expect(sim.end('ann')).toEqual(['bob', 'bob', 'bob', 'bob']);
+    sim.submit('urgent', { priority: 80 }, { account: 'ann' });
+    expect(sim.reasonOf('bob')).toMatchObject({ type: 'behind', because: 'priority' });
+    expect(sim.end('bob')).toEqual(['urgent', 'bob', 'bob', 'bob']);
+    expect(Math.max(...sim.passes.map(({ demands }) => demands.length))).toBeLessThan(10);
+  });
+
+  it('alternates between accounts within one pass, in proportion to their shares', () => {
+    const sim = new QueueSimulation([8]);
+    sim.submit('full', { cpus: 8 });
+    sim.submit('ann', { array: '1-100', cpus: 2 }, { account: 'ann' });
+    sim.submit('bob', {}, { account: 'bob', count: 10 });
+    expect(sim.end('full')).toEqual(['ann', 'bob', 'bob', 'ann', 'bob', 'bob']);
+  });
+
+  it('starts apps before runs of the same priority, and applies a changed priority to waiting runs', () => {
+    const sim = new QueueSimulation([5]);
+    sim.submit('full', { cpus: 5 });
+    sim.submit('spare', { preemptible: true });
+    sim.submit('old');
+    sim.submit('raised');
+    sim.deploy('/low', { priority: 20 });
+    sim.deploy('/web', {});
+    expect(sim.reasonOf('old')).toEqual({ type: 'behind', ahead: '/web', because: 'app' });
+    sim.world.answerTo({ type: 'set-priority', jobId: 'raised', priority: 60 });
+    expect(sim.end('full')).toEqual(['raised', 'web', 'old', 'low', 'spare']);
+  });
+
+  it('starts a run behind thousands of tasks that are too large, in another role or held back by a constraint', () => {
+    const sim = new QueueSimulation([4]);
+    sim.submit('large', { cpus: 5, array: '1-5000' }, { count: 3 });
+    sim.submit('other', { role: 'other', array: '1-5000' }, { count: 3 });
+    sim.submit('unique', { cpus: 0.01, array: '1-5000', constraints: [['hostname', 'UNIQUE']] }, { count: 3 });
+    sim.submit('small');
+    expect(sim.names).toEqual(['unique', 'small']);
+  });
+
+  it('stores usage, halves it in a day, and keeps it across a takeover', () => {
+    const sim = new QueueSimulation([2]);
+    const stored = () => (sim.world.stored.get('usage') as UsageRecord).accounts[0]?.usage;
+    sim.submit('ann', {}, { account: 'ann' });
+    sim.advance(10 * MINUTE_MS);
+    sim.end('ann');
+    expect(stored()).toBeCloseTo(5, 1);
+    sim.advance(24 * 60 * MINUTE_MS);
+    sim.world.restart();
+    sim.postAgents();
+    sim.submit('full', { cpus: 2 });
+    sim.submit('ann', { cpus: 2 }, { account: 'ann' });
+    sim.submit('bob', { cpus: 2 }, { account: 'bob' });
+    expect(sim.end('full')).toEqual(['bob']);
+    sim.advance(MINUTE_MS);
+    expect(stored()).toBeCloseTo(2.5, 1);
+  });
+
+  it('stores usage below part/, where an earlier release tolerates unknown keys', () => {
+    const record = { kind: 'usage', at: 1, accounts: [{ role: '*', account: 'ann', usage: 2 }] } as const;
+    const changes = new RecordCodec().encode([{ type: 'persist', kind: 'put', record }]);
+    expect([...changes.keys()]).toEqual([expect.stringMatching(/^part\/-\d+\//)]);
+    const entries = [...changes].flatMap(([key, value]) => (value ? [{ key, value }] : []));
+    expect(new RecordCodec().decode(entries).next().value).toEqual({ records: [record], leftovers: [] });
+  });
+});
+
+describe('gang placement', () => {
+  it('starts two gangs of 3 on 4 agents one after the other, with consistent ranks and hosts', () => {
+    const sim = new QueueSimulation([1, 1, 1, 1]);
+    sim.submit('train', { nodes: 3 }, { count: 2 });
+    expect(sim.calls[0]).toMatchObject({ count: 3, together: true, one_per_agent: true });
+    expect(sim.launched).toHaveLength(3);
+    expect(sim.end('train', 1)).toEqual([]);
+    expect(sim.calls.map((call) => call?.count).slice(0, 3)).toEqual([3, undefined, 3]);
+    sim.end('train');
+    // The leader offers all pieces again, regardless of filters.
+    sim.world.cluster.revive();
+    sim.advance(1_000);
+    for (const gang of [sim.launched.slice(0, 3), sim.launched.slice(3)]) {
+      const hosts = gang.map(({ agent_id }) => agent_id.value);
+      const port = gang[0]?.resources?.find(({ name }) => name === 'ports')?.ranges?.range?.[0]?.begin;
+      expect(new Set(hosts).size).toBe(3);
+      expect(gang.map((task) => ['RANK', 'SIZE', 'HOSTS', 'LEADER'].map((name) => envOf(task, name)))).toEqual(
+        ['0', '1', '2'].map((rank) => [rank, '3', hosts.join(), `${hosts[0]}:${port}`]),
+      );
+    }
+    expect(new Set(sim.launched.map((task) => labelsOf(task)['mesoctl.gang'])).size).toBe(2);
+  });
+
+  it('launches 1,000 members in one step, and none if an offer is rescinded during the pass', () => {
+    const sim = new QueueSimulation(Array.from({ length: 1_001 }, () => 1));
+    const { world } = sim;
+    const step = world.step.bind(world);
+    const counts = new Set<number>();
+    world.step = (events) => {
+      step(events);
+      counts.add(sim.launched.length);
+      if (sim.passes.at(-1)?.allowsGangs === true) world.cluster.loseAgent('a500', 'gone');
+    };
+    sim.submit('train', { nodes: 1_000 });
+    expect([...counts]).toEqual([0, 1_000]);
+    expect(world.cluster.tasks.size).toBe(1_000);
+  });
+
+  it('finds the rack that can hold a gang with a CLUSTER constraint', () => {
+    const sim = new QueueSimulation([2, 2, 1, 2]);
+    sim.submit('train', { nodes: 2, cpus: 2, constraints: [['rack', 'CLUSTER']] });
+    expect(sim.calls[0]?.excluded_agents).toEqual([{ value: 'a1' }, { value: 'a3' }]);
+    expect(sim.launched.map(({ agent_id }) => agent_id.value)).toEqual(['a2', 'a4']);
+  });
+
+  it('places a gang between the runs that precede and follow it', () => {
+    const sim = new QueueSimulation([2, 2]);
+    sim.submit('full', { cpus: 2 }, { count: 2 });
+    sim.submit('before');
+    sim.submit('train', { nodes: 2 });
+    sim.submit('after', {}, { count: 4 });
+    expect(sim.end('full').toSorted()).toEqual(['after', 'before', 'train', 'train']);
+  });
+});
+
+describe('claims', () => {
+  it('claims after 5 s, repeats, protects held resources, and releases after the launch', () => {
+    const sim = new QueueSimulation([2]);
+    sim.submit('busy', {}, { count: 2 });
+    sim.submit('whole', { cpus: 2 });
+    sim.submit('small');
+    sim.advance(4_000);
+    expect(sim.calls).toEqual([]);
+    sim.advance(12_000);
+    expect(sim.calls.map((call) => call?.resources?.[0]?.scalar?.value)).toEqual([2, 2, 2, 2]);
+    sim.marks.set('a1', 'backfill');
+    expect(sim.end('busy', 1)).toEqual([]);
+    sim.marks.set('a1', 'ready');
+    expect(sim.end('busy')).toEqual(['whole']);
+    expect(sim.end('whole')).toEqual(['small']);
+    expect(sim.calls.at(-1)).toBeUndefined();
+  });
+
+  it('backfills only the run whose timeout ends before the gang is expected', () => {
+    const sim = new QueueSimulation([4, 4]);
+    sim.submit('busy', { cpus: 4, timeoutSeconds: 3_600 });
+    const expected_at = sim.world.unixMs / 1000 + 3_600;
+    sim.respond = () => claimStatus({ state: 'HOLDING', expected_at });
+    sim.submit('train', { nodes: 2, cpus: 4 });
+    sim.marks.set('a2', 'backfill');
+    sim.submit('endless', { array: '1-2000', cpus: 0.01 });
+    sim.submit('long', { timeoutSeconds: 7_200 });
+    sim.submit('short', { timeoutSeconds: 600 });
+    expect(sim.names).toEqual(['busy', 'short']);
+    expect(sim.reasonOf('train')).toMatchObject({ type: 'claim', state: 'holding', expectedAt: expected_at * 1000 });
+  });
+
+  it('gives what preemption frees to the app, and restarts a preempted instance without backoff', () => {
+    const sim = new QueueSimulation([4]);
+    sim.submit('spare', { preemptible: true }, { count: 4 });
+    sim.deploy('/web', { cpus: 2, backoffSeconds: 60, labels: { 'mesoctl.preemptible': 'true' } });
+    sim.advance(5_000);
+    expect(sim.calls).toMatchObject([{ name: '/web', count: 1, priority: 50, together: false }]);
+    sim.marks.set('a1', 'backfill');
+    sim.end('spare', 1, PREEMPTED);
+    sim.advance(10_000);
+    expect(sim.launched).toHaveLength(4);
+    sim.marks.set('a1', 'ready');
+    expect(sim.end('spare', 1, PREEMPTED)).toEqual(['web']);
+    expect(labelsOf(sim.launched[0])).toEqual({ 'mesoctl.preemptible': 'true', 'mesoctl.priority': '10' });
+    expect(labelsOf(sim.launched[4])).toEqual({ 'mesoctl.long_running': 'true' });
+    expect(sim.end('web', 1, PREEMPTED)).toEqual(['web']);
+  });
+
+  it('lets the agent enforce a timeout only after the grace period, and never on a run that downloads', () => {
+    const sim = new QueueSimulation([4]);
+    sim.submit('plain', { timeoutSeconds: 100, taskKillGracePeriodSeconds: 30 });
+    sim.submit('fetch', {
+      timeoutSeconds: 100,
+      fetch: [{ uri: '/a', extract: false, executable: false, cache: false }],
+    });
+    expect(sim.launched.map((task) => task.max_completion_time?.nanoseconds)).toEqual([190e9, undefined]);
+    expect(labelsOf(sim.launched[1])).toEqual({ 'mesoctl.expected_seconds': '160' });
+  });
+
+  it('skips gangs that are larger than the cluster or the limit, and claims for the run behind them', () => {
+    const sim = new QueueSimulation([2, 2]);
+    sim.respond = ({ together }) =>
+      claimStatus(together ? { state: 'WAITING', reason: 'EXCEEDS_LIMIT' } : { state: 'HOLDING' });
+    sim.submit('busy', { cpus: 2 }, { count: 2 });
+    sim.submit('huge', { nodes: 3 });
+    sim.submit('over', { nodes: 2 });
+    sim.submit('next');
+    sim.advance(2 * MINUTE_MS);
+    expect(sim.reasonOf('huge')).toMatchObject({ type: 'too-large', agents: 2 });
+    expect(sim.reasonOf('over')).toMatchObject({ type: 'limit', isPermanent: true });
+    expect(sim.calls.map((call) => call?.name?.split('.')[0]).join(' ')).toMatch(/^(over )+( next)+$/);
+    expect(sim.end('busy', 1)).toEqual(['next']);
+  });
+
+  it("holds back later runs while the role's own runs keep the first one above a limit", () => {
+    const sim = new QueueSimulation([2]);
+    sim.respond = () => claimStatus({ state: 'WAITING', reason: 'QUOTA_LIMIT' });
+    sim.submit('busy', {}, { count: 2 });
+    sim.submit('whole', { cpus: 2 });
+    sim.submit('small');
+    sim.advance(MINUTE_MS);
+    expect(sim.end('busy', 1)).toEqual([]);
+    sim.advance(60 * MINUTE_MS);
+    expect(sim.names).toEqual(['busy', 'busy', 'small']);
+  });
+
+  it('claims fewer pieces if the leader cannot serve all of them', () => {
+    const sim = new QueueSimulation([8]);
+    sim.respond = ({ count }) =>
+      claimStatus(count > 2 ? { state: 'WAITING', reason: 'LONG_RUNNING' } : { state: 'HOLDING' });
+    sim.submit('busy', { cpus: 8 });
+    sim.submit('sweep', { array: '1-500' });
+    sim.advance(20_000);
+    expect([...new Set(sim.calls.map((call) => call?.count))]).toEqual([8, 4, 2]);
+  });
+
+  it('sends equality as an offer constraint, and excludes the agents that fail other constraints', () => {
+    const sim = new QueueSimulation([1, 1, 1]);
+    sim.submit('busy', {}, { count: 3 });
+    sim.submit('picky', {
+      constraints: [
+        ['rack', 'IS', 'r0'],
+        ['hostname', 'UNLIKE', '.3'],
+      ],
+    });
+    sim.advance(5_000);
+    const equality = { selector: { attribute_name: 'rack' }, predicate: { text_equals: { value: 'r0' } } };
+    expect(sim.calls).toMatchObject([
+      { constraints: { groups: [{ attribute_constraints: [equality] }] }, excluded_agents: [{ value: 'a3' }] },
+    ]);
+  });
+
+  it('releases a ready claim that placement cannot use', () => {
+    const sim = new QueueSimulation([1]);
+    sim.respond = () => claimStatus({ state: 'READY', agents: [{ agent_id: { value: 'a1' }, pieces: 1 }] });
+    sim.deploy('/web', { acceptedResourceRoles: ['reserved'] });
+    sim.advance(25_000);
+    expect([sim.calls[0]?.name, sim.calls.at(-1)]).toEqual(['/web', undefined]);
+  });
+
+  it('keeps gangs waiting under a leader without claims, and claims again under the next leader', () => {
+    const sim = new QueueSimulation([2, 2]);
+    sim.respond = () => ({ type: 'unsupported', message: 'not implemented' });
+    sim.submit('train', { nodes: 2 });
+    sim.submit('single');
+    sim.advance(MINUTE_MS);
+    expect(sim.calls).toHaveLength(1);
+    expect(sim.reasonOf('train')).toEqual({ type: 'no-claims', message: 'not implemented' });
+    sim.respond = () => ({ type: 'failed', message: 'timeout' });
+    sim.world.post({ kind: 'disconnected' });
+    sim.world.connect();
+    sim.advance(300);
+    expect(sim.reasonOf('train')).toMatchObject({ type: 'claim', state: 'pending', message: 'timeout' });
+    sim.respond = () => claimStatus({ state: 'READY' });
+    sim.advance(5_000);
+    expect(sim.names).toEqual(['single', 'train', 'train']);
+  });
+});
