@@ -123,7 +123,7 @@ export class JobTable implements JobsView {
     this.members.put(run, member, host);
     const counted = this.#withCounts(run);
     this.#addActive(counted);
-    if (member.state !== before) publishRunChange({ ...run, index: member.index }, host);
+    if (member.state !== before) publishRunChange(run, host, member.index);
     return counted;
   }
 
@@ -149,7 +149,7 @@ export class JobTable implements JobsView {
   remove(jobId: string, host: JobSchedulerContext): void {
     for (const run of this.runsOf(jobId)) {
       for (const index of this.activeMembersOf(run.id).keys())
-        publishRunChange({ ...run, index, state: 'stopped' }, host);
+        publishRunChange({ ...run, state: 'stopped' }, host, index);
       this.members.delete(run.id, host);
     }
     for (const run of [...this.liveOf(jobId).values()]) {
@@ -204,7 +204,8 @@ export class JobTable implements JobsView {
   }
 }
 
-function publishRunChange({ id, index, jobId, spec, state }: Run, host: JobSchedulerContext): void {
+/** `index` names the member that has changed, if one has. */
+function publishRunChange({ id, jobId, spec, state }: Run, host: JobSchedulerContext, index?: number): void {
   const body = { jobId, runId: id, state, index };
   const event = { isExtension: true, type: 'run_changed_event', at: host.now.unixMs, body, subjects: [spec.run] };
   host.push({ type: 'afterPersist', kind: 'publish', event });

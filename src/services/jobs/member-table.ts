@@ -18,7 +18,7 @@ const RESUME_AT_RECORDS = 14_000;
 
 export class MemberTable {
   readonly #sets = new Map<string, MemberSet>();
-  /** The finished runs that have pages, by id, oldest first. */
+  /** The finished runs whose outcomes are kept, by id, oldest first. */
   readonly #retained = new Map<string, { readonly expiresAt: number; readonly chars: number }>();
   #retainedChars = 0;
   #records = 0;

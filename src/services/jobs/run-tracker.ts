@@ -10,6 +10,7 @@ import type { InstancePlacement } from '../core/model.js';
 import type { TaskToReconcile } from '../core/protocol.js';
 import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
 import { describeUnavailableSecret } from '../core/secrets/secret-messages.js';
+import { hasCountedConstraints } from '../placement/counted-constraints.js';
 import type { PlacementDemand } from '../placement/placement.js';
 import type { JobTable } from './job-table.js';
 import {
@@ -45,6 +46,8 @@ export class RunTracker {
   readonly #stalled = new Map<string, string>();
   /** The members that the queue was last told may start, by run id. */
   readonly #startable = new Map<string, StartableMembers>();
+  /** The placements of a job's tasks, cached until one of its runs or members changes. */
+  readonly #placements = new Map<string, readonly InstancePlacement[]>();
   #wasMemberTableFull = false;
 
   constructor(table: JobTable) {
@@ -143,8 +146,7 @@ export class RunTracker {
     const table = this.#table;
     const startable = this.#startable.get(run.id);
     const units = startable === undefined ? [run] : listStartableMembers(run, table.members.of(run), startable, limit);
-    const others = run.spec.run.constraints.length === 0 ? [] : [...table.liveOf(run.jobId).values()];
-    const placed = others.flatMap((other) => unitsOf(other, table)).flatMap(({ place }) => place ?? []);
+    const placed = hasCountedConstraints(run.spec.run.constraints) ? this.#placementsOf(run.jobId) : [];
     return buildRunPlacementDemand(run, table.jobs.get(run.jobId)?.version ?? '', placed, units);
   }
 
@@ -191,6 +193,15 @@ export class RunTracker {
     return hasEnded ? undefined : newMember(run, index);
   }
 
+  #placementsOf(jobId: string): readonly InstancePlacement[] {
+    const known = this.#placements.get(jobId);
+    if (known !== undefined) return known;
+    const units = [...this.#table.liveOf(jobId).values()].flatMap((run) => unitsOf(run, this.#table));
+    const placements = units.flatMap(({ place }) => place ?? []);
+    this.#placements.set(jobId, placements);
+    return placements;
+  }
+
   #runOf({ id }: Run): Run {
     return assertPresent(this.#table.run(splitMemberId(id).runId), 'the run of a live member must be active');
   }
@@ -226,7 +237,8 @@ export class RunTracker {
   }
 
   #watch(run: Run, host: JobSchedulerContext): void {
-    const { id, members, state } = run;
+    const { id, jobId, members, state } = run;
+    this.#placements.delete(jobId);
     if (state !== 'starting' || members !== undefined) this.#launching.delete(id);
     else if (!this.#launching.has(id)) this.#launching.set(id, host.now.monotonicMs);
     if (state === 'waiting' || isRunFinished(run))

@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
-import { isRunFinished } from '../../../src/services/jobs/run.js';
+import { newMember } from '../../../src/services/jobs/member-rules.js';
+import { isRunFinished, placeRun } from '../../../src/services/jobs/run.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/match-offers.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';
 import { jobSpec, schedule } from './job-simulation.js';
@@ -141,11 +142,17 @@ describe('an array', () => {
   });
 
   it('waits while the other arrays have 15,000 member records, and starts when they have fewer', () => {
-    const world = new MemberSimulation({ fateOfAccept: () => 'refused' });
-    for (let count = 0; count < 16; count++) world.start({ array: '0-999', cpus: 0.01 });
-    expect([world.newest.state, world.runs[1]?.state]).toEqual(['waiting', 'starting']);
+    const world = new MemberSimulation();
+    // The records are stored directly, because launching so many tasks takes seconds.
+    for (let count = 0; count < 15; count++) {
+      const { newest } = world.start({ array: '0-999', cpus: 200 });
+      for (const member of range(1_000).map((index) => newMember(newest, index)))
+        world.stored.set(`member ${member.id}`, { kind: 'member', member });
+      world.stored.set(`run ${newest.id}`, { kind: 'run', run: placeRun(newest, undefined) });
+    }
+    expect(world.takeOver().wait(1).start({ array: '5-6' }).active).toEqual([]);
     world.answerTo({ type: 'stop-run', jobId: 'report', runId: world.runs[1]?.id ?? '' });
-    expect(world.wait(0).newest.state).toBe('starting');
+    expect(world.wait(0).active).toEqual([5, 6]);
   });
 
   it('writes less than 2 kB for an index whatever the size of its definition, and keeps less than 16 bytes', () => {

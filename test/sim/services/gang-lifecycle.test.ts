@@ -1,0 +1,97 @@
+import { describe, expect, it } from 'vitest';
+import type { RunSpec } from '../../../src/services/jobs/job-spec.js';
+import { MemberSimulation, PREEMPTED } from './member-simulation.js';
+import type { ServicesSimulationOptions } from './services-simulation.js';
+
+const ALL = [0, 1, 2];
+
+/** Starts a gang of three on four agents. Each member fills its agent. */
+function startGang(spec: Partial<RunSpec> = {}, options: ServicesSimulationOptions = {}): MemberSimulation {
+  const world = new MemberSimulation(options);
+  for (const id of ['a2', 'a3', 'a4']) world.cluster.addAgent(id, 100);
+  return world.start({ nodes: 3, cpus: 100, ...spec });
+}
+
+function crashBeforeAccept(number: number): ServicesSimulationOptions {
+  let accepts = 0;
+  return { crashes: ({ kind }) => kind === 'accept' && ++accepts === number };
+}
+
+describe('a gang', () => {
+  it('succeeds when all members have', () => {
+    const world = startGang().exit(0, 0).takeOver().exit(2, 0);
+    expect([world.active, world.ends]).toEqual([[1], ['running']]);
+    expect([world.exit(1, 0).ends, world.members().length, world.storedKinds]).toEqual([
+      ['succeeded'],
+      3,
+      ['outcomes'],
+    ]);
+  });
+
+  it('kills the others when a member fails, and exits as the member that failed first', () => {
+    const world = startGang();
+    const dying = new Set<string>();
+    world.cluster.dying = dying;
+    world.exit(2, 7);
+    expect([...dying]).toEqual([world.taskOf(0).id, world.taskOf(1).id]);
+    const { newest } = world.takeOver().exit(0, 1).end(1, 'TASK_KILLED');
+    expect(newest).toMatchObject({ state: 'failed', exitStatus: 7, failedIndex: 2, taskId: `${newest.id}_2.1` });
+  });
+
+  it('is retried as a whole, and only after all old members have ended', () => {
+    const world = startGang({ retries: 1 }).exit(0, 0);
+    world.cluster.dying = new Set();
+    expect(world.exit(1, 1).wait(300).active).toEqual([2]);
+    expect(world.end(2, 'TASK_KILLED').takeOver().wait(60).active).toEqual(ALL);
+    expect(world.succeed().newest).toMatchObject({
+      state: 'succeeded',
+      attempt: 2,
+      failedIndex: undefined,
+      members: { succeeded: 3, failed: 0 },
+    });
+  });
+
+  it.each(['gone', 'unreachable'] as const)('uses one attempt if the agent of a member is %s', (standing) => {
+    const world = startGang({ retries: 5 });
+    const { agentId } = world.taskOf(1);
+    world.cluster.loseAgent(agentId, standing);
+    world.wait(standing === 'gone' ? 60 : 660).cluster.returnAgent(agentId);
+    expect([world.wait(1).active, world.newest.attempt]).toEqual([ALL, 2]);
+  });
+
+  it.each([2, 3])('uses one attempt and leaves no task if the scheduler dies before ACCEPT %i', (number) => {
+    const world = startGang({ retries: 5 }, crashBeforeAccept(number));
+    expect([world.cluster.launches.size, world.active, world.newest.attempt]).toEqual([number - 1, [], 2]);
+    expect(world.wait(60).active).toEqual(ALL);
+  });
+
+  it('uses no attempt if no member can have begun', () => {
+    const world = startGang({}, crashBeforeAccept(1)).wait(2);
+    expect([world.crashCount, world.active, world.newest.attempt]).toEqual([1, ALL, 1]);
+  });
+
+  it.each(['refused', 'lost'] as const)('fails without retries if one ACCEPT is %s', (fate) => {
+    let accepts = 0;
+    const world = startGang({}, { fateOfAccept: () => (++accepts === 2 ? fate : 'arrives') }).wait(120);
+    expect([world.active, world.ends]).toEqual([[], ['failed']]);
+  });
+
+  it('uses no attempt if it is preempted, even if another member reports its failure first', () => {
+    const world = startGang({ preemptible: true });
+    world.cluster.dying = new Set();
+    world.exit(0, 1).end(1, 'TASK_KILLED', PREEMPTED).end(2, 'TASK_KILLED', PREEMPTED);
+    expect([world.active, world.newest.attempt, world.newest.preemptions]).toEqual([ALL, 1, 1]);
+  });
+
+  it('has one timeout for all attempts', () => {
+    const world = startGang({ retries: 5, timeoutSeconds: 100 });
+    expect(world.exit(0, 1).wait(90).active).toEqual(ALL);
+    expect([world.wait(11).active, world.ends]).toEqual([[], ['timed-out']]);
+  });
+
+  it('is not retried after a stop', () => {
+    const world = startGang({ retries: 5 }).exit(0, 0);
+    world.answerTo({ type: 'stop-run', jobId: 'report', runId: world.newest.id });
+    expect([world.wait(100).active, world.ends]).toEqual([[], ['stopped']]);
+  });
+});
