@@ -21,7 +21,7 @@ const layers = {
 // only master-core.ts or agent-core.ts, which assembles the core, imports folders. No folder imports that file.
 const cores = {
   'daemon/master/core':
-    'metrics model validation step read events offers tasks operations frameworks agents registry watchers schedulers operators',
+    'metrics model validation step read events offers tasks claims operations frameworks agents registry watchers schedulers operators',
   'daemon/agent/core': 'model step updates operations tasks checks executors commands lifecycle registration',
 };
 

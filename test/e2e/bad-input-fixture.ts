@@ -48,6 +48,8 @@ export function masterConfig(workDir: string): MasterConfig {
     recoveryAgentRemovalLimitPercent: 100,
     allocatorAgentRecoveryFactor: 0.8,
     allocatorRecoveryTimeoutMs: 600_000,
+    claims: true,
+    preemptionGraceMs: 120_000,
     registryGcIntervalMs: 900_000,
     registryMaxAgentAgeMs: 1_209_600_000,
     registryMaxAgentCount: 102_400,

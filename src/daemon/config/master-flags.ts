@@ -171,6 +171,24 @@ export const MASTER_FLAGS = {
     kind: kinds.duration({ min: 1000 }),
     group: 'cluster',
   }),
+  claims: flagWithDefault(
+    {
+      name: 'claims',
+      summary: 'let frameworks claim resources, which gangs and preemption need',
+      kind: kinds.boolean,
+      group: 'cluster',
+    },
+    'true',
+  ),
+  preemptionGraceMs: flagWithDefault(
+    {
+      name: 'preemption-grace',
+      summary: 'maximum grace period of a preempted task',
+      kind: kinds.duration(),
+      group: 'cluster',
+    },
+    '2mins',
+  ),
   maxOfferFraction: optionalFlag({
     name: 'max-offer-fraction',
     summary: 'maximum fraction of an agent that one offer includes as unreserved resources (default: all)',

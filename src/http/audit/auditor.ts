@@ -13,7 +13,7 @@ import { LoginRateLimiter } from '../auth/login-rate-limiter.js';
 import { extractAuditObjectName } from './audit-object.js';
 
 export interface AuditLine {
-  readonly event: 'call' | 'request' | 'login' | 'logout' | 'join' | 'refused';
+  readonly event: 'call' | 'request' | 'login' | 'logout' | 'join' | 'refused' | 'preemption';
   /** The call type, or the HTTP method and path. */
   readonly action: string;
   readonly object?: string | undefined;
@@ -21,6 +21,11 @@ export interface AuditLine {
   readonly version?: number | undefined;
   /** The roles of a secret after it was set. */
   readonly roles?: readonly string[] | undefined;
+  /** Whether SET_PREEMPTIBLE set or removed the mark. */
+  readonly preemptible?: boolean | undefined;
+  /** The framework of a preempted task, and the work that it was preempted for. */
+  readonly framework_id?: string | undefined;
+  readonly claimant?: string | undefined;
   readonly dry_run?: true | undefined;
   /** The X-Forwarded-For header of a request to the services port. A client can forge it. */
   readonly forwarded_for?: string | undefined;
@@ -58,21 +63,25 @@ export class Auditor {
     // A 401 without credentials is just the normal authentication challenge.
     const isChallenge = status === 401 && request.headers.authorization === undefined;
     if (line === undefined && (!isDenied || isChallenge)) return;
-    const { member, clock, write } = this.#options;
-    const { unixMs } = clock.now();
+    const { unixMs } = this.#options.clock.now();
     if (isDenied && caller.proof === 'none' && !this.#anonymousLimiter.tryAttempt(line?.event ?? '', remoteIp, unixMs))
       return;
+    const outcome = isDenied ? 'denied' : outcomeOf(status);
+    this.recordAction(caller, line ?? { event: 'refused' }, { remote: remoteIp, outcome, status });
+  }
+
+  /** Audits an action on behalf of `caller`. Without `response`, it is a consequence of a call and not the call itself. */
+  recordAction(caller: Caller, line: Partial<AuditLine>, response?: object): void {
+    const { member, clock, write } = this.#options;
     write(
       JSON.stringify({
-        time: new Date(unixMs).toISOString(),
+        time: new Date(clock.now().unixMs).toISOString(),
         member: member(),
-        ...(line ?? { event: 'refused' }),
+        ...line,
         principal: caller.principal,
         via: caller.proof,
         credential: caller.credential,
-        remote: remoteIp,
-        outcome: isDenied ? 'denied' : outcomeOf(status),
-        status,
+        ...response,
       }),
     );
   }

@@ -32,6 +32,7 @@ export function describeEffect(effect: MasterEffect, names: Names): string[] {
       return [`abdicate: ${effect.message}`];
     case 'operator-event':
     case 'watch-event':
+    case 'audit-preemption':
     case 'log':
     case 'continue':
       return [];

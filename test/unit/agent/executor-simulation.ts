@@ -93,12 +93,14 @@ export class ExecutorSimulation {
     this.#frame(runTasks(tasks, { executor: info, launch_executor, group: isBuiltIn || count > 1 }));
   }
 
-  kill(pick: number): void {
+  /** With `maxGraceMs`, the kill is a preemption. */
+  kill(pick: number, maxGraceMs?: number): void {
     const live = [...this.#terminalUpdates.keys()].filter((id) => !this.#settled.has(id));
     const id = live[pick % Math.max(1, live.length)];
     if (!this.#isLinked || id === undefined) return;
     this.#killed.add(id);
-    this.#frame({ kill_task: { framework_id, task_id: { value: id } } });
+    const preemption = maxGraceMs === undefined ? undefined : { message: 'Preempted', max_grace_ms: maxGraceMs };
+    this.#frame({ kill_task: { framework_id, task_id: { value: id }, preemption } });
   }
 
   shutdown(executorId: string): void {

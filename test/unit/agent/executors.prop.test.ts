@@ -5,7 +5,7 @@ import { BUILT_IN, DRIVER, ExecutorSimulation, REPLAYING_DRIVER } from './execut
 const EXECUTORS = ['e', BUILT_IN, 'f', DRIVER];
 /** Actions that are possible even after the framework was removed. */
 const ALWAYS = ['progress', 'progress', 'progress', 'progress', 'hang-up', 'end', 'unlink', 'join', 'wait', 'restart'];
-const OF_FRAMEWORK = ['run', 'run', 'run', 'acknowledge', 'acknowledge', 'kill', 'shutdown', 'drain'];
+const OF_FRAMEWORK = ['run', 'run', 'run', 'acknowledge', 'acknowledge', 'kill', 'preempt', 'shutdown', 'drain'];
 
 const actionOf = (whats: readonly string[]) =>
   fc.record({
@@ -26,6 +26,7 @@ function perform(
   else if (what === 'progress') world.progress(pick);
   else if (what === 'acknowledge') world.acknowledge();
   else if (what === 'kill') world.kill(pick);
+  else if (what === 'preempt') world.kill(pick, ms);
   else if (what === 'shutdown') world.shutdown(name);
   else if (what === 'drain') world.drain(ms);
   else if (what === 'hang-up') world.breakConnection(pick);

@@ -1,6 +1,7 @@
 import fc from 'fast-check';
 import { describe, it } from 'vitest';
 import {
+  CLAIM_MOVES,
   ClusterSimulation,
   type ClusterSimulationOptions,
   MOVE_KINDS,
@@ -24,6 +25,7 @@ describe('any sequence of events', () => {
     { what: 'operations', kinds: OPERATION_MOVES, allocator: 'bookkeeping', stepBudget: 2000 },
     { what: 'operations', kinds: OPERATION_MOVES, allocator: 'hierarchical', stepBudget: 2000 },
     { what: 'what a team sees', kinds: VISIBILITY_MOVES, allocator: 'hierarchical', stepBudget: 3 },
+    { what: 'claims', kinds: CLAIM_MOVES, allocator: 'hierarchical', stepBudget: 3 },
     { what: 'resizes', kinds: RESIZE_MOVES, allocator: 'hierarchical', stepBudget: 2000 },
   ])(
     'keeps the invariants: $what, $allocator allocator, $stepBudget units a step',

@@ -9,6 +9,7 @@ import type { Core } from '../../../base/core.js';
 import { handleLinkClosed } from './agents/connection.js';
 import { completeDrains } from './agents/drain.js';
 import { handleAgentFrame } from './agents/frames.js';
+import { setPreemptibleRoles } from './claims/preemption.js';
 import { flushBatch } from './events/broadcast.js';
 import { publishSecretChanges } from './events/secrets.js';
 import { DEFAULT_WORK_UNITS_PER_STEP } from './limits.js';
@@ -30,6 +31,7 @@ import { handleWatch, handleWatchBacklog, handleWatchClosed } from './watchers/s
 const BEFORE_ELECTION: ReadonlySet<MasterEvent['kind']> = new Set<MasterEvent['kind']>([
   'elected',
   'whitelist',
+  'preemptible-roles',
   'tick',
 ]);
 
@@ -145,6 +147,9 @@ class MasterSteps implements MasterCore {
         break;
       case 'secrets-changed':
         publishSecretChanges(context, event.changes);
+        break;
+      case 'preemptible-roles':
+        setPreemptibleRoles(context, event.roles);
         break;
       case 'whitelist':
         context.allocator.updateWhitelist(event.hostnames);

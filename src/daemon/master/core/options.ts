@@ -14,6 +14,8 @@ export type MasterCoreConfig = Pick<
   | 'offerTimeoutMs'
   | 'rescindHeldOffersAfterMs'
   | 'maxOfferFraction'
+  | 'claims'
+  | 'preemptionGraceMs'
   | 'offerConstraintsRe2MaxMem'
   | 'offerConstraintsRe2MaxProgramSize'
   | 'agentPingTimeoutMs'

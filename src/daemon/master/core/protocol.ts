@@ -96,7 +96,7 @@ export type MasterEvent =
   | { readonly kind: 'watch-closed'; readonly connectionId: ConnectionId }
   /** Like 'scheduler-backlog', for the extension event stream. */
   | { readonly kind: 'watch-backlog'; readonly connectionId: ConnectionId; readonly high: boolean }
-  /** A mutating call (KILL_TASK, RESIZE_TASK, SET_SCOPE) or dry run (CHECK) of the extension API. */
+  /** An extension API call about tasks, scopes or claims, or a dry run (CHECK). */
   | {
       readonly kind: 'extension-call';
       readonly requestId: RequestId;
@@ -120,6 +120,8 @@ export type MasterEvent =
   | { readonly kind: 'elected'; readonly term: number; readonly registry: RegistryState }
   /** Result of the `propose` effect with the same `changeId`. `results` are in operation order. */
   | { readonly kind: 'registry-applied'; readonly changeId: number; readonly results: readonly RegistryResult[] }
+  /** The complete set of roles that the registry marks as preemptible. */
+  | { readonly kind: 'preemptible-roles'; readonly roles: ReadonlySet<string> }
   /** The agent whitelist changed. Hostnames are lowercase, and null means no whitelist. */
   | { readonly kind: 'whitelist'; readonly hostnames: ReadonlySet<string> | null }
   /** The secret store has committed these changes. */
@@ -248,6 +250,15 @@ export type MasterEffect =
       readonly level: 'debug' | 'info' | 'warn' | 'error';
       readonly message: string;
       readonly fields: Readonly<Record<string, unknown>>;
+    }
+  /** Writes to the audit log that a task is preempted for the claim of `caller`. */
+  | {
+      readonly type: 'now';
+      readonly kind: 'audit-preemption';
+      readonly caller: Caller;
+      readonly taskId: string;
+      readonly frameworkId: string;
+      readonly claimant: string;
     }
   /** This master cannot continue as leader: log `message` and exit (docs/protocol.md#after-an-election). */
   | { readonly type: 'now'; readonly kind: 'abdicate'; readonly message: string }

@@ -5,6 +5,7 @@ import type { KeyRing } from '../../../net/key-ring.js';
 import type { Allocator } from '../../../offers/allocator/allocator.js';
 import type { SandboxFiles } from '../../../runtime/sandbox/files.js';
 import type { Caller } from '../../../security/caller.js';
+import type { Approver } from '../../../security/rules/approver.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type { MasterAccounts } from '../../auth/accounts/master-accounts.js';
 import type { CaManager } from '../../auth/ca/ca-manager.js';
@@ -38,6 +39,7 @@ export interface MasterHandlerContext {
   /** This master's identity in the term that it leads, or would lead next. */
   readonly masterInfo: mesos.MasterInfo;
   readonly registry: Omit<Registry, 'propose' | 'proposeToStore' | 'queryStore' | 'close'>;
+  readonly approver: Approver;
   readonly store: StoreService;
   readonly secrets: SecretStore;
   /** Account management. Undefined in an open cluster. */

@@ -49,6 +49,22 @@ export const CLUSTER_FAMILIES: readonly MesosMetricFamily[] = [
     values: 'finished failed killed lost error dropped gone gone_by_operator',
   },
   { name: 'mesoctl_master_offers', help: 'Outstanding offers.', metric: 'master/outstanding_offers' },
+  { name: 'mesoctl_master_claims', help: 'Claims of frameworks that wait for resources.', metric: 'master/claims' },
+  {
+    name: 'mesoctl_master_claimed_agents',
+    help: 'Agents that are chosen for a claim.',
+    metric: 'master/claimed_agents',
+  },
+  {
+    name: 'mesoctl_master_claims_expired_total',
+    help: 'Claims that were neither repeated nor released.',
+    metric: 'master/claims_expired',
+  },
+  {
+    name: 'mesoctl_master_tasks_preempted_total',
+    help: 'Tasks that were killed for a claim.',
+    metric: 'master/tasks_preempted',
+  },
   {
     name: 'mesoctl_master_offer_filters',
     help: 'Active offer filters.',

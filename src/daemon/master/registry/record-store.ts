@@ -30,6 +30,8 @@ export type RecordKind =
   | 'driver'
   /** The ids of this cluster and of those that it was restored from. */
   | 'cluster'
+  /** The roles whose tasks are all preemptible, by name. The value has no meaning. */
+  | 'preemptible-role'
   | (typeof SECRET_KINDS)[number];
 
 export interface RecordKey {

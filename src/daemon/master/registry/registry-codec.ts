@@ -4,6 +4,7 @@
  */
 import { MesoError } from '../../../base/error.js';
 import { isRejection, type Rejection } from '../../../base/rejection.js';
+import type { RaftMembersView } from '../../../raft/node/protocol.js';
 import { decodeProtobuf, encodeProtobuf } from '../../../wire/codec.js';
 import * as registry from '../../../wire/gen/mesoctl-registry.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -19,6 +20,7 @@ export const ENTRY_VERSION = 1;
 export const REGISTRY_FEATURE_LEVEL = 5;
 /** The feature level that added secrets. */
 export const SECRETS_FEATURE_LEVEL = 5;
+export const PREEMPTION_FEATURE_LEVEL = 5;
 export const FIRST_RELEASE_FEATURE_LEVEL = 2;
 /** The feature level of the first release that can open each later database format. */
 export const FEATURE_LEVEL_OF_FORMAT: Readonly<Record<number, number>> = { 4: 4, 5: SECRETS_FEATURE_LEVEL };
@@ -47,6 +49,15 @@ const FEATURES: Partial<Record<keyof registry.Operation, number>> = {
   end_lease: 4,
   change_secrets: SECRETS_FEATURE_LEVEL,
 };
+
+/** Names a master that is not known to support a feature, and the fix. Returns undefined if all of them support it. */
+export function describeOlderMaster({ members }: RaftMembersView, level: number, feature: string): string | undefined {
+  const older = members.find(({ features = 0 }) => features < level);
+  if (older === undefined) return undefined;
+  return older.features === undefined
+    ? `master ${older.name} is not connected, and may run a release without ${feature}. Start or remove it first`
+    : `master ${older.name} runs a release without ${feature}. Upgrade it first`;
+}
 
 export function requiredFeatureLevel(operations: readonly registry.Operation[]): number {
   let needed = 1;

@@ -12,7 +12,7 @@ import type * as secrets from '../../../wire/gen/mesoctl-secrets.js';
 import type { SecretChange } from '../core/secrets.js';
 import { areBytesEqual, type RecordStore } from '../registry/record-store.js';
 import type { Registry } from '../registry/registry.js';
-import { SECRETS_FEATURE_LEVEL } from '../registry/registry-codec.js';
+import { describeOlderMaster, SECRETS_FEATURE_LEVEL } from '../registry/registry-codec.js';
 import { DataKeys, type EncryptionKey, encryptValue, type SealingCas } from './data-keys.js';
 import { KeyRotation } from './key-rotation.js';
 import { SecretReader } from './secret-reader.js';
@@ -201,14 +201,8 @@ export class SecretStore {
   /** Rejects the first secret unless all masters support secrets. The log enforces this too, but not for a dry run. */
   async #checkMasters(name: string): Promise<Rejection | undefined> {
     if (hasStoredSecrets(this.#records)) return undefined;
-    const { members } = await this.#options.registry.members();
-    const older = members.find(({ features = 0 }) => features < SECRETS_FEATURE_LEVEL);
-    if (older === undefined) return undefined;
-    const cause =
-      older.features === undefined
-        ? 'is not connected, and may run a release without secrets. Start or remove it first'
-        : 'runs a release without secrets. Upgrade it first';
-    return reject('conflict', `cannot set secret ${name}: master ${older.name} ${cause}`);
+    const older = describeOlderMaster(await this.#options.registry.members(), SECRETS_FEATURE_LEVEL, 'secrets');
+    return older === undefined ? undefined : reject('conflict', `cannot set secret ${name}: ${older}`);
   }
 
   /** Returns the same rejection for a missing secret and for one that the caller may not see. */

@@ -3,6 +3,7 @@ import type { Instant } from '../../../base/clock.js';
 import { systemClock } from '../../../base/system/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { createBufferedRandom, randomUuid } from '../../../base/system/random.js';
+import type { Auditor } from '../../../http/audit/auditor.js';
 import type { Endpoint } from '../../../net/address.js';
 import { buildMasterList } from '../../../net/learned-masters.js';
 import type { AllocatorOptions } from '../../../offers/allocator/allocator.js';
@@ -35,6 +36,7 @@ export interface TermDeps {
   readonly bound: Endpoint;
   readonly allocatorOptions: AllocatorOptions;
   readonly approver: Approver;
+  readonly auditor: Auditor | undefined;
   readonly secrets: Secrets;
   readonly masterAuthenticator: MasterAuthenticator;
   readonly responseCache: ResponseCache;
@@ -74,6 +76,7 @@ export function createTerm(owner: MasterShell, deps: TermDeps): MasterTerm {
     config,
     logger,
     clock: systemClock,
+    auditor: deps.auditor,
     masterInfo,
     core,
     allocator,

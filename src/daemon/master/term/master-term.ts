@@ -6,6 +6,7 @@
 import { unreachable } from '../../../base/assert.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
+import type { Auditor } from '../../../http/audit/auditor.js';
 import { TEXT_PLAIN } from '../../../http/exchange.js';
 import type { Allocator } from '../../../offers/allocator/allocator.js';
 import * as master from '../../../wire/gen/master.js';
@@ -40,6 +41,7 @@ export interface MasterTermOptions {
   readonly config: MasterConfig;
   readonly logger: Logger;
   readonly clock: Clock;
+  readonly auditor?: Auditor | undefined;
   readonly masterInfo: mesos.MasterInfo;
   readonly core: MasterCore;
   readonly allocator: Allocator;
@@ -255,6 +257,17 @@ export class MasterTerm {
       case 'close-channel':
         this.links.closeChannel(effect.connectionId, effect.channel);
         return;
+      case 'audit-preemption': {
+        const { caller, claimant, frameworkId: framework_id, taskId: object } = effect;
+        this.#options.auditor?.recordAction(caller, {
+          event: 'preemption',
+          action: 'CLAIM',
+          object,
+          framework_id,
+          claimant,
+        });
+        return;
+      }
       case 'log':
         this.#options.logger[effect.level](effect.fields, effect.message);
         return;

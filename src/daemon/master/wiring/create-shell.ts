@@ -7,6 +7,7 @@ import { LogVerbosityController } from '../../http/verbosity.js';
 import { readProductVersion } from '../../http/version.js';
 import type { LibprocessTransport } from '../../libprocess/transport.js';
 import type { MasterView } from '../core/model/view.js';
+import type { MasterEvent } from '../core/protocol.js';
 import type { MetricSources } from '../metrics/master-metrics.js';
 import { MasterMetrics } from '../metrics/master-metrics.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
@@ -65,6 +66,7 @@ export function createShell(
       },
       hasOtherMasters: () => registry.ensembleSize > 1,
     },
+    auditor,
     approver: master.approver,
     secrets: secrets.reader,
     responseCache: master.responseCache,
@@ -79,6 +81,7 @@ export function createShell(
       clock: systemClock,
       registry,
       store,
+      approver: master.approver,
       secrets,
       accountServices: secured?.accountServices,
       nodes: secured && {
@@ -102,7 +105,7 @@ export function createShell(
       if (master.relay !== undefined) addRelayMetrics(into, master.relay.counts());
       return metrics.expose(metricSourcesOf(term, registry, secrets, visible), into);
     },
-    electionEvents: () => [{ kind: 'whitelist', hostnames: master.whitelist }],
+    electionEvents: () => [{ kind: 'whitelist', hostnames: master.whitelist }, preemptibleRolesEvent(registry)],
     onLeadership: (leadership) => {
       master.announcer?.onLeadership(leadership, shell.masterInfo);
       master.relay?.onLeadership(leadership.kind);
@@ -118,7 +121,15 @@ export function createShell(
         given.secured?.onLeader(formatMasterApiAddress(leadership.leader), '');
     },
   });
+  registry.records.onChange((changed) => {
+    if (changed.some(({ kind }) => kind === 'preemptible-role'))
+      shell.handlerContext.post(preemptibleRolesEvent(registry));
+  });
   return shell;
+}
+
+function preemptibleRolesEvent({ records }: RaftRegistry): MasterEvent {
+  return { kind: 'preemptible-roles', roles: new Set(records.all('preemptible-role').keys()) };
 }
 
 /** `visible` is the filtered view of a caller that may not see the whole cluster. */

@@ -88,7 +88,15 @@ export const MOVE_KINDS = [
   'moment',
   'fail-over',
 ] as const;
-export type MoveKind = (typeof MOVE_KINDS)[number];
+export type MoveKind = (typeof MOVE_KINDS)[number] | 'claim';
+
+/** All moves, and claims that can preempt any task. They need the hierarchical allocator. */
+export const CLAIM_MOVES: readonly MoveKind[] = [
+  ...MOVE_KINDS,
+  ...times(30, 'claim'),
+  ...times(20, 'launch'),
+  ...times(15, 'moment'),
+];
 
 /** Moves weighted toward reservations and volumes. */
 export const OPERATION_MOVES: readonly MoveKind[] = [
@@ -399,6 +407,9 @@ export class ClusterSimulation {
       case 'launch-executor':
         this.#launch(scheduler, what, kind === 'launch-executor');
         break;
+      case 'claim':
+        this.#claim(scheduler, what);
+        break;
       case 'bad-accept':
         scheduler.accept([...scheduler.offers.slice(0, 2), { id: { value: 'none' } } as mesos.Offer], []);
         break;
@@ -571,6 +582,23 @@ export class ClusterSimulation {
       default:
         throw new Error(`unknown move ${kind}`);
     }
+  }
+
+  #claim({ info: { id: framework_id = { value: 'none' }, role = 'web' } }: FakeScheduler, what: number): void {
+    const { harness } = this;
+    const claim = {
+      framework_id,
+      role,
+      resources: cpusMem(4 - (what % 2), 128),
+      count: 1 + (what % 3),
+      together: what % 5 < 2,
+      priority: 30 + what,
+    };
+    harness.send({ kind: 'preemptible-roles', roles: new Set(what % 7 === 0 ? [] : ['web', 'db']) });
+    harness.extensionCall({ type: 'CLAIM', claim });
+    harness.settle();
+    harness.extensionCall(what % 11 === 0 ? { type: 'RELEASE_CLAIM', release_claim: claim } : { type: 'CLAIM', claim });
+    harness.extensionCall({ type: 'LIST_CLAIMS' }, TEAM);
   }
 
   #changeAgent(kind: 'drain' | 'deactivate' | 'reactivate', { info: { id } }: FakeAgent, what: number): void {

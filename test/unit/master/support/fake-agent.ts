@@ -69,6 +69,7 @@ export class FakeAgent {
   readonly resizing: { readonly order: link.ResizeTask; readonly before: mesos.Resource[] | undefined }[] = [];
   /** Whether the agent's version supports resizing tasks. */
   resizesTasks: boolean;
+  preemptsTasks = true;
   hasDockerSemantics: boolean | undefined;
   supportsSecrets: boolean | undefined;
   supportsScopes: boolean | undefined;
@@ -140,6 +141,7 @@ export class FakeAgent {
         resizes_tasks: this.resizesTasks,
         docker_semantics: this.hasDockerSemantics,
         supports_secrets: this.supportsSecrets,
+        preempts_tasks: this.preemptsTasks,
         supports_scopes: this.supportsScopes,
         ...this.#own,
       },
@@ -166,6 +168,7 @@ export class FakeAgent {
         docker_semantics: this.hasDockerSemantics,
         supports_secrets: this.supportsSecrets,
         supports_scopes: this.supportsScopes,
+        preempts_tasks: this.preemptsTasks,
         ...change,
       },
     });

@@ -52,6 +52,8 @@ export const DEFAULT_CONFIG: MasterCoreConfig = {
   recoveryAgentRemovalLimitPercent: 100,
   allocatorAgentRecoveryFactor: 0.8,
   allocatorRecoveryTimeoutMs: 600_000,
+  claims: true,
+  preemptionGraceMs: 120_000,
   registryGcIntervalMs: 900_000,
   registryMaxAgentAgeMs: 14 * 24 * 3_600_000,
   registryMaxAgentCount: 102_400,
@@ -233,14 +235,16 @@ export class Harness {
   }
 
   killTask(kill_task: api.Call_KillTask): HttpOutcome | undefined {
-    const requestId = this.newId();
-    this.send({ kind: 'extension-call', requestId, caller: this.caller, call: { type: 'KILL_TASK', kill_task } });
-    return this.outcome(requestId);
+    return this.extensionCall({ type: 'KILL_TASK', kill_task });
   }
 
   checkCall(check: master.Call): HttpOutcome | undefined {
+    return this.extensionCall({ type: 'CHECK', check });
+  }
+
+  extensionCall(call: api.Call, caller = this.caller): HttpOutcome | undefined {
     const requestId = this.newId();
-    this.send({ kind: 'extension-call', requestId, caller: this.caller, call: { type: 'CHECK', check } });
+    this.send({ kind: 'extension-call', requestId, caller, call });
     return this.outcome(requestId);
   }
 
@@ -318,6 +322,7 @@ export class Harness {
         for (const agent of this.agents) agent.channelClosed(effect.connectionId, effect.channel);
         break;
       case 'log':
+      case 'audit-preemption':
       case 'abdicate':
       case 'continue':
         break;

@@ -38,6 +38,7 @@ export function parseAgentDetails(
     | 'full'
     | 'tells_executor_ends'
     | 'resizes_tasks'
+    | 'preempts_tasks'
     | 'oversubscribed_resources'
     | 'containerizers'
     | 'docker_semantics'
@@ -74,6 +75,7 @@ export function parseAgentDetails(
     total: total.add(Resources.of(oversubscribed)),
     full,
     reportsExecutorExits: message.tells_executor_ends === true,
+    preemptsTasks: message.preempts_tasks === true,
     resizesTasks: message.resizes_tasks === true,
     containerizers: message.containerizers ?? [],
     hasDockerSemantics: message.docker_semantics === true,

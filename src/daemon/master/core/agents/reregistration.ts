@@ -11,6 +11,7 @@
 import { isRejection } from '../../../../base/rejection.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as registry from '../../../../wire/gen/mesoctl-registry.js';
+import { reconcilePreemptions } from '../claims/preemption.js';
 import { sendToAgent } from '../events/agent.js';
 import { sendStatusUpdate } from '../events/framework.js';
 import type { AgentDetails, AgentRecord } from '../model/agent.js';
@@ -195,6 +196,7 @@ function readmit(context: Context, { agentId, details, message, channel }: Rereg
   connectAgent(context, agent, channel, 'REREGISTERED');
   for (const kill_task of superseded) sendToAgent(context, agent, { kill_task });
   queryUnreachableTasks(context, agent);
+  reconcilePreemptions(context, agent, message);
   syncFrameworks(context, agent, message);
   if (wasRecovered) return;
   for (const task of tasks) {
@@ -231,6 +233,7 @@ function reconnectKnownAgent(
   }
   reconcileAgentTasks(context, agent, message, !isRepeated);
   if (!isRepeated) dropMissingExecutors(context, agent, message);
+  reconcilePreemptions(context, agent, message);
   syncFrameworks(context, agent, message);
 }
 

@@ -4,6 +4,7 @@
  */
 import { assert } from '../../../../base/assert.js';
 import type { AllocatorFramework } from '../../../../offers/allocator/allocator.js';
+import { releaseClaim } from '../claims/lifecycle.js';
 import { sendToAgent } from '../events/agent.js';
 import { sendToFramework } from '../events/framework.js';
 import { publishChange } from '../events/publish.js';
@@ -102,6 +103,7 @@ export function detachStream(context: Context, framework: FrameworkRecord): void
   context.state.frameworksByStream.delete(framework.stream.connectionId);
   framework.stream = undefined;
   framework.reconciliations.clear();
+  for (const role of framework.claims.keys()) releaseClaim(context, framework, role);
   context.timers.cancel(framework.heartbeatTimer);
   framework.heartbeatTimer = undefined;
 }
@@ -139,6 +141,7 @@ function applySettings(context: Context, framework: FrameworkRecord, settings: F
   framework.update(settings);
   const roles = new Set(framework.roles);
   for (const offer of framework.offers.values()) if (!roles.has(offer.role)) rescindOffer(context, offer);
+  for (const role of framework.claims.keys()) if (!roles.has(role)) releaseClaim(context, framework, role);
   context.allocator.updateFramework(allocatorFramework(framework));
   const revived = framework.roles.filter((role) => wasSuppressed.has(role) && !settings.suppressedRoles.has(role));
   if (revived.length > 0) context.allocator.reviveRoles(framework.id, revived);

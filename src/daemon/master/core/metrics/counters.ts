@@ -81,6 +81,8 @@ const COUNTER_NAMES: readonly string[] = [
   ].map((message) => `messages_${message}`),
   ...OPERATION_METRIC_PREFIXES.flatMap((prefix) => FINAL_OPERATION_STATES.map((state) => `${prefix}/${state}`)),
   'invalid_scheduler_calls',
+  'claims_expired',
+  'tasks_preempted',
 ];
 
 export class Counters {

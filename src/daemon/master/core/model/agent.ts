@@ -4,7 +4,7 @@
  * without a link (docs/architecture.md#what-may-be-lost).
  */
 import type { TimerHandle } from '../../../../base/timers.js';
-import type { Resources } from '../../../../offers/resources/resources.js';
+import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentDeactivation, ConnectionId, RequestId } from '../protocol.js';
 import type { AgentAllocation } from './agent-allocation.js';
@@ -58,6 +58,8 @@ export interface AgentDetails {
   readonly reportsExecutorExits: boolean;
   /** Whether the agent supports resizing tasks. Older agents do not. */
   readonly resizesTasks: boolean;
+  /** Whether the agent reports victims as preempted. Older agents do not. */
+  readonly preemptsTasks: boolean;
   /** Names of the agent's containerizers. Empty if it did not report them. */
   readonly containerizers: readonly string[];
   /** Whether the agent honours the labels of wire/docker-semantics.ts. */
@@ -72,6 +74,7 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   #capabilitySet: ReadonlySet<mesos.AgentInfo_Capability_Type>;
   readonly allocations = new Map<string, AgentAllocation>();
   readonly offers = new Map<string, OfferRecord>();
+  held: Resources = Resources.empty;
   link: AgentChannelRef | undefined;
   /** When the agent last connected or disconnected. */
   connectionSinceUnixMs: number;
@@ -181,6 +184,9 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   }
   get resizesTasks(): boolean {
     return this.#details.resizesTasks;
+  }
+  get preemptsTasks(): boolean {
+    return this.#details.preemptsTasks;
   }
   get containerizers(): readonly string[] {
     return this.#details.containerizers;

@@ -13,6 +13,7 @@ import type { ConnectionId } from '../protocol.js';
 import type { AgentAllocation } from './agent-allocation.js';
 import { AllocationOwner } from './allocation-owner.js';
 import { CallLog } from './call-log.js';
+import type { ClaimRecord } from './claim.js';
 import { CompletedTasks } from './completed-tasks.js';
 import { map } from './iteration.js';
 import type { OfferRecord } from './offer.js';
@@ -76,6 +77,10 @@ export class FrameworkRecord extends AllocationOwner implements FrameworkView {
   readonly unreachableTasks = new PagedMap<TaskRecord>();
   readonly completedTasks: CompletedTasks;
   readonly networkScopes = new ScopeTable();
+  /** The framework's claims, by role. */
+  readonly claims = new Map<string, ClaimRecord>();
+  /** The highest epoch of its CLAIM calls. Calls with a lower one come from a replaced scheduler. */
+  claimEpoch = 0;
   /** The operations to which the framework assigned an id, by that id. */
   readonly operations = new Map<string, OperationRecord>();
   /** Per-framework counters, keyed by metric name suffix, such as "calls/accept", "events/offers" or "offers/sent". */

@@ -135,6 +135,8 @@ export interface AgentView extends Revisioned {
   readonly registeredAtUnixMs: number;
   readonly reregisteredAtUnixMs: number | undefined;
   readonly total: Resources;
+  /** The free resources that are held for a claim. Updated once a second. */
+  readonly held: Resources;
   readonly tasks: Iterable<TaskView>;
   /** The allocations on this agent, by framework id. */
   readonly allocations: ReadonlyMap<string, AgentAllocationView>;

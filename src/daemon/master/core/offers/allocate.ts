@@ -4,6 +4,7 @@
  */
 import { assertPresent } from '../../../../base/assert.js';
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
+import type { ClaimRescind } from '../../../../offers/claims/types.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { sendToFramework } from '../events/framework.js';
 import { publishChange } from '../events/publish.js';
@@ -12,7 +13,7 @@ import type { FrameworkRecord } from '../model/framework.js';
 import type { Context } from '../step/context.js';
 import { watchHeldOffer } from './held-offers.js';
 import { sendInverseOffers } from './inverse-offers.js';
-import { makeOffer } from './outstanding-offers.js';
+import { makeOffer, rescindOffer } from './outstanding-offers.js';
 
 /**
  * Runs one allocation slice, with a smaller budget if the step handled many events. Returns whether more work is due
@@ -26,8 +27,10 @@ export function allocateSlice(context: Context, eventCount: number): boolean {
     eventCount < BUSY_STEP_ALLOCATION_LIMIT.events
       ? ALLOCATION_PAIRS_PER_STEP
       : BUSY_STEP_ALLOCATION_LIMIT.allocationBudget;
-  const { offers, inverseOffers, more } = allocator.allocate(run.agentIds, now.monotonicMs, budget);
-  sendOffers(context, offers);
+  const { offers, inverseOffers, more, rescinds = [] } = allocator.allocate(run.agentIds, now.monotonicMs, budget);
+  // The pieces of a gang must arrive in one event.
+  sendOffers(context, offers, offers.some(({ claim }) => claim === 'ready') ? offers.length : MAX_OFFERS_PER_EVENT);
+  for (const rescind of rescinds) rescindForClaim(context, rescind);
   sendInverseOffers(context, inverseOffers);
   publishChange(context, { type: 'sums-changed' });
   if (!more) {
@@ -46,7 +49,13 @@ export function requestQuotaAllocation(context: Context): void {
   if (context.state.quotas.size > 0) context.allocation.requestAtInterval(context.now.monotonicMs);
 }
 
-function sendOffers(context: Context, decisions: readonly OfferDecision[]): void {
+function rescindForClaim(context: Context, { agentId, except }: ClaimRescind): void {
+  for (const offer of context.state.agents.get(agentId)?.offers.values() ?? [])
+    if (offer.frameworkId !== except?.frameworkId || offer.role !== except.role) rescindOffer(context, offer);
+  context.allocation.requestNow(context.now.monotonicMs, agentId);
+}
+
+function sendOffers(context: Context, decisions: readonly OfferDecision[], maxPerEvent: number): void {
   const byFramework = new Map<FrameworkRecord, mesos.Offer[]>();
   for (const decision of decisions) {
     const framework = assertPresent(
@@ -65,10 +74,10 @@ function sendOffers(context: Context, decisions: readonly OfferDecision[]): void
     context.allocation.requestAtInterval(context.now.monotonicMs);
   for (const [framework, offers] of byFramework) {
     framework.count('offers/sent', offers.length);
-    for (let from = 0; from < offers.length; from += MAX_OFFERS_PER_EVENT)
+    for (let from = 0; from < offers.length; from += maxPerEvent)
       sendToFramework(context, framework, {
         type: 'OFFERS',
-        offers: { offers: offers.slice(from, from + MAX_OFFERS_PER_EVENT) },
+        offers: { offers: offers.slice(from, from + maxPerEvent) },
       });
   }
 }

@@ -3,6 +3,7 @@
  * RESERVATION_REFINEMENT it uses the old reservation format. See docs/protocol.md#offers-and-filters.
  */
 import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
+import { CLAIM_OFFER_ATTRIBUTE } from '../../../../wire/claims.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
@@ -24,12 +25,18 @@ export function buildOfferMessage(
     resources: framework.has('RESERVATION_REFINEMENT') ? visible.toWire() : visible.toPreRefinement(),
     executor_ids:
       executors === undefined ? undefined : Array.from(executors.values(), (executor) => executor.info.executor_id),
-    attributes: agent.info.attributes,
+    attributes: attributesOf(agent, decision),
     unavailability: agent.unavailability,
     url: agentUrl(agent),
     allocation_info: multiRole ? { role: decision.role } : undefined,
     domain: agent.info.domain,
   };
+}
+
+/** Marks held resources in the offer itself, because it can overtake the CLAIM response that names its agent. */
+function attributesOf({ info }: AgentRecord, { claim }: OfferDecision): mesos.Attribute[] | undefined {
+  if (claim === undefined) return info.attributes;
+  return [...(info.attributes ?? []), { name: CLAIM_OFFER_ATTRIBUTE, type: 'TEXT', text: { value: claim } }];
 }
 
 export function agentUrl({ info: { hostname }, ip, port }: AgentRecord): mesos.URL {

@@ -55,7 +55,7 @@ export function removeOffer(context: Context, offer: OfferRecord, result: OfferO
   agent.offers.delete(offer.id);
   context.timers.cancel(offer.timeout);
   context.timers.cancel(offer.holdCheck);
-  if (context.allocator.offerEnded(framework.id)) context.allocation.requestAtInterval(context.now.monotonicMs);
+  if (context.allocator.offerEnded(framework.id, offer)) context.allocation.requestAtInterval(context.now.monotonicMs);
   publishChange(context, { type: 'offer-ended', offer, result });
 }
 

@@ -15,6 +15,7 @@ import type { Context } from '../step/context.js';
 import { deactivateAgent, drainAgent, markAgentGone, reactivateAgent } from './agent-calls.js';
 import { isOperatorCallAllowed } from './call-authorization.js';
 import { dryRunOperatorCall } from './check-call.js';
+import { handleClaim, handleReleaseClaim, listClaims } from './claim-calls.js';
 import { killTask } from './kill-task.js';
 import { handleResizeTask } from './resize-task.js';
 import { handleResourceCall, parseResourceCall } from './resource-calls.js';
@@ -100,6 +101,10 @@ function teardown(context: Context, requestId: RequestId, frameworkId: string): 
 export function handleExtensionCall(context: Context, event: Extract<MasterEvent, { kind: 'extension-call' }>): void {
   const { call, caller, requestId } = event;
   if (call.type === 'SET_SCOPE' && call.set_scope !== undefined) handleSetScope(context, event, call.set_scope);
+  else if (call.type === 'CLAIM' && call.claim !== undefined) handleClaim(context, event, call.claim);
+  else if (call.type === 'RELEASE_CLAIM' && call.release_claim !== undefined)
+    handleReleaseClaim(context, event, call.release_claim);
+  else if (call.type === 'LIST_CLAIMS') context.work.add(listClaims(context, event));
   else if (call.check !== undefined) dryRunOperatorCall(context, requestId, caller, call.check);
   else if (call.kill_task !== undefined) killTask(context, event, call.kill_task);
   else if (call.resize_task !== undefined) handleResizeTask(context, event, call.resize_task);

@@ -158,6 +158,7 @@ export function toApiAgentUsage(agent: AgentView): api.AgentUsage {
     allocated: tallied(allocated),
     offered: tallied(offered),
     others: agent.others === undefined ? undefined : someAmounts(agent.others()),
+    held: someAmounts(agent.held),
   };
 }
 

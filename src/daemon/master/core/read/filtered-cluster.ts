@@ -161,6 +161,7 @@ export const filterAgent = defineFilteredView<AgentView, ViewAuthorizer>()(
   ],
   {
     info: ({ info }, authorizer) => authorizer.agentInfo(info),
+    held: ({ held }, authorizer) => authorizer.resources(held),
     total: ({ total }, authorizer) => authorizer.resources(total),
     tasks: (agent, authorizer) =>
       new FilteredIterable(

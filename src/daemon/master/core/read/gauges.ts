@@ -24,6 +24,11 @@ export function collectMasterGauges(
   set('operator_event_stream_subscribers', state.operators.size);
   set('extension_event_stream_subscribers', context.watchers.size);
   set('outstanding_offers', state.offers.size);
+  set('claims', state.claims.size);
+  set(
+    'claimed_agents',
+    [...state.claims].reduce((sum, { agentIds }) => sum + agentIds.length, 0),
+  );
   set('event_queue_messages', 0);
   set('event_queue_dispatches', context.work.isIdle ? 0 : 1);
   set('event_queue_http_requests', 0);

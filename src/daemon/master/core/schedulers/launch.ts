@@ -6,6 +6,7 @@
 import { isRejection } from '../../../../base/rejection.js';
 import type { ResourceEntry } from '../../../../offers/resources/resource-kind.js';
 import { Resources } from '../../../../offers/resources/resources.js';
+import { enforcedTimeLimitMs } from '../../../../wire/claims.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { sendToAgent } from '../events/agent.js';
 import { sendStatusUpdate } from '../events/framework.js';
@@ -74,6 +75,8 @@ export function recordLaunchedTask(scope: AcceptCallContext, { info, resources }
   publishChange(context, { type: 'launch-validated', framework });
   addTaskWithoutAccounting(context, framework, agent, record);
   scope.used.push(resources);
+  const limitMs = enforcedTimeLimitMs(info);
+  if (limitMs !== undefined) context.state.preemption.deadlines.set(record, context.now.unixMs + limitMs);
 }
 
 /**
@@ -82,7 +85,10 @@ export function recordLaunchedTask(scope: AcceptCallContext, { info, resources }
  */
 export function recordExecutorIfNew(scope: AcceptCallContext, info: mesos.ExecutorInfo): boolean {
   const { context, framework, agent } = scope;
-  if (agent.allocations.get(framework.id)?.executors.has(info.executor_id.value) === true) return false;
+  const running = agent.allocations.get(framework.id)?.executors.get(info.executor_id.value);
+  // A new task group keeps the default executor of preempted groups alive.
+  if (running !== undefined && info.command === undefined) context.state.preemption.terminating.delete(running);
+  if (running !== undefined) return false;
   const record = new ExecutorRecord(framework.id, agent.id, info, Resources.of(info.resources ?? []));
   consume(scope, record.resources);
   addExecutor(context, framework, agent, record);

@@ -8,10 +8,13 @@ import type * as maintenance from '../../../../wire/gen/maintenance.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as quota from '../../../../wire/gen/quota.js';
 import type { AgentChannelRef, AgentRecord } from '../model/agent.js';
+import type { ExecutorRecord } from '../model/agent-allocation.js';
+import type { ClaimRecord } from '../model/claim.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { InverseOfferRecord } from '../model/inverse-offer.js';
 import type { OfferRecord } from '../model/offer.js';
 import { PagedMap } from '../model/paged.js';
+import { PreemptionIndex } from '../model/preemption-index.js';
 import { RecoveredAgents } from '../model/recovered-agents.js';
 import type { TaskRecord } from '../model/task.js';
 import type { UnreachableAgentDetails } from '../model/view.js';
@@ -97,6 +100,11 @@ export class MasterState {
   readonly unreachableTasksByAgent = new Map<string, Set<TaskRecord>>();
   /** Number of live tasks in each state. */
   readonly taskCounts = new Map<mesos.TaskState, number>();
+  /** All claims, oldest first. Each is also in its framework's record. */
+  readonly claims = new Set<ClaimRecord>();
+  readonly preemption = new PreemptionIndex();
+  /** Number of changes to the preemptible roles that `preemption` does not fully reflect yet. */
+  pendingReindexes = 0;
   #nextFramework = 0;
   #nextAgent = 0;
   #nextOffer = 0;
@@ -105,6 +113,18 @@ export class MasterState {
 
   countTask(state: mesos.TaskState, by: 1 | -1): void {
     this.taskCounts.set(state, (this.taskCounts.get(state) ?? 0) + by);
+  }
+
+  /** Returns undefined for a command task. */
+  findExecutorOf(task: TaskRecord): ExecutorRecord | undefined {
+    const id = task.message.executor_id;
+    return id && this.agents.get(task.agentId)?.allocations.get(task.frameworkId)?.executors.get(id.value);
+  }
+
+  /** Returns the executor's tasks that hold resources. */
+  listTasksOf({ agentId, frameworkId, id }: ExecutorRecord): readonly TaskRecord[] {
+    const tasks = this.agents.get(agentId)?.allocations.get(frameworkId)?.tasks.values() ?? [];
+    return [...tasks].filter((task) => task.holdsResources && task.message.executor_id?.value === id);
   }
 
   newFrameworkId(): string {

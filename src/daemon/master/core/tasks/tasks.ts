@@ -63,6 +63,7 @@ export function addTaskWithoutAccounting(
   joinScopes(context, framework, agent, task);
   task.location = 'live';
   task.holdsResources = !task.isTerminal;
+  if (task.holdsResources) context.state.preemption.add(task);
   countLive(context, framework, task.state, 1);
   publishChange(context, { type: 'task-added', task });
 }
@@ -130,6 +131,7 @@ export function removeExecutor(
 ): void {
   const allocation = assertPresent(agent.allocations.get(framework.id), 'the allocation of an executor must exist');
   assert(allocation.executors.delete(executor.id), 'the executor to remove must exist');
+  context.state.preemption.terminating.delete(executor);
   changeUsage(context, framework, allocation, executor.resources, -1);
   returnToAllocator(context, framework.id, agent.id, executor.resources);
   dropIfEmpty(agent, framework, allocation);
@@ -195,6 +197,7 @@ export function resizeTask(context: Context, framework: FrameworkRecord, task: T
 function releaseResources(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   if (!task.holdsResources) return;
   task.holdsResources = false;
+  context.state.preemption.remove(task);
   const allocation = assertPresent(framework.allocations.get(task.agentId), 'the allocation of a live task must exist');
   changeUsage(context, framework, allocation, task.resources, -1);
   returnToAllocator(context, framework.id, task.agentId, task.resources);

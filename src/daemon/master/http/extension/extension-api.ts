@@ -1,7 +1,7 @@
 /**
  * `POST /api/mesoctl/v1`: the calls that the Mesos API lacks (docs/extension-api.md). Any master answers MEMBERS,
  * WHOAMI and LEASE_GET, and only the leader answers the rest. Reads are served synchronously from the view, except for
- * WHY (extension/why.ts). SUBSCRIBE, KILL_TASK, RESIZE_TASK, SET_SCOPE and CHECK go to the core.
+ * WHY (extension/why.ts). SUBSCRIBE and `CORE_CALLS` go to the core.
  */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import * as api from '../../../../wire/gen/mesoctl-api.js';
@@ -15,6 +15,7 @@ import { describeFrameworkCallLog } from '../../core/read/framework-calls.js';
 import { filterContextForCaller, type MasterHandlerContext } from '../handler-context.js';
 import { requireLeader } from '../leader-only.js';
 import { changeMembers, isMembershipCall, listMembers } from './members.js';
+import { setPreemptible } from './preemptible-roles.js';
 import { describeClusterVersions } from './releases.js';
 import { handleSecretCall, isSecretCall } from './secret-calls.js';
 import { getLeaseHolder, handleStoreCall, isStoreCall } from './store-calls.js';
@@ -22,7 +23,17 @@ import { createWhyHandler, type WhyHandler } from './why.js';
 
 /** Version of the extension API. Increment it with every addition. */
 const API_VERSION = 12;
-const CORE_CALLS: ReadonlySet<api.Call_Type> = new Set(['KILL_TASK', 'RESIZE_TASK', 'SET_SCOPE', 'CHECK']);
+const CORE_CALLS: ReadonlySet<api.Call_Type> = new Set([
+  'KILL_TASK',
+  'RESIZE_TASK',
+  'SET_SCOPE',
+  'CHECK',
+  'CLAIM',
+  'RELEASE_CLAIM',
+  'LIST_CLAIMS',
+]);
+/** The core calls that a client can safely retry on the next leader. */
+const REPEATABLE_CALLS: ReadonlySet<api.Call_Type> = new Set(['CHECK', 'CLAIM', 'RELEASE_CLAIM', 'LIST_CLAIMS']);
 
 export function createExtensionApi(context: MasterHandlerContext): CallApiDefinition<api.Call, api.Response> {
   const why = createWhyHandler();
@@ -53,6 +64,7 @@ async function answer(
   if (isAccountCall(call)) return handleAccountCall(context, call, caller);
   if (isStoreCall(call)) return handleStoreCall(context, { exchange, call, format });
   if (isSecretCall(call)) return handleSecretCall(context.secrets, call, exchange);
+  if (call.type === 'SET_PREEMPTIBLE') return setPreemptible(context, call, exchange);
   if (call.type === 'WHY') {
     // The explanation names competing frameworks and roles.
     if (context.visibilityFilters.of(caller) !== undefined)
@@ -75,7 +87,7 @@ async function answer(
       exchange,
       format,
       purpose: { kind: 'call' },
-      isChange: call.type !== 'CHECK',
+      isChange: !REPEATABLE_CALLS.has(call.type),
     });
     context.post({ kind: 'extension-call', requestId, caller, call });
   } else return read(context, call);

@@ -17,6 +17,7 @@ const CONTENT_OF_RECORD: Readonly<Record<RecordKind, api.Response_Releases_Conte
   'agent-owner': 'CERTIFICATES',
   cluster: 'CERTIFICATES',
   driver: 'DRIVERS',
+  'preemptible-role': 'PREEMPTIBLE_ROLES',
   secret: 'SECRETS',
   'secret-key': 'SECRETS',
   'secret-state': 'SECRETS',

@@ -1,0 +1,89 @@
+/** Finds the tasks that a claim may preempt, and joins those that must be killed together. */
+import { groupBy } from '../../../../base/group-by.js';
+import { shuffle } from '../../../../base/random.js';
+import type { Candidate, MayPreempt, PreemptingClaim } from '../../../../offers/claims/victims.js';
+import { Resources } from '../../../../offers/resources/resources.js';
+import { VICTIM_SAMPLE } from '../limits.js';
+import type { ExecutorRecord } from '../model/agent-allocation.js';
+import type { TaskRecord } from '../model/task.js';
+import type { Context } from '../step/context.js';
+
+export interface TaskCandidate extends Candidate {
+  readonly tasks: readonly TaskRecord[];
+}
+
+/** Returns the preemptible tasks on the agents that the claim may use. If they are many, it returns those of random agents. */
+export function sampleTasks(context: Context, claim: PreemptingClaim, mayPreempt: MayPreempt): readonly TaskRecord[] {
+  const { allocator, random, state } = context;
+  const classes = state.preemption.classes().filter(({ priority, role }) => mayPreempt(role, priority));
+  const agentIds = new Set(classes.flatMap(({ tasks }) => [...tasks.keys()]));
+  const minAgents = claim.together ? claim.count * VICTIM_SAMPLE.agentsPerPiece : 0;
+  const sample: TaskRecord[] = [];
+  let agents = 0;
+  for (const agentId of shuffle([...agentIds], random)) {
+    if (sample.length >= VICTIM_SAMPLE.tasks && agents >= minAgents) break;
+    const agent = state.agents.get(agentId);
+    if (agent === undefined || allocator.claims.countFitting(claim, agentId, agent.allocated()) === 0) continue;
+    for (const { tasks } of classes) for (const task of tasks.get(agentId) ?? []) sample.push(task);
+    agents++;
+  }
+  return sample;
+}
+
+export function toCandidates(context: Context, tasks: readonly TaskRecord[]): readonly TaskCandidate[] {
+  const seen = new Set<TaskRecord>();
+  return tasks.flatMap((task) => {
+    if (seen.has(task)) return [];
+    const members = findMembers(context, task);
+    for (const member of members.tasks) seen.add(member);
+    return toCandidate(context, members) ?? [];
+  });
+}
+
+interface Members {
+  readonly tasks: ReadonlySet<TaskRecord>;
+  readonly executors: ReadonlySet<ExecutorRecord>;
+}
+
+/** Returns everything that shares a gang or an executor with the task, directly or indirectly. */
+function findMembers({ state }: Context, first: TaskRecord): Members {
+  const tasks = new Set([first]);
+  const executors = new Set<ExecutorRecord>();
+  const gangs = new Set<ReadonlySet<TaskRecord>>();
+  for (const task of tasks) {
+    const gang = state.preemption.gangOf(task);
+    const executor = state.findExecutorOf(task);
+    const ofGang = gang === undefined || gangs.has(gang) ? [] : gang;
+    const ofExecutor = executor === undefined || executors.has(executor) ? [] : state.listTasksOf(executor);
+    for (const member of [...ofGang, ...ofExecutor]) tasks.add(member);
+    if (gang !== undefined) gangs.add(gang);
+    if (executor !== undefined) executors.add(executor);
+  }
+  return { tasks, executors };
+}
+
+/** Returns undefined unless every member may be preempted. */
+function toCandidate({ now, state }: Context, members: Members): TaskCandidate | undefined {
+  const { preemption } = state;
+  const tasks = [...members.tasks].filter((task) => !preemption.terminating.has(task));
+  const holders = [...tasks, ...[...members.executors].filter((executor) => !preemption.terminating.has(executor))];
+  const role = tasks[0]?.resources.allocationRole;
+  if (role === undefined || holders.some(({ resources }) => !resources.persistentVolumes().isEmpty)) return undefined;
+  let priority = 0;
+  let startedAtMs = now.unixMs;
+  for (const task of tasks) {
+    const priorityClass = preemption.classOf(task);
+    const agent = state.agents.get(task.agentId);
+    if (priorityClass?.role !== role || !agent?.connected || !agent.preemptsTasks) return undefined;
+    priority = Math.max(priority, priorityClass.priority);
+    // A task that is being killed anyway counts as the youngest.
+    if (!agent.pendingKills.get(task.frameworkId)?.has(task.id))
+      startedAtMs = Math.min(startedAtMs, task.launchedAtUnixMs ?? startedAtMs);
+  }
+  return { role, priority, startedAtMs, tasks, uses: sumByAgent(holders) };
+}
+
+export function sumByAgent(holders: readonly (TaskRecord | ExecutorRecord)[]): ReadonlyMap<string, Resources> {
+  const groups = groupBy(holders, ({ agentId }) => agentId);
+  return new Map(Array.from(groups, ([id, group]) => [id, Resources.sum(group.map(({ resources }) => resources))]));
+}

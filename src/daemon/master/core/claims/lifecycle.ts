@@ -1,0 +1,92 @@
+/** Adds, renews and removes claims, and publishes what they hold. Claims exist only in the leader's memory. */
+import type { PreemptingClaim } from '../../../../offers/claims/victims.js';
+import { Resources } from '../../../../offers/resources/resources.js';
+import { PRIORITY } from '../../../../wire/claims.js';
+import type { Claim } from '../../../../wire/gen/mesoctl-claims.js';
+import { publishChange } from '../events/publish.js';
+import { CLAIM_TIMEOUT_MS, WATCH_USAGE_INTERVAL_MS } from '../limits.js';
+import type { ClaimRecord } from '../model/claim.js';
+import type { FrameworkRecord } from '../model/framework.js';
+import type { Context } from '../step/context.js';
+
+export function setClaim(context: Context, framework: FrameworkRecord, call: Claim): ClaimRecord {
+  const { monotonicMs, unixMs } = context.now;
+  const request = toRequest(context, call);
+  const { count, piece, priority } = request;
+  const { constraints: _constraints, epoch: _epoch, excluded_agents: _excluded, ...listed } = call;
+  const message = { ...listed, count, priority, resources: piece.toWire() };
+  const renewal = { message, request, expiresAtMs: monotonicMs + CLAIM_TIMEOUT_MS };
+  context.allocator.claims.set(request, monotonicMs);
+  // Every run reviews the claims, so this one needs no agents.
+  context.allocation.requestNow(monotonicMs, '');
+  const known = framework.claims.get(call.role);
+  if (known !== undefined) return Object.assign(known, renewal);
+  const claim: ClaimRecord = { ...renewal, sinceUnixMs: unixMs, nextSearchAtMs: 0, agentIds: [], timer: undefined };
+  framework.claims.set(call.role, claim);
+  context.state.claims.add(claim);
+  watchClaim(context, framework, claim);
+  return claim;
+}
+
+function toRequest(context: Context, call: Claim): PreemptingClaim {
+  return {
+    frameworkId: call.framework_id.value,
+    role: call.role,
+    priority: call.priority ?? PRIORITY.default,
+    piece: Resources.of(call.resources ?? []).unallocated(),
+    count: call.count ?? 1,
+    together: call.together === true,
+    onePerAgent: call.one_per_agent === true,
+    constraints: call.constraints,
+    excludedAgentIds: new Set(call.excluded_agents?.map(({ value }) => value)),
+    longRunningOn: (agentId) => sumLongRunning(context, agentId),
+  };
+}
+
+function sumLongRunning({ state }: Context, agentId: string): Resources {
+  const { longRunning, terminating } = state.preemption;
+  const tasks = [...(longRunning.get(agentId) ?? [])].filter((task) => !terminating.has(task));
+  const executors = new Set(tasks.flatMap((task) => state.findExecutorOf(task) ?? []));
+  return Resources.sum([...tasks, ...executors].map(({ resources }) => resources));
+}
+
+/** Publishes the held resources as often as watchers receive usage, until the claim expires. */
+function watchClaim(context: Context, framework: FrameworkRecord, claim: ClaimRecord): void {
+  const { role } = claim.request;
+  const leftMs = claim.expiresAtMs - context.now.monotonicMs;
+  if (leftMs > 0) {
+    publishHeld(context, claim);
+    claim.timer = context.after(Math.min(leftMs, WATCH_USAGE_INTERVAL_MS), () => watchClaim(context, framework, claim));
+    return;
+  }
+  context.outbox.log('warn', 'claim expired because it was not repeated', { frameworkId: framework.id, role });
+  context.counters.add('claims_expired');
+  releaseClaim(context, framework, role);
+}
+
+export function releaseClaim(context: Context, framework: FrameworkRecord, role: string): void {
+  const claim = framework.claims.get(role);
+  if (claim === undefined) return;
+  framework.claims.delete(role);
+  context.state.claims.delete(claim);
+  context.timers.cancel(claim.timer);
+  context.allocator.claims.release(claim.request);
+  context.allocation.requestNow(context.now.monotonicMs, 'all');
+  publishHeld(context, claim);
+}
+
+function publishHeld(context: Context, claim: ClaimRecord): void {
+  const { claims } = context.allocator;
+  const before = claim.agentIds;
+  claim.agentIds = claims.status(claim.request)?.agents.map(({ agentId }) => agentId) ?? [];
+  for (const agentId of new Set([...before, ...claim.agentIds])) {
+    const agent = context.state.agents.get(agentId);
+    // Another claim may have taken the agent over. That claim publishes it, so that it also clears it later.
+    const held = claims.heldOn(agentId);
+    const isOwn = held?.frameworkId === claim.request.frameworkId && held.role === claim.request.role;
+    const resources = isOwn ? held.resources : Resources.empty;
+    if (agent === undefined || agent.held.equals(resources)) continue;
+    agent.held = resources;
+    publishChange(context, { type: 'usage-changed', frameworkId: claim.request.frameworkId, agentId });
+  }
+}

@@ -1,0 +1,91 @@
+/** Kills the victims of a claim, and tracks them until they have terminated. offers/claims/victims.ts selects them. */
+import { planPreemption } from '../../../../offers/claims/victims.js';
+import type { Caller } from '../../../../security/caller.js';
+import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import { sendToAgent } from '../events/agent.js';
+import { FAILED_SEARCH_BACKOFF_MS_PER_ITEM } from '../limits.js';
+import type { AgentRecord } from '../model/agent.js';
+import type { ClaimRecord } from '../model/claim.js';
+import type { TaskRecord } from '../model/task.js';
+import type { Context } from '../step/context.js';
+import { sampleTasks, sumByAgent, toCandidates } from './candidates.js';
+
+/** Preempts tasks for up to `count` pieces of a claim, if that is allowed and sufficient. */
+export function preemptForClaim(context: Context, claim: ClaimRecord, count: number, caller: Caller): void {
+  const { allocator, now, state } = context;
+  // Agents that have not re-registered may have free resources, and tasks that count against quotas.
+  if (state.recoveredAgents.size > 0 || state.pendingReindexes > 0 || now.monotonicMs < claim.nextSearchAtMs) return;
+  const request = { ...claim.request, count };
+  let examined = 0;
+  const victims = planPreemption(allocator, request, {
+    agentIds: state.agents.keys(),
+    terminating: sumByAgent([...state.preemption.terminating.keys()]),
+    claims: Array.from(state.claims, (other) => other.request),
+    findCandidates: (mayPreempt) => {
+      const tasks = sampleTasks(context, request, mayPreempt);
+      examined = tasks.length && tasks.length + state.agents.size;
+      return toCandidates(context, tasks);
+    },
+  });
+  if (victims.length === 0) claim.nextSearchAtMs = now.monotonicMs + examined * FAILED_SEARCH_BACKOFF_MS_PER_ITEM;
+  for (const task of victims.flatMap(({ tasks }) => tasks)) preemptTask(context, task, claim, caller);
+}
+
+function preemptTask(context: Context, task: TaskRecord, { message, request }: ClaimRecord, caller: Caller): void {
+  const { config, outbox, state } = context;
+  const owner = `framework ${state.frameworks.get(request.frameworkId)?.info.name.slice(0, 255)} in role ${request.role}`;
+  const claimant = message.name ? `${message.name} of ${owner}` : owner;
+  // The victim's team may not be allowed to view the work of another role.
+  const named = task.resources.allocationRole === request.role ? claimant : owner;
+  const preemption = { message: `Preempted for ${named}`, max_grace_ms: config.preemptionGraceMs };
+  markTerminating(context, task, preemption);
+  const { deadlines } = state.preemption;
+  const ownGraceMs = Number(task.message.kill_policy?.grace_period?.nanoseconds ?? Number.POSITIVE_INFINITY) / 1e6;
+  deadlines.set(task, context.now.unixMs + Math.min(ownGraceMs, config.preemptionGraceMs));
+  sendPreemption(context, task);
+  context.counters.add('tasks_preempted');
+  const { agentId, frameworkId, id: taskId } = task;
+  outbox.log('info', 'preempting task', { frameworkId, taskId, agentId, claimant });
+  outbox.push({ type: 'now', kind: 'audit-preemption', caller, taskId, frameworkId, claimant });
+}
+
+function markTerminating({ state }: Context, task: TaskRecord, preemption?: link.Preemption): void {
+  const executor = state.findExecutorOf(task);
+  state.preemption.terminating.set(task, preemption);
+  if (executor !== undefined) state.preemption.terminating.set(executor, undefined);
+}
+
+function sendPreemption(context: Context, task: TaskRecord): void {
+  const agent = context.state.agents.get(task.agentId);
+  const preemption = context.state.preemption.terminating.get(task);
+  if (agent === undefined || preemption === undefined) return;
+  const { framework_id, task_id } = task.message;
+  sendToAgent(context, agent, { kill_task: { framework_id, task_id, preemption } });
+}
+
+/** Adopts the deadlines and victims that a re-registered agent reports, and resends the preemptions that it missed. */
+export function reconcilePreemptions(context: Context, agent: AgentRecord, report: link.Reregister): void {
+  const { deadlines, terminating } = context.state.preemption;
+  for (const { framework_id, preempted, remaining_ms, task_id } of report.task_deadlines ?? []) {
+    const task = agent.allocations.get(framework_id.value)?.tasks.get(task_id.value);
+    if (task?.holdsResources !== true) continue;
+    deadlines.set(task, context.now.unixMs + remaining_ms);
+    if (preempted === true) markTerminating(context, task);
+  }
+  if (terminating.size > 0 && agent.preemptsTasks) for (const task of agent.tasks) sendPreemption(context, task);
+}
+
+export function setPreemptibleRoles(context: Context, roles: ReadonlySet<string>): void {
+  context.state.preemption.preemptibleRoles = roles;
+  context.state.pendingReindexes++;
+  context.work.add(reindexTasks(context));
+}
+
+function* reindexTasks({ state }: Context): Generator<void, void> {
+  for (const agent of [...state.agents.values()])
+    for (const task of [...agent.tasks]) {
+      if (task.holdsResources) state.preemption.add(task);
+      yield;
+    }
+  state.pendingReindexes--;
+}

@@ -1,0 +1,122 @@
+/**
+ * What claims need to know about the tasks that hold resources. A task has entries only if it has one of the labels of
+ * wire/claims.ts, a time limit or a preemptible role.
+ */
+import { parentRole } from '../../../../offers/resources/roles.js';
+import {
+  EXPECTED_SECONDS_LABEL,
+  GANG_LABEL,
+  LONG_RUNNING_LABEL,
+  PREEMPTIBLE_LABEL,
+  PRIORITY,
+  PRIORITY_LABEL,
+} from '../../../../wire/claims.js';
+import type * as link from '../../../../wire/gen/mesoctl-link.js';
+import { DEFAULT_ROLE } from '../../../../wire/validation/roles.js';
+import type { ExecutorRecord } from './agent-allocation.js';
+import type { TaskRecord } from './task.js';
+
+const MAX_EXPECTED_SECONDS = 1e9;
+
+/** The preemptible tasks of one role and priority. */
+interface PriorityClass {
+  readonly role: string;
+  readonly priority: number;
+  readonly tasks: TaskGroups;
+}
+
+/** Tasks grouped by a key, such as their agent's id. Empty groups are deleted. */
+class TaskGroups extends Map<string, Set<TaskRecord>> {
+  add(key: string, task: TaskRecord): void {
+    this.set(key, (this.get(key) ?? new Set<TaskRecord>()).add(task));
+  }
+
+  remove(key: string, task: TaskRecord): void {
+    const tasks = this.get(key);
+    if (tasks?.delete(task) === true && tasks.size === 0) this.delete(key);
+  }
+}
+
+export class PreemptionIndex {
+  /** The roles that an operator has marked. After a change, the caller adds all tasks again. */
+  preemptibleRoles: ReadonlySet<string> = new Set();
+  /** Long-running tasks by agent id. */
+  readonly longRunning = new TaskGroups();
+  /** When each task is expected to have terminated, in Unix ms. */
+  readonly deadlines = new Map<TaskRecord, number>();
+  /** The victims that still hold resources. The value is set for the tasks that this leader has preempted. */
+  readonly terminating = new Map<TaskRecord | ExecutorRecord, link.Preemption | undefined>();
+  readonly #classes = new Map<string, PriorityClass>();
+  readonly #classOf = new Map<TaskRecord, PriorityClass>();
+  readonly #gangs = new TaskGroups();
+  readonly #gangOf = new Map<TaskRecord, string>();
+
+  /** Indexes a task, or updates its entries. */
+  add(task: TaskRecord): void {
+    this.#removeFromClass(task);
+    const labels = task.message.labels?.labels;
+    if (labels === undefined && this.preemptibleRoles.size === 0) return;
+    const label = (name: string) => labels?.find(({ key }) => key === name)?.value;
+    const role = task.resources.allocationRole ?? DEFAULT_ROLE;
+    if (label(LONG_RUNNING_LABEL) === 'true') this.longRunning.add(task.agentId, task);
+    this.#addEstimate(task, Number(label(EXPECTED_SECONDS_LABEL)));
+    if (label(GANG_LABEL)) {
+      // Teams share frameworks, so the role keeps one team's task from joining another's gang.
+      const gang = `${task.frameworkId} ${role} ${label(GANG_LABEL)}`;
+      this.#gangs.add(gang, task);
+      this.#gangOf.set(task, gang);
+    }
+    if (label(PREEMPTIBLE_LABEL) !== 'true' && !this.#isMarked(role)) return;
+    const priority = parsePriority(label(PRIORITY_LABEL));
+    const key = `${role} ${priority}`;
+    const priorityClass = this.#classes.get(key) ?? { role, priority, tasks: new TaskGroups() };
+    priorityClass.tasks.add(task.agentId, task);
+    this.#classes.set(key, priorityClass);
+    this.#classOf.set(task, priorityClass);
+  }
+
+  remove(task: TaskRecord): void {
+    this.#removeFromClass(task);
+    this.longRunning.remove(task.agentId, task);
+    this.deadlines.delete(task);
+    this.terminating.delete(task);
+    this.#gangs.remove(this.#gangOf.get(task) ?? '', task);
+    this.#gangOf.delete(task);
+  }
+
+  classes(): readonly PriorityClass[] {
+    return [...this.#classes.values()];
+  }
+
+  /** Returns undefined if the task is not preemptible. */
+  classOf(task: TaskRecord): PriorityClass | undefined {
+    return this.#classOf.get(task);
+  }
+
+  gangOf(task: TaskRecord): ReadonlySet<TaskRecord> | undefined {
+    return this.#gangs.get(this.#gangOf.get(task) ?? '');
+  }
+
+  #addEstimate(task: TaskRecord, seconds: number): void {
+    if (!(seconds > 0 && seconds < MAX_EXPECTED_SECONDS) || task.launchedAtUnixMs === undefined) return;
+    if (!this.deadlines.has(task)) this.deadlines.set(task, task.launchedAtUnixMs + seconds * 1000);
+  }
+
+  #isMarked(role: string | undefined): boolean {
+    return role !== undefined && (this.preemptibleRoles.has(role) || this.#isMarked(parentRole(role)));
+  }
+
+  #removeFromClass(task: TaskRecord): void {
+    const priorityClass = this.#classOf.get(task);
+    if (priorityClass === undefined) return;
+    const { priority, role, tasks } = priorityClass;
+    this.#classOf.delete(task);
+    tasks.remove(task.agentId, task);
+    if (tasks.size === 0) this.#classes.delete(`${role} ${priority}`);
+  }
+}
+
+function parsePriority(text: string | undefined): number {
+  const value = Number(text);
+  return Number.isInteger(value) && value >= PRIORITY.min && value <= PRIORITY.max ? value : PRIORITY.default;
+}

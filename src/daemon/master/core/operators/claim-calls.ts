@@ -1,0 +1,119 @@
+/** CLAIM, RELEASE_CLAIM and LIST_CLAIMS of the extension API. Source: mesoctl/claims.proto. */
+import { type Rejection, reject } from '../../../../base/rejection.js';
+import { Resources } from '../../../../offers/resources/resources.js';
+import { validateResources } from '../../../../offers/resources/validation.js';
+import type { Caller } from '../../../../security/caller.js';
+import { FORBIDDEN } from '../../../../security/rules/approver.js';
+import { CLAIM_LIMITS } from '../../../../wire/claims.js';
+import type { Claim, ClaimStatus, ReleaseClaim } from '../../../../wire/gen/mesoctl-claims.js';
+import { validateOfferConstraints } from '../../../../wire/validation/offer-constraints.js';
+import { releaseClaim, setClaim } from '../claims/lifecycle.js';
+import { preemptForClaim } from '../claims/preemption.js';
+import type { FrameworkRecord } from '../model/framework.js';
+import type { MasterEvent } from '../protocol.js';
+import { describeClaim } from '../read/claims.js';
+import type { Context } from '../step/context.js';
+import { validateFrameworkPrincipal } from '../validation/authorization.js';
+import { ViewAuthorizer } from '../validation/view-authorizer.js';
+
+type CallEvent = Extract<MasterEvent, { kind: 'extension-call' }>;
+
+const STATUS: Partial<Record<Rejection['code'], 400 | 403 | 501>> = {
+  invalid: 400,
+  forbidden: 403,
+  unimplemented: 501,
+};
+const NOT_SUBSCRIBED = reject('conflict', 'Cannot claim resources: the framework is not subscribed to this role');
+
+export function handleClaim(context: Context, event: CallEvent, call: Claim): void {
+  const { allocator, approver, outbox, state } = context;
+  const framework = state.frameworks.get(call.framework_id.value);
+  const error =
+    validateCaller(context, event.caller, call) ??
+    validateRequest(context, call) ??
+    findConflict(context, framework, call);
+  if (error !== undefined || framework === undefined) {
+    refuse(context, event, error ?? NOT_SUBSCRIBED);
+    return;
+  }
+  framework.claimEpoch = Number(call.epoch ?? 0);
+  // A call can cross the ACCEPT that launches its pieces, so only the pieces that were already waiting cause preemption.
+  const waiting = allocator.claims.status({ frameworkId: framework.id, role: call.role })?.remaining ?? 0;
+  const claim = setClaim(context, framework, call);
+  if (waiting > 0) preemptForClaim(context, claim, waiting, event.caller);
+  const viewer = new ViewAuthorizer(approver, event.caller, state);
+  outbox.respondExtension(event.requestId, { type: 'CLAIM', claim: describeClaim(context, claim, viewer) });
+}
+
+export function handleReleaseClaim(context: Context, event: CallEvent, call: ReleaseClaim): void {
+  const error = validateCaller(context, event.caller, call);
+  if (error !== undefined) {
+    refuse(context, event, error);
+    return;
+  }
+  const framework = context.state.frameworks.get(call.framework_id.value);
+  if (framework !== undefined) releaseClaim(context, framework, call.role);
+  context.outbox.respondExtension(event.requestId, { type: 'RELEASE_CLAIM' });
+}
+
+/** Responds to LIST_CLAIMS. Each chosen agent is one unit of work. */
+export function* listClaims(context: Context, { caller, requestId }: CallEvent): Generator<void, void> {
+  const { approver, outbox, state } = context;
+  const viewer = new ViewAuthorizer(approver, caller, state);
+  const claims: ClaimStatus[] = [];
+  for (const claim of [...state.claims]) {
+    if (!state.claims.has(claim) || !viewer.seesOffer(claim.request)) continue;
+    claims.push(describeClaim(context, claim, viewer));
+    for (const _agentId of claim.agentIds) yield;
+  }
+  const preemptible_roles = [...state.preemption.preemptibleRoles].filter((role) => viewer.seesQuota(role)).sort();
+  outbox.respondExtension(requestId, { type: 'LIST_CLAIMS', claims, preemptible_roles });
+}
+
+function refuse({ outbox }: Context, { requestId }: CallEvent, error: Rejection): void {
+  outbox.refuse(requestId, STATUS[error.code] ?? 409, error);
+}
+
+/** All of the framework's roles are authorized, because its epoch fences the claims in each of them. */
+function validateCaller(
+  { approver, config, state }: Context,
+  caller: Caller,
+  call: ReleaseClaim,
+): Rejection | undefined {
+  if (!config.claims) return reject('unimplemented', 'Claims are disabled: the leading master runs with --no-claims');
+  const framework = state.frameworks.get(call.framework_id.value);
+  if (framework === undefined) return undefined;
+  const mayUse = (value: string) => approver.approves(caller, 'register_frameworks', { value });
+  if (
+    validateFrameworkPrincipal(caller, framework.info) !== undefined ||
+    ![call.role, ...framework.roles].every(mayUse)
+  )
+    return FORBIDDEN;
+  if (Number(call.epoch ?? 0) >= framework.claimEpoch) return undefined;
+  return reject('conflict', 'Cannot change the claim: a call with a higher epoch has been applied');
+}
+
+function validateRequest({ config }: Context, { constraints, resources = [], role }: Claim): Rejection | undefined {
+  const limits = {
+    maxTextBytes: config.offerConstraintsRe2MaxMem,
+    maxProgramSize: config.offerConstraintsRe2MaxProgramSize,
+  };
+  return (
+    validateResources(resources) ??
+    (Resources.of(resources).isEmpty ? reject('invalid', "Expecting 'claim.resources' not to be empty") : undefined) ??
+    (constraints && validateOfferConstraints({ role_constraints: { [role]: constraints } }, limits))
+  );
+}
+
+function findConflict(
+  { state }: Context,
+  framework: FrameworkRecord | undefined,
+  { role }: Claim,
+): Rejection | undefined {
+  if (!framework?.active || !framework.roles.includes(role)) return NOT_SUBSCRIBED;
+  if (framework.claims.has(role) || state.claims.size < CLAIM_LIMITS.claims) return undefined;
+  return reject(
+    'conflict',
+    `Cannot claim resources: the cluster already has ${CLAIM_LIMITS.claims} claims. Retry later`,
+  );
+}

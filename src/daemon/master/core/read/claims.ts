@@ -1,0 +1,103 @@
+/** Describes claims for CLAIM and LIST_CLAIMS. The cost grows with the tasks on the chosen agents. */
+import { assertPresent } from '../../../../base/assert.js';
+import { findAwaited, type TimedUse } from '../../../../offers/claims/expected-release.js';
+import type { ClaimBlocker, ClaimedAgent } from '../../../../offers/claims/types.js';
+import type * as wire from '../../../../wire/gen/mesoctl-claims.js';
+import type { AgentRecord } from '../model/agent.js';
+import type { ExecutorRecord } from '../model/agent-allocation.js';
+import type { ClaimRecord } from '../model/claim.js';
+import type { TaskRecord } from '../model/task.js';
+import type { Context } from '../step/context.js';
+import type { ViewAuthorizer } from '../validation/view-authorizer.js';
+
+const MAX_AWAITED_TASKS = 3;
+const NEVER = Number.POSITIVE_INFINITY;
+
+const REASONS: Readonly<Record<ClaimBlocker | 'PENDING', readonly [wire.ClaimStatus_Reason, string]>> = {
+  PENDING: ['PENDING', 'the master has not chosen agents yet'],
+  INACTIVE: ['INACTIVE', 'the framework has suppressed offers for the role'],
+  TOO_LARGE: ['TOO_LARGE', 'the matching agents are too few or too small'],
+  LONG_RUNNING: ['LONG_RUNNING', 'long-running tasks leave too little on the matching agents'],
+  EXCEEDS_LIMIT: ['EXCEEDS_LIMIT', "the claim is larger than the role's quota limit"],
+  QUOTA_LIMIT: ['QUOTA_LIMIT', "the claim and the role's tasks together exceed its quota limit"],
+  HEADROOM: ['QUOTA_HEADROOM', 'the resources are set aside for the guarantees of other roles'],
+  FAIR_SHARE: ['ABOVE_FAIR_SHARE', 'the role or the framework is above its fair share'],
+  OTHER_CLAIMS: ['AGENTS_CLAIMED', 'other claims hold the matching agents'],
+};
+
+export function describeClaim(context: Context, record: ClaimRecord, viewer: ViewAuthorizer): wire.ClaimStatus {
+  const { message: claim, request, sinceUnixMs } = record;
+  const status = assertPresent(context.allocator.claims.status(request), 'the allocator must know every claim');
+  const framework_name = context.state.frameworks.get(request.frameworkId)?.info.name;
+  const common = { claim, framework_name, since: sinceUnixMs / 1000 };
+  if (status.state === 'pending' || status.state === 'blocked') {
+    const [reason, message] = REASONS[status.blocker ?? 'PENDING'];
+    return { ...common, state: 'WAITING', reason, message };
+  }
+  const agents = status.agents.map((agent) => describeAgent(context, record, agent, viewer));
+  const busy = agents.filter(({ shortfall }) => shortfall?.length).length;
+  const isHolding = status.state === 'holding';
+  return {
+    ...common,
+    state: isHolding ? 'HOLDING' : 'READY',
+    message: isHolding ? `waiting for tasks on ${busy} of ${agents.length} chosen agents` : 'the resources are free',
+    agents,
+    expected_at: finite(Math.max(...agents.map(({ expected_at = NEVER }) => expected_at))),
+  };
+}
+
+function describeAgent(
+  context: Context,
+  { request }: ClaimRecord,
+  chosen: ClaimedAgent,
+  viewer: ViewAuthorizer,
+): wire.ChosenAgent {
+  const { allocator, now, state } = context;
+  const agent = assertPresent(state.agents.get(chosen.agentId), 'a chosen agent must exist');
+  const awaited = findAwaited(allocator.claims, request, chosen, listUses(context, agent));
+  const visible = (awaited ?? []).flatMap(({ task }) =>
+    task && viewer.ofFramework(task.frameworkId)?.seesTask(task) ? task : [],
+  );
+  return {
+    agent_id: agent.wireId,
+    hostname: agent.info.hostname,
+    pieces: chosen.pieces,
+    shortfall: Array.from(chosen.missing, ([name, value]) => ({ name, type: 'SCALAR', scalar: { value } })),
+    expected_at: awaited && finite(Math.max(now.unixMs, awaited.at(-1)?.endsAtMs ?? 0) / 1000),
+    tasks: visible
+      .slice(-MAX_AWAITED_TASKS)
+      .reverse()
+      .map((task) => {
+        const { framework_id, name, task_id } = task.message;
+        return { framework_id, task_id, name, preempted: state.preemption.terminating.has(task) || undefined };
+      }),
+  };
+}
+
+interface Use extends TimedUse {
+  /** Undefined for an executor, which terminates with its last task. */
+  readonly task?: TaskRecord;
+}
+
+function listUses({ state }: Context, agent: AgentRecord): readonly Use[] {
+  const { deadlines, longRunning, terminating } = state.preemption;
+  const uses: Use[] = [];
+  const executorEnds = new Map<ExecutorRecord, number>();
+  for (const task of agent.tasks) {
+    if (!task.holdsResources) continue;
+    const endsAtMs = deadlines.get(task) ?? NEVER;
+    const executor = state.findExecutorOf(task);
+    if (executor !== undefined) executorEnds.set(executor, Math.max(endsAtMs, executorEnds.get(executor) ?? 0));
+    if (endsAtMs < NEVER || !longRunning.get(agent.id)?.has(task))
+      uses.push({ task, resources: task.resources, endsAtMs });
+  }
+  for (const executor of agent.executors) {
+    const mayStayIdle = executor.info.command !== undefined && !terminating.has(executor);
+    uses.push({ resources: executor.resources, endsAtMs: mayStayIdle ? NEVER : (executorEnds.get(executor) ?? 0) });
+  }
+  return uses;
+}
+
+function finite(value: number): number | undefined {
+  return Number.isFinite(value) ? value : undefined;
+}

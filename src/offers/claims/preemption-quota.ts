@@ -1,0 +1,81 @@
+/** The quota rules of preemption, evaluated on the roles' consumption as it will be once the victims have terminated. */
+import type { RoleUsage } from '../allocator/allocator.js';
+import { isQuotaResource } from '../allocator/eligibility.js';
+import { toMilli } from '../resources/resource-value.js';
+import type { Resources } from '../resources/resources.js';
+import { parentRole } from '../resources/roles.js';
+import type { ClaimRequest } from './types.js';
+
+interface RoleQuota extends Pick<RoleUsage, 'guarantee' | 'limit'> {
+  /** Consumption by resource name, in thousandths. */
+  readonly consumed: Map<string, number>;
+}
+
+export class PreemptionQuota {
+  readonly #quotas = new Map<string, RoleQuota>();
+  readonly #piece: Resources;
+  readonly #claimant: readonly RoleQuota[];
+
+  constructor(roles: readonly RoleUsage[], { piece, role }: ClaimRequest) {
+    for (const { consumed, guarantee, limit, name } of roles) {
+      if (guarantee === undefined && limit === undefined) continue;
+      const milli = new Map(Array.from(consumed, ([resource, amount]) => [resource, toMilli(amount)]));
+      this.#quotas.set(name, { guarantee, limit, consumed: milli });
+    }
+    this.#piece = piece;
+    this.#claimant = this.#pathOf(role);
+  }
+
+  /** Adds `times` the role-tagged resources to the consumption of their roles. */
+  charge(resources: Resources, times: number): void {
+    for (const { allocationRole, kind, milli } of resources.entries.filter(isQuotaResource))
+      for (const { consumed } of this.#pathOf(allocationRole))
+        consumed.set(kind.name, (consumed.get(kind.name) ?? 0) + times * milli);
+  }
+
+  /** Counts pieces that another claim is about to launch, but only against the claimant: they are no surplus to preempt. */
+  chargeClaim({ piece, role }: ClaimRequest, pieces: number): void {
+    for (const { consumed } of this.#pathOf(role).filter((quota) => this.#claimant.includes(quota)))
+      for (const { kind, milli } of piece.entries)
+        consumed.set(kind.name, (consumed.get(kind.name) ?? 0) + pieces * milli);
+  }
+
+  piecesWithinLimits(): number {
+    return Math.min(...this.#claimant.map((quota) => this.#piecesWithin(quota, quota.limit)));
+  }
+
+  /** Returns how many pieces are guaranteed against another role. The guarantee of a common ancestor favours neither. */
+  piecesGuaranteedAgainst(role: string): number {
+    const common = this.#pathOf(role);
+    const own = this.#claimant.filter((quota) => !common.includes(quota));
+    return Math.max(0, ...own.map((quota) => this.#piecesWithin(quota, quota.guarantee)).filter(Number.isFinite));
+  }
+
+  /** Returns whether a role keeps its guarantees if it loses `resources` to the claimant. */
+  keepsGuarantee(role: string, resources: Resources): boolean {
+    const lost = resources.filter(isQuotaResource);
+    const keeps = ({ consumed, guarantee = new Map() }: RoleQuota) =>
+      [...guarantee].every(([name, amount]) => {
+        const milli = lost.scalarMilli(name);
+        return milli === 0 || (consumed.get(name) ?? 0) - milli >= toMilli(amount);
+      });
+    return this.#pathOf(role).every((quota) => this.#claimant.includes(quota) || keeps(quota));
+  }
+
+  /** Returns infinity if `amounts` names no resource of the piece. */
+  #piecesWithin({ consumed }: RoleQuota, amounts: ReadonlyMap<string, number> = new Map()): number {
+    let pieces = Number.POSITIVE_INFINITY;
+    for (const [name, amount] of amounts) {
+      const each = this.#piece.scalarMilli(name);
+      if (each > 0) pieces = Math.min(pieces, Math.floor((toMilli(amount) - (consumed.get(name) ?? 0)) / each));
+    }
+    return Math.max(0, pieces);
+  }
+
+  /** Returns the quotas of a role and its ancestors. */
+  #pathOf(role: string | undefined): readonly RoleQuota[] {
+    if (role === undefined) return [];
+    const own = this.#quotas.get(role);
+    return [...(own ? [own] : []), ...this.#pathOf(parentRole(role))];
+  }
+}
