@@ -20,6 +20,7 @@ export type ClusterClient = Pick<
   OperatorClient,
   | 'accessToAgent'
   | 'call'
+  | 'callExtension'
   | 'check'
   | 'find'
   | 'frameworkCalls'

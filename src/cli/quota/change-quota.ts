@@ -1,6 +1,7 @@
 /**
  * Implements `quota set` and `quota remove`. The master replaces a role's whole quota, so it is read first and
- * unmentioned amounts are preserved. A command changes all its roles atomically. Quotas never kill running tasks.
+ * unmentioned amounts are preserved. A command changes the amounts of all its roles atomically, and then their
+ * preemptible marks.
  */
 import { MesoError } from '../../base/error.js';
 import { isRejection } from '../../base/rejection.js';
@@ -14,6 +15,7 @@ import { fetchClusterDisplayName } from '../cluster/cluster-name.js';
 import { sendChange } from '../cluster/send-change.js';
 import { type ClusterSession, withinTimeout } from '../cluster/session.js';
 import { type ConfirmOptions, confirm } from '../input/confirm.js';
+import { readPreemptibleRoles, sendPreemptible } from './preemptible-roles.js';
 import { type AmountChanges, applyAmountChanges, formatQuotaAmounts } from './quota-amounts.js';
 import { explainQuotaRejection } from './quota-refusal.js';
 
@@ -24,6 +26,8 @@ interface QuotaChange {
   readonly before: Quota | null;
   /** The new quota, or null if it is removed. */
   readonly after: Quota | null;
+  /** Set if the command sets or removes the mark. */
+  readonly preemptible?: boolean | undefined;
   readonly force: boolean;
   readonly dry_run: boolean;
 }
@@ -32,6 +36,7 @@ export interface SetQuotaOptions {
   readonly role: string;
   readonly guarantees: AmountChanges;
   readonly limits: AmountChanges;
+  readonly preemptible?: boolean | undefined;
   readonly force: boolean;
   readonly dryRun: boolean;
   readonly json: boolean;
@@ -46,7 +51,7 @@ export interface RemoveQuotaOptions extends ConfirmOptions {
 const LIST = 'mesoctl quota list';
 
 export async function setQuota(options: SetQuotaOptions, session: ClusterSession): Promise<void> {
-  const { role, guarantees, limits, force, dryRun, json } = options;
+  const { role, guarantees, limits, preemptible, force, dryRun, json } = options;
   const quotas = await readQuotas(session);
   const before = quotas.get(role) ?? null;
   const wanted = {
@@ -54,9 +59,14 @@ export async function setQuota(options: SetQuotaOptions, session: ClusterSession
     limits: applyAmountChanges(before?.limits ?? {}, limits),
   };
   check(role, wanted);
-  await send(quotas, new Map([[role, wanted]]), { force, dryRun }, session);
-  const change: QuotaChange = { role, before, after: orNull(wanted), force, dry_run: dryRun };
-  await session.console.print(json ? `${JSON.stringify(change, null, 2)}\n` : setText(change));
+  const hasAmounts = Object.keys({ ...guarantees, ...limits }).length > 0;
+  // The mark is validated first, so that a rejection of either call changes nothing.
+  if (preemptible !== undefined) await sendPreemptible(role, preemptible, true, session);
+  if (hasAmounts) await send(quotas, new Map([[role, wanted]]), { force, dryRun }, session);
+  if (preemptible !== undefined && !dryRun) await sendPreemptible(role, preemptible, false, session);
+  const change: QuotaChange = { role, before, after: orNull(wanted), preemptible, force, dry_run: dryRun };
+  const text = `${hasAmounts ? setText(change) : ''}${preemptibleText(change)}`;
+  await session.console.print(json ? `${JSON.stringify(change, null, 2)}\n` : text);
   if (!dryRun) session.console.hint(`Next: ${LIST}`);
 }
 
@@ -65,10 +75,18 @@ export async function removeQuotas(options: RemoveQuotaOptions, session: Cluster
   const { dryRun, json } = options;
   const roles = [...new Set(options.roles)];
   const quotas = await readQuotas(session);
+  const marked = await readPreemptibleRoles(session);
   const changes = roles.map((role): QuotaChange => {
-    const before = quotas.get(role);
-    if (before === undefined) throw noQuota(role, quotas);
-    return { role, before, after: null, force: false, dry_run: dryRun };
+    const before = quotas.get(role) ?? null;
+    if (before === null && !marked.has(role)) throw noQuota(role, quotas);
+    return {
+      role,
+      before,
+      after: null,
+      preemptible: marked.has(role) ? false : undefined,
+      force: false,
+      dry_run: dryRun,
+    };
   });
   if (roles.length > 1 && !dryRun) {
     const text = `Remove ${roles.length} quotas on ${await fetchClusterDisplayName(session)}?`;
@@ -76,7 +94,8 @@ export async function removeQuotas(options: RemoveQuotaOptions, session: Cluster
   }
   const none: Quota = { guarantees: {}, limits: {} };
   await send(quotas, new Map(roles.map((role) => [role, none])), { force: false, dryRun }, session);
-  const lines = changes.map((change) => `${dryRun ? 'would remove' : 'Removed'} the quota of ${lineOf(change)}\n`);
+  for (const role of roles) if (marked.has(role)) await sendPreemptible(role, false, dryRun, session);
+  const lines = changes.map((change) => `${change.before === null ? '' : setText(change)}${preemptibleText(change)}`);
   await session.console.print(json ? `${JSON.stringify(changes, null, 2)}\n` : lines.join(''));
   return 0;
 }
@@ -134,6 +153,14 @@ function setText(change: QuotaChange): string {
   if (after === null) return `${dry_run ? 'would remove' : 'Removed'} the quota of ${lineOf(change)}\n`;
   const was = before === null ? '' : ` (was ${quotaText(before)})`;
   return `${verb} the quota of ${replaceControlChars(role)}: ${quotaText(after)}${was}\n`;
+}
+
+function preemptibleText({ dry_run, preemptible, role }: QuotaChange): string {
+  if (preemptible === undefined) return '';
+  const name = replaceControlChars(role);
+  if (preemptible)
+    return `${dry_run ? 'would mark' : 'Marked'} all tasks of ${name} and its descendants as preemptible\n`;
+  return `${dry_run ? 'would remove' : 'Removed'} the preemptible mark of ${name}\n`;
 }
 
 /** Describes a role's previous quota, such as `eng: guarantee cpus 4; limit none`. */

@@ -6,8 +6,9 @@ import { type ClusterSession, type SessionFlags, withSession } from '../cluster/
 import { chooseColumns, type ListFlags } from '../list/list-options.js';
 import { ListTable } from '../list/list-table.js';
 import { formatJsonOrYaml, type OutputFormat, resolveOutputFormat } from '../output/output-format.js';
+import { readPreemptibleRoles } from './preemptible-roles.js';
 import { QUOTA_COLUMNS } from './quota-columns.js';
-import { type QuotaRow, quotaRows, roleQuotasToJson } from './quota-rows.js';
+import { type QuotaRow, quotaRows, roleQuotasToJson, withPreemptible } from './quota-rows.js';
 
 export type QuotaListFlags = SessionFlags &
   Pick<ListFlags, 'json' | 'columns' | 'no-header'> & { readonly output?: Exclude<OutputFormat, 'wide'> | undefined };
@@ -22,7 +23,8 @@ export async function printQuotas(flags: QuotaListFlags, session: ClusterSession
   const format = resolveOutputFormat(flags);
   const model = await loadModel(session, ['ROLES'], 'the list of quotas');
   const view = model.tables.roles.open({ filter: '' });
-  const roles = view.window(0, Number.POSITIVE_INFINITY).map(({ role }) => role);
+  const known = view.window(0, Number.POSITIVE_INFINITY).map(({ role }) => role);
+  const roles = withPreemptible(known, await readPreemptibleRoles(session));
   const records = roleQuotasToJson(roles);
   if (records.length === 0) console.printMessage('No quotas: roles are limited only by fair sharing.');
   if (format === 'json' || format === 'yaml') await console.print(await formatJsonOrYaml(format, records));
@@ -37,7 +39,8 @@ async function printTable(
   { console }: ClusterSession,
 ): Promise<void> {
   const context = plainCellFormatContext(0);
-  const hasNotes = flags.columns !== undefined || rows.some(({ severity }) => severity === 'bad');
+  const hasNotes =
+    flags.columns !== undefined || rows.some(({ preemptible, severity }) => preemptible || severity === 'bad');
   const table = new ListTable(rows, context, {
     columns: chooseColumns(flags.columns, 'table', QUOTA_COLUMNS).filter(({ key }) => hasNotes || key !== 'note'),
     available: flags.columns === undefined ? console.columns : undefined,

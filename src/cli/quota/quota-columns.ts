@@ -21,7 +21,7 @@ export const QUOTA_COLUMNS: readonly Column<QuotaRow>[] = [
     priority: 1,
     width: 8,
     maxWidth: 24,
-    text: ({ resource }) => sanitizeCell(resource),
+    text: ({ resource }) => sanitizeCell(resource || '-'),
   },
   amountColumn('used', 'USED', 4),
   amountColumn('offered', 'OFFERED', 6),
@@ -44,8 +44,10 @@ export const QUOTA_COLUMNS: readonly Column<QuotaRow>[] = [
     isState: true,
     isProse: true,
     width: 4,
-    text: ({ limit, used, resource }) =>
-      limit !== undefined && used > limit ? `${formatAmount(resource, used - limit)} above the limit` : '-',
+    text: ({ limit, preemptible, used, resource }) => {
+      const excess = limit !== undefined && used > limit && `${formatAmount(resource, used - limit)} above the limit`;
+      return [excess, preemptible && 'preemptible'].filter(Boolean).join(', ') || '-';
+    },
   },
 ];
 
@@ -58,7 +60,7 @@ function amountColumn(key: 'used' | 'offered' | 'guarantee' | 'limit', heading: 
     width: heading.length,
     text: (row: QuotaRow) => {
       const amount = row[key];
-      return amount === undefined ? '-' : formatAmount(row.resource, amount);
+      return amount === undefined || row.resource === '' ? '-' : formatAmount(row.resource, amount);
     },
   } as const;
 }

@@ -6,7 +6,7 @@ import type * as api from '../../wire/gen/mesoctl-api.js';
 
 export interface QuotaRow {
   readonly role: string;
-  /** Name of the resource. */
+  /** Name of the resource. Empty in the only row of a role that is preemptible and has no amounts. */
   readonly resource: string;
   readonly guarantee: number | undefined;
   readonly limit: number | undefined;
@@ -17,6 +17,7 @@ export interface QuotaRow {
   /** Fraction of the guarantee that is used or offered, from 0 to 1. Undefined without a guarantee. */
   readonly met: number | undefined;
   readonly severity: Severity;
+  readonly preemptible: boolean;
 }
 
 export interface RoleQuotaJson {
@@ -27,28 +28,39 @@ export interface RoleQuotaJson {
   readonly offered: QuotaAmounts;
   /** Fraction of each guarantee that is used or offered, from 0 to 1. */
   readonly met: QuotaAmounts;
+  readonly preemptible: boolean;
+}
+
+type MarkedRole = api.Role & { readonly preemptible?: boolean };
+
+/** Adds the marks to the roles. A marked role that is not in use is missing from `roles`. */
+export function withPreemptible(roles: readonly api.Role[], marked: ReadonlySet<string>): readonly MarkedRole[] {
+  const byName = new Map<string, MarkedRole>(roles.map((role) => [role.name, role]));
+  for (const name of marked) byName.set(name, { name, quota: byName.get(name)?.quota ?? {}, preemptible: true });
+  return [...byName.values()];
 }
 
 /** Returns the rows in the order of the role hierarchy. */
-export function quotaRows(roles: readonly api.Role[]): readonly QuotaRow[] {
-  return sorted(roles).flatMap((role) => rowsOf(role.name, role.quota));
+export function quotaRows(roles: readonly MarkedRole[]): readonly QuotaRow[] {
+  return sorted(roles).flatMap(rowsOf);
 }
 
-function rowsOf(role: string, quota: api.RoleQuota = {}): readonly QuotaRow[] {
+function rowsOf({ name: role, preemptible = false, quota = {} }: MarkedRole): readonly QuotaRow[] {
   const { guarantees, limits, consumed, offered } = amountsIn(quota);
-  return resourcesOf(quota).map((resource) => {
+  const resources = resourcesOf(quota);
+  return (resources.length === 0 ? [''] : resources).map((resource) => {
     const guarantee = guarantees[resource];
     const limit = limits[resource];
     const used = consumed[resource] ?? 0;
     const held = offered[resource] ?? 0;
     const met = guarantee === undefined ? undefined : metOf(guarantee, used + held);
     const severity = limit !== undefined && used > limit ? 'bad' : met !== undefined && met < 1 ? 'waiting' : 'normal';
-    return { role, resource, guarantee, limit, used, offered: held, met, severity };
+    return { role, resource, guarantee, limit, used, offered: held, met, severity, preemptible };
   });
 }
 
-export function roleQuotasToJson(roles: readonly api.Role[]): readonly RoleQuotaJson[] {
-  return sorted(roles).map(({ name, quota = {} }) => {
+export function roleQuotasToJson(roles: readonly MarkedRole[]): readonly RoleQuotaJson[] {
+  return sorted(roles).map(({ name, preemptible = false, quota = {} }) => {
     const { guarantees, limits, consumed, offered } = amountsIn(quota);
     const names = resourcesOf(quota);
     const whole = (amounts: QuotaAmounts) =>
@@ -64,6 +76,7 @@ export function roleQuotasToJson(roles: readonly api.Role[]): readonly RoleQuota
       used: whole(consumed),
       offered: whole(offered),
       met: Object.fromEntries(met),
+      preemptible,
     };
   });
 }
@@ -91,7 +104,7 @@ function resourcesOf({ guarantees = {}, limits = {} }: api.RoleQuota): readonly 
 }
 
 /** Returns the roles that have a quota, each before its descendants. */
-function sorted(roles: readonly api.Role[]): readonly api.Role[] {
+function sorted(roles: readonly MarkedRole[]): readonly MarkedRole[] {
   const key = ({ name }: api.Role) => name.replaceAll('/', '\0');
   return roles.filter(({ quota }) => quota !== undefined).sort((left, right) => (key(left) < key(right) ? -1 : 1));
 }

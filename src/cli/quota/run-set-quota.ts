@@ -10,6 +10,7 @@ import { parseAmountChanges } from './quota-amounts.js';
 export interface SetQuotaFlags extends SessionFlags {
   readonly guarantee?: readonly string[] | undefined;
   readonly limit?: readonly string[] | undefined;
+  readonly preemptible?: boolean | undefined;
   readonly force: boolean;
   readonly 'dry-run': boolean;
   readonly json: boolean;
@@ -21,11 +22,11 @@ export async function runSetQuota(role: string, flags: SetQuotaFlags): Promise<v
     throw new MesoError('BAD_INPUT', rejection.message, { suggestions: ['mesoctl role list'] });
   const guarantees = parseAmountChanges('--guarantee', flags.guarantee);
   const limits = parseAmountChanges('--limit', flags.limit);
-  if (Object.keys(guarantees).length + Object.keys(limits).length === 0)
-    throw new MesoError('BAD_INPUT', 'nothing to set: specify --guarantee or --limit', {
+  if (Object.keys(guarantees).length + Object.keys(limits).length === 0 && flags.preemptible === undefined)
+    throw new MesoError('BAD_INPUT', 'nothing to set: specify --guarantee, --limit or --preemptible', {
       suggestions: [sh`mesoctl quota set ${role} --limit cpus=8,mem=16G`, sh`mesoctl quota remove ${role}`],
     });
-  const { force, json } = flags;
-  const options = { role, guarantees, limits, force, json, dryRun: flags['dry-run'] };
+  const { force, json, preemptible } = flags;
+  const options = { role, guarantees, limits, preemptible, force, json, dryRun: flags['dry-run'] };
   await withSession(flags, (session) => setQuota(options, session));
 }

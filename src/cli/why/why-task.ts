@@ -133,7 +133,7 @@ function afterEnd({ task_id, reason, state }: Task, logs: readonly string[], onA
     return { text: 'Launch it again with a longer time limit (--kill-after).', commands: logs };
   if (reason === 'REASON_CONTAINER_PREEMPTED')
     return {
-      text: 'Launch it again, on non-revocable resources if it must not be preempted.',
+      text: 'Launch it again. If it must not be preempted, use non-revocable resources and a role that is not preemptible.',
       commands: onAgent,
     };
   if (state === 'TASK_ERROR')

@@ -9,12 +9,13 @@ export default class QuotaSet extends BaseCommand {
   static override summary = 'Set resource guarantees and limits for a role and its descendants.';
   static override description = [
     "Omitted resources are unchanged; NAME=none removes a value. A role's guarantee must cover the sum of its",
-    "children's, and no role may exceed an ancestor's limit. Quotas never kill running tasks.",
+    "children's, and no role may exceed an ancestor's limit. Only preemptible tasks are killed for a guarantee.",
   ].join('\n');
   static override examples = [
     'mesoctl quota set eng --guarantee cpus=8,mem=16G --limit cpus=16,mem=32G',
     'mesoctl quota set eng/web --limit cpus=4 --dry-run   validate without applying',
     'mesoctl quota set eng --limit mem=none               remove the memory limit',
+    'mesoctl quota set spark --preemptible                let claims kill the tasks of spark',
   ];
   static override helpExtras = {
     next: 'mesoctl quota list · mesoctl quota remove ROLE · mesoctl why role ROLE',
@@ -28,6 +29,7 @@ export default class QuotaSet extends BaseCommand {
   static override flags = {
     guarantee: Flags.string({ summary: 'guaranteed resources: cpus=8,mem=16G', ...amounts }),
     limit: Flags.string({ summary: 'maximum resources', ...amounts }),
+    preemptible: Flags.boolean({ summary: "allow all of the role's tasks to be preempted", allowNo: true }),
     force: Flags.boolean({
       summary: 'allow a limit below current usage, or guarantees above cluster capacity',
       default: false,

@@ -5,7 +5,7 @@ import { projectRoot } from '../../harness/process.mjs';
 
 const READ_ONLY_COMMANDS = [
   /^(agent|app|framework|image|job|maintenance|master|offer|quota|role|route|secret|security|store|task|token|user|volume):(list|show|watch|logs|files|get)$/,
-  /^(app:(convert|history)|events|ingress:start|top|ui|why|simulate|master:snapshot:save|upgrade:check|volume:export|whoami)$/,
+  /^(app:(convert|history)|events|ingress:start|offer:claims|top|ui|why|simulate|master:snapshot:save|upgrade:check|volume:export|whoami)$/,
 ];
 /** Commands that act on the local machine instead of the selected cluster. */
 const LOCAL_COMMANDS =

@@ -63,7 +63,7 @@ export function agentDetails(row: AgentRow, match: Omit<AgentFindMatch, 'agent'>
 
 function capacitySection({ agent, usage }: AgentRow): DetailSection {
   const { total, reserved = {}, revocable } = agent;
-  const { allocated = {}, offered = {}, others } = usage;
+  const { allocated = {}, offered = {}, held, others } = usage;
   if (total === undefined) return resourceSection({});
   const barOf = (name: keyof Amounts): DetailBar => {
     const part = (amounts: Amounts) => (amounts[name] ?? 0) / (total[name] || 1);
@@ -79,9 +79,10 @@ function capacitySection({ agent, usage }: AgentRow): DetailSection {
       Offered: offered,
       Others: others,
       Free: freeAmounts(total, allocated, offered, others),
+      Held: held,
       Reserved: reserved,
       Revocable: revocable,
     },
-    { note: `${parts} part of ${whole}`, barOf },
+    { note: `${held === undefined ? '' : 'held is free, but claimed; '}${parts} part of ${whole}`, barOf },
   );
 }

@@ -146,6 +146,7 @@ export const AGENT_JSON_FIELDS: readonly JsonField<AgentRow>[] = [
     ({ agent: { total }, usage }) => total && freeAmounts(total, usage.allocated, usage.offered, usage.others),
     'total - allocated - offered - others',
   ),
+  jsonField('held', 'amounts', ({ usage }) => usage.held, 'The part of free that is held for a claim.'),
   jsonField('tasks', 'count', ({ usage }) => usage.tasks, 'Number of active tasks.'),
   ...SEVERITY_JSON_FIELDS,
 ];

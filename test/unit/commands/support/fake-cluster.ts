@@ -78,6 +78,9 @@ export class FakeCluster implements ClusterClient {
   readonly calls: master.Call[] = [];
   /** The calls that were only validated with `check`. */
   readonly checks: master.Call[] = [];
+  /** By default, the master is of a release that lacks the call. */
+  callExtension: ClusterClient['callExtension'] = () =>
+    Promise.reject(new MesoError('PROTOCOL', 'unknown call', { details: { status: 501 } }));
   /** Responses to read-only calls, by call type. */
   answers: Readonly<Record<string, master.Response>> = {};
   /** Accepts or rejects quota changes, maintenance changes and calls of `check`. */
