@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { newMember } from '../../../src/services/jobs/member-rules.js';
 import { isRunFinished, placeRun } from '../../../src/services/jobs/run.js';
+import { measureOffers } from '../../../src/services/placement/capacity.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/match-offers.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';
 import { jobSpec, schedule } from './job-simulation.js';
@@ -16,7 +17,7 @@ const retry = (world: MemberSimulation) =>
 function withRealPlacement() {
   const variables: { readonly name: string; readonly value?: string | undefined }[] = [];
   const world = new MemberSimulation({
-    core: { match: matchOffersInTimeSlices },
+    core: { match: matchOffersInTimeSlices, measureOffers },
     onEffect: (effect) => {
       if (effect.kind !== 'accept') return;
       for (const { command } of effect.operations.flatMap(({ launch }) => launch?.task_infos ?? []))
@@ -142,7 +143,7 @@ describe('an array', () => {
   });
 
   it('waits while the other arrays have 15,000 member records, and starts when they have fewer', () => {
-    const world = new MemberSimulation();
+    const { world } = withRealPlacement();
     // The records are stored directly, because launching so many tasks takes seconds.
     for (let count = 0; count < 15; count++) {
       const { newest } = world.start({ array: '0-999', cpus: 200 });
