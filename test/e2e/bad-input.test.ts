@@ -211,6 +211,7 @@ describe('extension API validation', () => {
     ['FIND of a negative number', JSON_TYPE, '{"type":"FIND","find":{"kind":"TASKS","reference":"","limit":-1}}', 400],
     ['accounts of an open cluster', JSON_TYPE, '{"type":"LIST_USERS"}', 409],
     ['an account without a name', JSON_TYPE, '{"type":"SET_USER","set_user":{"name":""}}', 400],
+    ['CLAIM without its payload', JSON_TYPE, '{"type":"CLAIM"}', 400],
     ['SET_SCOPE without its payload', JSON_TYPE, '{"type":"SET_SCOPE"}', 400],
     ['STORE_WRITE without its payload', JSON_TYPE, '{"type":"STORE_WRITE"}', 400],
     ['STORE_WRITE of no changes', JSON_TYPE, '{"type":"STORE_WRITE","store_write":{"namespace":"n"}}', 400],

@@ -21,6 +21,7 @@ const COMMANDS = [
   ['framework', 'teardown', 'x', '--yes'],
   ['offer', 'list'],
   ['offer', 'watch'],
+  ['offer', 'claims'],
   ['role', 'list'],
   ['maintenance', 'show'],
   ['maintenance', 'schedule', 'x', '--start', 'now'],

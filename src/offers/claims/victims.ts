@@ -137,6 +137,12 @@ function sortCandidates<C extends Candidate>(candidates: readonly C[]): readonly
   return ranked.map(({ candidate }) => candidate);
 }
 
+/** The candidates on one agent that their roles could afford to lose together, and what they use there. */
+interface Shortlist<C> {
+  readonly candidates: C[];
+  total: Resources;
+}
+
 /** A set of victims, and the number of pieces that would fit without them. */
 class Selection<C extends Candidate> {
   readonly #victims = new Set<C>();
@@ -179,24 +185,31 @@ class Selection<C extends Candidate> {
    * Otherwise, useless victims on many agents would exhaust what their role has above its guarantee.
    */
   #freeAgents(candidates: readonly C[], target: number): void {
-    const seen = new Map<string, { readonly candidates: C[]; total: Resources }>();
-    for (const candidate of candidates)
+    const shortlists = new Map<string, Shortlist<C>>();
+    for (const candidate of candidates) {
+      const total = totalOf(candidate);
       for (const [agentId, resources] of candidate.uses) {
         if (this.#fitting >= target) return;
-        if (!this.#victims.has(candidate) && !this.#quota.keepsGuarantee(candidate.role, resources)) break;
-        const onAgent = seen.get(agentId) ?? { candidates: [], total: Resources.empty };
-        onAgent.candidates.push(candidate);
-        onAgent.total = onAgent.total.add(resources);
-        seen.set(agentId, onAgent);
-        if (this.#countFitting(agentId, onAgent.total) <= (this.#agents.get(agentId)?.fitting ?? 0)) continue;
-        // The last candidate completes the piece, so it is added before the others can exhaust the surplus.
-        const added = new Set([candidate, ...onAgent.candidates].filter((one) => this.#add(one)));
-        const reached = Math.min(target, this.#fitting);
-        this.#spare(
-          onAgent.candidates.filter((one) => added.has(one)),
-          () => this.#fitting >= reached,
-        );
+        const shortlist = shortlists.get(agentId) ?? { candidates: [], total: Resources.empty };
+        const ofRole = shortlist.total.filter(({ allocationRole }) => allocationRole === candidate.role);
+        if (this.#quota.keepsGuarantee(candidate.role, ofRole.add(total))) {
+          shortlist.candidates.push(candidate);
+          shortlist.total = shortlist.total.add(resources);
+          shortlists.set(agentId, this.#tryShortlist(agentId, shortlist, target));
+        } else this.#tryShortlist(agentId, { candidates: [candidate], total: resources }, target);
       }
+    }
+  }
+
+  /** Selects the shortlisted candidates that free a further piece on the agent, if any. Returns those that are left. */
+  #tryShortlist(agentId: string, shortlist: Shortlist<C>, target: number): Shortlist<C> {
+    const { fitting = 0, freed = Resources.empty } = this.#agents.get(agentId) ?? {};
+    if (this.#countFitting(agentId, freed.add(shortlist.total)) <= fitting) return shortlist;
+    const added = shortlist.candidates.filter((candidate) => this.#add(candidate));
+    const reached = Math.min(target, this.#fitting);
+    this.#spare(added, () => this.#fitting >= reached);
+    const candidates = added.filter((candidate) => !this.#victims.has(candidate));
+    return { candidates, total: Resources.sum(candidates.flatMap(({ uses }) => uses.get(agentId) ?? [])) };
   }
 
   /** Deselects each victim without which `suffices` still holds, starting with the last. */

@@ -5,12 +5,12 @@ import { Resources } from '../../../src/offers/resources/resources.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { isTerminal } from '../../../src/wire/task-state.js';
+import { budgetedRuns } from '../../harness/random-budget.js';
 import { ClaimCluster, labelled, ROLES } from './support/claim-cluster.js';
 import { taskInfo } from './support/fake-scheduler.js';
 import { cpusMem } from './support/harness.js';
 import { checkView } from './support/invariants.js';
 
-const SEEDS = 8;
 const AGENTS = 4;
 const cpusOf = (resources: readonly mesos.Resource[] = []) => Resources.of(resources).scalar('cpus');
 
@@ -139,7 +139,7 @@ class ClaimSimulation {
 
 it('keeps agents exclusive, limits and guarantees intact, and never lets two roles preempt each other in turn', () => {
   const kinds = new Set<string>();
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of budgetedRuns(300, 4)) {
     const simulation = new ClaimSimulation(seed);
     for (let round = 0; round < 15; round++) simulation.round(true);
     const between = simulation.preemptions.filter((pair) => pair[0] !== pair[2]);
@@ -152,4 +152,4 @@ it('keeps agents exclusive, limits and guarantees intact, and never lets two rol
     for (const pair of simulation.preemptions) kinds.add(pair);
   }
   expect([...kinds]).toEqual(expect.arrayContaining(['a>a', 'a>b', 'b>b']));
-}, 120_000);
+}, 600_000);

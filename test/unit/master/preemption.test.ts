@@ -94,6 +94,16 @@ describe('between roles', () => {
     expect(cluster.victims.sort()).toEqual(victims);
   });
 
+  it('takes one large task if younger small ones would exhaust the surplus without sufficing', () => {
+    const cluster = new ClaimCluster(1);
+    cluster.run('b', 0, 'large', { ...LOW, resources: cpusMem(3, 128) });
+    cluster.run('b', 0, 'small', LOW);
+    cluster.quota('a', { guarantee: 3 });
+    cluster.quota('b', { guarantee: 1 });
+    cluster.claim('a', 3);
+    expect(cluster.victims).toEqual(['large']);
+  });
+
   it("uses a parent's guarantee against other subtrees, but not against a sibling", () => {
     const cluster = new ClaimCluster(2);
     for (const role of ['a/x', 'a/y', 'b/z'])

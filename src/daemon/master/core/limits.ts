@@ -109,6 +109,6 @@ export const MAX_UNREACHABLE_AGENT_DETAILS = 10_000;
 /** A claim expires this long after its last CLAIM call. */
 export const CLAIM_TIMEOUT_MS = 30_000;
 /** A search for victims stops adding agents at this many tasks, but not before a gang has this many agents for each piece. */
-export const VICTIM_SAMPLE = { tasks: 2000, agentsPerPiece: 2 } as const;
-/** The delay after a search without victims, for each task and agent examined. It keeps a claim's cost near 1% of a core. */
+export const VICTIM_SAMPLE = { tasks: 1000, agentsPerPiece: 2 } as const;
+/** The delay after a search without victims, for each task and agent examined. */
 export const FAILED_SEARCH_BACKOFF_MS_PER_ITEM = 1;

@@ -91,6 +91,7 @@ function termAfter(store: MemoryRegistryStore): number {
 
 export class Harness {
   readonly core: MasterCore;
+  readonly allocator: Allocator;
   readonly store: MemoryRegistryStore;
   readonly masterInfo: mesos.MasterInfo;
   readonly effects: MasterEffect[] = [];
@@ -116,10 +117,11 @@ export class Harness {
     this.nowMs = options.atMs ?? 0;
     const id = options.masterId ?? 'm1';
     this.masterInfo = { id, ip: 16777343, port: 5050, hostname: 'localhost', domain: options.domain };
+    this.allocator = options.allocator ?? new BookkeepingAllocator();
     this.core = createMasterCore({
       config: { ...DEFAULT_CONFIG, ...options.config },
       masterInfo: this.masterInfo,
-      allocator: options.allocator ?? new BookkeepingAllocator(),
+      allocator: this.allocator,
       approver: options.approver ?? ALLOW_ALL_APPROVER,
       secrets: options.secrets,
       random: seededRandom(options.seed ?? 1),

@@ -7,13 +7,15 @@ import type {
   ResourceTallyView,
   TaskView,
 } from '../../../../src/daemon/master/core/model/view.js';
+import type { AllocatorClaims } from '../../../../src/offers/claims/types.js';
 import { Resources } from '../../../../src/offers/resources/resources.js';
 import type { Harness } from './harness.js';
 
 const TERMINAL = /TASK_(FINISHED|FAILED|KILLED|LOST|ERROR|DROPPED|GONE|GONE_BY_OPERATOR)$/;
 
-export function checkView(view: MasterView): void {
-  checkResources(view);
+/** Without `claims`, the allocator must hold nothing for claims. */
+export function checkView(view: MasterView, claims?: AllocatorClaims): void {
+  checkResources(view, claims);
   checkTasks(view);
   checkOffers(view);
   checkInverseOffers(view);
@@ -28,7 +30,7 @@ export function checkView(view: MasterView): void {
 }
 
 /** Asserts that the allocator and the master account for the same resources, with none lost or counted twice. */
-function checkResources(view: MasterView): void {
+function checkResources(view: MasterView, claims: AllocatorClaims | undefined): void {
   const { agents } = view.allocator();
   expect(new Set(agents.keys())).toEqual(new Set(view.agents.keys()));
   for (const agent of view.agents.values()) {
@@ -41,7 +43,8 @@ function checkResources(view: MasterView): void {
     const known = agents.get(agent.id);
     const sameTotal = known?.total.equals(agent.total) ?? false;
     expect(sameTotal, `${agent.id} has ${agent.total}, the allocator says ${known?.total}`).toBe(true);
-    const expected = used.add(agent.offered());
+    const claimed = claims?.heldOn(agent.id);
+    const expected = used.add(agent.offered()).add(claimed?.resources.allocatedTo(claimed.role) ?? Resources.empty);
     const isSame = known?.offeredOrAllocated.equals(expected) ?? false;
     expect(isSame, `${agent.id}: allocator ${known?.offeredOrAllocated}, master ${expected}`).toBe(true);
     expect(known?.active).toBe(agent.active);
