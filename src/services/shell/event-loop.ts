@@ -1,7 +1,8 @@
 /**
  * Drives the services core: writes each step's records atomically, then performs the effects that wait for that write.
  *
- * Invariants: `now` effects run in the same tick as their step. `afterPersist` effects keep their order across steps.
+ * Invariants: `afterPersist` effects keep their order across steps. `now` effects run in the same tick as their step,
+ * except that none of `ORDERED_CALLS` overtakes another.
  * No effect runs after `stop` or a failed write. Request results are delivered in their step, and the HTTP layer delays
  * the response until the step is durable.
  */
@@ -32,10 +33,17 @@ export interface EventLoopOptions {
 
 /** Maximum number of events per step, to keep steps short. */
 const MAX_STEP_EVENTS = 64;
+/**
+ * The calls that determine which offers the masters send. If a REVIVE overtook an ACCEPT that waits for its write, the
+ * filter of that ACCEPT would withhold the rest of the agent for 5 s.
+ */
+const ORDERED_CALLS: ReadonlySet<ShellEffect['kind']> = new Set(['accept', 'revive', 'suppress', 'roles']);
 
 export class EventLoop {
   readonly #options: EventLoopOptions;
   readonly #loop: CoreLoop<ServicesEvent, ServicesEffect>;
+  /** The newest of the `ORDERED_CALLS` that wait for a write. */
+  #lastWaitingCall: ShellEffect | undefined;
 
   constructor(options: EventLoopOptions) {
     this.#options = options;
@@ -67,7 +75,10 @@ export class EventLoop {
     for (const effect of effects) {
       if (effect.type === 'persist') changes.push(effect);
       else if (effect.kind === 'answer' || effect.kind === 'job-answer') answers.push(effect);
-      else (effect.type === 'now' ? now : later).push(effect);
+      else if (ORDERED_CALLS.has(effect.kind) && (effect.type !== 'now' || this.#lastWaitingCall !== undefined)) {
+        this.#lastWaitingCall = effect;
+        later.push(effect);
+      } else (effect.type === 'now' ? now : later).push(effect);
     }
     const receipts = answers.flatMap((effect) => this.#options.answer(effect) ?? []);
     // Start the store write first, because it takes longest.
@@ -78,6 +89,9 @@ export class EventLoop {
   }
 
   #perform(effects: readonly ShellEffect[]): void {
-    this.#loop.each(effects, (effect) => this.#options.perform(effect));
+    this.#loop.each(effects, (effect) => {
+      if (effect === this.#lastWaitingCall) this.#lastWaitingCall = undefined;
+      this.#options.perform(effect);
+    });
   }
 }

@@ -61,7 +61,7 @@ function run(script: (events: readonly ServicesEvent[]) => readonly ServicesEffe
     answer: () => undefined,
     perform: (effect: ShellEffect) => {
       if (effect.kind === 'kill') done.push(Number(effect.taskId));
-      if (effect.kind === 'log') done.push(effect.message);
+      else done.push(effect.kind === 'log' ? effect.message : effect.kind);
     },
     onFatal: (error) => failures.push(error),
   });
@@ -98,6 +98,24 @@ describe('the event loop of services', () => {
     store.writes[0]?.end();
     await until('both kills', () => done.length === 2);
     expect(done).toEqual([1, 2]);
+  });
+
+  test('sends REVIVE and SUPPRESS behind an ACCEPT that waits for its write, and otherwise at once', async () => {
+    const store = new SlowStore();
+    const call = (kind: 'revive' | 'suppress'): ServicesEffect => ({ type: 'now', kind, roles: ['*'] });
+    const accept: ServicesEffect = { type: 'afterPersist', kind: 'accept', offerIds: [], operations: [], taskIds: [] };
+    const steps = [[put('/a'), accept, call('suppress')], [call('revive')], [put('/b'), call('revive')]];
+    const { done, loop } = run(() => steps.shift() ?? [], store);
+    loop.post(request(1));
+    await until('the first step', () => steps.length === 2);
+    loop.post(request(2));
+    await until('the second step', () => steps.length === 1);
+    expect(done).toEqual([]);
+    store.writes[0]?.end();
+    await until('the calls', () => done.length === 3);
+    loop.post(request(3));
+    await until('the third step', () => steps.length === 0);
+    expect(done).toEqual(['accept', 'suppress', 'revive', 'revive']);
   });
 
   test('batches the steps that arrive during a write, with one change per key', async () => {
