@@ -13,6 +13,7 @@ import { buildWeb } from './web.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
 const dist = join(root, 'dist');
+const manifest = join(root, 'oclif.manifest.json');
 const SUPERVISOR = 'supervisor';
 
 async function run(what, args) {
@@ -40,6 +41,7 @@ function fingerprint(commit) {
     'tools/build.mjs',
     'tools/bundle.mjs',
     'tools/code-cache.mjs',
+    'tools/common-js.mjs',
     'tools/ink/patches.mjs',
     'tools/ink/row-output.mjs',
     'tools/web.mjs',
@@ -69,6 +71,8 @@ function packagesOf(files) {
 async function buildProgram() {
   const files = await bundle();
   await run('the oclif manifest', [join(root, 'node_modules/oclif/bin/run.js'), 'manifest']);
+  // Every command parses the manifest, a third of which is indentation.
+  writeFileSync(manifest, JSON.stringify(JSON.parse(readFileSync(manifest, 'utf8'))));
   await writeCodeCache(WORKERS).catch((error) => console.error(`build: commands will start slower: ${error.message}`));
   return files;
 }
@@ -76,8 +80,7 @@ async function buildProgram() {
 const commit = currentCommit();
 const stamp = join(dist, '.built-from');
 const wanted = fingerprint(commit);
-if (existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted && existsSync(join(root, 'oclif.manifest.json')))
-  process.exit(0);
+if (existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted && existsSync(manifest)) process.exit(0);
 
 clear();
 writeFileSync(join(dist, 'commit'), commit);

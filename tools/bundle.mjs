@@ -3,7 +3,8 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { build, transform } from 'esbuild';
+import { build } from 'esbuild';
+import { lazyOclifImports, toCommonJs, URL_OF_FILE } from './common-js.mjs';
 import { inkPatches } from './ink/patches.mjs';
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..');
@@ -29,14 +30,15 @@ const COMMON_JS = [
 
 /**
  * Rewrites `import.meta.url` to the URL that the module would have unbundled, so that relative paths to workers and
- * package.json work.
+ * package.json work. Also imports zod as a namespace, because its `z` export would keep the whole package in the bundle,
+ * with all its translations.
  */
-const moduleUrls = {
-  name: 'module URLs',
+const sourceRewrites = {
+  name: 'source rewrites',
   setup(builder) {
     builder.onLoad({ filter: /\.tsx?$/ }, ({ path }) => {
-      const source = readFileSync(path, 'utf8');
-      if (!path.startsWith(src) || !source.includes('import.meta.url')) return undefined;
+      if (!path.startsWith(src)) return undefined;
+      const source = readFileSync(path, 'utf8').replace(`import { z } from 'zod'`, `import * as z from 'zod'`);
       const place = JSON.stringify(`/dist/${relative(src, path).replace(/\.tsx?$/, '.js')}`);
       const own = `(import.meta.url.slice(0, import.meta.url.lastIndexOf('/dist/')) + ${place})`;
       return { contents: source.replaceAll('import.meta.url', own), loader: path.endsWith('x') ? 'tsx' : 'ts' };
@@ -46,11 +48,13 @@ const moduleUrls = {
 
 /**
  * Proxies for packages that are loaded on first use. The emoji tables of string-width cost a tenth of a short command's
- * run time, and ASCII output does not need them. Output without colour does not need chalk.
+ * run time, and ASCII output does not need them. Output without colour does not need chalk, and few clusters use
+ * regular expressions in constraints.
  */
 const LAZY_PACKAGES = {
   'string-width': `export default (text) => require('string-width').default(text);`,
   chalk: `export function Chalk(options) { return new (require('chalk').Chalk)(options); }`,
+  re2js: `export const RE2JS = new Proxy({}, { get: (_, key) => require('re2js').RE2JS[key] });`,
 };
 const lazyPackages = {
   name: 'lazy packages',
@@ -107,8 +111,6 @@ const requiredBuiltins = {
   },
 };
 
-const URL_OF_FILE = `const $url = require('node:url').pathToFileURL(__filename).href;`;
-
 const COMMON = {
   bundle: true,
   splitting: true,
@@ -146,7 +148,7 @@ export async function bundle({ entries, outdir = join(root, 'dist'), outbase = s
       outdir,
       chunkNames: 'shared/[name]-[hash]',
       banner: { js: COMMON_JS },
-      plugins: [staticPackages, moduleUrls, lazyPackages, inkPatches],
+      plugins: [staticPackages, sourceRewrites, lazyPackages, inkPatches],
     }),
     ...(entries === undefined ? [bundleProgram(outdir), bundleWorkers(outdir), bundleLoaders(outdir)] : []),
   ]);
@@ -167,15 +169,19 @@ async function bundleProgram(outdir) {
     chunkNames: 'shared/[name]-[hash]',
     outExtension: { '.js': '.cjs' },
     write: false,
-    plugins: [staticPackages, moduleUrls, lazyPackages, topUiApart],
+    plugins: [staticPackages, sourceRewrites, lazyPackages, lazyOclifImports, topUiApart],
   });
-  await Promise.all(result.outputFiles.map(writeCommonJs));
+  const chunks = result.outputFiles.map(({ path, text }) => ({
+    path,
+    text: text.replaceAll(`import("${TOP_UI}")`, `module.import("${TOP_UI}")`),
+  }));
+  for (const file of await toCommonJs(chunks)) writeAsAscii(file);
   return result;
 }
 
 /** Each worker is one CommonJS file. */
-function bundleWorkers(outdir) {
-  return build({
+async function bundleWorkers(outdir) {
+  const result = await build({
     ...COMMON,
     splitting: false,
     entryPoints: WORKERS.map((out) => ({ in: join(src, `${out}.ts`), out })),
@@ -185,8 +191,11 @@ function bundleWorkers(outdir) {
     supported: { 'dynamic-import': false },
     define: { ...COMMON.define, 'import.meta.url': '$url' },
     banner: { js: `'use strict';\n${URL_OF_FILE}` },
-    plugins: [staticPackages, moduleUrls, lazyPackages],
+    write: false,
+    plugins: [staticPackages, sourceRewrites, lazyPackages],
   });
+  for (const file of result.outputFiles) writeAsAscii(file);
+  return result;
 }
 
 /** The ES modules that load the command line and the workers. They share no chunks, because each file delays the start. */
@@ -202,15 +211,12 @@ function bundleLoaders(outdir) {
   });
 }
 
-async function writeCommonJs({ path, text }) {
-  const { code } = await transform(text.replaceAll(`import("${TOP_UI}")`, `module.import("${TOP_UI}")`), {
-    format: 'cjs',
-    platform: 'node',
-    target: 'node20',
-    supported: { 'dynamic-import': false },
-    define: { 'import.meta.url': '$url' },
-    banner: text.includes('import.meta.url') ? URL_OF_FILE : '',
-  });
+/**
+ * Escapes the characters that esbuild leaves in comments and regular expressions. V8 keeps every source in memory, and a
+ * single one of them can double its size.
+ */
+function writeAsAscii({ path, text }) {
+  const toEscape = (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`;
   mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, code);
+  writeFileSync(path, text.replaceAll(/[\u0080-\uffff]/g, toEscape));
 }

@@ -19,6 +19,9 @@ const WITH_MASTER = [
   'task show none',
   'why --cpus 1',
   'quota list',
+  // This master has no services, so these two fail after loading their code and looking up the scheduler.
+  'app list --timeout 200ms',
+  'job list --timeout 200ms',
   'task launch --timeout 1s true',
 ];
 /** V8 accepts a code cache only under the flags that wrote it. These workers are processes with flags; the value is the default. */

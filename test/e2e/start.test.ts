@@ -1,9 +1,10 @@
 /** Tests that the program uses its V8 code cache to start quickly, and also starts without the cache. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
+import { freePorts } from '../harness/cluster.mjs';
 import { projectRoot } from '../harness/process.mjs';
 
 /** A copy of the program with the layout of an installed package. */
@@ -52,4 +53,27 @@ it('V8 accepts the code cache of a worker thread and of the services process', (
   };
   expect(isRejected('raft/node/raft-worker')).toBe('false\n');
   expect(isRejected('services/services-worker', '--max-old-space-size=1024')).toBe('false\n');
+});
+
+it('app list has a code cache for every file, and contacts a master without loading TLS or readline', async () => {
+  const script = `
+    const { scripts, start } = await import(process.argv[1]);
+    const uncached = () => [...scripts].filter(([, one]) => one.cachedDataRejected !== false).map(([path]) => path);
+    process.on('exit', () => console.log(JSON.stringify({ uncached: uncached(), builtins: process.moduleLoadList })));
+    process.argv.splice(1, 1, 'mesoctl', 'app', 'list', '--master', '127.0.0.1:' + process.env.PORT, '--timeout', '100ms');
+    await start();`;
+  const args = ['--input-type=module', '-e', script, join(projectRoot, 'dist/cli/start.js')];
+  const [port] = await freePorts(1);
+  const { stdout } = spawnSync(process.execPath, args, { encoding: 'utf8', env: { HOME: home, PORT: `${port}` } });
+  const { builtins, uncached } = JSON.parse(stdout);
+  expect(uncached).toEqual([]);
+  expect(builtins).toContain('NativeModule http');
+  expect(builtins).not.toContain('NativeModule tls');
+  expect(builtins).not.toContain('NativeModule readline');
+});
+
+it('the services bundle is ASCII, and has only the English messages of zod', () => {
+  const text = readFileSync(join(projectRoot, 'dist/services/services-worker.cjs'), 'utf8');
+  expect(Buffer.byteLength(text)).toBe(text.length);
+  expect(new Set(text.match(/(?<=zod\/v4\/locales\/)\w+/g))).toEqual(new Set(['en']));
 });

@@ -1,0 +1,80 @@
+// Converts the chunks of the program from ES modules to CommonJS, and defers the loading of modules that few runs use.
+import { readFileSync } from 'node:fs';
+import { basename } from 'node:path';
+import { transform } from 'esbuild';
+
+export const URL_OF_FILE = `const $url = require('node:url').pathToFileURL(__filename).href;`;
+
+const CHUNK_IMPORT = /^import \{([^}]*)\} from "(\.[^"]+\.cjs)";$/gm;
+const EXPORTS = /^export \{([^}]*)\};$/m;
+/** Built-in modules that take milliseconds to load, and that a short command without TLS does not use. */
+const SLOW_BUILTIN = /^var (\w+) = (require\("node:(?:child_process|crypto|dns|https|readline|tls|zlib)[\w/]*"\));$/gm;
+/** Any package or built-in module that a file of oclif imports. Most serve only help, errors or plugin discovery. */
+const OCLIF_IMPORT = /^const (\w+_\d) = (require\("[^."][^"]*"\)|__importDefault\(require\("[^."][^"]*"\)\));$/gm;
+/** Declares variable $1 as a proxy that replaces itself with the module $2 when a property is first read. */
+const LAZY_DECLARATION = 'var $1 = new Proxy({}, { get: (_, key) => ($1 = $2)[key] });';
+
+export const lazyOclifImports = {
+  name: 'lazy imports of oclif',
+  setup(builder) {
+    builder.onLoad({ filter: /@oclif[\\/]core[\\/]lib[\\/].*\.js$/ }, ({ path }) => ({
+      // The version check loads semver, and then gives up because the bundle lacks oclif's package.json.
+      contents: readFileSync(path, 'utf8')
+        .replace(/^checkNodeVersion\(\);$/m, '')
+        .replaceAll(OCLIF_IMPORT, LAZY_DECLARATION),
+    }));
+  },
+};
+
+/** Converts all the chunks of one build, each given as `{ path, text }`. */
+export function toCommonJs(chunks) {
+  const live = new Set(chunks.filter(({ text }) => needsLiveExports(text)).map(({ path }) => basename(path)));
+  return Promise.all(
+    chunks.map(async ({ path, text }) => {
+      const linked = importByValue(needsLiveExports(text) ? text : exportByValue(text), live);
+      const { code } = await transform(linked, {
+        format: 'cjs',
+        platform: 'node',
+        target: 'node20',
+        supported: { 'dynamic-import': false },
+        define: { 'import.meta.url': '$url' },
+        banner: text.includes('import.meta.url') ? URL_OF_FILE : '',
+        logOverride: { 'assign-to-constant': 'error' },
+      });
+      return { path, text: code.replaceAll(SLOW_BUILTIN, LAZY_DECLARATION) };
+    }),
+  );
+}
+
+/**
+ * Exports plain values. esbuild would emulate live bindings, which costs two getters for each export and two calls for each
+ * use. The exported variables become constants, so that the build fails if one of them is reassigned.
+ */
+function exportByValue(text) {
+  const exported = exportsOf(text);
+  const locals = new Set(exported.values());
+  const properties = [...exported].map(([name, local]) => `${name}: ${local}`);
+  return text
+    .replaceAll(/^var ([\w$]+) =/gm, (declaration, name) => (locals.has(name) ? `const ${name} =` : declaration))
+    .replace(EXPORTS, () => `module.exports = { __esModule: true, ${properties.join(', ')} };`);
+}
+
+function importByValue(text, liveChunks) {
+  return text.replaceAll(CHUNK_IMPORT, (statement, list, path) =>
+    liveChunks.has(basename(path)) ? statement : `const {${list.replaceAll(' as ', ': ')}} = require("${path}");`,
+  );
+}
+
+/** Whether the chunk exports a variable without an initializer, as a module that is initialized on first use does. */
+function needsLiveExports(text) {
+  const locals = new Set(exportsOf(text).values());
+  return [...text.matchAll(/^var ([\w$, ]+);$/gm)].some(([, names]) =>
+    names.split(', ').some((name) => locals.has(name)),
+  );
+}
+
+/** Returns the local names of the chunk's exports, by exported name. */
+function exportsOf(text) {
+  const specifiers = (EXPORTS.exec(text)?.[1] ?? '').matchAll(/([\w$]+)(?: as ([\w$]+))?/g);
+  return new Map(Array.from(specifiers, ([, local, name = local]) => [name, local]));
+}
