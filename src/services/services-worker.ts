@@ -5,6 +5,7 @@
 import { assert } from '../base/assert.js';
 import { getErrorMessage, MesoError } from '../base/error.js';
 import type { Logger, LogLevel } from '../base/system/logger.js';
+import { scheduleStartupCollection } from '../base/system/startup-garbage.js';
 import type { Access } from '../client/access.js';
 import { AutoRenewingAccess, type ExpiringAuthorization } from '../client/renewed-access.js';
 import type { MessageFromServices, MessageToServices, ServicesSettings } from '../client/services-channel.js';
@@ -71,6 +72,7 @@ async function start(settings: ServicesSettings): Promise<ServicesHandle> {
   accessControl = new ChannelAccessControl(settings.accessControl, sendToMaster);
   const services = await startServices({ ...options, ...createServicesDeps({ ...options, accessControl }) });
   sendToMaster({ kind: 'serving', url: services.url });
+  scheduleStartupCollection();
   return services;
 }
 

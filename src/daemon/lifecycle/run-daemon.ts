@@ -2,6 +2,7 @@
  * Runs a daemon as the main program: installs signal handlers, starts it and waits for it to stop. Daemon commands
  * otherwise only parse flags.
  */
+import { scheduleStartupCollection } from '../../base/system/startup-garbage.js';
 import { onTerminationSignal } from './signals.js';
 
 interface RunningDaemon {
@@ -25,6 +26,7 @@ export async function runDaemon(start: (signal: AbortSignal) => Promise<RunningD
       throw error;
     });
     if (daemon === undefined) return;
+    scheduleStartupCollection();
     try {
       await daemon.ended;
     } finally {
