@@ -2,39 +2,37 @@
  * Measures the time from freeing a resource to the scheduler's OFFERS event on an idle cluster. The master is
  * a real process; one emulated agent and the scheduler run in this one. Timing starts before the terminal update is
  * encoded and stops after the event is decoded. The baseline is bare-offer-process.ts, with the same hops.
- * Run: node --import tsx test/bench/offer-latency.ts [ROUNDS]
+ * A second master then serves a scheduler driver (drivers/round-trips.ts). The builds run alternately.
+ * Run: node --import tsx test/bench/offer-latency.ts [ROUNDS] [--builds mesoctl,30911955] [--runs 5]
  */
 import { once } from 'node:events';
 import { Agent, request } from 'node:http';
 import type { Socket } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { parseArgs } from 'node:util';
 import { type Json, scalars, TestScheduler } from '../harness/api.mjs';
-import { startMaster } from '../harness/cluster.mjs';
+import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { sweep } from '../harness/process.mjs';
+import { binPathOf, compare, type Figures, parseCount } from './compare.js';
+import { measureDriver } from './drivers/round-trips.js';
 import { Emulator, scalar } from './emulator.js';
 import { startServer } from './port-process.js';
-import { printHeader, printSamples } from './report.js';
+import { printHeader, quantile } from './report.js';
 
-const rounds = Number(process.argv[2] ?? 1000);
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: { builds: { type: 'string', default: 'mesoctl' }, runs: { type: 'string', default: '1' } },
+});
+const rounds = parseCount('ROUNDS', positionals[0] ?? '1000');
 /** Task duration, long enough for all processes to become idle. */
 const TASK_MS = 20;
 printHeader(`offer latency, ${rounds} rounds (goal: p50 <= 0.5 ms, p99 <= 2 ms)`);
 
 let finishedAt: number | undefined;
-const master = await startMaster();
-const emulator = new Emulator({
-  master: master.address,
-  agents: 1,
-  agentsPerConnection: 1,
-  resources: [scalar('cpus', 1), scalar('mem', 1024)],
-  onUpdate: (_, state) => {
-    if (state === 'TASK_FINISHED') finishedAt = performance.now();
-  },
-});
 
 /** Takes every offer, launches one task on it, and measures until the next one. */
-async function measure(): Promise<number[]> {
+async function measure(master: Daemon, emulator: Emulator): Promise<number[]> {
   const samples: number[] = [];
   const scheduler = await TestScheduler.subscribe(master.url, { user: 'root', name: 'bench' });
   scheduler.callAgent = new Agent({ keepAlive: true, maxSockets: 8 });
@@ -97,26 +95,51 @@ async function measureBare(port: number): Promise<number[]> {
   return samples;
 }
 
-/** Prints all samples, then the last third separately, because the JIT needs a few hundred rounds to warm up. */
-function printLatencies(name: string, samples: readonly number[]): void {
-  printSamples(name, samples, 'ms');
-  printSamples('  the last third', samples.slice(-Math.ceil(rounds / 3)), 'ms');
+/** The last third is reported separately, because the JIT needs a few hundred rounds to warm up. */
+function latencyFigures(samples: readonly number[]): Figures {
+  const warm = samples.slice(-Math.ceil(rounds / 3));
+  return {
+    'Freed resource to OFFERS, p50, ms': quantile(samples, 0.5),
+    'Freed resource to OFFERS, p99, ms': quantile(samples, 0.99),
+    'The last third, p50, ms': quantile(warm, 0.5),
+    'The last third, p99, ms': quantile(warm, 0.99),
+  };
 }
 
-try {
-  printLatencies('freed resource to OFFERS', await measure());
-} finally {
-  emulator.close();
-  await master.stop();
-  await sweep(master.scratchDir);
+async function measureBuild(binPath: string): Promise<Figures> {
+  finishedAt = undefined;
+  const master = await startMaster({ binPath });
+  const emulator = new Emulator({
+    master: master.address,
+    agents: 1,
+    agentsPerConnection: 1,
+    resources: [scalar('cpus', 1), scalar('mem', 1024)],
+    onUpdate: (_, state) => {
+      if (state === 'TASK_FINISHED') finishedAt = performance.now();
+    },
+  });
+  try {
+    return latencyFigures(await measure(master, emulator));
+  } finally {
+    emulator.close();
+    await master.stop();
+    await sweep(master.scratchDir);
+  }
 }
-const [bare, port] = await startServer(
-  fileURLToPath(new URL('bare-offer-process.ts', import.meta.url)),
-  [],
-  process.execArgv,
-);
-try {
-  printLatencies('a bare server', await measureBare(port));
-} finally {
-  bare.kill();
+
+async function measureFloor(): Promise<Figures> {
+  const path = fileURLToPath(new URL('bare-offer-process.ts', import.meta.url));
+  const [bare, port] = await startServer(path, [], process.execArgv);
+  try {
+    return latencyFigures(await measureBare(port));
+  } finally {
+    bare.kill();
+  }
 }
+
+const systems = new Map<string, () => Promise<Figures>>();
+for (const build of values.builds.split(',')) {
+  const binPath = await binPathOf(build);
+  systems.set(build, async () => ({ ...(await measureBuild(binPath)), ...(await measureDriver(binPath, 5 * rounds)) }));
+}
+await compare(systems.set('floor', measureFloor), parseCount('--runs', values.runs));

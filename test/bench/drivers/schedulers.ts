@@ -31,7 +31,11 @@ export interface Scheduler {
   close(): Promise<void> | void;
 }
 
-export async function driverScheduler(master: Daemon, role: string, listener: Listener): Promise<Scheduler> {
+export interface DriverScheduler extends Scheduler {
+  bytesOf<T extends object>(type: MessageType<T>, message: T): Buffer;
+}
+
+export async function driverScheduler(master: Daemon, role: string, listener: Listener): Promise<DriverScheduler> {
   const peer = await LibprocessPeer.start({ answers: false });
   const to = `master@${master.address}`;
   const bytesOf = <T extends object>(type: MessageType<T>, message: T) =>
@@ -45,6 +49,7 @@ export async function driverScheduler(master: Daemon, role: string, listener: Li
   peer.send(to, internal.RegisterFrameworkMessage, { framework: infoOf(role) });
   return {
     socket: peer.socketTo(to),
+    bytesOf,
     launchBytes: ({ framework_id, id }, task) =>
       bytesOf(internal.LaunchTasksMessage, { framework_id, offer_ids: [id], tasks: [task], filters: {} }),
     acknowledgementBytes: ({ agent_id, framework_id }, { task_id, uuid }) =>
