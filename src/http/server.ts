@@ -60,6 +60,8 @@ export type UpgradeHandler = (
 export interface UpgradeRoute {
   readonly access: RouteAccess;
   readonly take: UpgradeHandler;
+  /** While this returns a promise, requests wait for it. The promise must resolve within a deadline. */
+  readonly waitUntilReady?: (() => Promise<void> | undefined) | undefined;
 }
 
 /** The response to a rejected `UpgradeRoute` request. The connection closes after it. */
@@ -367,21 +369,29 @@ export class HttpServer {
       endWith(socket, { status: 403, message: CROSS_SITE_MESSAGE });
     else if (upgrade === undefined) endWith(socket, { status: 400, message: 'Unsupported upgrade protocol' });
     else if (hasBody(request)) endWith(socket, { status: 400, message: 'An upgrade request must not have a body' });
-    else
-      this.#identify(credentialsOf(request), upgrade.access.realm, (outcome) => {
-        const isKnown = !(outcome instanceof AuthenticationFailure);
-        const rejection = isKnown
-          ? (this.#authorizeUpgrade(upgrade, request, outcome) ?? upgrade.take(request, socket, head, outcome))
-          : upgradeRejectionOf(outcome);
-        if (rejection === undefined) return;
-        const audited = {
-          caller: isKnown ? outcome : ANONYMOUS_CALLER,
-          remoteIp: unmapIpv4(socket.remoteAddress),
-          request,
-        };
-        this.#options.auditor?.record(audited, rejection.status, undefined);
-        endWith(socket, rejection);
-      });
+    else {
+      const take = () => this.#takeUpgrade(upgrade, request, socket, head);
+      const ready = upgrade.waitUntilReady?.();
+      if (ready === undefined) take();
+      else void ready.then(() => socket.destroyed || take());
+    }
+  }
+
+  #takeUpgrade(upgrade: UpgradeRoute, request: IncomingMessage, socket: Socket, head: Buffer): void {
+    this.#identify(credentialsOf(request), upgrade.access.realm, (outcome) => {
+      const isKnown = !(outcome instanceof AuthenticationFailure);
+      const rejection = isKnown
+        ? (this.#authorizeUpgrade(upgrade, request, outcome) ?? upgrade.take(request, socket, head, outcome))
+        : upgradeRejectionOf(outcome);
+      if (rejection === undefined) return;
+      const audited = {
+        caller: isKnown ? outcome : ANONYMOUS_CALLER,
+        remoteIp: unmapIpv4(socket.remoteAddress),
+        request,
+      };
+      this.#options.auditor?.record(audited, rejection.status, undefined);
+      endWith(socket, rejection);
+    });
   }
 
   #authorizeUpgrade(

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { getErrorMessage } from '../../src/base/error.js';
 import type { MasterConfig } from '../../src/daemon/config/master-config.js';
+import { type DialOutcome, dialLink } from '../../src/daemon/link/link-dial.js';
 import { type MasterHandle, startMaster } from '../../src/daemon/master/main.js';
 import { Framework, LinkedAgent, masterConfig, openHandles, post, sendHttpRequest } from '../e2e/bad-input-fixture.js';
 import { CommandHost } from '../e2e/cli-process.js';
@@ -90,6 +91,22 @@ describe('master startup errors', () => {
 });
 
 describe('master lifecycle', () => {
+  test('holds an agent that connects during bootstrap until it is the leader', async () => {
+    const [port = 0] = await freePorts(1);
+    const events: string[] = [];
+    const onOutcome = (outcome: DialOutcome) => {
+      events.push(outcome.kind);
+      if (outcome.kind === 'connected') outcome.socket.destroy();
+    };
+    const info = (_fields: object, message: string) => {
+      if (message.startsWith('new work directory')) dialLink(`127.0.0.1:${port}`, { timeoutMs: 60_000 }, onOutcome);
+      if (message === 'this master is the leader') events.push('leading');
+    };
+    running.push(await startMaster({ ...masterConfig(join(scratch, 'work')), port }, { ...silentLogger, info }));
+    await until('the response to the agent', () => events.length === 2);
+    expect(events).toEqual(['leading', 'connected']);
+  });
+
   test('writes its addresses to the ready file, and removes the file on stop', async () => {
     const readyFile = join(scratch, 'ready.json');
     const handle = await start({ readyFile });

@@ -107,7 +107,8 @@ export class Machine {
 
   #run(): void {
     this.#starts += 1;
-    const place = ['--name', this.name, '--ip', this.#ip, '--work-dir', this.workDir];
+    // An advertised address selects the quiet period of a master that expects peers, as on a real host.
+    const place = ['--name', this.name, '--ip', this.#ip, '--raft-advertise-ip', this.#ip, '--work-dir', this.workDir];
     const started = new StartedProcess({
       name: this.name,
       logPath: this.#logPath(this.#starts),

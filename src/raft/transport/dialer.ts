@@ -7,6 +7,7 @@ import { backoffMs } from '../../base/backoff.js';
 import type { Random } from '../../base/random.js';
 import { type Address, splitAddress } from '../../net/address.js';
 import { dial } from '../../net/dial.js';
+import { isLoopback } from '../../net/ip.js';
 import { isPlaintextServerError, type TlsTrustConfig } from '../../net/trust.js';
 import type { TransportLimits } from './transport.js';
 
@@ -59,10 +60,11 @@ export class Dialer {
   }
 
   #waitMs(retryClass: RetryClass): number {
-    const { reconnectMinMs, reconnectMaxMs } = this.#options.limits;
+    const { loopbackReconnectMaxMs, reconnectMinMs, reconnectMaxMs } = this.#options.limits;
     if (retryClass === 'self') return SELF_RETRY_MS;
     if (retryClass === 'refused') return reconnectMaxMs;
-    return backoffMs(reconnectMinMs, reconnectMaxMs, this.#failures);
+    const isLocal = isLoopback(splitAddress(this.#options.address)?.host ?? '');
+    return backoffMs(reconnectMinMs, isLocal ? loopbackReconnectMaxMs : reconnectMaxMs, this.#failures);
   }
 
   /** Retries immediately, because the peer has connected to this member and so is up. */

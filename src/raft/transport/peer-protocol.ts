@@ -17,6 +17,7 @@ export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
   helloTimeoutMs: 5_000,
   reconnectMinMs: 25,
   reconnectMaxMs: 1_000,
+  loopbackReconnectMaxMs: 100,
   idleTimeoutMs: 6_000,
   maxHelloBytes: 16 * 1024,
   maxFrameBytes: 16 * MIB,

@@ -59,6 +59,8 @@ export interface TransportLimits {
   readonly helloTimeoutMs: number;
   readonly reconnectMinMs: number;
   readonly reconnectMaxMs: number;
+  /** A lower maximum for loopback addresses, where a failed attempt causes no network traffic. */
+  readonly loopbackReconnectMaxMs: number;
   /** A connection that is idle for this long is closed. Keep-alives are sent after a third of it. */
   readonly idleTimeoutMs: number;
   /** Maximum record size before the handshake, so that unauthenticated clients cannot exhaust memory. */

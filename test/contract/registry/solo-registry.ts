@@ -41,7 +41,7 @@ export class SoloRegistry {
     const member = openRaft({
       config: { workDir, name, join, raftIp: '127.0.0.1', raftPort: 0, raftReads: 'quorum' },
       logger: silentLogger,
-      isNew: true,
+      quietMs: 0,
       onLeadershipView: (picture) => raft.onLeadershipView(picture),
       onShared: (data) => raft.records.onShared(data),
       onEnded: (error) => fail(error ?? new MesoError('INTERNAL', 'it ended')),

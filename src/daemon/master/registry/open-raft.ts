@@ -5,19 +5,14 @@
 import type { MesoError } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { openWorker } from '../../../base/system/worker.js';
-import { isLoopback } from '../../../net/ip.js';
 import { DEFAULT_LIMITS, DEFAULT_TIMING } from '../../../raft/core/options.js';
 import type { LeadershipView } from '../../../raft/node/protocol.js';
 import { RaftMember } from '../../../raft/node/raft-member.js';
 import type { RaftTlsSettings } from '../../../raft/node/settings.js';
-import { DEFAULT_TRANSPORT_LIMITS } from '../../../raft/transport/peer-protocol.js';
 import type { MasterConfig } from '../../config/master-config.js';
 import { readProductVersion } from '../../http/version.js';
 import type { LogWorkerData } from './log-worker.js';
 import { REGISTRY_FEATURE_LEVEL } from './registry-codec.js';
-
-/** Time that a loopback connection and both Hello messages take on a busy machine, in ms. */
-const LOCAL_ATTEMPT_MS = 500;
 
 export interface OpenRaftOptions {
   readonly config: Pick<
@@ -27,8 +22,8 @@ export interface OpenRaftOptions {
   /** Advertised HOST:PORT of this master's API. */
   readonly apiAddress?: string | undefined;
   readonly logger: Logger;
-  /** Whether the work directory was just created for this start, so that no other master can know it. */
-  readonly isNew: boolean;
+  /** See `RaftSettings.quietMs`. */
+  readonly quietMs: number;
   readonly security?: RaftTlsSettings | undefined;
   onLeadershipView(view: LeadershipView): void;
   /** Receives updates of the registry's records; see `ReplicatedRecords.onShared`. */
@@ -36,19 +31,11 @@ export interface OpenRaftOptions {
   onEnded(error: MesoError | undefined): void;
 }
 
-/**
- * Returns how long a new master waits for existing ones to contact it: their maximum reconnect delay plus one attempt.
- */
-function quietMsAt(ip: string): number {
-  const { reconnectMaxMs, connectTimeoutMs } = DEFAULT_TRANSPORT_LIMITS;
-  return reconnectMaxMs + (isLoopback(ip) ? LOCAL_ATTEMPT_MS : connectTimeoutMs);
-}
-
 export function openRaft({
   config,
   apiAddress,
   logger,
-  isNew,
+  quietMs,
   security,
   onLeadershipView,
   onShared,
@@ -62,7 +49,7 @@ export function openRaft({
       advertisedHost: config.raftAdvertiseIp ?? config.advertiseIp,
       peers: config.peers,
       join: config.join,
-      quietMs: isNew ? 0 : quietMsAt(config.raftIp),
+      quietMs,
       features: REGISTRY_FEATURE_LEVEL,
       apiAddress,
       version: readProductVersion(),

@@ -50,6 +50,8 @@ export class MasterComponents {
   /** Resolves when this master first leads or follows a leader. */
   readonly led = deferred<void>();
   isLeading = false;
+  /** Set while a single master bootstraps its cluster. Agents wait for it, because a rejection would make them back off. */
+  bootstrapping: Promise<void> | undefined;
   // The next four are set during startup, after the callbacks that use them have been created.
   tunnels: TunnelUpgradeRoute | undefined;
   announcer: Announcer | undefined;

@@ -1,9 +1,12 @@
 /** Opens the replicated log and attaches the registry to it. */
+import { existsSync } from 'node:fs';
 import { MesoError } from '../../../base/error.js';
 import type { MemberIdAndAddress } from '../../../raft/node/raft-member.js';
 import type { MasterSecurityComponents } from '../../auth/ca/secured-master.js';
 import { openRaft } from '../registry/open-raft.js';
+import { quietPeriodMs } from '../registry/quiet-period.js';
 import type { RaftRegistry } from '../registry/raft-registry.js';
+import { registryFile } from '../registry/registry-location.js';
 import { formatMasterApiAddress } from '../term/identity.js';
 import type { MasterShell } from '../term/master-shell.js';
 import type { MasterComponents } from './components.js';
@@ -21,11 +24,12 @@ export async function openRegistry(
   secured: MasterSecurityComponents | undefined,
 ): Promise<MemberIdAndAddress> {
   const { config, logger, options } = master.context;
+  const isEmpty = !existsSync(registryFile(config.workDir));
   const member = openRaft({
     config,
     apiAddress: formatMasterApiAddress(shell.masterInfo),
     logger,
-    isNew: options.isNew ?? false,
+    quietMs: options.isNew === true ? 0 : quietPeriodMs(config, isEmpty),
     security: secured?.raft,
     onLeadershipView: (view) => registry.onLeadershipView(view),
     onShared: (data) => registry.records.onShared(data),
@@ -38,8 +42,12 @@ export async function openRegistry(
     links.announceKeys();
   });
   registry.attach(member, shell);
-  const opened = await member.opened();
-  if (config.peers === undefined && config.join === undefined) await awaitLeader(master, shell);
+  const opened = member.opened();
+  if (config.peers !== undefined || config.join !== undefined) return opened;
+  const led = opened.then(() => awaitLeader(master, shell));
+  if (isEmpty) master.bootstrapping = led.catch(() => undefined);
+  await led;
+  master.bootstrapping = undefined;
   return opened;
 }
 

@@ -73,6 +73,7 @@ export function acceptAgents(
   master.upgrades.set(LINK_UPGRADE_PROTOCOL, {
     access: { realm: 'agents', permission: 'own' },
     take: relay?.acceptLink ?? ((...upgrade) => shell.term.links.upgrade(...upgrade)),
+    waitUntilReady: () => master.bootstrapping,
   });
   if (relay === undefined) return;
   master.relay = relay;

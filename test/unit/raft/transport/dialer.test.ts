@@ -7,11 +7,14 @@ import { closeAll, listenRaw, until } from './fixture.js';
 const LIMITS = { ...DEFAULT_TRANSPORT_LIMITS, reconnectMinMs: 1, reconnectMaxMs: 3_600_000 };
 const dialers: Dialer[] = [];
 
-function dialerTo(address: string): { readonly dialer: Dialer; readonly seen: string[] } {
+function dialerTo(
+  address: string,
+  loopbackReconnectMaxMs = LIMITS.reconnectMaxMs,
+): { readonly dialer: Dialer; readonly seen: string[] } {
   const seen: string[] = [];
   const dialer = new Dialer({
     address,
-    limits: LIMITS,
+    limits: { ...LIMITS, loopbackReconnectMaxMs },
     random: seededRandom(1),
     onSocket: (socket) => {
       seen.push('connected');
@@ -55,6 +58,13 @@ test('a healthy connection resets the backoff', async () => {
   const { dialer, seen } = dialerTo(address);
   for (let i = 0; i < 40; i++) dialer.scheduleRetry('failed');
   dialer.scheduleRetry('was-healthy');
+  await until('the attempt', () => seen.length > 0);
+});
+
+test('the backoff for a loopback address has its own limit', async () => {
+  const { address } = await listenRaw(() => undefined);
+  const { dialer, seen } = dialerTo(address, 1);
+  for (let i = 0; i < 40; i++) dialer.scheduleRetry('failed');
   await until('the attempt', () => seen.length > 0);
 });
 

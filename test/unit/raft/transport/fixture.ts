@@ -20,6 +20,7 @@ export const QUICK: Partial<TransportLimits> = {
   helloTimeoutMs: 2_000,
   reconnectMinMs: 5,
   reconnectMaxMs: 40,
+  loopbackReconnectMaxMs: 40,
   idleTimeoutMs: 20_000,
 };
 

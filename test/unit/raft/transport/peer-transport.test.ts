@@ -549,7 +549,10 @@ describe('addresses', () => {
   });
 
   test('a peer that dials in is dialled back at once', async () => {
-    const a = await startMember({ id: 'a', limits: { reconnectMinMs: 600_000, reconnectMaxMs: 600_000 } });
+    const a = await startMember({
+      id: 'a',
+      limits: { reconnectMinMs: 600_000, reconnectMaxMs: 600_000, loopbackReconnectMaxMs: 600_000 },
+    });
     const { address, server } = await listenRaw(() => undefined);
     await new Promise((resolve) => server.close(resolve));
     a.transport.setAddresses([address]);
