@@ -22,6 +22,11 @@ export function asJsonInteger(value: number): unknown {
   return new JsonText(`${value}`);
 }
 
+/** Serializes a value once, for use in many documents. */
+export function toRawJson(value: unknown): unknown {
+  return new JsonText(stringifyLegacy(value));
+}
+
 const NOT_FINITE = /Infinity|NaN/;
 const STRING_OR_NOT_FINITE = /"(?:[^"\\]|\\.)*"|(-?Infinity|NaN)/g;
 

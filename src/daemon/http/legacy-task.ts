@@ -2,7 +2,7 @@
 import { Resources } from '../../offers/resources/resources.js';
 import * as mesos from '../../wire/gen/mesos.js';
 import { redactCommandSecrets } from '../../wire/hide-secrets.js';
-import { asJsonInteger, type JsonObject, messageToRawJson } from './legacy-json.js';
+import { asJsonInteger, type JsonObject, messageToRawJson, toRawJson } from './legacy-json.js';
 import { resourceTotalsToJson } from './legacy-resources.js';
 
 /**
@@ -22,29 +22,33 @@ export function taskToLegacyJson(
     executor_id: task.executor_id?.value ?? '',
     slave_id: task.agent_id.value,
     state: task.state,
-    resources: resourceTotalsToJson(resources),
+    resources: describeTaskResources(resources),
     role: task.resources?.[0]?.allocation_info?.role ?? role,
     statuses: (task.statuses ?? []).map(taskStatusToLegacyJson),
-    ...(task.limits === undefined ? {} : { limits: describeLimits(task.limits) }),
-    ...(task.user === undefined ? {} : { user: task.user }),
-    ...(task.labels === undefined ? {} : { labels: labelsToLegacyJson(task.labels) }),
-    ...(task.discovery === undefined ? {} : { discovery: messageToRawJson(mesos.DiscoveryInfo, task.discovery) }),
-    ...(task.container === undefined ? {} : { container: messageToRawJson(mesos.ContainerInfo, task.container) }),
-    ...(task.health_check === undefined
-      ? {}
-      : { health_check: messageToRawJson(mesos.HealthCheck, task.health_check) }),
+    limits: task.limits && describeLimits(task.limits),
+    user: task.user,
+    labels: task.labels && labelsToLegacyJson(task.labels),
+    discovery: task.discovery && messageToRawJson(mesos.DiscoveryInfo, task.discovery),
+    container: task.container && messageToRawJson(mesos.ContainerInfo, task.container),
+    health_check: task.health_check && messageToRawJson(mesos.HealthCheck, task.health_check),
   };
+}
+
+/** Neighbouring tasks usually have the same resources, so the last result is reused. */
+let lastTotals: { readonly resources: Resources; readonly json: unknown } | undefined;
+
+function describeTaskResources(resources: Resources): unknown {
+  if (lastTotals?.resources !== resources) lastTotals = { resources, json: toRawJson(resourceTotalsToJson(resources)) };
+  return lastTotals.json;
 }
 
 export function taskStatusToLegacyJson(status: mesos.TaskStatus): JsonObject {
   return {
     state: status.state,
     timestamp: status.timestamp ?? 0,
-    ...(status.labels === undefined ? {} : { labels: labelsToLegacyJson(status.labels) }),
-    ...(status.container_status === undefined
-      ? {}
-      : { container_status: describeContainerStatus(status.container_status) }),
-    ...(status.healthy === undefined ? {} : { healthy: status.healthy }),
+    labels: status.labels && labelsToLegacyJson(status.labels),
+    container_status: status.container_status && describeContainerStatus(status.container_status),
+    healthy: status.healthy,
   };
 }
 
