@@ -21,24 +21,30 @@ const LOOKUP_TIMEOUT_MS = 5000;
 const MAX_ID = 0xffff_fffe;
 
 export class Users {
-  readonly #cache = new Map<string, { readonly ids: UserIds; readonly untilMs: number }>();
+  readonly #cache = new Map<string, { readonly ids: Promise<UserIds>; readonly untilMs: number }>();
 
   constructor(private readonly clock: Clock) {}
 
-  /** Resolves a user name or uid. Throws LAUNCH_FAILED if the user does not exist. */
-  async resolve(user: string): Promise<UserIds> {
+  /** Resolves a user name or uid. Concurrent calls share one lookup. Rejects with LAUNCH_FAILED if the user does not exist. */
+  resolve(user: string): Promise<UserIds> {
     const nowMs = this.clock.now().monotonicMs;
     const cached = this.#cache.get(user);
     if (cached !== undefined && cached.untilMs > nowMs) return cached.ids;
-    const ids = (await findLocally(user)) ?? (await findByServices(user)) ?? findByNumber(user);
-    if (ids === undefined)
-      throw new MesoError('LAUNCH_FAILED', `the user "${user}" does not exist on this machine`, {
-        details: { user, isUnknownUser: true },
-      });
+    const ids = lookUp(user);
     if (this.#cache.size >= MAX_CACHED) this.#cache.clear();
     this.#cache.set(user, { ids, untilMs: nowMs + CACHE_TTL_MS });
+    // A failure is not cached, because the user may be created at any time.
+    ids.catch(() => this.#cache.delete(user));
     return ids;
   }
+}
+
+async function lookUp(user: string): Promise<UserIds> {
+  const ids = (await findLocally(user)) ?? (await findByServices(user)) ?? findByNumber(user);
+  if (ids !== undefined) return ids;
+  throw new MesoError('LAUNCH_FAILED', `the user "${user}" does not exist on this machine`, {
+    details: { user, isUnknownUser: true },
+  });
 }
 
 /** Whether `Users.resolve` threw the error because the user does not exist. */
