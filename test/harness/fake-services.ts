@@ -16,6 +16,8 @@ export class FakeServices {
   readonly apps = new Map<string, AppReport>();
   readonly jobs = new Map<string, JobReport>();
   problems: ProblemsReport = { total: 0, problems: [] };
+  /** Further responses, by the end of the request's URL. */
+  readonly responses = new Map<string, object>();
   /** The mutating requests so far, formatted like `PUT /v2/apps/shop/web?force=false {"instances":3}`. */
   readonly changes: string[] = [];
   /** If set, the error response to the next mutating request. */
@@ -66,6 +68,7 @@ export class FakeServices {
   }
 
   #find(path: string): object | undefined {
+    for (const [end, response] of this.responses) if (path.endsWith(end)) return response;
     if (path === '/v2/info') return { frameworkId: 'F-services' };
     if (path.startsWith('/mesoctl/v1/apps?')) return this.#first(new URLSearchParams(path.split('?')[1]));
     if (path === '/mesoctl/v1/problems?overview') return this.problems;

@@ -12,12 +12,15 @@ import type {
   AppReport,
   EvacuationReport,
   JobReport,
+  ListHead,
   ProblemsReport,
+  RunMembersPage,
   SecretUse,
   UsedFeaturesReport,
   VolumesReport,
 } from '../http/reports.js';
-import type { Run } from '../jobs/protocol.js';
+import type { Run, RunMember } from '../jobs/protocol.js';
+import type { QueuedRun } from '../jobs/queue-view.js';
 import type { AccountDefaults } from '../spec/account-defaults.js';
 import type { GroupSettings } from '../spec/read-group.js';
 import { SchedulerConnection, type SchedulerConnectionOptions, type SchedulerRequest } from './scheduler-connection.js';
@@ -47,6 +50,14 @@ export interface ChangeAppOptions {
   readonly keepInstances?: boolean | undefined;
   /** The change is the whole definition, as for `putApps`. */
   readonly isWhole?: boolean | undefined;
+}
+
+export interface RunMemberQuery {
+  /** The lowest index or rank. */
+  readonly from?: number;
+  /** Maximum number of members. */
+  readonly first: number;
+  readonly state?: 'failed' | 'active';
 }
 
 /** Maximum length of one event in the stream. */
@@ -286,6 +297,43 @@ export class ServicesClient {
   /** Returns undefined if the job does not exist. */
   async job(id: string, signal: AbortSignal): Promise<JobReport | undefined> {
     return (await this.#requestOptional(pathOfJob(id), signal)) as JobReport | undefined;
+  }
+
+  /** Like `job`, but the report may omit all other runs, of which there can be thousands. */
+  async jobWithRun({ id, jobId }: Run, signal: AbortSignal): Promise<JobReport | undefined> {
+    const path = `${pathOfJob(jobId)}?run=${encodeURIComponent(id)}`;
+    return (await this.#requestOptional(path, signal)) as JobReport | undefined;
+  }
+
+  /** Returns the indexes or ranks that have had a task, in ascending order. A run that no longer exists has none. */
+  async runMembers(
+    { id, jobId }: Run,
+    { first, from = 0, state }: RunMemberQuery,
+    signal: AbortSignal,
+  ): Promise<readonly RunMember[]> {
+    const members: RunMember[] = [];
+    for (let next: number | undefined = from; next !== undefined && members.length < first; ) {
+      const query = `from=${next}&first=${first - members.length}${state ? `&state=${state}` : ''}`;
+      const path = `${pathOfJob(jobId)}/runs/${encodeURIComponent(id)}/members?${query}`;
+      const page = (await this.#requestOptional(path, signal)) as RunMembersPage | undefined;
+      members.push(...(page?.members ?? []));
+      next = page?.next;
+    }
+    return members;
+  }
+
+  /** Returns the waiting runs by role and position, or undefined if the scheduler predates this route. */
+  async queue(
+    { first, role }: { readonly first?: number; readonly role?: string | undefined },
+    signal: AbortSignal,
+  ): Promise<ListHead<QueuedRun> | undefined> {
+    const query = new URLSearchParams({ ...(role && { role }), ...(first && { first: String(first) }) });
+    return (await this.#requestOptional(`/mesoctl/v1/queue?${query}`, signal)) as ListHead<QueuedRun> | undefined;
+  }
+
+  /** Sets the priority of a job and of its active runs. */
+  async setJobPriority(id: string, priority: number, signal: AbortSignal): Promise<JobReport> {
+    return (await this.#request({ path: `${pathOfJob(id)}/priority`, json: { priority } }, signal)) as JobReport;
   }
 
   /** Creates or replaces a job. `basedOn` is the version that the job must have, or null if it must not exist. */

@@ -4,7 +4,8 @@
  */
 
 import { formatCountWithNoun } from '../../base/text/format.js';
-import type { Job, Run } from '../jobs/protocol.js';
+import type { Job, JobsView, Run } from '../jobs/protocol.js';
+import { canNeverStart, describeWaitReason } from '../jobs/queue-messages.js';
 import { isRunFinished } from '../jobs/run.js';
 import { describeOfferRejections, formatFullAgents } from '../jobs/why-waiting.js';
 import { isAgentDisconnected, isInstanceStateUnknown } from './agents/absent-agents.js';
@@ -49,7 +50,7 @@ const SEVERITIES = {
   outdated: 'waiting',
   /** A deployment has made no progress for `STALLED_MS`. */
   stalled: 'waiting',
-  /** An instance or a run has waited for an agent for `PLACEMENT_GRACE_MS`. */
+  /** An instance, or a run that can never fit, has waited for an agent for `PLACEMENT_GRACE_MS`. */
   unplaced: 'waiting',
   /** A task failed within `RECENT_FAILURE_MS`, although enough instances are ready now. */
   restarted: 'waiting',
@@ -329,17 +330,19 @@ const FAILED_RUNS: Readonly<Partial<Record<Run['state'], string>>> = {
 };
 
 /**
- * Returns the job's problem, if any. `runs` lists live runs, then finished runs, newest first. A scheduled job's
+ * Returns the job's problem, if any. A run that only waits for its turn is no problem. A scheduled job's
  * failure is reported until a later run has another outcome. A job without an active schedule may never run again, so
  * its failure is reported for an hour.
  */
 export function findJobProblem(
   { spec, version }: Job,
-  runs: readonly Run[],
+  jobs: Pick<JobsView, 'queue' | 'runsOf'>,
   secrets: SecretCatalogView,
   now: number,
 ): ServiceProblem | undefined {
-  const isScheduled = spec.schedules.some(({ enabled }) => enabled);
+  const runs = jobs.runsOf(spec.id);
+  const isScheduled =
+    spec.schedules.some(({ enabled }) => enabled) || (spec.dependencies !== undefined && !spec.suspended);
   const last = runs.find((run) => isRunFinished(run) && run.state !== 'skipped');
   const summary = last && FAILED_RUNS[last.state];
   if (last !== undefined && summary !== undefined) {
@@ -354,19 +357,18 @@ export function findJobProblem(
     const details = { cause: describeUnavailableSecret(secret), since: live[0]?.dueAt ?? Date.parse(version) };
     return toProblem('job', spec.id, { code: 'secret-unavailable', summary: 'cannot start runs', ...details });
   }
-  const unplaced = live.find((run) => run.state === 'waiting' && now - startOfWait(run) >= PLACEMENT_GRACE_MS);
-  if (unplaced !== undefined) {
-    const since = startOfWait(unplaced);
-    return toProblem('job', spec.id, { code: 'unplaced', summary: 'has a run waiting for an agent', since });
+  for (const run of live) {
+    const since = run.notBefore ?? run.dueAt;
+    const queued = now - since >= PLACEMENT_GRACE_MS ? jobs.queue.find(run.id) : undefined;
+    if (queued === undefined || !canNeverStart(queued)) continue;
+    const details = { cause: `it ${describeWaitReason(queued)}`, since };
+    return toProblem('job', spec.id, { code: 'unplaced', summary: 'has a run that cannot start', ...details });
   }
+  // If a condition on another run has failed, that run's job has the problem.
   const newest = runs.find(isRunFinished);
-  if (live.length === 0 || newest?.state !== 'skipped') return undefined;
+  if (live.length === 0 || newest?.state !== 'skipped' || newest.blockedBy !== undefined) return undefined;
   const cause = 'an earlier run is still active';
   return toProblem('job', spec.id, { code: 'run-skipped', summary: 'skipped a run', cause, since: newest.dueAt });
-}
-
-function startOfWait({ dueAt, notBefore }: Run): number {
-  return notBefore ?? dueAt;
 }
 
 export function toOrphanProblem({

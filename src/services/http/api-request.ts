@@ -66,6 +66,13 @@ export class ApiRequest {
     return value === null || value === '' ? otherwise : value.toLowerCase() === 'true';
   }
 
+  /** Reads a query parameter that is a non-negative integer. */
+  integer(name: string, otherwise: number): number | ErrorReply {
+    const value = this.query.get(name);
+    if (value === null) return otherwise;
+    return /^\d{1,15}$/.test(value) ? Number(value) : new ErrorReply(422, `"${name}" must be a non-negative integer`);
+  }
+
   /** Whether the client wants app routes to handle pods too. The CLI and web UI do; Marathon clients do not. */
   get treatsPodsAsApps(): boolean {
     return this.exchange.header('mesoctl-pods') === 'as-apps';

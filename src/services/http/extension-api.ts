@@ -6,8 +6,18 @@ import type { ApiRequest } from './api-request.js';
 import { listApps, showApp, showHistory } from './extension-apps.js';
 import { controlEvacuation, showEvacuation } from './extension-evacuations.js';
 import { listUsedFeatures } from './extension-features.js';
-import { listJobs, putJob, retryRun, setJobSchedulesEnabled, showJob, startRun } from './extension-jobs.js';
+import {
+  listJobs,
+  listRunMembers,
+  putJob,
+  retryRun,
+  setJobPriority,
+  setJobSchedulesEnabled,
+  showJob,
+  startRun,
+} from './extension-jobs.js';
 import { listProblems } from './extension-problems.js';
+import { listQueue } from './extension-queue.js';
 import { listRoutes } from './extension-routes.js';
 import { listSecretUses } from './extension-secrets.js';
 import { createReservation, deleteOrphan, finishImport, listVolumes } from './extension-volumes.js';
@@ -36,10 +46,13 @@ export const EXTENSION_ROUTES: RouteTable<RouteHandler> = [
   [/^defaults$/, { get: ({ permissions: { defaults } }) => jsonReply({ role: defaults.role, user: defaults.user }) }],
   [/^features$/, { get: () => jsonReply({ features: supportedDefinitionFeatures() }) }],
   [/^features\/used$/, { get: listUsedFeatures }],
+  [/^queue$/, { get: listQueue }],
   [/^jobs$/, { get: listJobs }],
   [/^jobs\/([^/]+)$/, { get: showJob, put: (request, id) => putJob(request, id) }],
   [/^jobs\/([^/]+)\/runs$/, { post: startRun }],
   [/^jobs\/([^/]+)\/runs\/([^/]+)\/retry$/, { post: retryRun }],
+  [/^jobs\/([^/]+)\/runs\/([^/]+)\/members$/, { get: listRunMembers }],
+  [/^jobs\/([^/]+)\/priority$/, { post: setJobPriority }],
   [/^jobs\/([^/]+)\/suspend$/, { post: (request, id) => setJobSchedulesEnabled(request, id, false) }],
   [/^jobs\/([^/]+)\/resume$/, { post: (request, id) => setJobSchedulesEnabled(request, id, true) }],
   // Dry runs have their own paths, because an earlier release would ignore a query parameter and make the change.

@@ -5,43 +5,94 @@
 
 import { forbiddenIdMessage } from '../auth/permissions.js';
 import { findSecretAwaitedByRuns, jobSecretStatuses } from '../core/secrets/secret-reports.js';
-import type { Job, JobChangeResult } from '../jobs/protocol.js';
+import type { BatchSettings } from '../jobs/job-spec.js';
+import { toRunMember } from '../jobs/outcome-pages.js';
+import type { Job, JobChangeResult, RunMember } from '../jobs/protocol.js';
+import { isRunFinished } from '../jobs/run.js';
+import { readRunRequest } from '../spec/jobs/batch-settings.js';
 import { jobWarnings } from '../spec/jobs/job-warnings.js';
 import { mapJobFiles, withoutContent } from '../spec/secrets/file-map.js';
-import { type ApiRequest, isJsonFields } from './api-request.js';
+import { isSpecErrors } from '../spec/spec-errors.js';
+import { type ApiRequest, isJsonFields, type JsonFields } from './api-request.js';
+import { VisibleQueue } from './extension-queue.js';
 import { toJsonArrayInTimeSlices } from './in-slices.js';
 import { jobSpecFromRequest, submitJobChange, visibleRuns } from './metronome/metronome-api.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from './reply.js';
-import type { JobReport } from './reports.js';
+import type { JobReport, RunMembersPage } from './reports.js';
 import { withWarnings } from './warning-header.js';
+
+/** Maximum number of members that one request reads, because reading a whole array would block the scheduler. */
+const MAX_MEMBERS_READ = 5_000;
 
 export async function listJobs(request: ApiRequest): Promise<Reply> {
   const { permissions, services } = request;
   const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => permissions.maySee(spec.run));
-  const write = (job: Job): JobReport[] => [buildJobListEntry(request, job)];
+  const queue = new VisibleQueue(request);
+  const write = (job: Job): JobReport[] => [buildJobListEntry(request, job, queue)];
   return { status: 200, body: await toJsonArrayInTimeSlices(jobs, write, { before: '{"jobs":[', after: ']}' }) };
 }
 
-export function buildJobListEntry(request: ApiRequest, job: Job): JobReport {
-  return buildJobReport(request, withoutFileContents(job), 1);
+export function buildJobListEntry(request: ApiRequest, job: Job, queue = new VisibleQueue(request)): JobReport {
+  return buildJobReport(request, withoutFileContents(job), queue, 1);
 }
 
 export function showJob(request: ApiRequest, id: string): Reply {
   const { permissions, services } = request;
   const job = services.jobs.jobs.get(id);
   if (job === undefined || !permissions.maySee(job.spec.run)) return unknownJob(id);
-  return jsonReply(buildJobReport(request, job));
+  return jsonReply(buildJobReport(request, job, new VisibleQueue(request)));
 }
 
-function buildJobReport(request: ApiRequest, job: Job, maxRuns?: number): JobReport {
+function buildJobReport(request: ApiRequest, job: Job, queue: VisibleQueue, maxRuns?: number): JobReport {
   const { secrets } = request.services.view;
-  const runs = visibleRuns(request, job.spec.id);
+  const runId = request.query.get('run');
+  const runs = visibleRuns(request, job.spec.id).filter(({ id }) => runId === null || id === runId);
   return {
     ...job,
-    runs: runs.slice(0, maxRuns).map(withoutFileContents),
+    runs: runs
+      .slice(0, maxRuns)
+      .map((run) => ({ ...withoutFileContents(run), queued: isRunFinished(run) ? undefined : queue.find(run.id) })),
     secrets: jobSecretStatuses(secrets, job.spec.run),
     awaitedSecret: findSecretAwaitedByRuns(secrets, runs),
   };
+}
+
+export function listRunMembers(request: ApiRequest, id: string, runId: string): Reply {
+  const refusal = refusalIfUnknown(request, id);
+  if (refusal !== undefined) return refusal;
+  if (!visibleRuns(request, id).some((run) => run.id === runId))
+    return new ErrorReply(404, `Run '${runId}' of job '${id}' not found`);
+  const [from, first] = [request.integer('from', 0), request.integer('first', MAX_MEMBERS_READ)];
+  if (isErrorReply(from)) return from;
+  if (isErrorReply(first)) return first;
+  const { jobs } = request.services;
+  switch (request.query.get('state')) {
+    case null:
+      return membersPage(jobs.membersOf(runId, from), first, () => true);
+    case 'failed':
+      return membersPage(
+        jobs.membersOf(runId, from),
+        first,
+        ({ state }) => state === 'failed' || state === 'timed-out',
+      );
+    case 'active': {
+      const members = Array.from(jobs.activeMembersOf(runId).values(), toRunMember).sort((a, b) => a.index - b.index);
+      return membersPage(members, first, ({ index }) => index >= from);
+    }
+    default:
+      return new ErrorReply(422, '"state" must be failed or active');
+  }
+}
+
+function membersPage(candidates: Iterable<RunMember>, first: number, matches: (member: RunMember) => boolean): Reply {
+  const members: RunMember[] = [];
+  let read = 0;
+  for (const member of candidates) {
+    if (members.length === first || read++ === MAX_MEMBERS_READ)
+      return jsonReply({ members, next: member.index } satisfies RunMembersPage);
+    if (matches(member)) members.push(member);
+  }
+  return jsonReply({ members } satisfies RunMembersPage);
 }
 
 function withoutFileContents<Owner extends Pick<Job, 'spec'>>(jobOrRun: Owner): Owner {
@@ -72,7 +123,7 @@ export async function putJob(request: ApiRequest, id: string, { isDryRun = false
   return withWarnings(await reply, jobWarnings(fields, spec));
 }
 
-/** Starts a run immediately. `env` is added to the job's environment, and `args` replaces its command. */
+/** Submits a run. `env` is added to the job's environment, and `args` replaces its command. `readRunRequest` has the other keys. */
 export async function startRun(request: ApiRequest, id: string): Promise<Reply> {
   const fields = await request.readFields();
   if (isErrorReply(fields)) return fields;
@@ -82,16 +133,40 @@ export async function startRun(request: ApiRequest, id: string): Promise<Reply> 
   if (args !== undefined && !(Array.isArray(args) && args.every((word) => typeof word === 'string')))
     return new ErrorReply(422, '"args" must be an array of strings');
   if (env !== undefined && !isTexts(env)) return new ErrorReply(422, '"env" must be an object with string values');
-  const isAttached = fields.attached === true;
-  return submitJobChange(request, { type: 'run-job', jobId: id, args, env, isAttached }, 201, writeNewRun);
+  const batch = readRunRequest(fields);
+  if (isSpecErrors(batch)) return new ErrorReply(422, batch.message, { details: batch.details });
+  const isAttached = readsAllOutput(fields, { ...request.services.jobs.jobs.get(id)?.spec.run, ...batch.settings });
+  return submitJobChange(request, { type: 'run-job', jobId: id, args, env, isAttached, ...batch }, 201, writeNewRun);
 }
 
 /** Starts a new run that repeats a finished one. The body is optional. */
 export async function retryRun(request: ApiRequest, id: string, runId: string): Promise<Reply> {
   const fields = await request.readFields();
-  const isAttached = !isErrorReply(fields) && fields.attached === true;
+  const { jobs } = request.services;
+  const given = jobs.runsOf(id).find((run) => run.id === runId)?.given?.settings;
+  const isAttached = !isErrorReply(fields) && readsAllOutput(fields, { ...jobs.jobs.get(id)?.spec.run, ...given });
   const change = { type: 'retry-run', jobId: id, runId, isAttached } as const;
   return refusalIfUnknown(request, id) ?? submitJobChange(request, change, 201, writeNewRun);
+}
+
+/**
+ * Whether the caller reads the output of every task, so that the tasks may wait for it. `attachedRanks` is the number
+ * of gang members that it reads. Released clients read none.
+ */
+function readsAllOutput({ attached, attachedRanks }: JsonFields, { array, nodes = 0 }: BatchSettings): boolean {
+  return attached === true && array === undefined && nodes <= (typeof attachedRanks === 'number' ? attachedRanks : 0);
+}
+
+/** Sets the priority of a job and of its active runs. */
+export async function setJobPriority(request: ApiRequest, id: string): Promise<Reply> {
+  const fields = await request.readFields();
+  if (isErrorReply(fields)) return fields;
+  const read = readRunRequest({ priority: fields.priority });
+  if (isSpecErrors(read)) return new ErrorReply(422, read.message, { details: read.details });
+  const priority = read.settings?.priority;
+  if (priority === undefined) return new ErrorReply(422, '"priority" is required');
+  const change = { type: 'set-priority', jobId: id, priority } as const;
+  return refusalIfUnknown(request, id) ?? submitJobChange(request, change, 200, () => showJob(request, id));
 }
 
 export function setJobSchedulesEnabled(request: ApiRequest, id: string, isEnabled: boolean): Reply | Promise<Reply> {

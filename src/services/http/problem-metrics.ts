@@ -40,7 +40,7 @@ export function formatProblemMetrics(
     .filter(({ spec }) => maySee(spec.run))
     .map((job) => ({
       labels: `job_id=${quoted(job.spec.id)},role=${quoted(job.spec.run.role)}`,
-      problem: findJobProblem(job, jobs.runsOf(job.spec.id), view.secrets, now),
+      problem: findJobProblem(job, jobs, view.secrets, now),
     }));
   const listedApps = mostUrgent(apps);
   return [
@@ -61,6 +61,25 @@ export function formatProblemMetrics(
       'Instances of the app that run and pass their checks.',
       listedApps.map(({ labels, ready }) => [labels, ready]),
     ),
+    formatQueueMetrics({ jobs, maySee }, now),
+  ].join('');
+}
+
+function formatQueueMetrics({ jobs, maySee }: MetricsVisibilityScope, now: number): string {
+  const counts = new Map<string, number>();
+  const waits = new Map<string, number>();
+  for (const run of [...jobs.jobs.keys()].flatMap((id) => jobs.runsOf(id))) {
+    const queued = jobs.queue.find(run.id);
+    if (queued === undefined || !maySee(run.spec.run)) continue;
+    const role = `role=${quoted(queued.role)}`;
+    const labels = `${role},reason="${queued.reason.type}"`;
+    counts.set(labels, (counts.get(labels) ?? 0) + 1);
+    if (queued.position !== undefined && run.state === 'waiting')
+      waits.set(role, Math.max(waits.get(role) ?? 0, (now - queued.since) / 1000));
+  }
+  return [
+    gauge('queued_runs', 'Runs with a task that waits, by the reason.', [...counts]),
+    gauge('queue_oldest_seconds', 'Age of the oldest run that waits for resources and has no task.', [...waits]),
   ].join('');
 }
 

@@ -8,7 +8,8 @@ import type { AppState, ServiceProblem } from '../core/problems.js';
 import type { RouteServing } from '../core/routes/route-types.js';
 import type { SecretStatus, UnavailableSecret } from '../core/secrets/secret-status.js';
 import type { LaunchQueueStatus, ReservationStatus } from '../core/view.js';
-import type { Job, Run } from '../jobs/protocol.js';
+import type { Job, Run, RunMember } from '../jobs/protocol.js';
+import type { QueuedRun } from '../jobs/queue-view.js';
 import type { AppSpec } from '../spec/app-spec.js';
 
 export { formatFailedCheckCause } from '../core/health/failed-check.js';
@@ -137,14 +138,29 @@ export interface AppHistory {
 
 /**
  * Response of GET and PUT /mesoctl/v1/jobs/ID, with all retained runs. GET /mesoctl/v1/jobs returns `{jobs:
- * JobReport[]}` with only each job's newest run. POST /mesoctl/v1/jobs/ID/runs takes `{env?, args?}` and returns a Run.
+ * JobReport[]}` with only each job's newest run. `?run=ID` selects one run, except in earlier releases.
  */
 export interface JobReport extends Job {
-  readonly runs: readonly Run[];
+  readonly runs: readonly RunReport[];
   /** Undefined if the definition names no secret. */
   readonly secrets?: readonly SecretStatus[] | undefined;
   /** The secret for which a run is waiting. */
   readonly awaitedSecret?: UnavailableSecret | undefined;
+}
+
+export interface RunReport extends Run {
+  /** Present while a task of the run waits, except from earlier releases. */
+  readonly queued?: QueuedRun | undefined;
+}
+
+/**
+ * Response of GET /mesoctl/v1/jobs/ID/runs/RUN/members?from=0&first=100&state=failed: the indexes of an array or the
+ * ranks of a gang that have had a task, in ascending order.
+ */
+export interface RunMembersPage {
+  readonly members: readonly RunMember[];
+  /** The `from` of the next page. A page may be short or empty although more follow. */
+  readonly next?: number | undefined;
 }
 
 /** One secret of one app or job. GET /mesoctl/v1/secret-uses returns `{uses: SecretUse[]}`; `?name=` selects one secret. */

@@ -1,4 +1,5 @@
 /** The state and the problem that are derived for an app or a job, and the metrics that are made from them. */
+
 import { describe, expect, test } from 'vitest';
 import type { App, Instance, Rollout, TaskFailure } from '../../../src/services/core/model.js';
 import { appStatusOf, findJobProblem } from '../../../src/services/core/problems.js';
@@ -6,6 +7,7 @@ import { SecretCatalog } from '../../../src/services/core/secrets/secret-catalog
 import type { LaunchQueueStatus, ReservationStatus, ServicesView } from '../../../src/services/core/view.js';
 import { formatProblemMetrics } from '../../../src/services/http/problem-metrics.js';
 import type { Job, Run } from '../../../src/services/jobs/protocol.js';
+import type { QueuedRun } from '../../../src/services/jobs/queue-view.js';
 import { specOf, VERSION } from '../apps/fixtures.js';
 
 const NOW = Date.parse(VERSION) + 2 * 3_600_000;
@@ -172,6 +174,13 @@ function runsOf(states: readonly Run['state'][], agoMs: number): Run[] {
   return states.map((state) => ({ state, spec: jobOf(false).spec, dueAt: NOW - agoMs, endedAt: NOW - agoMs }) as Run);
 }
 
+const SIZE = { cpus: 1, mem: 32, disk: 0, gpus: 0 };
+
+function problemOf(isScheduled: boolean, runs: readonly Run[], reason: QueuedRun['reason']): string | undefined {
+  const queue = { list: () => [], find: () => ({ needs: SIZE, reason }) as QueuedRun };
+  return findJobProblem(jobOf(isScheduled), { queue, runsOf: () => runs }, new SecretCatalog(), NOW)?.code;
+}
+
 test.each<[readonly Run['state'][], boolean, number, string | undefined]>([
   [['succeeded', 'failed'], true, 0, undefined],
   [['running', 'skipped', 'timed-out'], true, 86_400_000, 'run-failed'],
@@ -181,7 +190,15 @@ test.each<[readonly Run['state'][], boolean, number, string | undefined]>([
   [['waiting'], false, 60_000, 'unplaced'],
   [['running', 'skipped'], true, 0, 'run-skipped'],
 ])('a job with the runs %j (scheduled: %s, %i ms old) has the problem %s', (states, isScheduled, agoMs, code) => {
-  expect(findJobProblem(jobOf(isScheduled), runsOf(states, agoMs), new SecretCatalog(), NOW)?.code).toBe(code);
+  expect(
+    problemOf(isScheduled, runsOf(states, agoMs), { type: 'too-large', agents: 0, suitable: 0, largest: SIZE }),
+  ).toBe(code);
+});
+
+test('a run that waits for its turn or for another run is not a problem', () => {
+  const runs = runsOf(['waiting'], 86_400_000);
+  expect(problemOf(false, runs, { type: 'behind', ahead: '/web', because: 'app' })).toBeUndefined();
+  expect(problemOf(false, runs, { type: 'parent', runIds: [] })).toBeUndefined();
 });
 
 test('the metrics name the apps and jobs with problems, but only those that the caller may see', () => {

@@ -136,7 +136,7 @@ describe('a job with a secret', () => {
     const { runJob, runs, sim } = start();
     const { view, world } = runJob().takeOver();
     const job = assertPresent(world.core.jobs.jobs.get('report'), 'the job');
-    expect(findJobProblem(job, runs(), view.secrets, world.unixMs)).toMatchObject({
+    expect(findJobProblem(job, world.core.jobs, view.secrets, world.unixMs)).toMatchObject({
       code: 'secret-unavailable',
       cause: MISSING,
     });

@@ -1,0 +1,113 @@
+/** Describes why a run waits. The problem list, `job queue`, `why job`, `top` and the web UI share these texts. Pure. */
+
+import {
+  formatCount,
+  formatCountWithNoun,
+  formatLocalDateTime,
+  formatMegabytes,
+  formatScalar,
+} from '../../base/text/format.js';
+import type { ClaimProgress, QueuedRun, TaskSize, WaitReason } from './queue-view.js';
+import { runIdFromTaskId } from './run.js';
+import { jobIdFromRunId } from './run-id.js';
+
+const MAX_NAMED = 3;
+const RESOURCES = ['gpus', 'cpus', 'mem', 'disk'] as const;
+
+const PRECEDENCE = {
+  priority: 'which has a higher priority',
+  app: 'because apps go before runs of the same priority',
+  usage: 'whose account has used less recently',
+  age: 'which has waited longer',
+} as const;
+
+const CLAIM_OBSTACLES = {
+  pending: 'the master is choosing agents',
+  'over-share': 'its role is above its fair share, so no agent is held for it',
+  'no-agents': 'too few agents can become free, because apps run there or they are held for other work',
+} as const;
+
+/** Whether the run needs a change of its definition or of the cluster, however much other work finishes. */
+export function canNeverStart({ needs, reason }: QueuedRun): boolean {
+  if (reason.type === 'limit') return reason.isPermanent === true;
+  return reason.type === 'too-large' || (reason.type === 'no-claims' && needs.isGang);
+}
+
+/** Returns a phrase that follows the name of the job or run, such as "waits for render/k3x9ab". */
+export function describeWaitReason({ needs, reason, role, since }: QueuedRun): string {
+  const agents = needs.isGang ? formatCountWithNoun(needs.count, 'agent') : 'an agent';
+  const need = `needs ${agents} with ${formatTaskSize(needs)}`;
+  switch (reason.type) {
+    case 'parent':
+      return `waits for ${formatFirst(reason.runIds.map(shortRunName))}`;
+    case 'array-limit':
+      return `runs at most ${formatCount(reason.limit)} of its indexes at a time`;
+    case 'backoff':
+      return `retries at ${formatTimeAfter(reason.until, since)}`;
+    case 'secret':
+      return `waits for a secret: ${reason.message}`;
+    case 'replacing':
+      return 'waits until the run that it replaces has stopped';
+    case 'behind':
+      return `is behind ${shortRunName(reason.ahead)}, ${PRECEDENCE[reason.because]}`;
+    case 'limit':
+      return withCause(`would exceed a quota limit of role ${role}`, reason.message);
+    case 'too-large':
+      return `${need}, but ${describeShortage(reason, needs)}`;
+    case 'claim':
+      return `${need}: ${describeClaim(reason, since)}`;
+    case 'no-claims':
+      return `${need}, but the leading master does not hold agents for waiting work: ${reason.message}`;
+    case 'offers':
+      return withCause('is waiting for an agent', reason.message);
+    default:
+      // The scheduler may be newer than this client.
+      reason satisfies never;
+      return 'is waiting';
+  }
+}
+
+/** Formats the amounts that are not zero, such as "8 gpus, 2 cpus, 4G mem". */
+export function formatTaskSize(size: TaskSize, names = RESOURCES.filter((name) => size[name] > 0)): string {
+  return names
+    .map((name) => `${(name === 'mem' || name === 'disk' ? formatMegabytes : formatScalar)(size[name])} ${name}`)
+    .join(', ');
+}
+
+/** Shortens the id of a run to the JOB/RUN that commands accept. Other names are returned unchanged. */
+export function shortRunName(id: string): string {
+  if (runIdFromTaskId(`${id}.1`) !== id) return id;
+  return `${jobIdFromRunId(id)}/${id.split(/[.-]/).at(-1)}`;
+}
+
+function describeShortage({ agents, largest, suitable }: WaitReason & { type: 'too-large' }, needs: TaskSize): string {
+  if (suitable === 0) return 'no active agent meets its constraints';
+  if (agents > 0) return `only ${formatCountWithNoun(agents, 'agent')} could run it`;
+  const lacking = RESOURCES.filter((name) => largest[name] < needs[name]);
+  return `no agent has ${lacking.length === 0 ? 'all of that' : `more than ${formatTaskSize(largest, lacking)}`}`;
+}
+
+function describeClaim({ awaited, held, state }: ClaimProgress, since: number): string {
+  if (state !== 'holding') return CLAIM_OBSTACLES[state];
+  const busy = awaited.map(({ expectedAt, host, taskIds }) => {
+    const names = [...new Set(taskIds.map((id) => shortRunName(runIdFromTaskId(id) ?? id)))];
+    const when = expectedAt === undefined ? 'once its tasks finish' : `by ${formatTimeAfter(expectedAt, since)}`;
+    return `${host} is free ${when}${names.length === 0 ? '' : ` (${formatFirst(names)})`}`;
+  });
+  return formatFirst(held === 0 && busy.length > 0 ? busy : [`${held} ${held === 1 ? 'is' : 'are'} held`, ...busy]);
+}
+
+/** Formats a local time. The date is omitted if it is that of `since`. */
+function formatTimeAfter(at: number, since: number): string {
+  const text = formatLocalDateTime(at / 1000);
+  return text.slice(formatLocalDateTime(since / 1000).startsWith(text.slice(0, 10)) ? 11 : 0, 16);
+}
+
+function formatFirst(items: readonly string[]): string {
+  const more = items.length > MAX_NAMED ? ` and ${formatCount(items.length - MAX_NAMED)} more` : '';
+  return `${items.slice(0, MAX_NAMED).join(', ')}${more}`;
+}
+
+function withCause(text: string, cause: string | undefined): string {
+  return cause ? `${text}: ${cause}` : text;
+}
