@@ -1,7 +1,9 @@
 /** The pages of apps and jobs, from a cluster without services to changes that the services API rejects. */
+
 import { strict as assert } from 'node:assert';
 import type { Page } from 'playwright-core';
 import { onTestFinished } from 'vitest';
+import { ARRAY_MEMBERS, makeReportAnArray, QUEUED_GANG } from '../harness/batch-reports.js';
 import { FakeServices, fillServices, instanceOf } from '../harness/fake-services.js';
 import { startWebCluster } from '../harness/web-cluster.js';
 import { until, visit } from './browser.js';
@@ -30,6 +32,7 @@ test('apps and jobs are listed, filtered and changed', async ({ web }) => {
     await page.goBack();
     await page.getByRole('link', { name: 'report' }).click();
     await changeJob(page, services);
+    await viewBatchJobs(page, services);
     assert.deepEqual(errors, []);
   } finally {
     await close();
@@ -123,6 +126,18 @@ async function changeJob(page: Page, services: FakeServices): Promise<void> {
     'POST /v1/jobs/report/runs/report.20260102T030000Z/actions/stop {}',
     'POST /mesoctl/v1/jobs/report/resume {}',
   ]);
+}
+
+async function viewBatchJobs(page: Page, { jobs, responses }: FakeServices): Promise<void> {
+  responses.set('state=failed', { members: ARRAY_MEMBERS.slice(0, 1) });
+  responses.set('state=active', { members: ARRAY_MEMBERS.slice(1) });
+  responses.set('queue?first=100', { total: 1, rows: [QUEUED_GANG] });
+  makeReportAnArray(jobs);
+  const log = page.getByRole('row', { name: /index 17/ }).getByRole('link', { name: 'Log' });
+  assert.match((await log.getAttribute('href')) ?? '', /Z_17\.1$/);
+  await page.getByRole('link', { name: 'clean' }).waitFor();
+  await page.goBack();
+  await page.getByRole('table', { name: 'Queue' }).getByText('3 are held, node-7').waitFor();
 }
 
 async function answer(page: Page, button: string, yes: string): Promise<void> {

@@ -22,6 +22,7 @@ export interface AppEditInput extends ImageInput, NetworkInput, VolumeInput, Tas
   readonly mem?: string | undefined;
   readonly disk?: string | undefined;
   readonly gpus?: number | undefined;
+  readonly priority?: number | undefined;
   readonly grace?: string | undefined;
   readonly user?: string | undefined;
   /** Environment changes: NAME=VALUE sets a variable, NAME copies the user's own value, and NAME- removes it. */
@@ -42,7 +43,7 @@ export type AppUpdateBuilder = (spec: AppSpec) => Json;
 
 /** Parses the flags of `app set` into an update builder. Throws BAD_INPUT naming the invalid flag. */
 export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): AppUpdateBuilder {
-  const { cpus, disk, gpus, grace, hostUser, image, mem, user, words } = input;
+  const { cpus, disk, gpus, grace, hostUser, image, mem, priority, user, words } = input;
   const empty = (['image', 'user'] as const).find((name) => input[name] === '');
   if (empty !== undefined) throw invalidFlagError(`--${empty}`, 'must not be empty');
   const env = (input.env ?? []).map((text) => removalOf(text) ?? variableOf(text, ownEnv));
@@ -60,6 +61,7 @@ export function parseAppEdit(input: AppEditInput, ownEnv: NodeJS.ProcessEnv): Ap
     ...(mem === undefined ? {} : { mem: unwrapParsedFlag('--mem', parseMegabytes(mem)) }),
     ...(disk === undefined ? {} : { disk: unwrapParsedFlag('--disk', parseMegabytes(disk)) }),
     ...(gpus === undefined ? {} : { gpus }),
+    ...(priority === undefined ? {} : { priority }),
     ...(user === undefined ? {} : { user }),
   };
   const changedKeys = Object.keys({ ...plain, ...applyNetworkFlags(input, {}) });

@@ -1,4 +1,5 @@
 /** The flags of `app run` that describe the app. */
+import { MAX_PRIORITY, MIN_PRIORITY } from '../../services/spec/priority.js';
 import { taskFlags } from '../launch/request/task-flags.js';
 import { Flags } from '../oclif.js';
 import { taskSecretFlags } from '../secret/secret-flags.js';
@@ -30,6 +31,13 @@ export function networkFlags({ canRemove = false } = {}) {
   };
 }
 
+export const priorityFlag = Flags.integer({
+  summary: 'order among the waiting work of the role, 1 to 100; higher goes first (50)',
+  helpValue: 'N',
+  min: MIN_PRIORITY,
+  max: MAX_PRIORITY,
+});
+
 export const appFlags = {
   ...shared,
   ...userFlag,
@@ -51,6 +59,7 @@ export const appFlags = {
     helpValue: 'ROLE',
     default: '*',
   }),
+  priority: priorityFlag,
   gpus: Flags.integer({ summary: 'dedicated GPUs per instance', helpValue: 'N', min: 1, max: 1000 }),
   'health-http': Flags.string({
     summary:

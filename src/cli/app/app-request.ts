@@ -20,6 +20,7 @@ export interface AppDefinitionInput extends NetworkInput, TaskRequestInput, Volu
   /** Ports as NAME or NAME:NUMBER. */
   readonly ports?: readonly string[] | undefined;
   readonly instances?: InstanceCount | undefined;
+  readonly priority?: number | undefined;
 }
 
 type Json = Readonly<Record<string, unknown>>;
@@ -65,6 +66,7 @@ export function buildAppDefinition(id: string, input: AppDefinitionInput, env: N
     disk,
     gpus,
     role: input.role === '*' ? undefined : input.role,
+    priority: input.priority,
     user: input.user,
     // With any other host user, the services would silently use the agent's own containerizer.
     hostUser:

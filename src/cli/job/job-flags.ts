@@ -1,5 +1,5 @@
 /** Flags that describe a job's task: those of `task launch`, minus the ones that do not apply to jobs. */
-import { networkFlags } from '../app/app-flags.js';
+import { networkFlags, priorityFlag } from '../app/app-flags.js';
 import { taskFlags } from '../launch/request/task-flags.js';
 import { Flags } from '../oclif.js';
 import { taskSecretFlags } from '../secret/secret-flags.js';
@@ -38,6 +38,35 @@ export const jobFlags = {
     min: 0,
     max: 1_000_000,
   }),
+};
+
+/** Flags that `job run` may also override for one run of an existing job. */
+export const batchFlags = {
+  array: Flags.string({
+    summary: 'run a task for each index; %N limits how many run at once: 0-999%50, 1,5,10-20:5',
+    helpValue: 'INDEXES',
+  }),
+  'max-failures': Flags.integer({ summary: 'stop an array once this many indexes have failed', helpValue: 'N' }),
+  nodes: Flags.integer({ summary: 'run a gang: one task on each of N agents, all or none', helpValue: 'N' }),
+  priority: priorityFlag,
+  preemptible: Flags.boolean({
+    summary: 'let other work kill and requeue it; its default priority is then 10',
+    allowNo: true,
+  }),
+  'max-wait': Flags.string({
+    summary: 'time in the queue after which a run is missed (unlimited)',
+    helpValue: 'DURATION',
+  }),
+};
+
+export function parentJobsFlag(summary: string) {
+  return Flags.string({ summary, helpValue: 'JOB', multiple: true, multipleNonGreedy: true });
+}
+
+export const runConditionFlags = {
+  after: parentJobsFlag('start once the newest run of JOB, or JOB/RUN, has succeeded'),
+  'after-any': parentJobsFlag('start once that run has finished in any way'),
+  'after-failure': parentJobsFlag('start only if that run finishes without success'),
 };
 
 /** Flags of commands that start a run and follow it. */

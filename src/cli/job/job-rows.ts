@@ -1,11 +1,16 @@
 /** Formats jobs and runs as table rows and as JSON records (docs/schemas/job-list.json). */
+
 import { formatAge, formatAgeSince, formatElapsedMs } from '../../base/text/format.js';
 import type { JobReport } from '../../services/http/reports.js';
-import type { Run } from '../../services/jobs/protocol.js';
+import type { Run, RunMember } from '../../services/jobs/protocol.js';
+import { describeWaitReason } from '../../services/jobs/queue-messages.js';
+import type { QueuedRun } from '../../services/jobs/queue-view.js';
+import { priorityOf } from '../../services/spec/priority.js';
 import type { Column } from '../../views/fields/field.js';
 import { sanitizeCell } from '../../views/fields/field.js';
 import type { Severity } from '../../views/fields/rows.js';
-import { compareJobs, scheduleText, severityOfRun } from '../../views/fields/services/job.js';
+import { compareJobs, runStateLabel, scheduleText, severityOfRun } from '../../views/fields/services/job.js';
+import type { QueueRow } from '../../views/fields/services/service-rows.js';
 
 export interface JobRow {
   readonly severity: Severity;
@@ -19,7 +24,7 @@ export function jobRows(reports: readonly JobReport[]): readonly JobRow[] {
 
 export const JOB_COLUMNS: readonly Column<JobRow>[] = [
   column('job', 'JOB', 1, ({ spec }) => sanitizeCell(spec.id), { isFlexible: true, maxWidth: 60 }),
-  column('last', 'LAST RUN', 1, ({ runs: [run] }) => run?.state ?? '-', { isState: true }),
+  column('last', 'LAST RUN', 1, ({ runs: [run] }) => (run ? runStateLabel(run) : '-'), { isState: true }),
   {
     ...column('ended', 'AGE', 3, () => ''),
     align: 'right',
@@ -31,8 +36,31 @@ export const JOB_COLUMNS: readonly Column<JobRow>[] = [
     text: ({ report }, { now }) =>
       report.nextDueAt === undefined ? '-' : formatAge(Math.max(0, report.nextDueAt / 1000 - now)),
   },
-  column('schedule', 'SCHEDULE', 4, ({ spec }) => sanitizeCell(scheduleText(spec.schedules))),
+  column('schedule', 'SCHEDULE', 4, ({ spec }) => sanitizeCell(scheduleText(spec))),
+  column('succeeded', 'SUCCEEDED', 5, ({ runs: [run] }) =>
+    run?.members ? `${run.members.succeeded}/${run.members.total}` : '-',
+  ),
 ];
+
+export const QUEUE_COLUMNS: readonly Column<QueueRow>[] = [
+  queueColumn('pos', 1, ({ position }) => String(position ?? '-'), { align: 'right' }),
+  queueColumn('run', 1, ({ name }) => name, { isState: true }),
+  queueColumn('role', 2, ({ role }) => sanitizeCell(role)),
+  queueColumn('by', 4, ({ account }) => sanitizeCell(account)),
+  queueColumn('priority', 5, ({ priority }) => String(priority), { align: 'right' }),
+  queueColumn('needs', 6, ({ needs }) => needs),
+  queueColumn('waited', 3, ({ since }, { now }) => formatAgeSince(since, now), { align: 'right' }),
+  queueColumn('reason', 1, ({ note }) => sanitizeCell(note), { isFlexible: true, isProse: true, width: 30 }),
+];
+
+function queueColumn(
+  key: string,
+  priority: number,
+  text: Column<QueueRow>['text'],
+  more: Partial<Column<QueueRow>> = {},
+): Column<QueueRow> {
+  return { key, heading: key.toUpperCase(), align: 'left', priority, width: key.length, text, ...more };
+}
 
 function column(
   key: string,
@@ -58,6 +86,8 @@ export function jobToJson({ nextDueAt, runs: [last], spec, version }: JobReport)
     id: spec.id,
     version,
     schedules: spec.schedules.map(({ cron, enabled, timezone }) => ({ cron, timezone, enabled })),
+    after: spec.dependencies ?? [],
+    priority: priorityOf(spec.run),
     next_at: timeOf(nextDueAt),
     last_run: last === undefined ? null : jobRunToJson(last),
   };
@@ -75,6 +105,40 @@ export function jobRunToJson(run: Run): Readonly<Record<string, unknown>> {
     message: run.message ?? null,
     task: run.taskId,
     host: run.place?.host ?? null,
+    blocked_by: run.blockedBy?.map(({ jobId, on, runId }) => ({ job: jobId, run: runId, on })),
+    counts: run.members,
+    failed_index: run.failedIndex,
+    preemptions: run.preemptions,
+  };
+}
+
+export function runMemberToJson({ attempt, exitStatus, host, index, message, state, taskId }: RunMember): object {
+  return {
+    index,
+    state,
+    attempt,
+    exit_status: exitStatus ?? null,
+    message: message ?? null,
+    task: taskId,
+    host: host ?? null,
+  };
+}
+
+export function queuedRunToJson(queued: QueuedRun): object {
+  const { account = null, jobId, needs, position = null, priority, reason, role, runId, since } = queued;
+  const { count, cpus, disk, gpus, isGang, mem } = needs;
+  return {
+    position,
+    job: jobId,
+    run: runId,
+    role,
+    account,
+    priority,
+    needs: { tasks: count, gang: isGang, cpus, mem, disk, gpus },
+    since: timeOf(since),
+    reason: reason.type,
+    message: describeWaitReason(queued),
+    expected_at: timeOf(reason.type === 'claim' ? reason.expectedAt : undefined),
   };
 }
 

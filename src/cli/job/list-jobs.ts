@@ -12,7 +12,7 @@ export function listJobs(flags: ServicesListFlags): Promise<void> {
       nameOf: ({ report }) => report.spec.id,
       recordOf: ({ report }) => jobToJson(report),
       empty: { text: 'No jobs yet.', hint: 'Try: mesoctl job schedule report --cron "0 2 * * *" -- ./report' },
-      explain: 'mesoctl job logs',
+      explain: 'mesoctl why job',
     },
     flags,
   );

@@ -7,16 +7,18 @@ import type { Schedule } from '../../services/jobs/job-spec.js';
 import { keepsAmbiguousDayFields } from '../../services/jobs/schedule/cron-dialect.js';
 import { nextDue, validateSchedule } from '../../services/jobs/schedule/next-due.js';
 import { writeJob } from '../../services/spec/jobs/write-job.js';
-import { dueTimeText, isSuspended } from '../../views/fields/services/job.js';
-import { unwrapParsedFlag } from '../args/bad-flag.js';
+import { dueTimeText, isSuspended, scheduleText } from '../../views/fields/services/job.js';
+import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
+import { type BatchFlags, parseBatchFlags } from './batch-request.js';
 import { checkJobId } from './job-name.js';
 import { buildJobRunSpec, type JobInput, updateJobRunSpec } from './job-request.js';
 import { requireJobSecrets } from './job-secrets.js';
 
-export interface JobScheduleFlags extends ServicesSessionFlags {
-  readonly cron: string;
+export interface JobScheduleFlags extends ServicesSessionFlags, BatchFlags {
+  readonly cron?: string | undefined;
+  readonly after?: readonly string[] | undefined;
   readonly timezone?: string | undefined;
   readonly overlap?: string | undefined;
   readonly 'catch-up'?: string | undefined;
@@ -27,8 +29,9 @@ const TIMES_SHOWN = 3;
 
 export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags): Promise<void> {
   checkJobId(id);
-  const invalid = validateSchedule({ cron: flags.cron, timezone: flags.timezone ?? 'UTC' }, Date.now());
-  if (invalid !== undefined) throw new MesoError('BAD_INPUT', invalid.message);
+  validateTrigger(flags);
+  const { after, cron } = flags;
+  const settings = parseBatchFlags(flags);
   return withServicesSession(flags, async (session) => {
     const { cluster, console, services } = session;
     const { timeoutMs } = cluster;
@@ -36,16 +39,25 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
     const hasCommand = input.words.length > 0 || input.image !== undefined;
     if (known === undefined && !hasCommand)
       throw new MesoError('NOT_FOUND', `job "${id}" not found`, {
-        suggestions: [sh`mesoctl job schedule ${id} --cron ${flags.cron} -- COMMAND`],
+        suggestions: [sh`mesoctl job schedule ${id} ${cron ? '--cron' : '--after'} ${cron ?? 'JOB'} -- COMMAND`],
       });
     const stored = known && writeJob(known.spec);
     const run = stored
       ? updateJobRunSpec(stored.run as Record<string, unknown>, input, process.env)
       : buildJobRunSpec(input, process.env);
-    const job = { id, ...stored, run, schedules: [scheduleFrom(flags, known?.spec.schedules[0])] };
+    const suspended = known !== undefined && isSuspended(known);
+    const job = {
+      id,
+      ...stored,
+      run: { ...run, ...settings },
+      schedules: cron === undefined ? [] : [scheduleFrom(cron, flags, known?.spec.schedules[0], suspended)],
+      after,
+      suspended: (after && suspended) || undefined,
+    };
     if (input.secrets !== undefined) await requireJobSecrets(job, known?.spec, session);
     const report = await withinTimeout(timeoutMs, 'the response', (signal) => services.putJob(id, job, signal));
-    if (isSuspended(report))
+    if (after !== undefined) console.printMessage(`${id} runs ${scheduleText(report.spec)}.`);
+    else if (isSuspended(report))
       console.printMessage(`${id} stays suspended. After ${sh`mesoctl job resume ${id}`} it runs at:`);
     else console.printMessage(`${id} is ${known === undefined ? '' : 'now '}scheduled, next at:`);
     const times = timesOf(report.spec.schedules[0]);
@@ -57,10 +69,21 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
   });
 }
 
-function scheduleFrom(flags: JobScheduleFlags, before: Schedule | undefined): object {
-  const { cron, overlap, timezone } = flags;
+function validateTrigger(flags: JobScheduleFlags): void {
+  const { after, cron, timezone = 'UTC' } = flags;
+  const ofCron = (['cron', 'timezone', 'overlap', 'catch-up'] as const).find((name) => flags[name] !== undefined);
+  if (after !== undefined && ofCron !== undefined)
+    throw invalidFlagError(`--${ofCron}`, 'cannot be combined with --after: a job has either a schedule or parents');
+  if (after !== undefined) return;
+  if (cron === undefined) throw new MesoError('BAD_INPUT', 'specify when the job runs, with --cron or --after');
+  const invalid = validateSchedule({ cron, timezone }, Date.now());
+  if (invalid !== undefined) throw new MesoError('BAD_INPUT', invalid.message);
+}
+
+function scheduleFrom(cron: string, flags: JobScheduleFlags, before: Schedule | undefined, suspended: boolean): object {
+  const { overlap, timezone } = flags;
   return {
-    ...(before ?? { id: 'default' }),
+    ...(before ?? { id: 'default', enabled: !suspended }),
     cron,
     // --cron is required for every change, so repeating the day fields of a Metronome schedule must not change its days.
     dialect: before !== undefined && keepsAmbiguousDayFields(cron, before) ? before.dialect : undefined,

@@ -1,37 +1,48 @@
-/** Implements `job show`, which prints a job and its runs, and `job logs`, which prints a run's output. */
+/** Implements `job show`, which prints a job and its runs. */
 
 import { MesoError } from '../../base/error.js';
 import { formatAgeSince } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { JobReport } from '../../services/http/reports.js';
-import type { Run } from '../../services/jobs/protocol.js';
-import { tableSection } from '../../views/fields/details/details.js';
+import type { Run, RunMember } from '../../services/jobs/protocol.js';
+import { RunMemberLoader } from '../../views/control/member-loader.js';
+import { type DetailSection, tableSection } from '../../views/fields/details/details.js';
 import { jobDetails } from '../../views/fields/details/job.js';
 import { effectiveImageSemantics } from '../../views/fields/services/image-fields.js';
+import { memberCountsText, memberNoun, runProgressText, runStateLabel } from '../../views/fields/services/job.js';
 import { hasLog } from '../../views/fields/services/run-remedy.js';
-import type { AppLogFlags } from '../app/app-logs.js';
 import type { AppShowFlags } from '../app/show-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
 import { type ServicesSession, withServicesSession } from '../services/services-session.js';
 import { formatDetails } from '../show/format-details.js';
-import { selectLogStreams, showLogs } from '../task/task-logs.js';
 import { findJob, findRun, parseJobRunReference } from './job-name.js';
-import { formatRunDuration, jobRunToJson, jobToJson } from './job-rows.js';
+import { formatRunDuration, jobRunToJson, jobToJson, runMemberToJson } from './job-rows.js';
 
 const RUNS_SHOWN = 10;
 
 export function showJob(name: string, flags: AppShowFlags): Promise<void> {
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async (session) => {
-    const { console, nowMs } = session;
-    const report = await fetchJob(name, session);
+    const { cluster, console, nowMs, services } = session;
+    const report = await fetchJobOrRun(name, session);
     if (format === 'name') return console.print(`${report.spec.id}\n`);
+    const [run] = report.runs;
+    const members = await withinTimeout(cluster.timeoutMs, 'the tasks of the run', (signal) =>
+      run?.members !== undefined && name !== report.spec.id
+        ? services.runMembers(run, { first: run.members.total }, signal)
+        : new RunMemberLoader().load(services, run, signal),
+    );
     if (format === 'json' || format === 'yaml')
-      return console.print(await formatJsonOrYaml(format, jobDetailsToJson(report)));
-    await console.print(describeJob(report, nowMs()));
-    if (report.runs[0]?.state === 'failed' && hasLog(report.runs[0]))
-      console.hint(`\nNext: ${sh`mesoctl job logs ${report.spec.id}`}`);
+      return console.print(
+        await formatJsonOrYaml(format, {
+          ...jobDetailsToJson(report),
+          members: run?.members && members.map(runMemberToJson),
+        }),
+      );
+    await console.print(describeJob(report, nowMs(), members));
+    if (run?.state === 'failed' && (hasLog(run) || members.length > 0))
+      console.hint(`\nNext: ${sh`mesoctl job logs ${name}`}`);
   });
 }
 
@@ -45,6 +56,13 @@ export async function fetchJob(name: string, { cluster, services }: ServicesSess
   });
 }
 
+/** Fetches JOB with all its runs, or JOB/RUN with only that run. Throws NOT_FOUND. */
+export async function fetchJobOrRun(target: string, session: ServicesSession): Promise<JobReport> {
+  const { job, run } = parseJobRunReference(target);
+  const report = await fetchJob(job, session);
+  return run === undefined ? report : { ...report, runs: [findRun(report, run)] };
+}
+
 /** Returns a job as specified by docs/schemas/job-show.json. */
 export function jobDetailsToJson(report: JobReport): Readonly<Record<string, unknown>> {
   return {
@@ -55,17 +73,17 @@ export function jobDetailsToJson(report: JobReport): Readonly<Record<string, unk
   };
 }
 
-export function describeJob(report: JobReport, nowMs: number): string {
+export function describeJob(report: JobReport, nowMs: number, members: readonly RunMember[] = []): string {
   const rows = report.runs
     .slice(0, RUNS_SHOWN)
     .map((run) => [
       run.id,
-      run.state,
+      runStateLabel(run),
       run.exitStatus === undefined ? '' : String(run.exitStatus),
       run.place?.host ?? '',
       formatRunDuration(run, nowMs),
       formatAgeSince(run.dueAt / 1000, nowMs / 1000),
-      run.state === 'succeeded' ? '' : (run.message ?? ''),
+      runProgressText(run) || messageOf(run),
     ]);
   const columns = [
     'Run',
@@ -78,31 +96,31 @@ export function describeJob(report: JobReport, nowMs: number): string {
   ] as const;
   const details = jobDetails(report);
   return formatDetails(
-    { ...details, sections: [...details.sections, tableSection('Runs', columns, rows)] },
+    {
+      ...details,
+      sections: [
+        ...details.sections,
+        tableSection('Runs', columns, rows),
+        ...report.runs.slice(0, 1).map((run) => memberSection(run, members)),
+      ],
+    },
     nowMs / 1000,
   );
 }
 
-/** Prints the logs of `target`, which is JOB/RUN, or JOB for its newest run. Returns the exit status. */
-export function showJobLogs(target: string, flags: AppLogFlags): Promise<number> {
-  const { job, run: wanted } = parseJobRunReference(target);
-  return withServicesSession(flags, async (session) => {
-    const report = await fetchJob(job, session);
-    const reference = lastTaskOf(report, wanted === undefined ? undefined : findRun(report, wanted));
-    const { follow, tail } = flags;
-    return showLogs(
-      { reference, framework: undefined, names: selectLogStreams(flags), follow, tail },
-      { ...session.cluster, services: session.services },
-    );
+function memberSection(run: Run, members: readonly RunMember[]): DetailSection {
+  const rows = members.map((member) => {
+    const { attempt, exitStatus = '', host = '', index, state } = member;
+    return [index, state, exitStatus, attempt, host, messageOf(member)].map(String);
   });
+  return tableSection(
+    'Tasks',
+    [memberNoun(run), 'State', 'Exit', 'Attempt', 'Agent', 'Message'],
+    rows,
+    memberCountsText(run),
+  );
 }
 
-/** Returns the ID of the newest task sent to an agent. For a run awaiting a retry, this is the previous attempt. */
-function lastTaskOf({ runs, spec }: JobReport, wanted: Run | undefined): string {
-  for (const { earlierTasks = [], place, taskId } of wanted === undefined ? runs : [wanted]) {
-    const launched = place === undefined ? earlierTasks[0]?.taskId : taskId;
-    if (launched !== undefined) return launched;
-  }
-  const message = wanted === undefined ? `${spec.id} has not run yet` : `${wanted.id} has no logs: it has not started`;
-  throw new MesoError('NOT_FOUND', message, { suggestions: [sh`mesoctl job show ${spec.id}`] });
+function messageOf({ message = '', state }: Run | RunMember): string {
+  return state === 'succeeded' ? '' : message;
 }

@@ -4,7 +4,7 @@ import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { ScheduleControlAction } from '../../services/client/services-client.js';
 import type { JobReport } from '../../services/http/reports.js';
-import { dueTimeText, isRunActive, isSuspended } from '../../views/fields/services/job.js';
+import { dueTimeText, isRunActive, isSuspended, scheduleText } from '../../views/fields/services/job.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { findJob } from './job-name.js';
@@ -30,6 +30,7 @@ export function suspendOrResumeJob(
 
 function describeSwitch(report: JobReport): string {
   const { nextDueAt, runs, spec } = report;
+  if (spec.dependencies !== undefined && !isSuspended(report)) return `${spec.id} runs ${scheduleText(spec)}.`;
   if (!isSuspended(report))
     return `${spec.id} is scheduled${nextDueAt === undefined ? '' : `, next at ${dueTimeText(nextDueAt, spec.schedules)}`}.`;
   const live = runs.filter(isRunActive).length;

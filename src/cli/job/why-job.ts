@@ -7,7 +7,7 @@ import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.j
 import { withServicesSession } from '../services/services-session.js';
 import { formatWhyExplanation, whyExplanationToJson } from '../why/why-output.js';
 import { parseWhySubject, rejectInapplicableTaskFlags, type TaskFlags } from '../why/why-request.js';
-import { findJob } from './job-name.js';
+import { fetchJobOrRun } from './show-job.js';
 
 /** Runs `why job`. Throws BAD_INPUT if given flags that describe a task. */
 export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFlags): Promise<void> {
@@ -15,14 +15,11 @@ export function runWhyJob(name: string | undefined, flags: WhyAppFlags & TaskFla
   rejectInapplicableTaskFlags('job', flags);
   const format = resolveOutputFormat(flags);
   return withServicesSession(flags, async (session) => {
-    const { cluster, console, nowMs, services } = session;
-    const { explanation, report } = await withinTimeout(cluster.timeoutMs, 'the response', async (signal) => {
-      const found = findJob(await services.jobs(signal), reference);
-      return {
-        report: found,
-        explanation: await explainJob(found, cluster.client, nowMs(), signal),
-      };
-    });
+    const { cluster, console, nowMs } = session;
+    const report = await fetchJobOrRun(reference, session);
+    const explanation = await withinTimeout(cluster.timeoutMs, 'the response', (signal) =>
+      explainJob(report, cluster.client, nowMs(), signal),
+    );
     const subject = { kind: 'job', id: report.spec.id, state: report.runs[0]?.state ?? null } as const;
     if (format === 'json' || format === 'yaml')
       return console.print(await formatJsonOrYaml(format, whyExplanationToJson(subject, explanation)));

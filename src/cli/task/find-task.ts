@@ -11,7 +11,7 @@ import type { EndedTask } from '../../services/core/instances/ended-tasks.js';
 import { appIdFromInstanceId, formatPodExecutorId, parseTaskId } from '../../services/core/instances/instance-id.js';
 import type { Run, RunState } from '../../services/jobs/protocol.js';
 import { runIdFromTaskId } from '../../services/jobs/run.js';
-import { jobIdFromRunId } from '../../services/jobs/run-id.js';
+import { jobIdFromRunId, splitMemberId, unitIdFromTaskId } from '../../services/jobs/run-id.js';
 import { listEndedTasks } from '../../views/fields/services/log-tasks.js';
 import type { Response_Match, Task } from '../../wire/gen/mesoctl-api.js';
 import type { TaskState } from '../../wire/gen/mesos.js';
@@ -25,7 +25,7 @@ export interface TaskLookupClients extends Pick<ClusterSession, 'access'> {
   readonly services?: ServicesRecords | undefined;
 }
 
-type ServicesRecords = Pick<ServicesClient, 'app' | 'frameworkId' | 'job'>;
+type ServicesRecords = Pick<ServicesClient, 'app' | 'frameworkId' | 'job' | 'runMembers'>;
 
 const TASK_STATES: Readonly<Partial<Record<RunState, TaskState>>> = {
   succeeded: 'TASK_FINISHED',
@@ -99,8 +99,23 @@ async function endedTasksLike(
   const name = parseTaskId(taskId);
   if (name !== undefined)
     return listEndedTasks((await services.app(appIdFromInstanceId(name.instanceId), signal)) ?? {});
-  const job = await services.job(jobIdFromRunId(runIdFromTaskId(taskId) ?? ''), signal);
-  return job?.runs.flatMap(endedTasksOfRun) ?? [];
+  const { index, runId } = splitMemberId(unitIdFromTaskId(taskId));
+  const runs = (await services.job(jobIdFromRunId(runId), signal))?.runs ?? [];
+  const run = runs.find(({ id }) => id === runId);
+  if (run === undefined || index === undefined) return runs.flatMap(endedTasksOfRun);
+  const [member] = await services.runMembers(run, { from: index, first: 1 }, signal);
+  if (member?.agentId === undefined) return [];
+  // A member's outcome has no time of its own.
+  const { agentId, message, state } = member;
+  return [
+    {
+      taskId: member.taskId,
+      agentId,
+      message,
+      state: TASK_STATES[state] ?? 'TASK_UNKNOWN',
+      at: run.endedAt ?? run.dueAt,
+    },
+  ];
 }
 
 function endedTasksOfRun(run: Run): readonly EndedTask[] {

@@ -20,6 +20,7 @@ export const SCREEN_NAMES = [
   'events',
   'apps',
   'jobs',
+  'queue',
 ] as const;
 export type ScreenName = (typeof SCREEN_NAMES)[number];
 

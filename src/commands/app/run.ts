@@ -48,8 +48,8 @@ export default class AppRun extends BaseCommand {
     const input = await loadTaskInputFromFlags(flags, after ?? []);
     const { runApp } = await import('../../cli/app/run-app.js');
     const instances = flags.instances === undefined ? undefined : parseInstanceCount('--instances', flags.instances);
-    const { alias, port: ports, role, route, scope, 'volume-size': volumeSize } = flags;
-    const app = { ...input, alias, instances, ports, role, route, scope, volumeSize };
+    const { alias, port: ports, priority, role, route, scope, 'volume-size': volumeSize } = flags;
+    const app = { ...input, alias, instances, ports, priority, role, route, scope, volumeSize };
     process.exitCode = await runApp(args.name, app, flags);
   }
 }

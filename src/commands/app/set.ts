@@ -1,4 +1,4 @@
-import { networkFlags } from '../../cli/app/app-flags.js';
+import { networkFlags, priorityFlag } from '../../cli/app/app-flags.js';
 import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { membershipFlags } from '../../cli/args/client-flags.js';
 import { BaseCommand } from '../../cli/base-command.js';
@@ -37,6 +37,7 @@ export default class AppSet extends BaseCommand {
     mem: Flags.string({ summary: 'memory per instance: 512, 512M, 2G', helpValue: 'MB' }),
     disk: Flags.string({ summary: 'disk space per instance', helpValue: 'MB' }),
     gpus: Flags.integer({ summary: 'dedicated GPUs per instance', helpValue: 'N', min: 0, max: 1000 }),
+    priority: priorityFlag,
     user: Flags.string({ summary: 'user to run as; with an image, also UID:GID', helpValue: 'USER' }),
     ...imageFlags,
     grace: taskFlags.grace,

@@ -7,12 +7,13 @@ export default class JobLogs extends BaseCommand {
   static override summary = "Print the logs of a job's latest run, or of a given run.";
   static override description = [
     'By default, prints both stdout and stderr, each to the matching stream. Agents retain logs for a limited time',
-    'after the run.',
+    'after the run. Of an array or gang, the default is the index or rank that failed, or else the lowest.',
   ].join('\n');
   static override examples = [
     'mesoctl job logs report',
     'mesoctl job logs -f report',
     'mesoctl job logs report/RUN --stderr',
+    'mesoctl job logs render --index 17',
   ];
   static override helpExtras = {
     next: 'mesoctl job show JOB',
@@ -22,6 +23,8 @@ export default class JobLogs extends BaseCommand {
   static override args = { job: Args.string({ description: 'JOB, or JOB/RUN', required: true }) };
   static override flags = {
     follow: Flags.boolean({ char: 'f', summary: 'stream the logs until the run finishes' }),
+    index: Flags.integer({ summary: 'index of an array', helpValue: 'N', min: 0, exclusive: ['rank'] }),
+    rank: Flags.integer({ summary: 'rank of a gang', helpValue: 'N', min: 0 }),
     stdout: Flags.boolean({ summary: 'print only stdout' }),
     stderr: Flags.boolean({ summary: 'print only stderr' }),
     tail: Flags.integer({ char: 'n', summary: 'start with the last N lines', helpValue: 'N', min: 0 }),
@@ -29,7 +32,7 @@ export default class JobLogs extends BaseCommand {
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(JobLogs);
-    const { showJobLogs } = await import('../../cli/job/show-job.js');
+    const { showJobLogs } = await import('../../cli/job/job-logs.js');
     process.exitCode = await showJobLogs(args.job, flags);
   }
 }

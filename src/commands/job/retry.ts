@@ -9,6 +9,7 @@ export default class JobRetry extends BaseCommand {
   static override description = [
     'Uses the current job definition, with the command and environment variables that job run passed to the',
     "original run. Prints the command's output and exits with its status. The run continues after Ctrl-C.",
+    'Of an array, only the indexes that did not succeed run again.',
   ].join('\n');
   static override examples = ['mesoctl job retry report', 'mesoctl job retry report/RUN --detach'];
   static override helpExtras = {

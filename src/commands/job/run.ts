@@ -1,6 +1,6 @@
 import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { jobFlags, newRunFlags } from '../../cli/job/job-flags.js';
+import { batchFlags, jobFlags, newRunFlags, runConditionFlags } from '../../cli/job/job-flags.js';
 import { loadTaskInputFromFlags } from '../../cli/launch/request/task-flags.js';
 import { Args } from '../../cli/oclif.js';
 import { servicesFlags } from '../../cli/services/services-flags.js';
@@ -10,12 +10,16 @@ export default class JobRun extends BaseCommand {
   static override summary = 'Run a job now, print its output, and exit with its status.';
   static override description = [
     'A new name creates a job, which is retained with its runs until job delete. For an existing job, the command',
-    "after -- overrides the job's command for this run only. The run continues after Ctrl-C.",
+    'after --, --env, and the array, gang and queue flags apply to this run only. The run continues after Ctrl-C.',
+    'An array prints counts instead of output, and exits as its lowest failed index did.',
   ].join('\n');
   static override examples = [
     "mesoctl job run once -- sh -c 'echo done; exit 3'",
     'mesoctl job run report',
     'mesoctl job run import --retries 3 --mem 2G -- ./import --all',
+    "mesoctl job run render --array 0-999%50 -- './render $MESOCTL_ARRAY_INDEX'",
+    'mesoctl job run merge --after render -- ./merge',
+    'mesoctl job run train --nodes 4 --gpus 8 --kill-after 6h -- ./train',
   ];
   static override usage = 'NAME [flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {
@@ -26,7 +30,7 @@ export default class JobRun extends BaseCommand {
   static override changes = true as const;
   static override baseFlags = servicesFlags;
   static override args = { job: Args.string({ description: 'job name (a-z, 0-9, "-" and ".")', required: true }) };
-  static override flags = { ...jobFlags, ...newRunFlags };
+  static override flags = { ...jobFlags, ...batchFlags, ...runConditionFlags, ...newRunFlags };
 
   async run(): Promise<void> {
     const { before, after } = splitAtDoubleDash(this.argv);

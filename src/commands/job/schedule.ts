@@ -1,6 +1,6 @@
 import { splitAtDoubleDash } from '../../cli/args/arguments.js';
 import { BaseCommand } from '../../cli/base-command.js';
-import { jobFlags } from '../../cli/job/job-flags.js';
+import { batchFlags, jobFlags, parentJobsFlag } from '../../cli/job/job-flags.js';
 import { loadTaskInputFromFlags } from '../../cli/launch/request/task-flags.js';
 import { Args, Flags } from '../../cli/oclif.js';
 import { taskSecretFlags } from '../../cli/secret/secret-flags.js';
@@ -8,16 +8,18 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 
 /** Creates a scheduled job or changes its schedule. */
 export default class JobSchedule extends BaseCommand {
-  static override summary = 'Create or reschedule a cron job, and print its next three run times.';
+  static override summary = 'Create or change a job that runs on a cron schedule, or after other jobs.';
   static override description = [
     'Omitted settings of an existing job are unchanged. When clocks move forward, a skipped run starts at the end',
-    'of the gap. When clocks move back, a repeated time triggers one run.',
+    'of the gap. When clocks move back, a repeated time triggers one run. Prints the next three run times.',
+    '--cron and --after each replace both the schedule and the parents.',
   ].join('\n');
   static override examples = [
     'mesoctl job schedule report --cron "0 2 * * *" --timezone Europe/Berlin -- ./report',
     'mesoctl job schedule report --cron "0 4 * * 1" --overlap forbid',
+    'mesoctl job schedule summary --after extract --after clean -- ./summary',
   ];
-  static override usage = 'NAME --cron PATTERN [flags] [-- COMMAND [ARG...]]';
+  static override usage = 'NAME --cron PATTERN|--after JOB [flags] [-- COMMAND [ARG...]]';
   static override helpExtras = {
     next: 'mesoctl job show NAME · mesoctl job run NAME',
     exits: '2 bad pattern or zone · 3 no such job or secret · 5 no services',
@@ -27,12 +29,13 @@ export default class JobSchedule extends BaseCommand {
   static override args = { job: Args.string({ description: 'job name (a-z, 0-9, "-" and ".")', required: true }) };
   static override flags = {
     ...jobFlags,
+    ...batchFlags,
     ...taskSecretFlags({ canRemove: true }),
     cron: Flags.string({
       summary: 'minute, hour, day of the month, month, day of the week',
       helpValue: 'PATTERN',
-      required: true,
     }),
+    after: parentJobsFlag('instead of --cron: run each time that all these jobs have succeeded'),
     timezone: Flags.string({ summary: 'time zone of the schedule (default: unchanged, or UTC)', helpValue: 'ZONE' }),
     overlap: Flags.option({
       options: ['allow', 'forbid', 'replace'] as const,

@@ -6,13 +6,19 @@ import { servicesFlags } from '../../cli/services/services-flags.js';
 /** Shows a job and its recent runs. */
 export default class JobShow extends BaseCommand {
   static override summary = "Show a job's schedule and the results of its recent runs.";
-  static override examples = ['mesoctl job show report', "mesoctl job show report --json | jq '.runs[0].exit_status'"];
+  static override description =
+    'Lists the first failed and active indexes of an array. With JOB/RUN, lists all that have started.';
+  static override examples = [
+    'mesoctl job show report',
+    'mesoctl job show render/RUN',
+    "mesoctl job show report --json | jq '.runs[0].exit_status'",
+  ];
   static override helpExtras = {
     next: 'mesoctl job logs JOB/RUN · mesoctl job run JOB',
-    exits: '3 no such job · 5 no services',
+    exits: '3 no such job or run · 5 no services',
   };
   static override baseFlags = servicesFlags;
-  static override args = { job: Args.string({ description: 'job name', required: true }) };
+  static override args = { job: Args.string({ description: 'JOB, or JOB/RUN', required: true }) };
   static override flags = showFlags;
 
   async run(): Promise<void> {

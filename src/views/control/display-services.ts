@@ -5,9 +5,10 @@
 
 import { findSchedulerConnection, type ServicesLookupOptions } from '../../services/client/find-client.js';
 import type { SchedulerConnectionOptions } from '../../services/client/scheduler-connection.js';
-import { ServicesClient } from '../../services/client/services-client.js';
+import { type RunMemberQuery, ServicesClient } from '../../services/client/services-client.js';
 import type { ServiceProblem } from '../../services/core/problems.js';
 import type { AppListPage, AppReport, JobReport, ProblemsReport } from '../../services/http/reports.js';
+import type { Run, RunMember } from '../../services/jobs/protocol.js';
 import type { DisplayedHost } from '../fields/services/app-name.js';
 import type { AgentNameLookup } from '../model/agent-display-names.js';
 import type { ClusterModel } from '../model/cluster-model.js';
@@ -50,6 +51,11 @@ class DisplayServicesClient extends ServicesClient {
   override async job(id: string, signal: AbortSignal): Promise<JobReport | undefined> {
     const job = await super.job(id, signal);
     return job && { ...job, runs: job.runs.map((run) => ({ ...run, place: run.place && this.#nameHost(run.place) })) };
+  }
+
+  override async runMembers(run: Run, query: RunMemberQuery, signal: AbortSignal): Promise<readonly RunMember[]> {
+    const members = await super.runMembers(run, query, signal);
+    return members.map((member) => ({ ...member, host: this.names.ofId(member.agentId) ?? member.host }));
   }
 
   override async problems(signal: AbortSignal): Promise<ProblemsReport | undefined> {

@@ -14,6 +14,7 @@ import { firstUnavailableSecret } from '../fields/services/secret-explanations.j
 import type { AppDetail, AppVersion, ServiceExplanation } from '../fields/services/service-rows.js';
 import { describeVersions } from '../fields/services/versions.js';
 import { failureText } from './failure-text.js';
+import { RunMemberLoader } from './member-loader.js';
 import type { ViewClock } from './ui-commands.js';
 
 const EXPLANATION_MAX_AGE_MS = 4_000;
@@ -31,6 +32,7 @@ interface ExplanationRequest {
 }
 
 export class ServiceDetailLoader {
+  readonly members = new RunMemberLoader();
   readonly #client: ExplainClient;
   readonly #clock: ViewClock;
   #versions: readonly AppVersion[] = [];

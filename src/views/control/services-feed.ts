@@ -9,6 +9,7 @@
 
 import type { ServicesClient } from '../../services/client/services-client.js';
 import type { ExplainClient } from '../explain/explain-app.js';
+import { queueRow } from '../fields/services/app-rows.js';
 import { failureText, isForbidden } from './failure-text.js';
 import { ServiceDetailLoader } from './service-loader.js';
 import {
@@ -22,7 +23,10 @@ import {
 } from './services-updates.js';
 import type { ViewClock } from './ui-commands.js';
 
-type Services = Pick<ServicesClient, 'app' | 'apps' | 'events' | 'frameworkId' | 'history' | 'job' | 'jobs'>;
+type Services = Pick<
+  ServicesClient,
+  'app' | 'apps' | 'events' | 'frameworkId' | 'history' | 'job' | 'jobs' | 'queue' | 'runMembers'
+>;
 
 export interface ServicesFeedOptions {
   readonly topic: ServicesTopic;
@@ -112,10 +116,14 @@ export class ServicesFeed {
   markChanged(kind: AppOrJobRef['kind'], id: string): void {
     const { topic } = this.#options;
     const isOne = 'id' in topic;
-    const isRelevant = isOne ? topic.kind === kind && topic.id === id : topic.kind === `${kind}s`;
+    const isRelevant = isOne ? topic.kind === kind && topic.id === id : (topic.kind === 'apps') === (kind === 'app');
     if (!isRelevant || this.#delayPolicy === EVENT_DELAY || this.#changed.has(id)) return;
     this.#changed.add(id);
-    if (isOne || this.#changed.size > Math.max(MAX_INDIVIDUAL_FETCHES, this.#rowCount / ROWS_PER_REQUEST_COST)) {
+    if (
+      isOne ||
+      topic.kind === 'queue' ||
+      this.#changed.size > Math.max(MAX_INDIVIDUAL_FETCHES, this.#rowCount / ROWS_PER_REQUEST_COST)
+    ) {
       this.#changed.clear();
       this.#delayPolicy = EVENT_DELAY;
     }
@@ -237,13 +245,19 @@ async function fetchTopic(
       return appListUpdate(await services.apps(signal), 'others', frameworkId);
     case 'jobs':
       return jobListUpdate(await services.jobs(signal), 'others', frameworkId);
+    case 'queue': {
+      const queue = await services.queue({}, signal);
+      if (queue === undefined) return { kind: 'failed', reason: 'it runs an earlier release, which has no queue' };
+      return { kind: 'queue', rows: queue.rows.map(queueRow), removed: 'others' };
+    }
     case 'app': {
       const report = await services.app(topic.id, signal);
       return appDetailUpdate(report, frameworkId, report && (await loader.app(services, report, signal)));
     }
     case 'job': {
       const report = await services.job(topic.id, signal);
-      return jobDetailUpdate(report, frameworkId, report && (await loader.job(report, signal)));
+      const members = await loader.members.load(services, report?.runs[0], signal);
+      return jobDetailUpdate(report, frameworkId, report && (await loader.job(report, signal)), members);
     }
   }
 }

@@ -1,15 +1,17 @@
 /** The app and job topics that a screen can subscribe to, and the updates that it receives. */
+
 import type { AppReport, JobReport } from '../../services/http/reports.js';
+import type { RunMember } from '../../services/jobs/protocol.js';
 import { appDetail, jobDetail } from '../fields/services/service-details.js';
 import { type ListedApp, type ListedJob, toListedApp, toListedJob } from '../fields/services/service-fields.js';
-import type { AppDetail, JobDetail } from '../fields/services/service-rows.js';
+import type { AppDetail, JobDetail, QueueRow } from '../fields/services/service-rows.js';
 
 export interface AppOrJobRef {
   readonly kind: 'app' | 'job';
   readonly id: string;
 }
 
-export type ServicesTopic = { readonly kind: 'apps' | 'jobs' } | AppOrJobRef;
+export type ServicesTopic = { readonly kind: 'apps' | 'jobs' | 'queue' } | AppOrJobRef;
 
 /** Keys of removed rows. `others` means every row that is absent from this update. */
 type RemovedKeys = readonly string[] | 'others';
@@ -27,6 +29,7 @@ export type ServicesUpdate =
   | { readonly kind: 'failed'; readonly reason: string }
   | ({ readonly kind: 'apps' } & RowsUpdate<ListedApp>)
   | ({ readonly kind: 'jobs' } & RowsUpdate<ListedJob>)
+  | ({ readonly kind: 'queue' } & RowsUpdate<QueueRow>)
   /** The details of one app. `found` is undefined if the app does not exist. */
   | { readonly kind: 'app'; readonly found: AppDetail<ListedApp> | undefined }
   | { readonly kind: 'job'; readonly found: JobDetail<ListedJob> | undefined };
@@ -59,9 +62,10 @@ export function jobDetailUpdate(
   job: JobReport | undefined,
   frameworkId: string | undefined,
   explanation: JobDetail['explanation'] = null,
+  members: readonly RunMember[] = [],
 ): ServicesUpdate {
   return {
     kind: 'job',
-    found: job && { ...jobDetail(job, frameworkId, explanation), row: toListedJob(job, frameworkId) },
+    found: job && { ...jobDetail(job, frameworkId, explanation, members), row: toListedJob(job, frameworkId) },
   };
 }

@@ -1,10 +1,13 @@
 /** Explains the outcome of a job's last run, or what the run is waiting for. */
 
-import { formatAgeSince } from '../../base/text/format.js';
+import { formatAgeSince, formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
-import type { JobReport } from '../../services/http/reports.js';
+import type { JobReport, RunReport } from '../../services/http/reports.js';
+import { describeWaitReason } from '../../services/jobs/queue-messages.js';
+import type { QueuedRun } from '../../services/jobs/queue-view.js';
+import { jobIdFromRunId } from '../../services/jobs/run-id.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
-import { dueTimeText, isSuspended, RUN_OUTCOME_PHRASES } from '../fields/services/job.js';
+import { dueTimeText, isSuspended, memberCountsText, memberNoun, RUN_OUTCOME_PHRASES } from '../fields/services/job.js';
 import { hasLog, remedyForRun } from '../fields/services/run-remedy.js';
 import { explainUnavailableSecret, firstUnavailableSecret } from '../fields/services/secret-explanations.js';
 import type { ExplainClient } from './explain-app.js';
@@ -32,12 +35,69 @@ async function explainActiveRun(
   signal: AbortSignal,
 ): Promise<WhyExplanation | undefined> {
   if (awaitedSecret !== undefined) return undefined;
-  if (run?.state === 'running')
+  if (run?.queued !== undefined && !isExplainedByMaster(run.queued)) return undefined;
+  if (run?.state === 'running' && run.members === undefined)
     return explainImpairedTasks(client, { ...spec.run, name: spec.id, taskIds: [run.taskId] }, signal);
   if (run?.state !== 'waiting' || (run.notBefore ?? 0) > nowMs) return undefined;
   const query = buildPlacementQuery(spec.run, spec.run.role);
   const explanation = await requestPlacementExplanation(client, query, undefined, signal);
+  if (run.queued?.reason.type === 'too-large') return { ...explanation, ...explainQueuedRun(run, run.queued) };
   return { ...explanation, summary: `${spec.id} is waiting for an agent. ${explanation.summary}` };
+}
+
+/** Whether the master can add the obstacle on each agent. It explains one task, so it cannot explain a gang. */
+function isExplainedByMaster({ needs, reason: { type } }: QueuedRun): boolean {
+  return !needs.isGang && (type === 'offers' || type === 'no-claims' || type === 'too-large');
+}
+
+function explainQueuedRun(run: RunReport, queued: QueuedRun): WhyExplanation {
+  const { jobId, position, reason, role } = queued;
+  const sentences = [
+    `${jobId} ${describeWaitReason(queued).replace(/\.+$/, '')}.`,
+    reason.type === 'behind' && `It has position ${position} in the queue of role ${role}.`,
+    run.members?.waiting !== run.members?.total && `So far, ${memberCountsText(run)}.`,
+    run.preemptions && `It was preempted ${formatCountWithNoun(run.preemptions, 'time')}.`,
+  ];
+  const [first_step, ...commands] = nextStepFor(queued);
+  return { summary: sentences.filter(Boolean).join(' '), first_step, commands };
+}
+
+function nextStepFor({ jobId, reason, role }: QueuedRun): readonly [step: string, ...commands: string[]] {
+  const queue = sh`mesoctl job queue --role ${role}`;
+  switch (reason.type) {
+    case 'parent':
+      return ['Wait until that run has finished.', sh`mesoctl why job ${jobIdFromRunId(reason.runIds[0] ?? '')}`];
+    case 'array-limit':
+      return ['Wait. The number after % in --array sets this limit, up to 1,000.', sh`mesoctl job show ${jobId}`];
+    case 'behind':
+      return ['Wait, or raise its priority.', queue, sh`mesoctl job priority ${jobId} PRIORITY`];
+    case 'limit':
+      return [
+        `${reason.isPermanent ? 'Request less' : 'Wait for other work of the role to finish'}, or ask for a higher limit.`,
+        sh`mesoctl role show ${role}`,
+      ];
+    case 'too-large':
+      return [
+        'Add agents, or stop the run and submit one that requests less.',
+        'mesoctl agent list',
+        sh`mesoctl job stop ${jobId}`,
+      ];
+    case 'no-claims':
+      return ['Upgrade the masters, and start them without --no-claims.', 'mesoctl upgrade check'];
+    default:
+      return [
+        reason.type === 'claim' && reason.state === 'no-agents' ? 'Wait, add agents, or request less.' : 'Wait.',
+        queue,
+      ];
+  }
+}
+
+function describeNextRun(report: JobReport): string {
+  const { nextDueAt, spec, succeededParents = [] } = report;
+  if (nextDueAt !== undefined) return `Next at ${dueTimeText(nextDueAt, spec.schedules)}.`;
+  if (isSuspended(report)) return `It is suspended until ${sh`mesoctl job resume ${spec.id}`}.`;
+  const awaited = (spec.dependencies ?? []).filter((parent) => !succeededParents.includes(parent));
+  return awaited.length === 0 ? 'No run is scheduled.' : `It runs after the next success of ${awaited.join(' and ')}.`;
 }
 
 /** Explains a job from its secrets and the state of its last run, without querying the cluster. */
@@ -52,26 +112,34 @@ export function explainJobState(report: JobReport, nowMs: number): WhyExplanatio
 }
 
 function explainLastRun(report: JobReport, nowMs: number): WhyExplanation {
-  const {
-    nextDueAt,
-    runs: [run],
-    spec: { id, schedules },
-  } = report;
-  const never = isSuspended(report) ? `It is suspended until ${sh`mesoctl job resume ${id}`}.` : 'No run is scheduled.';
-  const next = nextDueAt === undefined ? never : `Next at ${dueTimeText(nextDueAt, schedules)}.`;
+  const { id } = report.spec;
+  const [run] = report.runs;
+  // During a backoff, the failure of the last attempt says more than the queue.
+  if (run?.queued !== undefined && run.queued.reason.type !== 'backoff') return explainQueuedRun(run, run.queued);
+  const next = describeNextRun(report);
   const run0 = [sh`mesoctl job run ${id}`];
   if (run === undefined)
     return { summary: `${id} has not run yet. ${next}`, first_step: 'Run it now, or wait.', commands: run0 };
   const age = formatAgeSince((run.endedAt ?? run.startedAt ?? run.dueAt) / 1000, nowMs / 1000);
   const because = run.message === undefined || run.message === '' ? '' : `: ${run.message.replace(/\.+$/, '')}`;
+  const counts = run.members === undefined ? '' : ` So far, ${memberCountsText(run)}.`;
   if (run.endedAt === undefined && run.state !== 'missed' && run.state !== 'skipped')
     return {
-      summary: `${id} has been ${run.state} for ${age}${because}.`,
+      summary: `${id} has been ${run.state} for ${age}${because}.${counts}`,
       first_step: (run.state === 'waiting' ? remedyForRun(run) : undefined) ?? 'Wait.',
-      commands: [run.state === 'waiting' ? sh`mesoctl job show ${id}` : sh`mesoctl job logs -f ${id}`],
+      commands: [run.state === 'waiting' || run.members ? sh`mesoctl job show ${id}` : sh`mesoctl job logs -f ${id}`],
     };
   const summary = `The last run of ${id} ${RUN_OUTCOME_PHRASES[run.state] ?? run.state} ${age} ago${because}. ${next}`;
   if (run.state === 'succeeded') return { summary, first_step: 'No action needed.', commands: [] };
+  if (run.failedIndex !== undefined)
+    return {
+      summary,
+      first_step: remedyForRun(run) ?? `Check the logs of ${memberNoun(run)} ${run.failedIndex} for the cause.`,
+      commands: [
+        sh`mesoctl job logs ${id} --${memberNoun(run)} ${String(run.failedIndex)}`,
+        sh`mesoctl job retry ${id}`,
+      ],
+    };
   const isUnplaced = run.place === undefined;
   return {
     summary,

@@ -10,7 +10,7 @@ import { OverviewScreen } from './screens/overview/overview-screen.js';
 import { ProblemsScreen } from './screens/problems-screen.js';
 import { AppScreen } from './screens/services/app-screen.js';
 import { JobScreen } from './screens/services/job-screen.js';
-import { APP_SCREEN_SPEC, JOB_SCREEN_SPEC } from './screens/services/service-kinds.js';
+import { APP_SCREEN_SPEC, JOB_SCREEN_SPEC, QUEUE_SCREEN_SPEC } from './screens/services/service-kinds.js';
 import { ServicesScreen } from './screens/services/services-screen.js';
 import { TaskScreen } from './screens/task-screen.js';
 
@@ -62,6 +62,8 @@ function CurrentScreen({ to }: { readonly to: Destination }) {
       return <ServicesScreen spec={APP_SCREEN_SPEC} initialFilter={to.filter} />;
     case 'jobs':
       return <ServicesScreen spec={JOB_SCREEN_SPEC} initialFilter={to.filter} />;
+    case 'queue':
+      return <ServicesScreen spec={QUEUE_SCREEN_SPEC} initialFilter={to.filter} />;
     default:
       return <ListScreen table={to.screen} />;
   }

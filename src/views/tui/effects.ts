@@ -17,12 +17,16 @@ export const SCREENS: readonly { readonly name: ScreenName; readonly title: stri
   { name: 'apps', title: 'Apps' },
 ];
 
-/** The jobs list, which is the second page of the Apps screen. */
-export const JOBS_PAGE = { name: 'jobs', title: 'Jobs' } as const;
+/** The pages of the Apps screen. */
+export const SERVICES_PAGES = [
+  { name: 'apps', title: 'Apps' },
+  { name: 'jobs', title: 'Jobs' },
+  { name: 'queue', title: 'Queue' },
+] as const;
 
-/** Returns a screen's index in `SCREENS`. Jobs share the index of apps. */
+/** Returns a screen's index in `SCREENS`. Jobs and the queue share the index of apps. */
 export function screenIndex(screen: ScreenName): number {
-  return SCREENS.findIndex(({ name }) => name === (screen === 'jobs' ? 'apps' : screen));
+  return SCREENS.findIndex(({ name }) => name === (screen === 'jobs' || screen === 'queue' ? 'apps' : screen));
 }
 
 /** The dependencies of the functions that build effects. */

@@ -6,7 +6,7 @@ import type { CommandResultListener, IoCommand } from '../control/ui-commands.js
 import type { TableName } from '../fields/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
 
-export type ScreenName = 'overview' | TableName | 'events' | 'apps' | 'jobs';
+export type ScreenName = 'overview' | TableName | 'events' | 'apps' | 'jobs' | 'queue';
 
 /** A key press or a whole paste. Pasted text is never interpreted as keys. */
 export type Key =

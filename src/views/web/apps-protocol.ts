@@ -2,7 +2,15 @@
  * The app and job subscriptions of the web UI protocol (`protocol.ts`). Their data comes from the services scheduler,
  * requested with the browser user's credentials. Types only, shared by browser and master.
  */
-import type { AppDetail, AppLogTask, AppRow, JobDetail, JobRow } from '../fields/services/service-rows.js';
+import type {
+  AppDetail,
+  AppLogTask,
+  AppRow,
+  JobDetail,
+  JobRow,
+  OverviewList,
+  QueueRow,
+} from '../fields/services/service-rows.js';
 
 interface ServicesPayloadBase {
   /** Whether the cluster has a services scheduler. If `none`, the other fields are meaningless. */
@@ -57,6 +65,7 @@ export interface JobsPayload extends ServicesPayloadBase {
   readonly total: number;
   /** Up to `MAX_TABLE_ROWS` jobs, starting with those whose last run failed. */
   readonly rows: readonly JobRow[];
+  readonly queue: OverviewList<QueueRow>;
 }
 
 export interface JobSubscriptionRequest {

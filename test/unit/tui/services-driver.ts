@@ -1,4 +1,5 @@
 /** Drives `top` on a cluster with apps and jobs, and answers its subscriptions immediately. */
+
 import { vi } from 'vitest';
 import { compareApps } from '../../../src/services/client/app-order.js';
 import type { App } from '../../../src/services/core/model.js';
@@ -11,11 +12,12 @@ import {
   type ServicesTopic,
   type ServicesUpdate,
 } from '../../../src/views/control/services-updates.js';
-import { toServicesOverview } from '../../../src/views/fields/services/app-rows.js';
+import { queueRow, toServicesOverview } from '../../../src/views/fields/services/app-rows.js';
 import { describeVersions } from '../../../src/views/fields/services/versions.js';
 import { createClusterModel } from '../../../src/views/model/stream-model.js';
 import type { UiCommand, UiOptions } from '../../../src/views/tui/ui.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
+import { ARRAY_MEMBERS, QUEUED_GANG } from '../../harness/batch-reports.js';
 import { type FakeServices, fillServices } from '../../harness/fake-services.js';
 import { Driver } from './driver.js';
 import { infoOf, NOW_MS } from './mockup-cluster.js';
@@ -123,7 +125,13 @@ export class ServicesDriver extends Driver {
     if ('id' in topic)
       return topic.kind === 'app'
         ? detailUpdateOf(this.apps.get(topic.id))
-        : jobDetailUpdate(this.jobs.get(topic.id), FRAMEWORK);
+        : jobDetailUpdate(
+            this.jobs.get(topic.id),
+            FRAMEWORK,
+            null,
+            this.jobs.get(topic.id)?.spec.run.array ? ARRAY_MEMBERS : [],
+          );
+    if (topic.kind === 'queue') return { kind: 'queue', rows: [queueRow(QUEUED_GANG, 0)], removed: 'others' };
     return topic.kind === 'apps'
       ? appListUpdate([...this.apps.values()], 'others', FRAMEWORK)
       : jobListUpdate([...this.jobs.values()], 'others', FRAMEWORK);

@@ -1,6 +1,8 @@
 /** Tests the apps and jobs on the overview, and the pages of an app. */
+
 import { describe, expect, it } from 'vitest';
 import type { AppReport } from '../../../src/services/http/reports.js';
+import { makeReportAnArray, QUEUED_GANG } from '../../harness/batch-reports.js';
 import { logOf } from './driver.js';
 import { ServicesDriver } from './services-driver.js';
 
@@ -59,5 +61,23 @@ describe('the pages of an app', () => {
     expect(words.filter((word) => !pages.join('').includes(word))).toEqual([]);
     expect(driver.press('g').text()).toBe(pages[0]);
     expect(driver.press('G').text()).toBe(pages.at(-1));
+  });
+});
+
+describe('batch jobs', () => {
+  it('lists the failed and active indexes below their run, each with its task', () => {
+    const driver = new ServicesDriver();
+    makeReportAnArray(driver.jobs);
+    expect(driver.press('8 8 j enter').text()).toMatch(/411 of 1,000.*- index 17 +FAILED.*- index 412 +RUNNING/s);
+    expect(driver.press('j i').text()).toContain('report.20260102T030000Z_17.1');
+  });
+
+  it('shows the queue with reasons, stops a run from it, and opens its job', () => {
+    const driver = new ServicesDriver().press('8 8 8');
+    expect(driver.text()).toContain('clean/k3x9ab needs 4 agents with 8 gpus, 2 cpus, 4G mem: 3 are held, node-7');
+    expect(driver.press('x y').takeChanges()).toEqual([
+      { kind: 'change-job', job: 'clean', change: { action: 'stop', run: QUEUED_GANG.runId } },
+    ]);
+    expect(driver.press('enter').topic).toEqual({ kind: 'job', id: 'clean' });
   });
 });

@@ -82,6 +82,7 @@ function definitionFields(report: AppReport): readonly FieldEntry[] {
     ['Per instance', workloadResourcesText(spec)],
     ['Volumes', formatVolumeSizes(report)],
     ['Addresses', codeSpan(addresses.join(', '))],
+    ['Priority', spec.priority?.toString()],
     ...workloadPlacementFields(spec),
     ['Names in scope', scope && codeSpan(`${scope.names.join(', ')} (${scope.address})`)],
     [

@@ -1,12 +1,14 @@
 /** Describes a job for `job show`, `top` and the web UI. Pure. */
 
 import type { JobReport } from '../../../services/http/reports.js';
+import { priorityOf } from '../../../services/spec/priority.js';
+import { truncateEnd } from '../../text/width.js';
 import { fileSection } from '../services/describe-files.js';
 import { buildImageDetailFields } from '../services/image-fields.js';
-import { dueTimeText, scheduleText, severityOfRun } from '../services/job.js';
+import { dueTimeText, runStateLabel, scheduleText, severityOfRun } from '../services/job.js';
 import { secretSection } from '../services/secret-explanations.js';
 import type { Details } from './details.js';
-import { codeSpan, detailFields } from './details.js';
+import { codeSpan, detailFields, joinSpans, linkSpan } from './details.js';
 import {
   environmentSection,
   formatSpecCommand,
@@ -15,21 +17,29 @@ import {
   workloadResourcesText,
 } from './workload.js';
 
-export function jobDetails({ nextDueAt, runs: [last], secrets, spec: { id, run, schedules } }: JobReport): Details {
-  const { retries, retryDeadlineSeconds, timeoutSeconds } = run;
+const MAX_ARRAY_TEXT = 100;
+
+export function jobDetails({ nextDueAt, runs: [last], secrets, spec }: JobReport): Details {
+  const { dependencies, id, run, schedules, suspended } = spec;
+  const parents = joinSpans((dependencies ?? []).map((parent) => linkSpan('jobs', parent)));
+  const { array, maxFailures, nodes, preemptible, priority, retries, retryDeadlineSeconds, timeoutSeconds } = run;
   return {
     name: id,
-    status: last === undefined ? 'has not run yet' : `last run ${last.state}`,
+    status: last === undefined ? 'has not run yet' : `last run ${runStateLabel(last)}`,
     severity: severityOfRun(last),
     fields: detailFields([
       ['Command', codeSpan(formatSpecCommand(run))],
       ...buildImageDetailFields(run),
       ['Resources', workloadResourcesText(run)],
+      ['Array', codeSpan(array && truncateEnd(array, MAX_ARRAY_TEXT))],
+      ['Max failures', maxFailures?.toString()],
+      ['Nodes', nodes?.toString()],
+      ['Priority', preemptible ? `${priorityOf(run)}, preemptible` : priority?.toString()],
       ...workloadPlacementFields(run),
       ['Retries', retries > 0 && `${retries} times`],
       ['Retry limit', retries > 0 && retryDeadlineSeconds !== undefined && `${retryDeadlineSeconds}s`],
       ['Time limit', timeoutSeconds !== undefined && `${timeoutSeconds}s`],
-      ['Schedule', codeSpan(scheduleText(schedules))],
+      dependencies ? ['After', [...parents, suspended ? ' (off)' : '']] : ['Schedule', codeSpan(scheduleText(spec))],
       ['Next', nextDueAt !== undefined && dueTimeText(nextDueAt, schedules)],
     ]),
     sections: [environmentSection(run), fileSection(run), mountSection(run), secretSection(secrets, run.role)],

@@ -3,16 +3,34 @@
 import { hostAndPort } from '../../../net/address.js';
 import type { AppReport, JobReport, OverviewReport } from '../../../services/http/reports.js';
 import { formatFailedCheckCause } from '../../../services/http/reports.js';
+import type { RunMember } from '../../../services/jobs/protocol.js';
+import {
+  canNeverStart,
+  describeWaitReason,
+  formatTaskSize,
+  shortRunName,
+} from '../../../services/jobs/queue-messages.js';
+import type { QueuedRun } from '../../../services/jobs/queue-view.js';
+import { formatMemberId } from '../../../services/jobs/run-id.js';
 import { severityRank } from '../health/health.js';
 import { appStatusNote, hasPersistentData, rolloutText, severityOfApp } from './app.js';
 import { advertisedHostOf } from './app-name.js';
-import { isRunActive, isSuspended, scheduleText, severityOfRun } from './job.js';
+import {
+  isRunActive,
+  isSuspended,
+  memberNoun,
+  runProgressText,
+  runStateLabel,
+  scheduleText,
+  severityOfRun,
+} from './job.js';
 import type {
   AppFailure,
   AppRollout,
   AppRow,
   InstanceRow,
   JobRow,
+  QueueRow,
   RolloutControlAction,
   RunRow,
   ServicesOverview,
@@ -145,26 +163,64 @@ export function jobRow(report: JobReport, frameworkId: string | undefined): JobR
     severity: severityOfRun(last),
     last: last === undefined ? null : runRow(last, frameworkId),
     nextAt: nextDueAt === undefined ? null : nextDueAt / 1000,
-    schedule: scheduleText(spec.schedules),
+    schedule: scheduleText(spec),
     isSuspended: isSuspended(report),
   };
 }
 
 export function runRow(run: Run, frameworkId: string | undefined): RunRow {
-  const { dueAt, endedAt, exitStatus, id, message, place, startedAt, state, taskId } = run;
-  const status = exitStatus === undefined || exitStatus === 0 ? [] : [`exit status ${exitStatus}`];
-  const showsMessage = exitStatus === undefined && message !== undefined && message !== '';
+  const { dueAt, endedAt, id, place, startedAt, taskId } = run;
   return {
     key: id,
     severity: severityOfRun(run),
-    state,
-    note: [...status, ...(showsMessage ? [message] : [])].join(': '),
+    state: runStateLabel(run),
+    note: runProgressText(run) || outcomeText(run),
     at: (endedAt ?? startedAt ?? dueAt) / 1000,
     startedAt: startedAt === undefined ? null : startedAt / 1000,
     endedAt: endedAt === undefined ? null : endedAt / 1000,
     task: place === undefined || frameworkId === undefined ? '' : `${frameworkId}/${taskId}`,
     host: place?.host ?? '',
     step: stepOf(run),
+  };
+}
+
+export function memberRow(run: Run, member: RunMember, frameworkId: string | undefined): RunRow {
+  const { agentId, host = '', index, state, taskId } = member;
+  return {
+    key: formatMemberId(run.id, index),
+    member: `${memberNoun(run)} ${index}`,
+    severity: severityOfRun(member),
+    state,
+    note: outcomeText(member),
+    at: run.dueAt / 1000,
+    startedAt: null,
+    endedAt: null,
+    task: agentId === undefined || frameworkId === undefined ? '' : `${frameworkId}/${taskId}`,
+    host,
+    step: null,
+  };
+}
+
+function outcomeText({ exitStatus, message = '' }: Run | RunMember): string {
+  if (exitStatus === undefined) return message;
+  return exitStatus === 0 ? '' : `exit status ${exitStatus}`;
+}
+
+export function queueRow(queued: QueuedRun, index: number): QueueRow {
+  const { account = '', jobId, needs, position = null, priority, role, runId, since } = queued;
+  return {
+    key: runId,
+    severity: canNeverStart(queued) ? 'bad' : 'normal',
+    name: shortRunName(runId),
+    job: jobId,
+    index,
+    role,
+    position,
+    account,
+    priority,
+    needs: `${needs.count > 1 ? `${needs.count} x ` : ''}${formatTaskSize(needs)}`,
+    since: since / 1000,
+    note: describeWaitReason(queued),
   };
 }
 

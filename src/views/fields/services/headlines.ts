@@ -79,7 +79,8 @@ export function jobStatusTitle({ key, last }: JobRow): string {
 }
 
 /** Describes a job that has no scheduled next run and only runs on demand. */
-export function onDemandJobText({ isSuspended }: JobRow): string {
+export function onDemandJobText({ isSuspended, schedule }: JobRow): string {
+  if (!isSuspended && schedule.startsWith('after ')) return `The job runs ${schedule}.`;
   return isSuspended ? 'The job is suspended and runs only on demand.' : 'The job runs on demand.';
 }
 

@@ -1,6 +1,8 @@
 /** Severity, sort order and schedule text of jobs and runs, shared by lists and detail pages. Pure. */
+import { formatCount } from '../../../base/text/format.js';
 import { parseUtcOffset } from '../../../base/text/utc-offset.js';
 import type { JobReport } from '../../../services/http/reports.js';
+import { canNeverStart, describeWaitReason } from '../../../services/jobs/queue-messages.js';
 import type { Severity } from '../rows.js';
 
 type Run = JobReport['runs'][number];
@@ -8,26 +10,54 @@ type Run = JobReport['runs'][number];
 const BAD: ReadonlySet<Run['state']> = new Set(['failed', 'timed-out', 'missed']);
 const LIVE: ReadonlySet<Run['state']> = new Set(['waiting', 'starting', 'running']);
 
-export function severityOfRun(run: Run | undefined): Severity {
+export function severityOfRun(run: Pick<Run, 'queued' | 'state'> | undefined): Severity {
   if (run === undefined) return 'normal';
-  if (BAD.has(run.state)) return 'bad';
+  if (BAD.has(run.state) || (run.queued && canNeverStart(run.queued))) return 'bad';
   return isRunActive(run) ? 'waiting' : 'normal';
 }
 
-export function isRunActive({ state }: Run): boolean {
+export function isRunActive({ state }: Pick<Run, 'state'>): boolean {
   return LIVE.has(state);
 }
 
-/** Whether the job has schedules and all of them are disabled. */
-export function isSuspended({ spec: { schedules } }: JobReport): boolean {
-  return schedules.length > 0 && !schedules.some(({ enabled }) => enabled);
+/** Returns the state for display. A run that waits for other runs is stored as `waiting`. */
+export function runStateLabel({ blockedBy, state }: Run): string {
+  return state === 'waiting' && blockedBy !== undefined ? 'blocked' : state;
+}
+
+/** Returns the name of a member of the run, which is also the flag of `job logs` that selects one. */
+export function memberNoun({ spec }: Run): 'index' | 'rank' {
+  return spec.run.nodes === undefined ? 'index' : 'rank';
+}
+
+/** Formats the counts of an array or gang, such as "7 of 10 succeeded, 1 failed, 2 running". Empty for other runs. */
+export function memberCountsText(run: Run): string {
+  if (run.members === undefined) return '';
+  const { active, failed, stopped, succeeded, total, waiting } = run.members;
+  const others = { failed, stopped, running: active, [isRunActive(run) ? 'waiting' : 'not started']: waiting };
+  const texts = Object.entries(others).flatMap(([state, count]) => (count > 0 ? `${formatCount(count)} ${state}` : []));
+  return [`${formatCount(succeeded)} of ${formatCount(total)} succeeded`, ...texts].join(', ');
+}
+
+/** Describes how far an array or gang has come, and why a run waits. Empty if neither applies. */
+export function runProgressText(run: Run): string {
+  const { members, queued, state } = run;
+  const counts = members?.waiting === members?.total ? '' : memberCountsText(run);
+  // The indexes of a running array usually wait for each other, which needs no explanation.
+  const isExplained = queued !== undefined && (state === 'waiting' || members?.active === 0);
+  return [counts, isExplained && describeWaitReason(queued)].filter(Boolean).join('; ');
+}
+
+/** Whether the job's schedules or dependencies are all disabled. */
+export function isSuspended({ spec: { schedules, suspended } }: JobReport): boolean {
+  return suspended === true || (schedules.length > 0 && !schedules.some(({ enabled }) => enabled));
 }
 
 /**
- * Returns the latest run if it finished unsuccessfully. Ignores skipped runs, which do not reflect the job's health.
+ * Returns the latest run if it finished unsuccessfully. Ignores skipped due times, which do not reflect the job's health.
  */
 export function runToRetry({ runs }: JobReport): Run | undefined {
-  const last = runs.find(({ state }) => state !== 'skipped');
+  const last = runs.find(({ blockedBy, state }) => state !== 'skipped' || blockedBy !== undefined);
   return last === undefined || isRunActive(last) || last.state === 'succeeded' ? undefined : last;
 }
 
@@ -37,8 +67,9 @@ export function compareJobs(a: JobReport, b: JobReport): number {
   return isBad(b) - isBad(a) || (a.spec.id < b.spec.id ? -1 : Number(a.spec.id !== b.spec.id));
 }
 
-/** Formats schedules, such as `0 3 * * * Europe/Berlin`. Returns an empty string if there are none. */
-export function scheduleText(schedules: JobReport['spec']['schedules']): string {
+/** Formats what starts a job, such as `0 3 * * * Europe/Berlin` or `after extract`. Empty if it runs only on demand. */
+export function scheduleText({ dependencies, schedules, suspended }: JobReport['spec']): string {
+  if (dependencies !== undefined) return `after ${dependencies.join(', ')}${suspended ? ' (off)' : ''}`;
   return schedules
     .map(
       ({ cron, dialect, enabled, timezone }) =>

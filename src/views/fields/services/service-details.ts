@@ -1,10 +1,12 @@
 /** Assembles the contents of the page of an app or job. Without a framework ID, rows have no task keys. Pure. */
 
 import type { AppReport, JobReport } from '../../../services/http/reports.js';
+import type { RunMember } from '../../../services/jobs/protocol.js';
 import { appDetails } from '../details/app.js';
 import { jobDetails } from '../details/job.js';
-import { appRollout, appRow, instanceRows, jobRow, runRow } from './app-rows.js';
+import { appRollout, appRow, instanceRows, jobRow, memberRow, runRow } from './app-rows.js';
 import { formatAppDefinition, formatJobDefinition } from './definition.js';
+import { memberCountsText } from './job.js';
 import { selectLogTasks } from './log-tasks.js';
 import type { AppDetail, JobDetail } from './service-rows.js';
 
@@ -29,12 +31,20 @@ export function jobDetail(
   report: JobReport,
   frameworkId: string | undefined,
   explanation: JobDetail['explanation'],
+  members: readonly RunMember[],
 ): JobDetail {
+  const [first] = report.runs;
+  const counts = first?.members;
   return {
     explanation,
     row: jobRow(report, frameworkId),
     details: jobDetails(report),
     definition: formatJobDefinition(report.spec).split('\n').slice(0, -1),
     rows: report.runs.map((run) => runRow(run, frameworkId)),
+    members: first === undefined ? [] : members.map((member) => memberRow(first, member, frameworkId)),
+    progress:
+      first && counts
+        ? { text: memberCountsText(first), done: counts.total - counts.waiting - counts.active, total: counts.total }
+        : null,
   };
 }

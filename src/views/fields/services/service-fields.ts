@@ -9,7 +9,15 @@ import { type Column, column, type Field, field, problemsFirstSortField, severit
 import type { Severity } from '../rows.js';
 import { appRollout, appRow, jobRow } from './app-rows.js';
 import { shortInstanceId } from './headlines.js';
-import type { AppRow, AppVersion, InstanceRow, JobRow, RolloutControlAction, RunRow } from './service-rows.js';
+import type {
+  AppRow,
+  AppVersion,
+  InstanceRow,
+  JobRow,
+  QueueRow,
+  RolloutControlAction,
+  RunRow,
+} from './service-rows.js';
 
 /** An app row with the extra data that confirmation prompts need, because actions can also start from the list. */
 export interface ListedApp extends AppRow {
@@ -175,7 +183,7 @@ export const INSTANCE_FIELDS: readonly Field<InstanceRow>[] = [
 
 export const RUN_FIELDS: readonly Field<ListedRun>[] = [
   // Strip the job name, with which every run ID starts.
-  column('run', 'text', ({ key }) => key.slice(key.lastIndexOf('.') + 1), {
+  column('run', 'text', ({ key, member }) => (member ? `- ${member}` : key.slice(key.lastIndexOf('.') + 1)), {
     aliases: ['id'],
     priority: 1,
     width: 12,
@@ -183,7 +191,11 @@ export const RUN_FIELDS: readonly Field<ListedRun>[] = [
     isFlexible: true,
   }),
   stateColumn(({ state }) => state),
-  column('ago', 'age', ({ at }) => at, { aliases: ['age', 'since'], priority: 2, width: 5 }),
+  column('ago', 'age', ({ at, member }) => (member ? undefined : at), {
+    aliases: ['age', 'since'],
+    priority: 2,
+    width: 5,
+  }),
   column('took', 'number', secondsOf, {
     priority: 3,
     width: 5,
@@ -195,6 +207,25 @@ export const RUN_FIELDS: readonly Field<ListedRun>[] = [
   hostColumn(),
   noteColumn(({ note }) => note),
   field('index', 'number', ({ index }) => index, { isHidden: true }),
+  severityField,
+];
+
+export const QUEUE_FIELDS: readonly Field<QueueRow>[] = [
+  field('problem', 'problem', ({ index, severity }) => (severity === 'bad' ? -1 : index)),
+  column('pos', 'number', ({ position }) => position ?? undefined, { priority: 2, width: 3 }),
+  column('run', 'text', ({ name }) => name, {
+    aliases: ['id', 'job', 'name'],
+    priority: 1,
+    width: 12,
+    maxWidth: 48,
+    isFlexible: true,
+  }),
+  column('role', 'text', ({ role }) => role, { priority: 4, width: 4, maxWidth: 20 }),
+  column('by', 'text', ({ account }) => account, { priority: 7, width: 4, maxWidth: 20 }),
+  column('priority', 'number', ({ priority }) => priority, { priority: 6, width: 8 }),
+  column('needs', 'text', ({ needs }) => needs, { priority: 8, width: 12, maxWidth: 40, isWide: true }),
+  column('waited', 'age', ({ since }) => since, { aliases: ['age', 'since'], priority: 3, width: 6 }),
+  noteColumn(({ note }) => note, { heading: 'REASON' }),
   severityField,
 ];
 

@@ -178,7 +178,7 @@ export interface JobRow {
   readonly last: RunRow | null;
   /** Time of the next scheduled run. Null if none is scheduled. */
   readonly nextAt: number | null;
-  /** The job's schedules, such as `0 3 * * * Europe/Berlin`. Empty if it has none. */
+  /** The job's schedules or parents, such as `0 3 * * * Europe/Berlin`. Empty if it has none. */
   readonly schedule: string;
   /** Whether all of the job's schedules are disabled. */
   readonly isSuspended: boolean;
@@ -186,9 +186,11 @@ export interface JobRow {
 
 export interface RunRow {
   readonly key: string;
+  /** Set if the row is a member of an array or gang, such as `index 17`. A member has no times of its own. */
+  readonly member?: string;
   readonly severity: Severity;
   readonly state: string;
-  /** The exit status, or the reason why the run never started. */
+  /** The progress, the exit status, or the reason why the run has not started. */
   readonly note: string;
   /** The run's finish time, falling back to its start time and then to its due time. */
   readonly at: number;
@@ -206,6 +208,30 @@ export interface JobDetail<Row = JobRow> extends WorkloadDetail {
   readonly row: Row;
   /** The job's runs: active ones first, then finished ones, newest first. */
   readonly rows: readonly RunRow[];
+  /** The first run's ranks, or its first failed and active indexes. */
+  readonly members: readonly RunRow[];
+  /** The progress of the first run. Null unless it is an array or gang. */
+  readonly progress: { readonly text: string; readonly done: number; readonly total: number } | null;
+}
+
+export interface QueueRow {
+  /** The run ID. */
+  readonly key: string;
+  readonly severity: Severity;
+  /** The run as JOB/RUN. */
+  readonly name: string;
+  readonly job: string;
+  /** 0-based index in the scheduler's order: by role, then by position. */
+  readonly index: number;
+  readonly role: string;
+  /** Position within the role. Null if the run waits for something other than resources. */
+  readonly position: number | null;
+  readonly account: string;
+  readonly priority: number;
+  readonly needs: string;
+  readonly since: number;
+  /** The reason for the wait. */
+  readonly note: string;
 }
 
 // ---- changes

@@ -2,7 +2,7 @@
 import { Box, type TextProps } from 'ink';
 import type { PropsWithChildren } from 'react';
 import { formatAge, formatCount, formatCountWithNoun, formatTimeOfDay } from '../../../base/text/format.js';
-import { JOBS_PAGE, SCREENS, screenIndex } from '../effects.js';
+import { SCREENS, SERVICES_PAGES, screenIndex } from '../effects.js';
 import { type Top, useTop } from '../hooks/use-top.js';
 import type { HeaderBarColor } from '../ui.js';
 import { Label } from './label.js';
@@ -86,7 +86,7 @@ function ScreenTabs() {
       {SCREENS.map(({ name, title }, index) =>
         index === screenIndex(state.tab) ? (
           <Label key={name} tone="accent">
-            [{index + 1}]{state.tab === JOBS_PAGE.name ? JOBS_PAGE.title : title}
+            [{index + 1}]{SERVICES_PAGES.find((page) => page.name === state.tab)?.title ?? title}
           </Label>
         ) : (
           <Label key={name}>{columns >= TITLES_MIN_COLUMNS ? `${index + 1} ${title}` : index + 1}</Label>

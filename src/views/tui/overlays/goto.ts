@@ -9,7 +9,7 @@ import { ownerOrFrameworkName } from '../../fields/entities/task-owner.js';
 import type { RowByTable, TableName } from '../../fields/rows.js';
 import type { ClusterModel } from '../../model/cluster-model.js';
 import { replaceControlChars } from '../../text/width.js';
-import { type Destination, JOBS_PAGE, SCREENS } from '../effects.js';
+import { type Destination, SCREENS, SERVICES_PAGES } from '../effects.js';
 import { CLI_NOUNS } from '../screens/commands.js';
 
 export interface GotoChoice {
@@ -68,7 +68,7 @@ function tableOf(word: string): TableName | undefined {
 
 function screensLike(word: string): readonly GotoChoice[] {
   const wanted = word.toLowerCase();
-  return [...SCREENS, JOBS_PAGE]
+  return [...SCREENS, ...SERVICES_PAGES.slice(1)]
     .filter(({ name }) => name.startsWith(wanted))
     .map(({ name, title }) => ({
       text: name,

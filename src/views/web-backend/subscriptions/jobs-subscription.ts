@@ -1,7 +1,7 @@
 /** Subscriptions for the job list and for one job with its runs. */
 
 import { ServiceDetailLoader } from '../../control/service-loader.js';
-import { jobRow } from '../../fields/services/app-rows.js';
+import { jobRow, queueRow } from '../../fields/services/app-rows.js';
 import { compareJobs } from '../../fields/services/job.js';
 import { jobDetail } from '../../fields/services/service-details.js';
 import type { JobPayload, JobSubscriptionRequest, JobsPayload } from '../../web/apps-protocol.js';
@@ -10,8 +10,17 @@ import { createServicesSubscription, FrameworkIdCache, NO_WORKLOAD } from './ser
 import type { BrowserClientContext, BrowserSubscription } from './subscription.js';
 import { reuseEqualItems } from './subscription-diff.js';
 
-const NO_JOBS: JobsPayload = { services: 'here', error: '', total: 0, rows: [] };
-const NO_JOB: JobPayload = { services: 'here', error: '', row: null, ...NO_WORKLOAD, rows: [] };
+const MAX_QUEUE_ROWS = 100;
+const NO_JOBS: JobsPayload = { services: 'here', error: '', total: 0, rows: [], queue: { total: 0, rows: [] } };
+const NO_JOB: JobPayload = {
+  services: 'here',
+  error: '',
+  row: null,
+  ...NO_WORKLOAD,
+  rows: [],
+  members: [],
+  progress: null,
+};
 
 export function subscribeToJobs(context: BrowserClientContext): BrowserSubscription {
   const framework = new FrameworkIdCache();
@@ -21,7 +30,9 @@ export function subscribeToJobs(context: BrowserClientContext): BrowserSubscript
     const frameworkId = await framework.of(services, signal);
     const shown = jobs.toSorted(compareJobs).slice(0, MAX_TABLE_ROWS);
     const rows = shown.map((job) => jobRow(job, frameworkId));
-    return { ...NO_JOBS, total: jobs.length, rows: reuseEqualItems(before?.rows ?? [], rows) };
+    const waiting = await services.queue({ first: MAX_QUEUE_ROWS }, signal);
+    const queue = waiting === undefined ? NO_JOBS.queue : { total: waiting.total, rows: waiting.rows.map(queueRow) };
+    return { ...NO_JOBS, queue, total: jobs.length, rows: reuseEqualItems(before?.rows ?? [], rows) };
   });
 }
 
@@ -34,7 +45,8 @@ export function subscribeToJob(
   return createServicesSubscription<JobPayload>(context, NO_JOB, async ({ before, services, signal }) => {
     const report = await services.job(id, signal);
     if (report === undefined) return NO_JOB;
-    const detail = jobDetail(report, await framework.of(services, signal), await loader.job(report, signal));
+    const members = await loader.members.load(services, report.runs[0], signal);
+    const detail = jobDetail(report, await framework.of(services, signal), await loader.job(report, signal), members);
     return { ...NO_JOB, ...detail, rows: reuseEqualItems(before?.rows ?? [], detail.rows.slice(0, MAX_TABLE_ROWS)) };
   });
 }

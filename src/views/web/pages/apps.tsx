@@ -12,7 +12,7 @@ import { useQueryParam } from '../shell/router.js';
 import { Grid } from '../table/grid.js';
 import { EditorLink } from './apps/app-links.js';
 import { ServicesErrorBanner, ServicesPlaceholder } from './apps/no-services.js';
-import { APP_COLUMNS, JOB_COLUMNS } from './apps/service-columns.js';
+import { APP_COLUMNS, JOB_COLUMNS, QUEUE_COLUMNS } from './apps/service-columns.js';
 
 const FEW = 100;
 const MANY = 500;
@@ -57,6 +57,7 @@ export default function Apps() {
         )}
       </Panel>
       <Jobs payload={jobs} />
+      {jobs !== undefined && jobs.queue.total > 0 && <Queue {...jobs.queue} />}
     </Page>
   );
 }
@@ -82,6 +83,19 @@ function Jobs({ payload }: { readonly payload: JobsPayload | undefined }) {
       {rows.length === 0 && error === '' && (
         <p className="hint">
           No jobs yet. Try: <code className="copy">{EXAMPLE_JOB_COMMAND}</code>
+        </p>
+      )}
+    </Panel>
+  );
+}
+
+function Queue({ rows, total }: JobsPayload['queue']) {
+  return (
+    <Panel title="Queue" about={`${formatCountWithNoun(total, 'waiting run')}, by role and position`}>
+      <Grid caption="Queue" columns={QUEUE_COLUMNS} rows={rows} keyOf={({ key }) => key} />
+      {total > rows.length && (
+        <p className="hint">
+          The first {rows.length} are shown. For all, run <code className="copy">mesoctl job queue</code>
         </p>
       )}
     </Panel>

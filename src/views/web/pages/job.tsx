@@ -5,6 +5,7 @@ import { shellCommand } from '../../../base/text/shell-word.js';
 import { jobStatusTitle, onDemandJobText } from '../../fields/services/headlines.js';
 import type { JobRow, RunRow } from '../../fields/services/service-rows.js';
 import type { JobPayload } from '../apps-protocol.js';
+import { CapacityBar } from '../components/capacity-bar.js';
 import { DetailFieldList, DetailPanel } from '../components/details.js';
 import { EmptyState } from '../components/empty-state.js';
 import { entityPath } from '../components/entity-link.js';
@@ -48,7 +49,7 @@ interface KnownJobProps {
 }
 
 function KnownJob({ payload, row, cluster, command }: KnownJobProps) {
-  const { definition, details, error, explanation, rows } = payload;
+  const { definition, details, error, explanation, members, progress, rows } = payload;
   const { key, last, nextAt, severity } = row;
   return (
     <Page
@@ -73,6 +74,25 @@ function KnownJob({ payload, row, cluster, command }: KnownJobProps) {
       </ExplanationBox>
       <div className="cols">
         <div className="w8">
+          {progress !== null && (
+            <Panel title="Tasks of the last run" about={progress.text}>
+              <CapacityBar size="thin" total={progress.total} allocated={progress.done} label={progress.text} />
+              {members.length > 0 && (
+                <Grid
+                  caption="Tasks of the last run"
+                  columns={MEMBER_COLUMNS}
+                  rows={members}
+                  keyOf={({ key }) => key}
+                />
+              )}
+              {members.length < progress.total && (
+                <p className="hint">
+                  <code>mesoctl job show JOB/RUN</code> lists all tasks. <code>mesoctl job logs</code> also finds those
+                  that the master no longer lists.
+                </p>
+              )}
+            </Panel>
+          )}
           <Panel title="Runs">
             {rows.length === 0 && <p className="hint">No runs yet.</p>}
             {rows.length > 0 && (
@@ -94,6 +114,33 @@ function KnownJob({ payload, row, cluster, command }: KnownJobProps) {
 
 const LIVE = ['starting', 'running'];
 
+const STATE_COLUMNS: readonly GridColumn<RunRow>[] = [
+  {
+    heading: 'State',
+    cardSlot: 'status',
+    cell: ({ severity, state }) => <StatusLabel severity={severity}>{formatStateLabel(state)}</StatusLabel>,
+  },
+  { heading: 'Note', isHeadingHidden: true, cardSlot: 'detail', style: 'flex', cell: ({ note }) => note },
+];
+const AGENT_COLUMN: GridColumn<RunRow> = {
+  heading: 'Agent',
+  cardSlot: 'hidden',
+  style: 'name',
+  cell: ({ host }) => host,
+};
+
+const MEMBER_COLUMNS: readonly GridColumn<RunRow>[] = [
+  { heading: 'Task', cardSlot: 'title', cell: ({ member }) => member },
+  ...STATE_COLUMNS,
+  {
+    heading: 'Output',
+    isHeadingHidden: true,
+    cardSlot: 'left',
+    cell: ({ state, task }) => <TaskLogAndShellLinks task={task} isLive={LIVE.includes(state)} />,
+  },
+  AGENT_COLUMN,
+];
+
 const columnsOf = (id: string, cluster: string): readonly GridColumn<RunRow>[] => [
   {
     heading: 'Run',
@@ -104,12 +151,7 @@ const columnsOf = (id: string, cluster: string): readonly GridColumn<RunRow>[] =
       </>
     ),
   },
-  {
-    heading: 'State',
-    cardSlot: 'status',
-    cell: ({ severity, state }) => <StatusLabel severity={severity}>{formatStateLabel(state)}</StatusLabel>,
-  },
-  { heading: 'Note', isHeadingHidden: true, cardSlot: 'detail', style: 'flex', cell: ({ note }) => note },
+  ...STATE_COLUMNS,
   {
     heading: 'Duration',
     cardSlot: 'right',
@@ -128,5 +170,5 @@ const columnsOf = (id: string, cluster: string): readonly GridColumn<RunRow>[] =
       </>
     ),
   },
-  { heading: 'Agent', cardSlot: 'hidden', style: 'name', cell: ({ host }) => host },
+  AGENT_COLUMN,
 ];

@@ -22,7 +22,9 @@ export function JobScreen({ id }: { readonly id: string }) {
       pages: PAGES,
       read(update) {
         const found = update.kind === 'job' ? update.found : undefined;
-        if (found) runs.apply({ rows: found.rows.map((row, index) => ({ ...row, index })), removed: 'others' });
+        // The members follow the run that they belong to.
+        const rows = found?.rows.toSpliced(1, 0, ...found.members);
+        if (rows) runs.apply({ rows: rows.map((row, index) => ({ ...row, index })), removed: 'others' });
         return found;
       },
       actions: ({ row }) => jobActions(row, run, top),

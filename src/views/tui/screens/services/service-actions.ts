@@ -82,10 +82,7 @@ export function confirmAppChange(
 
 /** Returns the actions available for a job. `run` is the selected run, or the latest one. */
 export function jobActions(job: JobRow, run: RunRow | undefined, context: ScreenContext): readonly MenuAction[] {
-  const withConfirmation = (key: string, change: JobChange): MenuAction => {
-    const { description, name } = jobChangePrompt(job.key, change);
-    return { key, name, description, effect: confirmJobChange(job, change, context) };
-  };
+  const withConfirmation = (key: string, change: JobChange) => jobAction(key, job.key, change, context);
   const ofSchedule = job.isSuspended
     ? withConfirmation('u', { action: 'resume' })
     : withConfirmation('p', { action: 'suspend' });
@@ -99,7 +96,16 @@ export function jobActions(job: JobRow, run: RunRow | undefined, context: Screen
   ];
 }
 
-export function confirmJobChange({ key }: JobRow, change: JobChange, context: ScreenContext): ScreenEffect {
+export function jobAction(key: string, job: string, change: JobChange, context: ScreenContext): MenuAction {
+  const { description, name } = jobChangePrompt(job, change);
+  return { key, name, description, effect: confirmJobChange({ key: job }, change, context) };
+}
+
+export function confirmJobChange(
+  { key }: Pick<JobRow, 'key'>,
+  change: JobChange,
+  context: ScreenContext,
+): ScreenEffect {
   return confirmEffect(jobChangePrompt(key, change), context, {
     command: { kind: 'change-job', job: key, change },
     typed: change.action === 'delete' ? key : undefined,

@@ -1,24 +1,36 @@
 /** The app-specific and job-specific behaviour that the shared list and detail screens use. */
+
 import { formatAgeSince } from '../../../../base/text/format.js';
 import { shellCommand } from '../../../../base/text/shell-word.js';
 import type { RowsUpdate, ServicesUpdate } from '../../../control/services-updates.js';
 import type { Field } from '../../../fields/field.js';
 import { EXAMPLE_APP_COMMAND, EXAMPLE_JOB_COMMAND, readyAppsText } from '../../../fields/services/headlines.js';
-import { APP_FIELDS, JOB_FIELDS, type ListedApp, type ListedJob } from '../../../fields/services/service-fields.js';
+import {
+  APP_FIELDS,
+  JOB_FIELDS,
+  type ListedApp,
+  type ListedJob,
+  QUEUE_FIELDS,
+} from '../../../fields/services/service-fields.js';
+import type { QueueRow } from '../../../fields/services/service-rows.js';
 import type { AnyRow } from '../../../model/row-slot.js';
 import type { KeyHint, MenuAction, ScreenContext, ScreenEffect } from '../../effects.js';
-import { appActions, jobActions } from './service-actions.js';
+import { appActions, jobAction, jobActions } from './service-actions.js';
 
 export interface ServiceScreenSpec<R extends AnyRow> {
-  readonly list: 'apps' | 'jobs';
+  readonly list: 'apps' | 'jobs' | 'queue';
   /** The singular CLI noun. */
   readonly noun: 'app' | 'job';
   readonly title: string;
   readonly fields: readonly Field<R>[];
   /** Message for an empty list, with a suggested first command. */
   readonly empty: string;
-  /** Help entry for the `l` (log) key. */
-  readonly log: KeyHint;
+  /** Help entry for the `l` (log) key, if rows have logs. */
+  readonly log?: KeyHint;
+  /** The menu action that `x` selects. The default deletes the app or job. */
+  readonly removal?: KeyHint;
+  /** Returns the ID of the row's app or job, if that is not its key. */
+  readonly ownerOf?: (row: R) => string;
   /** Extracts this kind's rows from an update. Returns undefined if the update is of another kind. */
   readonly rowsIn: (update: ServicesUpdate) => RowsUpdate<R> | undefined;
   /** Returns the state under which a row is counted in the summary, or undefined to leave it out. */
@@ -68,6 +80,21 @@ export const JOB_SCREEN_SPEC: ServiceScreenSpec<ListedJob> = {
       'Log',
       last === null ? `${key} has not run yet.` : 'The last run has no task.',
     ),
+};
+
+export const QUEUE_SCREEN_SPEC: ServiceScreenSpec<QueueRow> = {
+  list: 'queue',
+  noun: 'job',
+  title: 'Queue',
+  fields: QUEUE_FIELDS,
+  empty: 'No run is waiting.',
+  removal: { key: 's', label: 'stop the run' },
+  ownerOf: ({ job }) => job,
+  rowsIn: (update) => (update.kind === 'queue' ? update : undefined),
+  stateOf: () => undefined,
+  noteOf: ({ name, note }) => `${name} ${note}`,
+  actions: ({ job, key }, context) => [jobAction('s', job, { action: 'stop', run: key }, context)],
+  openLog: () => ({ kind: 'toast', text: 'Open the job to view its logs.' }),
 };
 
 /** Returns the effect that opens the task with row key `key`. If `key` is empty, shows the message `otherwise`. */

@@ -1,4 +1,4 @@
-/** The app list and the job list, the two pages of screen 8. The selected row's full note appears below the table. */
+/** The apps, the jobs and the queue, which are the pages of screen 8. The selected row's full note appears below the table. */
 import { formatCount } from '../../../../base/text/format.js';
 import { severityRank } from '../../../fields/health/health.js';
 import type { Severity } from '../../../fields/rows.js';
@@ -8,7 +8,7 @@ import { PageTabs } from '../../components/header.js';
 import { Label } from '../../components/label.js';
 import { SplitRow, Stack, TALL_MIN_ROWS } from '../../components/layout.js';
 import { Screen } from '../../components/screen.js';
-import { type KeyHint, type KeyResult, openEffect, toast } from '../../effects.js';
+import { type KeyHint, type KeyResult, openEffect, SERVICES_PAGES, toast } from '../../effects.js';
 import { bind, type Keymap } from '../../hooks/use-keys.js';
 import { useRetainedState, useTop } from '../../hooks/use-top.js';
 import { FILTER_HINT, ListStatus, ListView, REVERSE_SORT_HINT, SORT_HINT, useList } from '../../tables/list-view.js';
@@ -30,7 +30,14 @@ interface ServicesScreenProps<R extends AnyRow> {
 
 export function ServicesScreen<R extends AnyRow>({ spec, initialFilter }: ServicesScreenProps<R>) {
   const top = useTop();
-  const { fields, list: table, noun, title } = spec;
+  const {
+    fields,
+    list: table,
+    noun,
+    ownerOf = ({ key }) => key,
+    removal = { key: 'd', label: `delete the ${noun}` },
+    title,
+  } = spec;
   const rows = useServiceRows(table, { fields, initialFilter, order: { ...PROBLEMS_FIRST, thenBy: 'by name' } });
   const list = useList(rows);
   // The totals are computed once per update instead of once per frame.
@@ -42,7 +49,9 @@ export function ServicesScreen<R extends AnyRow>({ spec, initialFilter }: Servic
     setTotals(summarize([...rows.rows], spec));
   });
   const selected = list.selected?.row;
-  const other = table === 'apps' ? 'jobs' : 'apps';
+  const page = SERVICES_PAGES.findIndex(({ name }) => name === table);
+  const pageAt = (offset: number) => SERVICES_PAGES.at(page + offset)?.name ?? 'apps';
+  const other = pageAt(1);
   const isTall = top.rows >= TALL_MIN_ROWS;
 
   const onRow = (act: (row: R) => KeyResult) => () => {
@@ -59,17 +68,24 @@ export function ServicesScreen<R extends AnyRow>({ spec, initialFilter }: Servic
   const keys: Keymap = {
     ...list.keys,
     ...services.keys,
-    ...bind(['8', '[', ']'], () => ({ kind: 'go', screen: other })),
-    enter: onRow(({ key }) => openEffect({ table, key })),
-    w: onRow(({ key }) => openEffect({ table, key }, 'Why')),
+    ...bind(['8', ']'], () => ({ kind: 'go', screen: other })),
+    '[': () => ({ kind: 'go', screen: pageAt(-1) }),
+    enter: onRow((row) => openEffect({ table: `${noun}s`, key: ownerOf(row) })),
+    w: onRow((row) => openEffect({ table: `${noun}s`, key: ownerOf(row) }, 'Why')),
     l: onRow((row) => spec.openLog(row, top)),
-    i: onRow(({ key }) => ({ kind: 'ids', ids: { [noun]: key } })),
+    i: onRow((row) => ({ kind: 'ids', ids: { [noun]: ownerOf(row) } })),
     a: onAction(),
-    x: onAction('d'),
+    x: onAction(removal.key),
   };
   const otherHint = { key: '8', label: other };
   const actionHints = services.disabledReason === undefined ? [{ key: 'a', label: 'actions' }] : [];
-  const rowHints = [OPEN, ...actionHints, otherHint, { key: 'w', label: 'why' }, { key: 'l', label: 'log' }];
+  const rowHints = [
+    OPEN,
+    ...actionHints,
+    otherHint,
+    { key: 'w', label: 'why' },
+    ...(spec.log ? [{ key: 'l', label: 'log' }] : []),
+  ];
 
   return (
     <Screen
@@ -82,15 +98,15 @@ export function ServicesScreen<R extends AnyRow>({ spec, initialFilter }: Servic
         REVERSE_SORT_HINT,
         OPEN,
         { key: 'a', label: `open the ${noun}'s action menu` },
-        { key: 'x', label: `delete the ${noun} (with confirmation)` },
-        spec.log,
+        { key: 'x', label: `${removal.label} (with confirmation)` },
+        ...(spec.log ? [spec.log] : []),
       ]}
       status={services.hasData && <ListStatus list={list} />}
-      command={formatShowCommand(table, selected?.key ?? '')}
+      command={table === 'queue' ? 'mesoctl job queue' : formatShowCommand(table, selected?.key ?? '')}
     >
       {isTall && (
         <SplitRow right={top.columns >= LEAD_MIN_COLUMNS && totals.lead}>
-          <PageTabs pages={['Apps', 'Jobs']} current={title} />
+          <PageTabs pages={SERVICES_PAGES.map((one) => one.title)} current={title} />
         </SplitRow>
       )}
       {services.banner}

@@ -11,8 +11,8 @@ export function AppLink({ id }: { readonly id: string }) {
   return <Link to={detailPath('apps', id.slice(1))}>{id}</Link>;
 }
 
-export function JobLink({ id }: { readonly id: string }) {
-  return <Link to={detailPath('jobs', id)}>{id}</Link>;
+export function JobLink({ id, text = id }: { readonly id: string; readonly text?: string }) {
+  return <Link to={detailPath('jobs', id)}>{text}</Link>;
 }
 
 /** Links to the task with row key `task`. Renders plain text if the key is empty. */

@@ -1,7 +1,7 @@
 /** The columns of app and job tables, shared by the list page and the overview. */
 import { formatCount, formatScalar } from '../../../../base/text/format.js';
 import { appHealthLabel } from '../../../fields/services/headlines.js';
-import type { AppRow, JobRow } from '../../../fields/services/service-rows.js';
+import type { AppRow, JobRow, QueueRow } from '../../../fields/services/service-rows.js';
 import { CountOfTotal, FormattedSize } from '../../components/amount.js';
 import { CapacityBar } from '../../components/capacity-bar.js';
 import { capitalize, formatStateLabel, StatusLabel } from '../../components/state.js';
@@ -97,4 +97,20 @@ export const JOB_COLUMNS: readonly GridColumn<JobRow>[] = [
     style: 'low-priority',
     cell: ({ schedule }) => schedule !== '' && <code>{schedule}</code>,
   },
+];
+
+export const QUEUE_COLUMNS: readonly GridColumn<QueueRow>[] = [
+  { heading: 'Run', cardSlot: 'title', cell: ({ job, name }) => <JobLink id={job} text={name} /> },
+  { heading: 'Role', cardSlot: 'hidden', cell: ({ role }) => role },
+  {
+    heading: 'Position',
+    cardSlot: 'status',
+    cell: ({ position, severity }) =>
+      severity === 'bad' ? <StatusLabel severity="bad">Cannot start</StatusLabel> : position,
+  },
+  { heading: 'By', cardSlot: 'hidden', cell: ({ account }) => account },
+  { heading: 'Priority', cardSlot: 'left', style: 'num', label: 'priority', cell: ({ priority }) => priority },
+  { heading: 'Needs', cardSlot: 'hidden', cell: ({ needs }) => needs },
+  { heading: 'Waited', cardSlot: 'right', style: 'num', label: 'waited', cell: ({ since }) => <Age at={since} /> },
+  { heading: 'Reason', cardSlot: 'detail', style: 'name', cell: ({ note }) => note },
 ];

@@ -1,0 +1,242 @@
+/** Follows a run for `job run`: shows why it waits, relays its output or its counts, and derives the exit status. */
+
+import { getErrorMessage, MesoError } from '../../base/error.js';
+import { pause } from '../../base/system/pause.js';
+import { formatElapsedMs } from '../../base/text/format.js';
+import { sh } from '../../base/text/shell-word.js';
+import { clampTimerDelay } from '../../base/timer-delay.js';
+import { describeUnavailableSecret } from '../../services/core/secrets/secret-messages.js';
+import type { UnavailableSecret } from '../../services/core/secrets/secret-status.js';
+import type { RunReport } from '../../services/http/reports.js';
+import type { Run, RunMember } from '../../services/jobs/protocol.js';
+import { describeWaitReason } from '../../services/jobs/queue-messages.js';
+import { isRunBlocked, isRunFinished } from '../../services/jobs/run.js';
+import { memberCountsText, memberNoun, RUN_OUTCOME_PHRASES, runProgressText } from '../../views/fields/services/job.js';
+import { simplifyFailureMessage } from '../../views/fields/services/plain-cause.js';
+import { remedyForRun } from '../../views/fields/services/run-remedy.js';
+import { replaceControlChars, truncateEnd } from '../../views/text/width.js';
+import { incompleteTaskOutputError } from '../errors/lost-output.js';
+import type { InterruptSignalListener } from '../input/interrupts.js';
+import { PrefixedLineWriter } from '../launch/labelled-lines.js';
+import { Progress } from '../output/progress.js';
+import type { ServicesSession } from '../services/services-session.js';
+import type { ServicesWatch } from '../services/services-watch.js';
+import { createTaskOutputWriter } from '../task/output.js';
+import { streamTaskLogs, type TaskLogSink } from '../task/task-logs.js';
+
+export interface RunOutputOptions {
+  /** Receives all of the run's output, if stdout is reserved for the command's own data. */
+  readonly stream?: 'stderr';
+  /** Makes the exit status 0 even if the run fails or is stopped, so that any other status means an interrupt. */
+  readonly ignoresOutcome?: boolean;
+}
+
+interface RunSnapshot {
+  readonly run: RunReport;
+  readonly ranks: readonly RunMember[];
+  readonly awaitedSecret: UnavailableSecret | undefined;
+}
+
+/** Maximum number of gang members whose output is relayed. Each needs connections to the master and to its agent. */
+export const MAX_RELAYED_RANKS = 16;
+/** Minimum interval between two fetches of an array, which causes events for every index. */
+const ARRAY_REFRESH_MS = 250;
+/** Interval at which a waiting run is fetched, because its reason changes without an event. */
+const REASON_REFRESH_MS = 5_000;
+/** Terminal columns for the elapsed time that `Progress` appends. */
+const ELAPSED_WIDTH = 10;
+
+export class RunWatch {
+  readonly #run: Run;
+  readonly #session: ServicesSession;
+  readonly #watch: ServicesWatch;
+  readonly #interrupts: InterruptSignalListener;
+  /** Log readers by task ID. Each attempt has its own task. */
+  readonly #logs = new Map<string, Promise<void>>();
+  readonly #target: TaskLogSink;
+  #placementTimer: NodeJS.Timeout | undefined;
+  #progress: Progress | undefined;
+  #preemptions = 0;
+  #hasStarted = false;
+  #isLate = false;
+  #hasLostOutput = false;
+
+  constructor(
+    run: Run,
+    session: ServicesSession,
+    watch: ServicesWatch,
+    interrupts: InterruptSignalListener,
+    { stream }: RunOutputOptions,
+  ) {
+    this.#run = run;
+    this.#session = session;
+    this.#watch = watch;
+    this.#interrupts = interrupts;
+    const onLoss = () => {
+      this.#hasLostOutput = true;
+    };
+    const writer = createTaskOutputWriter(interrupts);
+    this.#target = {
+      ...writer,
+      write: (name, data) => writer.write(stream ?? name, data),
+      interrupt: interrupts.stage(0),
+      callerReportsExit: true,
+      attachment: { onLoss },
+    };
+  }
+
+  /** Follows the run until it finishes or the command is interrupted. Returns the exit status. */
+  async follow({ ignoresOutcome }: RunOutputOptions): Promise<number> {
+    const { id, jobId, spec } = this.#run;
+    if ((spec.run.nodes ?? 0) > MAX_RELAYED_RANKS)
+      this.#target.printMessage(
+        `showing the first ${MAX_RELAYED_RANKS} ranks. For others: ${sh`mesoctl job logs ${jobId} --rank N`}`,
+      );
+    const refresh = setInterval(() => this.#progress && this.#watch.invalidate(id), REASON_REFRESH_MS);
+    try {
+      const ended = await this.#watch
+        .until(
+          id,
+          (signal) => this.#fetch(signal),
+          (snapshot) => this.#onSnapshot(snapshot),
+        )
+        .finally(() => this.#endProgress());
+      await Promise.all(this.#logs.values());
+      // A signal or a failed write can cut the output short after the run has finished.
+      const { first } = this.#interrupts;
+      if (first !== undefined) return 128 + first.signal;
+      return ignoresOutcome ? 0 : this.#statusOf(ended);
+    } catch (error) {
+      const { first } = this.#interrupts;
+      if (first === undefined) throw error;
+      await Promise.all(this.#logs.values());
+      this.#target.printMessage(`${jobId} continues in the background. See: ${sh`mesoctl job show ${jobId}`}`);
+      return 128 + first.signal;
+    } finally {
+      clearInterval(refresh);
+      clearTimeout(this.#placementTimer);
+    }
+  }
+
+  async #fetch(signal: AbortSignal): Promise<RunSnapshot> {
+    const { id, jobId, spec } = this.#run;
+    const { services } = this.#session;
+    if (spec.run.array !== undefined) await pause(ARRAY_REFRESH_MS, signal);
+    const job = await services.jobWithRun(this.#run, signal);
+    const run = job?.runs.find((one) => one.id === id);
+    if (run === undefined) throw new MesoError('REFUSED', `${jobId} was deleted during the run`);
+    const ranks =
+      spec.run.nodes === undefined ? [] : await services.runMembers(run, { first: MAX_RELAYED_RANKS }, signal);
+    return { run, ranks, awaitedSecret: job?.awaitedSecret };
+  }
+
+  /** Returns the run once it has finished. */
+  #onSnapshot({ awaitedSecret, ranks, run }: RunSnapshot): Run | undefined {
+    const { isSeen, members, place, state, taskId } = run;
+    this.#showProgress(run);
+    if (members === undefined && (isSeen === true || (isRunFinished(run) && place !== undefined)))
+      this.#readLogs(taskId);
+    for (const rank of ranks)
+      if (rank.agentId !== undefined && rank.state !== 'waiting' && rank.state !== 'starting')
+        this.#readLogs(rank.taskId, rank.index);
+    this.#hasStarted ||= this.#logs.size > 0 || members?.waiting !== members?.total;
+    if (!isRunBlocked(run))
+      this.#placementTimer ??= setTimeout(() => this.#onTimeout(), clampTimerDelay(this.#session.cluster.timeoutMs));
+    if (this.#isLate && !this.#hasStarted && state === 'waiting') throw this.#notPlacedError(run, awaitedSecret);
+    return isRunFinished(run) ? run : undefined;
+  }
+
+  /** Shows the counts of an array, and the reason for a wait. Other runs need the terminal for their output. */
+  #showProgress(run: RunReport): void {
+    const { console, nowMs } = this.#session;
+    const { jobId, message, preemptions = 0, spec, state } = run;
+    const isArray = spec.run.array !== undefined;
+    if (preemptions > this.#preemptions && !isArray) {
+      this.#endProgress();
+      this.#preemptions = preemptions;
+      this.#target.printMessage(
+        `${jobId} was preempted and starts again${message && state === 'waiting' ? `: ${message}` : ''}`,
+      );
+    }
+    const text = isArray || state === 'waiting' ? runProgressText(run) : '';
+    if (text === '') {
+      this.#endProgress();
+      return;
+    }
+    const width = console.canAnimate ? (process.stderr.columns || 80) - ELAPSED_WIDTH : Number.POSITIVE_INFINITY;
+    const line = truncateEnd(replaceControlChars(`${jobId}: ${text}`), width);
+    this.#progress ??= new Progress(console, line, nowMs);
+    this.#progress.update(line);
+  }
+
+  #endProgress(): void {
+    this.#progress?.end();
+    this.#progress = undefined;
+  }
+
+  #readLogs(taskId: string, rank?: number): void {
+    if (this.#logs.has(taskId)) return;
+    const width = String(Math.min(this.#run.spec.run.nodes ?? 1, MAX_RELAYED_RANKS) - 1).length;
+    const lines = rank === undefined ? undefined : new PrefixedLineWriter(String(rank), width, this.#target.write);
+    const target = lines === undefined ? this.#target : { ...this.#target, write: lines.write.bind(lines) };
+    const options = {
+      reference: taskId,
+      framework: undefined,
+      names: ['stdout', 'stderr'] as const,
+      follow: true,
+      tail: undefined,
+    };
+    const logs = streamTaskLogs(options, this.#session.cluster, target)
+      .finally(() => lines?.flush())
+      .catch((error) => {
+        this.#hasLostOutput = true;
+        this.#target.printMessage(`cannot read the output of ${taskId}: ${getErrorMessage(error)}`);
+      });
+    this.#logs.set(taskId, logs);
+  }
+
+  #statusOf(run: Run): number {
+    const { exitStatus, failedIndex, jobId, message, spec, state } = run;
+    if (spec.run.array !== undefined) this.#session.console.printMessage(`${jobId}: ${memberCountsText(run)}.`);
+    if (failedIndex !== undefined && state !== 'succeeded') {
+      const member = `${memberNoun(run)} ${failedIndex}`;
+      this.#target.printMessage(`${member} failed. See: ${sh`mesoctl job logs ${jobId}`} --${member}`);
+    }
+    if (state === 'succeeded' && this.#hasLostOutput) throw incompleteTaskOutputError();
+    if (state === 'succeeded') return 0;
+    const remedy = run.cause === 'launch' ? undefined : remedyForRun(run);
+    if (exitStatus !== undefined && exitStatus !== 0) {
+      // The exit status identifies only the signal, not its sender.
+      if (state === 'timed-out') this.#target.printMessage(`${jobId} was killed because it reached its time limit`);
+      if (remedy !== undefined) this.#target.printMessage(remedy);
+      return exitStatus;
+    }
+    const why = message === undefined ? '.' : `: ${simplifyFailureMessage(message)}`;
+    throw new MesoError(
+      'TASK_FAILED',
+      `${jobId} ${RUN_OUTCOME_PHRASES[state] ?? state}${why}${remedy === undefined ? '' : ` ${remedy}`}`,
+      {
+        suggestions: [sh`mesoctl job show ${jobId}`],
+      },
+    );
+  }
+
+  /**
+   * Handles the timeout, which limits only the wait for the first agent, not the wait for other runs. A run that has been placed is followed until
+   * it finishes.
+   */
+  #onTimeout(): void {
+    this.#isLate = true;
+    this.#watch.invalidate(this.#run.id);
+  }
+
+  #notPlacedError({ id, jobId, queued }: RunReport, secret: UnavailableSecret | undefined): MesoError {
+    const span = formatElapsedMs(this.#session.cluster.timeoutMs);
+    const reason = queued === undefined ? '' : `: it ${describeWaitReason(queued)}`;
+    const cause = secret === undefined ? reason : `: ${describeUnavailableSecret(secret)}`;
+    return new MesoError('NO_FIT', `${jobId} was not placed within ${span}${cause}. Its run stays queued.`, {
+      details: { job: jobId, run: id },
+      suggestions: [sh`mesoctl why job ${jobId}`, sh`mesoctl job show ${jobId}`],
+    });
+  }
+}

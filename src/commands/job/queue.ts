@@ -1,0 +1,33 @@
+import { listFlags, showFlags } from '../../cli/args/client-flags.js';
+import { BaseCommand } from '../../cli/base-command.js';
+import { QUEUE_COLUMNS } from '../../cli/job/job-rows.js';
+import { Flags } from '../../cli/oclif.js';
+import { servicesFlags } from '../../cli/services/services-flags.js';
+
+/** Lists the waiting runs. */
+export default class JobQueue extends BaseCommand {
+  static override summary = 'List the waiting runs in order, with the reason for each.';
+  static override description = [
+    'Each role has its own order: by priority, then by the recent usage of the account, then by age. A run has no',
+    'position while it waits for something other than resources, such as another run.',
+  ].join('\n');
+  static override examples = ['mesoctl job queue', 'mesoctl job queue --role ml'];
+  static override helpExtras = {
+    next: 'mesoctl why job JOB · mesoctl job priority JOB PRIORITY',
+    exits: '0 even if the list is empty · 5 no services · 6 the scheduler is too old · 7 no response within --timeout',
+    columns: QUEUE_COLUMNS.map(({ key }) => key),
+  };
+  static override baseFlags = servicesFlags;
+  static override flags = {
+    ...showFlags,
+    role: Flags.string({ summary: 'list only the runs of this role', helpValue: 'ROLE' }),
+    columns: listFlags.columns,
+    'no-header': listFlags['no-header'],
+  };
+
+  async run(): Promise<void> {
+    const { flags } = await this.parse(JobQueue);
+    const { listQueue } = await import('../../cli/job/job-queue.js');
+    await listQueue(flags.role, flags);
+  }
+}
