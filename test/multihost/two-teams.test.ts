@@ -5,11 +5,15 @@
  * @duration 90s
  */
 
+import { execFileSync } from 'node:child_process';
 import { Resolver } from 'node:dns/promises';
 import { once } from 'node:events';
+import { copyFileSync } from 'node:fs';
 import { createServer } from 'node:http';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { CLIENTS } from '../failover/network.js';
+import { projectRoot } from '../harness/process.mjs';
 import { createSteps } from '../harness/steps.js';
 import { AGENTS, IMAGE, INTRANET, MASTERS, MultihostCluster, PORTS, type User } from './cluster.js';
 import { declareDatabaseSteps } from './database-steps.js';
@@ -220,6 +224,21 @@ describe('a health check on the bridge network', () => {
     expect(await tasksOf('bob', '/private')).toMatchObject([{ healthCheckResults: [{ alive: true }] }]);
     await cluster.output('bob', 'app', 'delete', '/private', '--yes');
   });
+});
+
+test('an MPI program runs as a gang, with one process in the member on each agent', async () => {
+  const [launcher, program] = [cluster.path('gang-mpiexec'), cluster.path('allreduce')];
+  copyFileSync(join(projectRoot, 'examples/mpi/gang-mpiexec'), launcher);
+  execFileSync('mpicc.mpich', ['-o', program, join(projectRoot, 'examples/mpi/allreduce.c')]);
+  // The hosts share a kernel, so MPICH would otherwise use shared memory instead of the network.
+  const flags = ['--nodes', '3', '--mem', '256', '--env', 'UCX_TLS=tcp,self', '--kill-after', '2mins'];
+  const output = await cluster.output('ann', 'job', 'run', 'sum', ...flags, '--', launcher, program);
+  expect(output.trim().split('\n').sort()).toEqual(
+    [0, 1, 2].map((rank) => `0 | process ${rank} of 3 in member ${rank}: sum 6`),
+  );
+  const { members } = JSON.parse(await cluster.output('ann', 'job', 'show', 'sum', '--json'));
+  expect(new Set(members.map(({ host }: Task) => host)).size).toBe(AGENTS.length);
+  await cluster.output('ann', 'job', 'delete', 'sum');
 });
 
 describe('agent drain', () => declareDrainSteps(() => cluster));
