@@ -50,7 +50,7 @@ export const QUEUE_COLUMNS: readonly Column<QueueRow>[] = [
   queueColumn('priority', 5, ({ priority }) => String(priority), { align: 'right' }),
   queueColumn('needs', 6, ({ needs }) => needs),
   queueColumn('waited', 3, ({ since }, { now }) => formatAgeSince(since, now), { align: 'right' }),
-  queueColumn('reason', 1, ({ note }) => sanitizeCell(note), { isFlexible: true, isProse: true, width: 30 }),
+  queueColumn('reason', 1, ({ note }) => sanitizeCell(note), { isFlexible: true, width: 45 }),
 ];
 
 function queueColumn(
