@@ -46,6 +46,9 @@ export class SimulatedJob {
   readyMs: number;
   waiting: number;
   running = 0;
+  /** The number of `waiting` tasks that were preempted. */
+  preempted = 0;
+  readonly #rerunLengthsMs: number[] = [];
   #stagesLeft: number;
   /** Tasks by the agent that stores their input. Started tasks are removed lazily. */
   readonly #tasksAt = new Map<number, number[]>();
@@ -94,9 +97,23 @@ export class SimulatedJob {
     return placement;
   }
 
-  /** Records a finished task. Returns whether that starts the next stage. */
-  endTask(nowMs: number): boolean {
-    this.running--;
+  /** Makes a running task or gang wait again. It keeps its duration. */
+  requeue(tasks: number, lengthMs: number): void {
+    this.running -= tasks;
+    this.waiting += tasks;
+    this.preempted += tasks;
+    this.#rerunLengthsMs.push(lengthMs);
+  }
+
+  /** Returns the duration of a preempted task or gang that starts again, or undefined if none waits. */
+  takeRerun(tasks: number): number | undefined {
+    if (this.preempted > 0) this.preempted -= tasks;
+    return this.#rerunLengthsMs.pop();
+  }
+
+  /** Records finished tasks. Returns whether that starts the next stage. */
+  endTasks(tasks: number, nowMs: number): boolean {
+    this.running -= tasks;
     if (this.waiting > 0 || this.running > 0 || this.#stagesLeft === 0) return false;
     this.#stagesLeft--;
     this.waiting = this.options.tasks;

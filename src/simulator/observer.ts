@@ -15,12 +15,12 @@ import type {
   WorkloadOutcome,
 } from './result.js';
 import { QuantileCollector } from './samples.js';
-import type { Scenario } from './scenario.js';
-import type { SimulatedFramework } from './simulated-framework.js';
+import type { FrameworkSpec, Scenario } from './scenario.js';
 import { ClusterResourceTotals, UsageMeter } from './usage-meter.js';
+import type { Workload } from './workload.js';
 
 interface Watched {
-  readonly framework: SimulatedFramework;
+  readonly framework: Workload;
   readonly used: UsageMeter;
   running: number;
   readonly shares: number[];
@@ -37,7 +37,7 @@ export class SimulationRecorder {
   readonly #ideal: IdealShareCalculator;
   readonly #used: UsageMeter;
   readonly #offered: UsageMeter;
-  readonly #watched = new Map<SimulatedFramework, Watched>();
+  readonly #watched = new Map<FrameworkSpec, Watched>();
   /** Usage by role, excluding subroles. */
   readonly #roles = new Map<string, RoleWatched>();
   readonly #timesMs: number[] = [];
@@ -55,9 +55,9 @@ export class SimulationRecorder {
     this.#maxUsed = new Float64Array(names.length);
   }
 
-  watch(framework: SimulatedFramework): void {
+  watch(framework: Workload): void {
     const width = this.#scalars.names.length;
-    this.#watched.set(framework, { framework, used: new UsageMeter(width), running: 0, shares: [], ideal: [] });
+    this.#watched.set(framework.spec, { framework, used: new UsageMeter(width), running: 0, shares: [], ideal: [] });
     const { role } = framework.spec;
     if (!this.#roles.has(role)) this.#roles.set(role, { used: new UsageMeter(width), shares: [] });
   }
@@ -70,15 +70,15 @@ export class SimulationRecorder {
     this.#offered.change(nowMs, this.#scalars.columnsOf(resources), -1);
   }
 
-  onLaunched(framework: SimulatedFramework, resources: Resources, nowMs: number): void {
+  onLaunched(spec: FrameworkSpec, resources: Resources, nowMs: number): void {
     const columns = this.#scalars.columnsOf(resources);
     this.#offered.change(nowMs, columns, -1);
-    this.#changeUse(framework, columns, nowMs, 1);
+    this.#changeUse(spec, columns, nowMs, 1);
     for (let i = 0; i < columns.length; i++) this.#maxUsed[i] = Math.max(this.#maxUsed[i] ?? 0, this.#used.now[i] ?? 0);
   }
 
-  onEnded(framework: SimulatedFramework, resources: Resources, nowMs: number): void {
-    this.#changeUse(framework, this.#scalars.columnsOf(resources), nowMs, -1);
+  onEnded(spec: FrameworkSpec, resources: Resources, nowMs: number): void {
+    this.#changeUse(spec, this.#scalars.columnsOf(resources), nowMs, -1);
   }
 
   takeSample(nowMs: number): void {
@@ -114,6 +114,7 @@ export class SimulationRecorder {
       fairness: this.#fairness(meanTaskMs),
       waits: quantilesOf(all.map(({ framework }) => framework.waits)),
       launched,
+      preempted: sumOf(counts, (count) => count.preempted),
       ended: sumOf(counts, (count) => count.ended),
       offers: sumOf(counts, (count) => count.offers),
       locality: localityOf(all),
@@ -122,16 +123,16 @@ export class SimulationRecorder {
     };
   }
 
-  #changeUse(framework: SimulatedFramework, columns: Float64Array, nowMs: number, sign: 1 | -1): void {
+  #changeUse(spec: FrameworkSpec, columns: Float64Array, nowMs: number, sign: 1 | -1): void {
     this.#used.change(nowMs, columns, sign);
-    const watched = assertPresent(this.#watched.get(framework), 'the framework must be registered with the recorder');
+    const watched = assertPresent(this.#watched.get(spec), 'the framework must be registered with the recorder');
     watched.used.change(nowMs, columns, sign);
     watched.running += sign;
-    this.#roles.get(framework.spec.role)?.used.change(nowMs, columns, sign);
+    this.#roles.get(spec.role)?.used.change(nowMs, columns, sign);
   }
 
   /** Returns the framework's demand, treating all its tasks as having the mean size. */
-  #demandOf(framework: SimulatedFramework): Demand {
+  #demandOf(framework: Workload): Demand {
     const { names, totals } = this.#scalars;
     const wanted = [...framework.wantedTasks()];
     const [first] = wanted;
@@ -177,6 +178,7 @@ export class SimulationRecorder {
     const counts = of.map(({ framework }) => framework.counts);
     const idealShares = this.#timesMs.map((_, i) => sumOf(of, ({ ideal }) => ideal[i] ?? 0));
     const errors = shares.map((share, i) => Math.abs(share - (idealShares[i] ?? 0)));
+    const longestWaits = of.flatMap(({ framework }) => framework.longestWaitMs(endMs) ?? []);
     const waiting = sumOf(of, ({ framework }) => framework.waiting);
     return {
       launched: sumOf(counts, (count) => count.launched),
@@ -193,6 +195,9 @@ export class SimulationRecorder {
       meanError: meanOf(errors),
       maxError: maxOf(errors),
       waits: quantilesOf(of.map(({ framework }) => framework.waits)),
+      longestWaitMs: longestWaits.length === 0 ? undefined : maxOf(longestWaits),
+      preempted: sumOf(counts, (count) => count.preempted),
+      lostCpuMs: sumOf(counts, (count) => count.lostCpuMs),
       jobTimes: quantilesOf(of.map(({ framework }) => framework.jobTimes)),
       locality: localityOf(of),
     };

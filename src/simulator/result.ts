@@ -2,6 +2,7 @@
  * The results of a simulation. Shares and fractions range from 0 to 1, times are virtual milliseconds, and each series
  * has one point per sample.
  */
+import type { ClaimLevel } from './scenario.js';
 
 export interface SimulationResult {
   readonly name: string;
@@ -18,12 +19,19 @@ export interface SimulationResult {
   readonly waits: DurationStats | undefined;
   readonly launched: number;
   readonly ended: number;
+  readonly preempted: number;
   readonly offers: number;
   /** Fraction of the tasks with a locality preference that ran where their input is. Undefined if there were none. */
   readonly locality: number | undefined;
   readonly allocationRuns: number;
   /** Mean duration of the launched tasks. */
   readonly meanTaskMs: number;
+}
+
+/** One run of a comparison of the same workload at each level of claims. */
+export interface ClaimLevelResult {
+  readonly level: ClaimLevel;
+  readonly result: SimulationResult;
 }
 
 export interface ResourceUse {
@@ -66,6 +74,11 @@ export interface WorkloadOutcome {
   readonly maxError: number;
   /** Task waiting times. Undefined if no task was launched, or only backlog tasks. */
   readonly waits: DurationStats | undefined;
+  /** The longest wait for a first launch, including tasks that never started. Undefined for backlogs. */
+  readonly longestWaitMs: number | undefined;
+  readonly preempted: number;
+  /** The CPU time that preempted tasks had been allocated. */
+  readonly lostCpuMs: number;
   readonly jobTimes: DurationStats | undefined;
   readonly locality: number | undefined;
 }

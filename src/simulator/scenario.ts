@@ -33,10 +33,18 @@ export interface RolePolicy {
   readonly weight: number;
   readonly guarantees: ReadonlyMap<string, number>;
   readonly limits: ReadonlyMap<string, number>;
+  /** Whether all tasks of the role and its descendants may be preempted. */
+  readonly isPreemptible?: boolean;
 }
+
+/** How much of the claim mechanism is in effect. Each level includes those before it. */
+export const CLAIM_LEVELS = ['none', 'holding', 'backfill', 'preemption'] as const;
+export type ClaimLevel = (typeof CLAIM_LEVELS)[number];
 
 export interface AllocationPolicies extends Omit<AllocatorOptions, 'seed' | 'domain'> {
   readonly allocationIntervalMs: number;
+  /** Default: `preemption`. */
+  readonly claims?: ClaimLevel;
   /**
    * Age at which a held offer is rescinded if a framework without offers is waiting for it. Undefined disables this.
    */
@@ -56,6 +64,16 @@ export interface FrameworkSpec {
   readonly endMs: number;
   readonly taskResources: Resources;
   readonly taskLengthMs: Distribution;
+  /** The time after which a task is killed. */
+  readonly timeoutMs?: number | undefined;
+  /** The time that a preempted task takes to exit. */
+  readonly graceMs?: number;
+  readonly priority?: number | undefined;
+  readonly isPreemptible?: boolean;
+  /** Whether claims assume that the tasks never finish. */
+  readonly isLongRunning?: boolean;
+  /** Whether the built-in scheduler runs the jobs, in one queue for the role. `scheduler` is then unused. */
+  readonly isBuiltin?: boolean;
   readonly jobs: JobShape;
   readonly arrivals: JobArrivalPattern;
   readonly scheduler: SchedulerSpec;
@@ -69,6 +87,8 @@ export interface JobShape {
   readonly stages: number;
   /** Maximum concurrent tasks per job, possibly Infinity. */
   readonly parallelism: number;
+  /** Whether the tasks of a stage start together, each on its own agent. */
+  readonly isGang?: boolean;
 }
 
 export type JobArrivalPattern =

@@ -14,8 +14,12 @@ import { createAllocator } from '../offers/allocator/hierarchical-allocator.js';
 import type { Resources } from '../offers/resources/resources.js';
 import { SimulationRecorder } from './observer.js';
 import type { SimulationResult } from './result.js';
-import type { AgentGroup, Scenario } from './scenario.js';
-import { type OpenOffer, type SimulatedCluster, SimulatedFramework } from './simulated-framework.js';
+import type { AgentGroup, FrameworkSpec, Scenario } from './scenario.js';
+import { SimulatedClaims } from './simulated-claims.js';
+import type { OpenOffer, RunningWork, SimulatedCluster, SimulatedScheduler } from './simulated-cluster.js';
+import { SimulatedFramework } from './simulated-framework.js';
+import { SimulatedQueue } from './simulated-queue.js';
+import type { Workload } from './workload.js';
 
 const AGENT_CAPABILITIES = new Set(['MULTI_ROLE', 'HIERARCHICAL_ROLE', 'RESERVATION_REFINEMENT'] as const);
 
@@ -25,7 +29,11 @@ export class Simulation implements SimulatedCluster {
   readonly #allocator: Allocator;
   readonly #schedule: AllocationSchedule;
   readonly #agentIndex = new Map<string, number>();
-  readonly #frameworks = new Map<string, SimulatedFramework>();
+  readonly #frameworks = new Map<string, SimulatedScheduler>();
+  /** The built-in scheduler's queues by role. */
+  readonly #queues = new Map<string, SimulatedQueue>();
+  /** Undefined if no workload uses the built-in scheduler. */
+  #claims: SimulatedClaims | undefined;
   readonly #observer: SimulationRecorder;
 
   constructor(private readonly scenario: Scenario) {
@@ -66,13 +74,16 @@ export class Simulation implements SimulatedCluster {
     return assertPresent(this.#agentIndex.get(agentId), 'the agent of an offer must exist');
   }
 
-  accept(framework: SimulatedFramework, agentId: string, resources: Resources): void {
-    this.#allocator.transitionOfferedToAllocated(agentId, resources);
-    this.#observer.onLaunched(framework, resources, this.nowMs);
+  accept(work: RunningWork): void {
+    for (const [agentId, resources] of work.uses) {
+      this.#allocator.transitionOfferedToAllocated(agentId, resources);
+      this.#observer.onLaunched(work.spec, resources, this.nowMs);
+    }
+    this.#claims?.onLaunched(work);
   }
 
-  decline(framework: SimulatedFramework, agentId: string, resources: Resources): void {
-    const { filterMs } = framework.spec.scheduler;
+  decline(framework: SimulatedScheduler, agentId: string, resources: Resources): void {
+    const { filterMs } = framework;
     const untilMs = filterMs === 0 ? undefined : this.nowMs + Math.max(filterMs, this.#intervalMs);
     const refuse = untilMs === undefined ? undefined : { untilMs };
     this.#allocator.recoverResources({ frameworkId: framework.id, agentId, resources, allocated: false, refuse });
@@ -81,9 +92,9 @@ export class Simulation implements SimulatedCluster {
     if (untilMs !== undefined) this.#schedule.requestAtInterval(this.nowMs, untilMs);
   }
 
-  offersEnded(framework: SimulatedFramework, count: number): void {
+  offersEnded(framework: SimulatedScheduler, count: number, offer?: OfferDecision): void {
     for (let i = 0; i < count; i++)
-      if (this.#allocator.offerEnded(framework.id)) this.#schedule.requestAtInterval(this.nowMs);
+      if (this.#allocator.offerEnded(framework.id, offer)) this.#schedule.requestAtInterval(this.nowMs);
   }
 
   watchHeld(framework: SimulatedFramework, offer: OpenOffer, fromMs = offer.sinceMs): void {
@@ -92,17 +103,20 @@ export class Simulation implements SimulatedCluster {
       this.after(fromMs + afterMs - this.nowMs, () => this.#maybeRescind(framework, offer, afterMs));
   }
 
-  release(framework: SimulatedFramework, agentId: string, resources: Resources): void {
-    this.#allocator.recoverResources({ frameworkId: framework.id, agentId, resources, allocated: true });
-    this.#observer.onEnded(framework, resources, this.nowMs);
-    this.#schedule.requestNow(this.nowMs, agentId);
+  release(work: RunningWork): void {
+    for (const [agentId, resources] of work.uses) {
+      this.#allocator.recoverResources({ frameworkId: work.frameworkId, agentId, resources, allocated: true });
+      this.#observer.onEnded(work.spec, resources, this.nowMs);
+      this.#schedule.requestNow(this.nowMs, agentId);
+    }
+    this.#claims?.onEnded(work);
   }
 
-  suppress(framework: SimulatedFramework): void {
+  suppress(framework: SimulatedScheduler): void {
     this.#allocator.suppressRoles(framework.id, []);
   }
 
-  revive(framework: SimulatedFramework): void {
+  revive(framework: SimulatedScheduler): void {
     this.#allocator.reviveRoles(framework.id, []);
     this.#schedule.requestNow(this.nowMs, 'all');
   }
@@ -120,12 +134,25 @@ export class Simulation implements SimulatedCluster {
       return;
     }
     const untilMs = this.nowMs + afterMs;
-    framework.onRescind(offer);
-    this.offersEnded(framework, offer.offers);
-    this.#allocator.recoverResources({ ...held, allocated: false, refuse: { untilMs } });
-    this.#observer.onDeclined(resources, this.nowMs);
+    this.#rescind(framework, offer, { untilMs });
     this.#schedule.requestAtInterval(this.nowMs);
     this.#schedule.requestAtInterval(this.nowMs, untilMs);
+  }
+
+  /** Rescinds an agent's offers for a claim. A queue answers at once, so only other frameworks have any. */
+  #rescindForClaim(agentId: string): void {
+    for (const framework of this.#frameworks.values())
+      if (framework instanceof SimulatedFramework)
+        for (const offer of framework.offersOn(agentId)) this.#rescind(framework, offer);
+    this.#schedule.requestNow(this.nowMs, agentId);
+  }
+
+  #rescind(framework: SimulatedFramework, offer: OpenOffer, refuse?: { readonly untilMs: number }): void {
+    const { agentId, rest: resources } = offer;
+    framework.onRescind(offer);
+    this.offersEnded(framework, offer.offers);
+    this.#allocator.recoverResources({ frameworkId: framework.id, agentId, resources, allocated: false, refuse });
+    this.#observer.onDeclined(resources, this.nowMs);
   }
 
   // Cluster simulation.
@@ -139,23 +166,44 @@ export class Simulation implements SimulatedCluster {
     this.#setPolicies();
     for (const group of agents) this.#addAgents(group);
     for (const spec of frameworks) {
-      const framework = new SimulatedFramework(spec, mixedSeed(seed, spec.name), this);
-      this.#frameworks.set(framework.id, framework);
-      this.#observer.watch(framework);
-      this.after(spec.startMs, () => this.#subscribe(framework));
+      const ownSeed = mixedSeed(seed, spec.name);
+      const workload =
+        spec.isBuiltin === true
+          ? this.#queueOf(spec.role).addWorkload(spec, ownSeed)
+          : this.#addFramework(spec, ownSeed);
+      this.#observer.watch(workload);
+      this.after(spec.startMs, () => workload.start());
     }
     for (let atMs = sampleMs; atMs <= durationMs; atMs += sampleMs)
       this.after(atMs, () => this.#observer.takeSample(this.nowMs));
   }
 
+  #addFramework(spec: FrameworkSpec, seed: number): Workload {
+    const framework = new SimulatedFramework(spec, seed, this);
+    this.after(spec.startMs, () => this.#subscribe(framework, spec));
+    return framework.workload;
+  }
+
+  #queueOf(role: string): SimulatedQueue {
+    const known = this.#queues.get(role);
+    if (known !== undefined) return known;
+    this.#claims ??= new SimulatedClaims(this.scenario, this.#allocator, this.#schedule, this.#agentIndex.keys());
+    const queue = new SimulatedQueue(role, this, this.#claims);
+    this.#queues.set(role, queue);
+    this.#subscribe(queue, { role, capabilities: ['GPU_RESOURCES'] });
+    queue.start();
+    return queue;
+  }
+
   #allocateWhatIsDue(): void {
     for (let run = this.#schedule.currentRun(); run !== undefined; run = this.#schedule.currentRun()) {
-      const { offers } = this.#allocator.allocate(run.agentIds, this.nowMs);
+      const { offers, rescinds = [] } = this.#allocator.allocate(run.agentIds, this.nowMs);
       this.#schedule.endRun();
       // A partial offer leaves resources for the next run.
       if (offers.length > 0 && this.scenario.policies.maxOfferFraction !== undefined)
         this.#schedule.requestAtInterval(this.nowMs);
       this.#deliver(offers);
+      for (const { agentId } of rescinds) this.#rescindForClaim(agentId);
     }
   }
 
@@ -194,17 +242,19 @@ export class Simulation implements SimulatedCluster {
     }
   }
 
-  #subscribe(framework: SimulatedFramework): void {
-    const { name, role, capabilities } = framework.spec;
+  #subscribe(
+    framework: SimulatedScheduler,
+    { role, capabilities }: Pick<FrameworkSpec, 'role' | 'capabilities'>,
+  ): void {
+    this.#frameworks.set(framework.id, framework);
     const info = {
       user: 'nobody',
-      name,
+      name: framework.id,
       roles: [role],
       capabilities: [{ type: 'MULTI_ROLE' as const }, ...capabilities.map((type) => ({ type }))],
     };
     this.#allocator.addFramework({ id: framework.id, info, suppressedRoles: new Set(), active: true }, new Map());
     this.#schedule.requestNow(this.nowMs, 'all');
-    framework.start();
   }
 }
 

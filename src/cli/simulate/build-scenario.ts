@@ -4,6 +4,7 @@
  */
 import { isRejection } from '../../base/rejection.js';
 import { Resources } from '../../offers/resources/resources.js';
+import { priorityOf } from '../../services/spec/priority.js';
 import type { Distribution } from '../../simulator/distribution.js';
 import type { Partition } from '../../simulator/partitions.js';
 import type {
@@ -28,6 +29,7 @@ export interface BuiltScenario {
   readonly description: string | undefined;
   /** Static partitions to compare against. Empty if there is no comparison. */
   readonly partitions: readonly Partition[];
+  readonly comparesClaims: boolean;
 }
 
 /** Number of samples in a series if `sample_interval` is not set. */
@@ -52,6 +54,8 @@ export function buildScenario(
   reportDuplicateNames(frameworks, 'frameworks', reportIssue);
   const partitions = partitionsOf(document, frameworks, reportIssue);
   const policies = policiesOf(document, reportIssue);
+  if (document.compare_claims && !frameworks.some(({ isBuiltin }) => isBuiltin))
+    reportIssue(['compare_claims'], 'no framework makes claims; set scheduler.builtin for at least one');
   if (issues.length > 0) throw scenarioError(issues, source);
   const scenario = {
     name: document.name ?? 'scenario',
@@ -63,7 +67,7 @@ export function buildScenario(
     frameworks,
     policies,
   };
-  return { scenario, description: document.description, partitions };
+  return { scenario, description: document.description, partitions, comparesClaims: document.compare_claims };
 }
 
 type ReportIssue = (path: FieldPath, message: string) => void;
@@ -93,7 +97,19 @@ function checked(framework: FrameworkDocument, i: number, reportIssue: ReportIss
   if (isBacklog && (jobs.tasks !== undefined || jobs.stages > 1))
     reportIssue([...path, 'jobs'], 'backlog arrivals do not support finite jobs; use back_to_back');
   if (end !== undefined && end <= start) reportIssue([...path, 'end'], 'must be later than start');
+  checkBuiltin(framework, isBacklog, (field, message) => reportIssue([...path, ...field], message));
   return framework;
+}
+
+function checkBuiltin({ jobs, scheduler }: FrameworkDocument, isBacklog: boolean, reportIssue: ReportIssue): void {
+  const { builtin, hold, latency, locality, suppress } = scheduler;
+  if (builtin && (hold > 0 || latency > 0 || locality !== undefined || !suppress))
+    reportIssue(['scheduler'], 'builtin cannot be combined with hold, latency, locality or suppress; remove them');
+  if (!jobs.gang) return;
+  if (!builtin) reportIssue(['jobs', 'gang'], 'only the built-in scheduler runs gangs; set scheduler.builtin');
+  if (isBacklog) reportIssue(['arrivals'], 'gangs require finite jobs; use back_to_back or poisson arrivals');
+  if (jobs.parallelism !== undefined)
+    reportIssue(['jobs', 'parallelism'], 'all tasks of a gang run at once; remove it');
 }
 
 function frameworkSpecs(
@@ -111,7 +127,14 @@ function frameworkSpecs(
     endMs: framework.end ?? Number.POSITIVE_INFINITY,
     taskResources: tasks.resources,
     taskLengthMs: distributionOf(tasks.length, traces),
+    timeoutMs: tasks.timeout,
+    graceMs: tasks.grace,
+    priority: scheduler.builtin ? priorityOf(tasks) : tasks.priority,
+    isPreemptible: tasks.preemptible,
+    isLongRunning: tasks.long_running,
+    isBuiltin: scheduler.builtin,
     jobs: {
+      isGang: jobs.gang,
       tasks: distributionOf(jobs.tasks ?? { constant: 1 }, traces),
       stages: jobs.stages,
       parallelism: jobs.parallelism ?? Number.POSITIVE_INFINITY,
@@ -165,9 +188,14 @@ function recordedJob({ at = 0, tasks = 1, length, resources }: TraceRow): Record
 
 function rolePolicies(document: ScenarioDocument): ReadonlyMap<string, RolePolicy> {
   return new Map(
-    Object.entries(document.roles).map(([role, { weight, guarantees, limits }]) => [
+    Object.entries(document.roles).map(([role, { weight, guarantees, limits, preemptible }]) => [
       role,
-      { weight, guarantees: new Map(Object.entries(guarantees)), limits: new Map(Object.entries(limits)) },
+      {
+        weight,
+        guarantees: new Map(Object.entries(guarantees)),
+        limits: new Map(Object.entries(limits)),
+        isPreemptible: preemptible,
+      },
     ]),
   );
 }
@@ -187,6 +215,7 @@ function policiesOf({ policies }: ScenarioDocument, reportIssue: ReportIssue): S
     filterGpuResources: policies.filter_gpu_resources,
     allocationIntervalMs: policies.allocation_interval,
     maxOffersPerFramework: policies.max_offers_per_framework,
+    claims: policies.claims,
     maxOfferFraction: policies.max_offer_fraction,
     rescindHeldOffersAfterMs: policies.rescind_held_offers_after,
   };

@@ -10,8 +10,8 @@ import {
   partitionScenarios,
   type SharedVsPartitionedResult,
 } from '../../simulator/partitions.js';
-import type { SimulationResult } from '../../simulator/result.js';
-import type { Scenario } from '../../simulator/scenario.js';
+import type { ClaimLevelResult, SimulationResult } from '../../simulator/result.js';
+import { CLAIM_LEVELS, type Scenario } from '../../simulator/scenario.js';
 import { Simulation } from '../../simulator/simulation.js';
 import type { ClusterSession } from '../cluster/session.js';
 import type { Console } from '../output/console.js';
@@ -54,15 +54,16 @@ export async function runSimulate(options: SimulateOptions, deps: SimulateDeps):
   const built = await readScenario(options, deps);
   const result = await simulateSliced(built.scenario, deps);
   const comparison = await comparePartitions(built, result, deps);
+  const claims = await compareClaims(built, result, deps);
   if (options.csv !== undefined) await writeCsv(options.csv, result);
   const { console, env } = deps;
   if (options.json) {
-    await console.print(`${JSON.stringify(simulationToJson(result, comparison), null, 2)}\n`);
+    await console.print(`${JSON.stringify(simulationToJson(result, comparison, claims), null, 2)}\n`);
     return;
   }
   const width = console.columns ?? PIPE_WIDTH;
   const text = { width, unicode: isUtf8Locale(env), description: built.description };
-  await console.print(formatSimulation(result, comparison, text));
+  await console.print(formatSimulation(result, comparison, claims, text));
   if (options.csv !== undefined) console.printMessage(`Wrote the time series to ${options.csv}.`);
 }
 
@@ -121,6 +122,23 @@ async function comparePartitions(
   const parts: SimulationResult[] = [];
   for (const part of partitionScenarios(scenario, partitions)) parts.push(await simulateSliced(part, deps));
   return compareWithPartitions(shared, parts);
+}
+
+async function compareClaims(
+  { scenario, comparesClaims }: BuiltScenario,
+  own: SimulationResult,
+  deps: SimulateDeps,
+): Promise<readonly ClaimLevelResult[]> {
+  const results: ClaimLevelResult[] = [];
+  for (const level of comparesClaims ? CLAIM_LEVELS : []) {
+    const variant = {
+      ...scenario,
+      name: `${scenario.name} (claims: ${level})`,
+      policies: { ...scenario.policies, claims: level },
+    };
+    results.push({ level, result: level === scenario.policies.claims ? own : await simulateSliced(variant, deps) });
+  }
+  return results;
 }
 
 async function writeCsv(path: string, result: SimulationResult): Promise<void> {

@@ -9,6 +9,8 @@ import { findNearest } from '../../base/text/nearest.js';
 import { parseAmount, validateResourceSpelling } from '../../offers/resources/amount-text.js';
 import { parseAttributes } from '../../offers/resources/attributes.js';
 import { Resources } from '../../offers/resources/resources.js';
+import { CLAIM_LEVELS } from '../../simulator/scenario.js';
+import { PRIORITY } from '../../wire/claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { validateRole } from '../../wire/validation/roles.js';
 
@@ -165,14 +167,24 @@ const framework = fields({
   capabilities: z.array(z.enum(['GPU_RESOURCES', 'SHARED_RESOURCES', 'REVOCABLE_RESOURCES'])).default([]),
   start: durationSchema.default(0),
   end: positiveDuration.optional(),
-  tasks: fields({ resources: taskResourcesSchema, length: distribution(durationSchema) }),
+  tasks: fields({
+    resources: taskResourcesSchema,
+    length: distribution(durationSchema),
+    timeout: positiveDuration.optional(),
+    priority: wholeNumber(PRIORITY.max).optional(),
+    preemptible: z.boolean().default(false),
+    grace: durationSchema.default(0),
+    long_running: z.boolean().default(false),
+  }),
   jobs: fields({
     tasks: distribution(z.number().min(0).max(MAX_TASKS)).optional(),
     stages: wholeNumber(10_000).default(1),
+    gang: z.boolean().default(false),
     parallelism: wholeNumber(MAX_TASKS).optional(),
   }).prefault({}),
   arrivals: arrivals.optional(),
   scheduler: fields({
+    builtin: z.boolean().default(false),
     decline_filter: durationSchema.default(5_000),
     latency: durationSchema.default(0),
     hold: durationSchema.default(0),
@@ -189,6 +201,7 @@ const rolePolicy = fields({
   weight: z.number().positive('must be greater than 0').finite().default(1),
   guarantees: amounts.prefault({}),
   limits: amounts.prefault({}),
+  preemptible: z.boolean().default(false),
 });
 
 const sorter = z.enum(['drf', 'random']);
@@ -222,7 +235,9 @@ export const scenarioSchema = fields({
     max_offers_per_framework: wholeNumber(1_000_000).optional(),
     max_offer_fraction: z.number().min(0.001).max(1).optional(),
     rescind_held_offers_after: positiveDuration.optional(),
+    claims: z.enum(CLAIM_LEVELS).default('preemption'),
   }).prefault({}),
+  compare_claims: z.boolean().default(false),
   compare_partitions: z
     .array(fields({ frameworks: z.array(z.string()).min(1), agents: wholeNumber(MAX_AGENTS) }))
     .min(1)

@@ -3,9 +3,13 @@
  * 1, and numbers are rounded to six digits. Pure.
  */
 import type { SharedVsPartitionedResult } from '../../simulator/partitions.js';
-import type { DurationStats, SimulationResult, WorkloadOutcome } from '../../simulator/result.js';
+import type { ClaimLevelResult, DurationStats, SimulationResult, WorkloadOutcome } from '../../simulator/result.js';
 
-export function simulationToJson(result: SimulationResult, comparison: SharedVsPartitionedResult | undefined): object {
+export function simulationToJson(
+  result: SimulationResult,
+  comparison: SharedVsPartitionedResult | undefined,
+  claims: readonly ClaimLevelResult[],
+): object {
   return {
     name: result.name,
     seed: result.seed,
@@ -20,6 +24,7 @@ export function simulationToJson(result: SimulationResult, comparison: SharedVsP
       used: series.map(digits),
     })),
     launched: result.launched,
+    preempted: result.preempted,
     ended: result.ended,
     offers: result.offers,
     allocation_runs: result.allocationRuns,
@@ -46,6 +51,7 @@ export function simulationToJson(result: SimulationResult, comparison: SharedVsP
     })),
     times_seconds: result.timesMs.map(seconds),
     partitions: comparison === undefined ? null : comparisonRecord(comparison),
+    claims: claims.length === 0 ? null : claims.map(claimLevelRecord),
   };
 }
 
@@ -67,6 +73,22 @@ function outcomeRecord(outcome: WorkloadOutcome): object {
     locality: outcome.locality === undefined ? null : digits(outcome.locality),
     share: outcome.shares.map(digits),
     ideal_share: outcome.idealShares.map(digits),
+  };
+}
+
+function claimLevelRecord({ level, result }: ClaimLevelResult): object {
+  return {
+    level,
+    resources: result.resources.map(({ name, mean }) => ({ name, used_mean: digits(mean) })),
+    frameworks: result.frameworks.map(({ name, ended, waiting, waits, longestWaitMs, preempted, lostCpuMs }) => ({
+      name,
+      ended,
+      waiting: waiting ?? null,
+      waiting_seconds: quantiles(waits),
+      longest_wait_seconds: longestWaitMs === undefined ? null : seconds(longestWaitMs),
+      preempted,
+      lost_cpu_seconds: seconds(lostCpuMs),
+    })),
   };
 }
 

@@ -5,7 +5,13 @@
 import { formatCount, formatCountWithNoun, formatElapsedMs, formatShare } from '../../base/text/format.js';
 import { formatAmount } from '../../offers/resources/amount-text.js';
 import type { ComparedGroup, ComparedResource, SharedVsPartitionedResult } from '../../simulator/partitions.js';
-import type { DurationStats, ResourceUse, SimulationResult, WorkloadOutcome } from '../../simulator/result.js';
+import type {
+  ClaimLevelResult,
+  DurationStats,
+  ResourceUse,
+  SimulationResult,
+  WorkloadOutcome,
+} from '../../simulator/result.js';
 import { sparkline } from '../../views/text/bars.js';
 import { displayWidth, padEndTo, replaceControlChars, truncateEnd, truncateMiddle } from '../../views/text/width.js';
 import { formatTable, type RightAlignedHeading } from '../output/table.js';
@@ -28,6 +34,7 @@ const MAX_SPARK = 40;
 export function formatSimulation(
   result: SimulationResult,
   comparison: SharedVsPartitionedResult | undefined,
+  claims: readonly ClaimLevelResult[],
   options: TextOptions,
 ): string {
   const named = result.frameworks.map((framework) => ({ ...framework, kind: 'FRAMEWORK' }));
@@ -43,6 +50,7 @@ export function formatSimulation(
     ...(roles.length === 0 ? [] : [shareTable(roles, options), workTable(roles, options)]),
     summary(result),
     ...(comparison === undefined ? [] : [comparedResources(comparison.resources), comparedGroups(comparison.groups)]),
+    ...(claims.length === 0 ? [] : [claimUtilization(claims), [...claimOutcomes(claims), ...restLine(named)]]),
   ];
   const lines = sections.filter((lines) => lines.length > 0).flatMap((lines) => [...lines, '']);
   return `${lines
@@ -163,6 +171,7 @@ function summary(result: SimulationResult): readonly string[] {
   const settled = `one mean task length (${formatElapsedMs(meanTaskMs)}) after a framework started or stopped`;
   return [
     `Launched ${formatCount(launched)} tasks from ${formatCount(offers)} offers; ${formatCount(ended)} finished.`,
+    ...(result.preempted === 0 ? [] : [`Preempted ${formatCountWithNoun(result.preempted, 'task')}.`]),
     ...(waits === undefined ? [] : [`Waits: ${waitText(waits)}.`]),
     ...(locality === undefined ? [] : [`${formatShare(locality)} of the tasks were data-local.`]),
     `Distance from ideal DRF: ${formatShare(fairness.mean)} on average, at most ${formatShare(fairness.max)}.`,
@@ -194,6 +203,35 @@ function comparedGroups(groups: readonly ComparedGroup[]): readonly string[] {
       spanOrNothing(jobMs.partitioned),
       speedUp === undefined ? '' : `${speedUp.toFixed(2)}x`,
     ]),
+  );
+}
+
+function claimUtilization(claims: readonly ClaimLevelResult[]): readonly string[] {
+  return formatTable(
+    ['CLAIMS', ...(claims[0]?.result.resources ?? []).map(({ name }) => right(`USED ${name}`))],
+    claims.map(({ level, result }) => [level, ...result.resources.map(({ mean }) => formatShare(mean))]),
+  );
+}
+
+/** Lists each framework once for each level of claims. */
+function claimOutcomes(claims: readonly ClaimLevelResult[]): readonly string[] {
+  const rows = claims.flatMap(({ level, result }) =>
+    result.frameworks.slice(0, MAX_ROWS).map((outcome, position) => ({ level, outcome, position })),
+  );
+  return formatTable(
+    ['FRAMEWORK', 'CLAIMS', ...['ENDED', 'WAITING', 'WAIT P50', 'LONGEST', 'VICTIMS', 'LOST CPU'].map(right)],
+    rows
+      .sort((a, b) => a.position - b.position)
+      .map(({ level, outcome }) => [
+        nameText(outcome.name),
+        level,
+        formatCount(outcome.ended),
+        waitingText(outcome),
+        spanOrNothing(outcome.waits?.p50),
+        spanOrNothing(outcome.longestWaitMs),
+        formatCount(outcome.preempted),
+        outcome.preempted === 0 ? '' : formatElapsedMs(outcome.lostCpuMs),
+      ]),
   );
 }
 

@@ -51,6 +51,7 @@ export class Piece {
 
   /** Returns the part of `free` that brings `held` closest to `count` pieces. Reserved resources are taken first. */
   take(free: Resources, count: number, held = Resources.empty): Resources {
+    if (free.isEmpty) return free;
     let taken = Resources.empty;
     for (const wanted of this.#entries) {
       let lacking = count * entryQuantityMilli(wanted) - this.#amount(wanted, held);

@@ -9,6 +9,7 @@ import { parseTrace } from '../../../src/cli/simulate/recorded-trace.js';
 import { runSimulate, type SimulateOptions } from '../../../src/cli/simulate/run-simulate.js';
 import { displayWidth } from '../../../src/views/text/width.js';
 import type * as master from '../../../src/wire/gen/master.js';
+import { projectRoot } from '../../harness/process.mjs';
 import { schemaErrors } from '../../harness/schemas.js';
 import { FakeConsole } from '../commands/support/fake-console.js';
 import { res } from '../offers/fixtures.js';
@@ -76,6 +77,30 @@ describe('simulate', () => {
     // Each of the two frameworks runs the recorded jobs of three tasks and one task.
     expect(record.roles[1]).toMatchObject({ name: 'batch', frameworks: 2, launched: 8, jobs_done: 4 });
     expect(record.frameworks[1].job_seconds.max).toBeGreaterThanOrEqual(40);
+  });
+
+  it('compares the levels of claims', async () => {
+    const options = {
+      file: join(projectRoot, 'examples/simulate/preemption.yaml'),
+      duration: '5m',
+      set: ['frameworks.1.arrivals={at: [1m]}', 'sample_interval=1m'],
+    };
+    const record = await runJson(options);
+    expect(schemaErrors('simulate', record)).toEqual([]);
+    expect(record.claims[0]).toMatchObject({
+      level: 'none',
+      frameworks: [{ preempted: 0 }, { waiting: 4, longest_wait_seconds: 240 }],
+    });
+    expect(record.claims[3].frameworks).toMatchObject([{ preempted: 16 }, { waiting: 0 }]);
+    expect((await run(options, 80)).stdout).toMatch(/^sweep +preemption .* 16 +1h\d+m$/m);
+  });
+
+  it.each([
+    ['frameworks.1.jobs.gang=true', 'only the built-in scheduler runs gangs'],
+    ['frameworks.0.scheduler={builtin: true, hold: 1s}', 'builtin cannot be combined with hold'],
+    ['compare_claims=true', 'no framework makes claims'],
+  ])('rejects %s', async (assignment, message) => {
+    await expect(run({ file, set: [assignment] })).rejects.toThrow(message);
   });
 
   it('fits terminals of 60 to 200 columns, with an ASCII fallback', async () => {

@@ -94,3 +94,29 @@ describe('sharing against static partitions (H4)', () => {
     expect(fairness.max).toBeGreaterThan(0.1);
   });
 });
+
+describe('gangs in a cluster that small jobs alone would fill', () => {
+  async function runAt(level: string) {
+    const arrivals = ['every=27s', 'every=50s', 'limit=10'].map(
+      (field, i) => `frameworks.${i}.arrivals.poisson.${field}`,
+    );
+    const { scenario } = await load('gangs.yaml', ...arrivals, 'sample_interval=1h', `policies.claims=${level}`);
+    const {
+      resources,
+      frameworks: [short, long, gang],
+    } = simulate(scenario);
+    return { used: resources[0]?.mean ?? Number.NaN, short, long, gang };
+  }
+
+  it('starve only without claims, and backfill recovers half of the utilization that holding costs', {
+    timeout: TIMEOUT_MS,
+  }, async () => {
+    const [none, holding, backfill] = [await runAt('none'), await runAt('holding'), await runAt('backfill')];
+    expect(none.gang?.jobsDone).toBeLessThan(3);
+    expect(backfill.gang).toMatchObject({ jobsArrived: 10, jobsDone: 10 });
+    // The overload makes the queue grow, but a job that starved would wait for most of the 12 virtual hours.
+    for (const small of [backfill.short, backfill.long]) expect(small?.longestWaitMs).toBeLessThan(6 * 3_600_000);
+    expect(holding.used).toBeLessThan(none.used);
+    expect(backfill.used - holding.used).toBeGreaterThanOrEqual((none.used - holding.used) / 2);
+  });
+});

@@ -1,0 +1,109 @@
+/** The master's part in claims: it tracks running work, and calls the real allocator and victim selection. */
+import type { AllocationSchedule } from '../offers/allocator/allocation-schedule.js';
+import type { Allocator } from '../offers/allocator/allocator.js';
+import { findAwaited } from '../offers/claims/expected-release.js';
+import type { ClaimKey, ClaimStatus } from '../offers/claims/types.js';
+import { type PreemptingClaim, planPreemption } from '../offers/claims/victims.js';
+import { Resources } from '../offers/resources/resources.js';
+import { isStrictSubroleOf } from '../offers/resources/roles.js';
+import { CLAIM_LEVELS, type ClaimLevel, type FrameworkSpec, type Scenario } from './scenario.js';
+import type { RunningWork } from './simulated-cluster.js';
+
+export class SimulatedClaims {
+  /** Increases with every launch, termination and release of a claim. */
+  version = 0;
+  /** The claims by role. Only the built-in scheduler makes claims, so a role has at most one. */
+  readonly #requests = new Map<string, PreemptingClaim>();
+  readonly #workByAgent = new Map<string, Map<RunningWork, Resources>>();
+  readonly #preemptibleSpecs: ReadonlySet<FrameworkSpec>;
+  readonly #candidates = new Set<RunningWork>();
+  readonly #terminating = new Set<RunningWork>();
+
+  constructor(
+    private readonly scenario: Scenario,
+    private readonly allocator: Allocator,
+    private readonly schedule: AllocationSchedule,
+    agentIds: Iterable<string>,
+  ) {
+    for (const agentId of agentIds) this.#workByAgent.set(agentId, new Map());
+    const marked = [...scenario.roles].filter(([, policy]) => policy.isPreemptible).map(([role]) => role);
+    const isMarked = (role: string) => marked.some((top) => role === top || isStrictSubroleOf(role, top));
+    this.#preemptibleSpecs = new Set(
+      scenario.frameworks.filter((spec) => spec.isPreemptible === true || isMarked(spec.role)),
+    );
+  }
+
+  allows(level: ClaimLevel): boolean {
+    return CLAIM_LEVELS.indexOf(level) <= CLAIM_LEVELS.indexOf(this.scenario.policies.claims ?? 'preemption');
+  }
+
+  onLaunched(work: RunningWork): void {
+    this.version++;
+    for (const [agentId, resources] of work.uses) this.#workByAgent.get(agentId)?.set(work, resources);
+    if (this.#preemptibleSpecs.has(work.spec)) this.#candidates.add(work);
+  }
+
+  onEnded(work: RunningWork): void {
+    this.version++;
+    for (const agentId of work.uses.keys()) this.#workByAgent.get(agentId)?.delete(work);
+    this.#candidates.delete(work);
+    this.#terminating.delete(work);
+  }
+
+  set(claim: Omit<PreemptingClaim, 'longRunningOn'>, nowMs: number): void {
+    const longRunningOn = (agentId: string) => this.#sumOn(agentId, ({ spec }) => spec.isLongRunning === true);
+    const request = { ...claim, longRunningOn };
+    this.#requests.set(claim.role, request);
+    this.allocator.claims.set(request, nowMs);
+    // Any run reviews claims, so this one covers no agent.
+    this.schedule.requestNow(nowMs, '');
+  }
+
+  release(key: ClaimKey, nowMs: number): void {
+    this.version++;
+    this.#requests.delete(key.role);
+    this.allocator.claims.release(key);
+    this.schedule.requestNow(nowMs, 'all');
+  }
+
+  status(key: ClaimKey): ClaimStatus | undefined {
+    return this.allocator.claims.status(key);
+  }
+
+  /** Returns when the claim's agents are free at the latest, or undefined if it waits for a task without a timeout. */
+  expectedAtMs(key: ClaimKey): number | undefined {
+    let latestMs = 0;
+    for (const agent of this.status(key)?.agents ?? []) {
+      const uses = Array.from(this.#workByAgent.get(agent.agentId) ?? [], ([{ endsAtMs }, resources]) => ({
+        endsAtMs,
+        resources,
+      }));
+      const awaited = findAwaited(this.allocator.claims, key, agent, uses);
+      if (awaited === undefined) return undefined;
+      latestMs = Math.max(latestMs, awaited.at(-1)?.endsAtMs ?? 0);
+    }
+    return Number.isFinite(latestMs) ? latestMs : undefined;
+  }
+
+  preemptFor({ role }: ClaimKey): void {
+    const request = this.#requests.get(role);
+    if (request === undefined || this.#preemptibleSpecs.size === 0 || !this.allows('preemption')) return;
+    const vacating = [...this.#terminating].flatMap(({ uses }) => [...uses.keys()]);
+    const victims = planPreemption(this.allocator, request, {
+      agentIds: this.#workByAgent.keys(),
+      terminating: new Map(vacating.map((id) => [id, this.#sumOn(id, (work) => work.isPreempted)])),
+      claims: this.#requests.values(),
+      findCandidates: () => [...this.#candidates],
+    });
+    for (const victim of victims) {
+      this.#candidates.delete(victim);
+      this.#terminating.add(victim);
+      victim.preempt();
+    }
+  }
+
+  #sumOn(agentId: string, matches: (work: RunningWork) => boolean): Resources {
+    const uses = [...(this.#workByAgent.get(agentId) ?? [])];
+    return Resources.sum(uses.filter(([work]) => matches(work)).map(([, resources]) => resources));
+  }
+}
