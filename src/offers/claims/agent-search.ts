@@ -10,6 +10,11 @@ import type { ClaimBlocker } from './types.js';
 
 /** A chosen agent whose shortfall has not decreased for this long is replaced, if another agent is eligible. */
 const STALLED_AFTER_MS = 3_600_000;
+/**
+ * The same for a claim with backfill, whose framework counts on the deadlines of the chosen agents. Each replacement
+ * could postpone the expected start, which would admit more backfill, which would stall the next agent.
+ */
+const BACKFILLED_STALLED_AFTER_MS = 24 * STALLED_AFTER_MS;
 
 /** The kinds of positions for a piece, best first. The shortfall decides within a kind. */
 const PREFERENCE = {
@@ -106,7 +111,8 @@ export class AgentSearch {
     if (this.context.hasMaintenance(agent.id)) return PREFERENCE.maintenance;
     const isChosen = nth <= (hold?.pieces ?? 0);
     if (isFree) return isChosen ? PREFERENCE.chosenAndFree : PREFERENCE.free;
-    if (hold !== undefined && this.context.nowMs - hold.progressAtMs >= STALLED_AFTER_MS) return PREFERENCE.stalled;
+    const stalledAfterMs = this.claim.isBackfilled ? BACKFILLED_STALLED_AFTER_MS : STALLED_AFTER_MS;
+    if (hold !== undefined && this.context.nowMs - hold.progressAtMs >= stalledAfterMs) return PREFERENCE.stalled;
     return isChosen ? PREFERENCE.chosen : PREFERENCE.busy;
   }
 }

@@ -171,7 +171,7 @@ export class ClaimTable implements AllocatorClaims {
     if (isNew) this.#grown.add(agent);
     const hold = this.#holds.get(agent);
     if (hold === undefined) return;
-    hold.acceptedPieces = 0;
+    hold.acceptedPieces = undefined;
     this.#touch(hold);
   }
 
@@ -187,12 +187,14 @@ export class ClaimTable implements AllocatorClaims {
   /** Uses up the pieces of a ready offer, so that they are not held again before the claim is released. */
   onLaunched(agentId: string): void {
     const hold = this.#holdOn(agentId);
-    if (hold === undefined || hold.acceptedPieces === 0) return;
+    if (hold?.acceptedPieces === undefined) return;
     const { claim } = hold;
+    claim.isBackfilled = hold.acceptedPieces === 0;
+    if (claim.isBackfilled) return;
     const pieces = Math.min(hold.acceptedPieces, hold.pieces, claim.remaining);
     claim.launched += pieces;
     claim.launchedAtMs = this.#nowMs;
-    hold.acceptedPieces = 0;
+    hold.acceptedPieces = undefined;
     hold.readyOffers = 0;
     hold.retryAtMs = this.#nowMs;
     hold.pinned = Math.max(0, hold.pinned - pieces);
@@ -324,6 +326,7 @@ export class ClaimTable implements AllocatorClaims {
   #place(claim: Claim, placement: ClaimPlacement): void {
     claim.revision++;
     claim.blocker = undefined;
+    if (placement.size === 0) claim.isBackfilled = false;
     claim.quotaDemand = quotaDemand(claim, placement);
     for (const hold of claim.holds.values()) if (!placement.has(hold.agent)) this.#resize(hold, 0);
     for (const [agent, pieces] of placement) {

@@ -29,6 +29,8 @@ export class Claim {
   /** The number of pieces that were launched and that `request.count` still includes. */
   launched = 0;
   launchedAtMs = 0;
+  /** Whether the framework has launched on a backfill offer while it waited for the next pieces. */
+  isBackfilled = false;
   /** The time of the last search for agents. Undefined if the claim is new or has lost an agent. */
   reviewedAtMs: number | undefined;
   /** Increases with each change that invalidates a search in progress. */
@@ -137,8 +139,8 @@ export class Hold {
   /** The untagged resources that are charged to the claimant and are not on offer. */
   held = Resources.empty;
   offer: HoldOffer | undefined;
-  /** The number of pieces in the ready offer that has just ended. A launch that follows uses them up. */
-  acceptedPieces = 0;
+  /** The number of ready pieces in the offer that has just ended. A launch that follows uses them up. */
+  acceptedPieces: number | undefined;
   /** The number of ready offers since the last launch, and the earliest time of the next one. */
   readyOffers = 0;
   retryAtMs = Number.NEGATIVE_INFINITY;

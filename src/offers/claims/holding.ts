@@ -48,7 +48,7 @@ export class Holding {
   /** Holds the free resources that the pieces still lack. Returns false if quota allowed only a part of them. */
   fill(hold: Hold): boolean {
     const { agent, claim } = hold;
-    hold.acceptedPieces = 0;
+    hold.acceptedPieces = undefined;
     const wanted = claim.piece.take(agent.available, hold.pieces, hold.secured);
     if (wanted.isEmpty) return true;
     const allowed = this.#withinQuota(claim.client.role, wanted, hold.pinned > 0);

@@ -169,6 +169,18 @@ describe('held resources', () => {
     expect(cluster.outcome()).toBe('holding a0');
   });
 
+  it('stay on an agent with backfill for a day without progress', () => {
+    const cluster = new Cluster([1, 4]);
+    cluster.claim(BIG, 'cpus:4');
+    for (const offer of cluster.run()) cluster.answer(offer, res('cpus:1'));
+    const outcomes = [23, 24].map((hours) => {
+      cluster.nowMs = hours * HOUR_MS;
+      cluster.claim(BIG, 'cpus:4');
+      return cluster.outcome();
+    });
+    expect(outcomes).toEqual(['holding a0', 'holding a1']);
+  });
+
   it('are offered together despite filters and offer bounds, with backoff after a decline', () => {
     const cluster = new Cluster([0, 0], { maxOffersPerFramework: 1, maxOfferFraction: 0.5 });
     cluster.claim(BIG, 'cpus:4', { count: 2 });
