@@ -23,6 +23,12 @@ export function encodeProtobuf<T extends object>(type: MessageType<T>, message: 
   return scratch.finish();
 }
 
+/** Like `encodeProtobuf` without the copy. The next call of any encoder overwrites the result. */
+export function encodeProtobufTransient<T extends object>(type: MessageType<T>, message: T): Uint8Array {
+  write(type, message);
+  return scratch.finishAsView();
+}
+
 /** Encodes a message as a RecordIO record, with one copy fewer than `encodeRecord` after `encodeProtobuf`. */
 export function encodeProtobufRecord<T extends object>(type: MessageType<T>, message: T): Buffer {
   write(type, message);

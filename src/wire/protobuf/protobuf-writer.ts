@@ -32,6 +32,13 @@ export class ReverseWriter {
     return result;
   }
 
+  /** Like `finish`, but returns a view that is valid only until the next write. */
+  finishAsView(): Uint8Array {
+    const written = new Uint8Array(this.#view.buffer, this.#position);
+    this.reset();
+    return written;
+  }
+
   /** Discards the written bytes. */
   reset(): void {
     if (this.#buffer.length > KEEP_BYTES) {

@@ -112,3 +112,6 @@ export const CLAIM_TIMEOUT_MS = 30_000;
 export const VICTIM_SAMPLE = { tasks: 1000, agentsPerPiece: 2 } as const;
 /** The delay after a search without victims, for each task and agent examined. */
 export const FAILED_SEARCH_BACKOFF_MS_PER_ITEM = 1;
+
+/** Number of live tasks beyond which new ones are stored encoded. In a small cluster, faster reads are worth the memory. */
+export const MAX_DECODED_TASKS = 2_000;

@@ -64,4 +64,6 @@ export interface MasterCoreOptions {
    * microseconds. The budget does not affect results.
    */
   readonly stepBudget?: number | undefined;
+  /** Overrides `MAX_DECODED_TASKS`. It does not affect results. */
+  readonly maxDecodedTasks?: number | undefined;
 }

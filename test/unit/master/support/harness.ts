@@ -127,6 +127,8 @@ export class Harness {
       random: seededRandom(options.seed ?? 1),
       startedAt: this.now(),
       stepBudget: options.stepBudget,
+      // The scenarios are small, and would otherwise never have an encoded live task.
+      maxDecodedTasks: 0,
       ownerOf: options.ownerOf,
     });
     if (options.elect !== false) this.elect();

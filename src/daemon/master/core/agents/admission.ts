@@ -91,21 +91,17 @@ function executorsOf(context: Context, agentId: string, report: Report): [Framew
 function tasksOf(context: Context, report: Report) {
   const tasks: [FrameworkRecord, TaskRecord][] = [];
   const superseded: link.KillTask[] = [];
-  const { lastReported } = context.state;
   for (const message of report.tasks ?? []) {
     const { framework_id, task_id } = message;
     const framework = findLiveFramework(context, framework_id.value);
-    const task = framework === undefined ? undefined : parseReportedTask(message, lastReported.get(framework));
+    const task = framework === undefined ? undefined : parseReportedTask(message, framework);
     const fields = { frameworkId: framework_id.value, taskId: task_id.value };
     if (framework === undefined || task === undefined)
       context.outbox.log('warn', 'ignoring reported task: unknown framework or invalid resources', fields);
     else if (framework.tasks.has(task.id)) {
       superseded.push({ framework_id, task_id });
       context.outbox.log('error', 'reported task is live on another agent', fields);
-    } else {
-      tasks.push([framework, task]);
-      lastReported.set(framework, task);
-    }
+    } else tasks.push([framework, task]);
   }
   return { tasks, superseded };
 }

@@ -190,7 +190,7 @@ function endTask(context: Context, framework: FrameworkRecord, task: TaskRecord,
   if (task.isTerminal) {
     // The agent may still have the terminal update queued behind an unacknowledged one, so the scheduler would never
     // receive it.
-    if (!isTerminal(task.lastStatus?.state ?? task.state)) sendStatusUpdate(context, framework, status);
+    if (!isTerminal(task.lastStatusState ?? task.state)) sendStatusUpdate(context, framework, status);
     completeTask(context, framework, task);
     return;
   }

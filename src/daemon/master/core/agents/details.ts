@@ -9,7 +9,9 @@ import type { Caller } from '../../../../security/caller.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { parseMachineName } from '../../../../wire/machine-name.js';
-import type { AgentDetails } from '../model/agent.js';
+import type { AgentCapabilities, AgentDetails } from '../model/agent.js';
+import type { ParsedResources } from '../model/message-memo.js';
+import type { Context } from '../step/context.js';
 
 const DEFAULT_AGENT_PORT = 5051;
 
@@ -25,6 +27,7 @@ export interface FrameSender {
  * none.
  */
 export function parseAgentDetails(
+  { state }: Context,
   message: Pick<
     link.Register,
     | 'agent_info'
@@ -49,19 +52,20 @@ export function parseAgentDetails(
   remoteIp: string,
 ): AgentDetails | Rejection {
   const { agent_info, version, capabilities, checkpointed_resources, full, instance, ip } = message;
-  const configured = agent_info.resources ?? [];
+  const configured = state.agentResources.get(agent_info.resources ?? [], parseResources);
+  if (isRejection(configured)) return configured;
   const checkpointed = checkpointed_resources ?? [];
   const oversubscribed = message.oversubscribed_resources ?? [];
-  const invalid = validateResources(configured) ?? validateResources(checkpointed) ?? validateResources(oversubscribed);
+  const invalid = validateResources(checkpointed) ?? validateResources(oversubscribed);
   if (invalid !== undefined) return invalid;
   if (agent_info.hostname === '') return reject('invalid', 'the hostname is empty');
-  const total = applyCheckpointed(Resources.of(configured), Resources.of(checkpointed));
+  const total = applyCheckpointed(configured.resources, Resources.of(checkpointed));
   if (isRejection(total))
     return reject(
       'conflict',
       `the agent's resources do not cover its checkpointed reservations and volumes: ${total.message}`,
     );
-  const info = agent_info.id?.value === agentId ? agent_info : shallowMerge(agent_info, { id: { value: agentId } });
+  const info = shallowMerge(agent_info, { id: { value: agentId }, resources: agent_info.resources && configured.wire });
   return {
     info,
     version,
@@ -70,7 +74,7 @@ export function parseAgentDetails(
     ip: ip ?? remoteIp,
     address: ip === undefined ? undefined : `${ip}:${agent_info.port ?? DEFAULT_AGENT_PORT}`,
     instance,
-    capabilities: capabilities ?? [],
+    capabilities: state.agentCapabilities.get(capabilities ?? [], parseCapabilities),
     // Dynamic reservations and volumes are part of the configured resources. Oversubscribed resources are added on top.
     total: total.add(Resources.of(oversubscribed)),
     full,
@@ -82,6 +86,14 @@ export function parseAgentDetails(
     supportsSecrets: message.supports_secrets === true,
     supportsScopes: message.supports_scopes === true,
   };
+}
+
+function parseResources(wire: mesos.Resource[]): ParsedResources | Rejection {
+  return validateResources(wire) ?? { wire, resources: Resources.of(wire) };
+}
+
+function parseCapabilities(wire: readonly mesos.AgentInfo_Capability[]): AgentCapabilities {
+  return { wire, types: new Set(wire.flatMap(({ type }) => type ?? [])) };
 }
 
 /** Returns an error message if the agent lacks a required fault domain, or has one while the master has none. */

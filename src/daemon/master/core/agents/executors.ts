@@ -44,14 +44,13 @@ export function removeRejectedExecutor(
   context: Context,
   framework: FrameworkRecord,
   agent: AgentRecord,
-  { message }: TaskRecord,
+  terminated: TaskRecord,
 ): void {
-  const executorId = message.executor_id?.value;
+  const executorId = terminated.executorId?.value;
   if (agent.reportsExecutorExits || executorId === undefined) return;
   const allocation = agent.allocations.get(framework.id);
   const executor = allocation?.executors.get(executorId);
   if (allocation === undefined || executor === undefined) return;
-  for (const task of allocation.tasks.values())
-    if (!task.isTerminal && task.message.executor_id?.value === executorId) return;
+  for (const task of allocation.tasks.values()) if (!task.isTerminal && task.executorId?.value === executorId) return;
   removeExitedExecutor(context, framework, agent, executor);
 }

@@ -29,7 +29,7 @@ export function terminateUnreachableTasks(context: Context, agentId: string, los
 export function terminateReportedTasks(context: Context, reported: readonly mesos.Task[], loss: TaskLossCause): void {
   for (const message of reported) {
     const framework = findLiveFramework(context, message.framework_id.value);
-    const task = framework === undefined ? undefined : parseReportedTask(message);
+    const task = framework === undefined ? undefined : parseReportedTask(message, framework);
     if (framework === undefined || task === undefined || framework.tasks.has(task.id)) continue;
     if (framework.completedTasks.find(task.id)?.agentId === task.agentId) continue;
     end(context, framework, task, loss);

@@ -9,7 +9,7 @@ import { removeDetachedFrameworkIfDone } from '../frameworks/removal.js';
 import { MAX_TASKS_PER_RECONCILE } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
-import type { TaskRecord } from '../model/task.js';
+import { type TaskRecord, taskReference } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import {
   addExecutor,
@@ -67,8 +67,9 @@ export function queryUnreachableTasks(context: Context, agent: AgentRecord): voi
 }
 
 function queryTasks(context: Context, agent: AgentRecord, requested: readonly TaskRecord[]): void {
-  const missing: link.ReconcileTasks_Task[] = requested.map(({ frameworkId, message: { framework_id, task_id } }) => {
-    const partition_aware = context.state.frameworks.get(frameworkId)?.has('PARTITION_AWARE') ?? false;
+  const missing: link.ReconcileTasks_Task[] = requested.map((task) => {
+    const { framework_id, task_id } = taskReference(task);
+    const partition_aware = context.state.frameworks.get(task.frameworkId)?.has('PARTITION_AWARE') ?? false;
     return { framework_id, task_id, partition_aware };
   });
   for (let from = 0; from < missing.length; from += MAX_TASKS_PER_RECONCILE)
@@ -105,7 +106,7 @@ function adoptTask(
   message: Parameters<typeof parseReportedTask>[0],
   reportsSizes: boolean,
 ): void {
-  const task = parseReportedTask(message);
+  const task = parseReportedTask(message, framework);
   if (task === undefined || task.isTerminal) return;
   const known = framework.tasks.get(task.id);
   if (known === undefined) {

@@ -33,7 +33,7 @@ export function handleRegister(
     return;
   }
   const { config, masterInfo } = context;
-  const details = parseAgentDetails(message, '', sender.remoteIp);
+  const details = parseAgentDetails(context, message, '', sender.remoteIp);
   const error = isRejection(details)
     ? details.message
     : (validateAgentDomain(details.info, masterInfo.domain, config.requireAgentDomain) ??

@@ -3,43 +3,40 @@
  * resources.
  */
 import { shallowMerge } from '../../../../base/merged.js';
+import { isRejection, type Rejection } from '../../../../base/rejection.js';
 import { Resources } from '../../../../offers/resources/resources.js';
 import { toPostRefinement, validateResources } from '../../../../offers/resources/validation.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { ExecutorRecord } from '../model/agent-allocation.js';
-import { sameMessage } from '../model/equality.js';
+import type { FrameworkRecord } from '../model/framework.js';
+import type { ParsedResources } from '../model/message-memo.js';
 import { TaskRecord } from '../model/task.js';
 
 /** Validates and normalizes resources. Old reports may lack the allocation role, which defaults to `*`. */
-function tagged(resources: readonly mesos.Resource[]): mesos.Resource[] | undefined {
-  if (validateResources(resources) !== undefined) return undefined;
-  return toPostRefinement(resources).map((resource) =>
+function parseResources(reported: readonly mesos.Resource[]): ParsedResources | Rejection {
+  const invalid = validateResources(reported);
+  if (invalid !== undefined) return invalid;
+  const wire = toPostRefinement(reported).map((resource) =>
     resource.allocation_info?.role === undefined
       ? shallowMerge(resource, { allocation_info: { role: '*' } })
       : resource,
   );
+  return { wire, resources: Resources.of(wire) };
 }
 
-export function parseReportedResources(wire: readonly mesos.Resource[]): Resources | undefined {
-  const resources = tagged(wire);
-  return resources && Resources.of(resources);
+export function parseReportedResources(reported: readonly mesos.Resource[]): Resources | undefined {
+  const parsed = parseResources(reported);
+  return isRejection(parsed) ? undefined : parsed.resources;
 }
 
-/**
- * Builds the record of a reported task. Resources and labels make up most of its memory, so they are shared with
- * `sibling`, another task of the framework, where they are equal.
- */
-export function parseReportedTask(message: mesos.Task, sibling?: TaskRecord): TaskRecord | undefined {
-  const alike = sibling && sameMessage(sibling.message.resources, message.resources) ? sibling : undefined;
-  const resources = alike?.message.resources ?? tagged(message.resources ?? []);
-  if (resources === undefined) return undefined;
-  const labels = sibling?.message.labels;
+export function parseReportedTask(message: mesos.Task, framework: FrameworkRecord): TaskRecord | undefined {
+  const parsed = framework.reportedTaskResources.get(message.resources ?? [], parseResources);
+  if (isRejection(parsed)) return undefined;
   const task = shallowMerge(message, {
-    resources,
+    resources: parsed.wire,
     statuses: message.statuses?.map((status) => (status.data === undefined ? status : { ...status, data: undefined })),
-    labels: sameMessage(labels, message.labels) ? labels : message.labels,
   });
-  return new TaskRecord(task, alike?.resources ?? Resources.of(resources));
+  return new TaskRecord(task, parsed.resources);
 }
 
 export function parseReportedExecutor(
@@ -47,7 +44,7 @@ export function parseReportedExecutor(
   frameworkId: string,
   agentId: string,
 ): ExecutorRecord | undefined {
-  const resources = tagged(info.resources ?? []);
-  if (resources === undefined) return undefined;
-  return new ExecutorRecord(frameworkId, agentId, { ...info, resources }, Resources.of(resources));
+  const parsed = parseResources(info.resources ?? []);
+  if (isRejection(parsed)) return undefined;
+  return new ExecutorRecord(frameworkId, agentId, { ...info, resources: parsed.wire }, parsed.resources);
 }

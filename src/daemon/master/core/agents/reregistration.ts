@@ -59,7 +59,7 @@ export function handleReregister(
     sendShutdown(context, channel, 're-registration requires an agent id');
     return;
   }
-  const details = parseAgentDetails(message, agentId, sender.remoteIp);
+  const details = parseAgentDetails(context, message, agentId, sender.remoteIp);
   const { config, masterInfo } = context;
   const error = isRejection(details)
     ? details.message
@@ -214,7 +214,7 @@ function reconnectKnownAgent(
 ): void {
   // A duplicate was sent before the agent received our response, so it may predate commands sent since.
   const isRepeated = agent.link === channel.link;
-  const changed = !sameMessage(agent.info, details.info) || !sameMessage(agent.capabilities, details.capabilities);
+  const changed = !sameMessage(agent.info, details.info) || !sameMessage(agent.capabilities, details.capabilities.wire);
   // Outstanding offers carry the old address.
   if (agent.ip !== details.ip || agent.info.hostname !== details.info.hostname)
     for (const offer of agent.offers.values()) rescindOffer(context, offer);

@@ -1,7 +1,6 @@
 /** Converts state changes to events of the operator stream. See docs/protocol.md#operator-events. */
 import { shallowMerge } from '../../../../base/merged.js';
 import type * as master from '../../../../wire/gen/master.js';
-import type * as mesos from '../../../../wire/gen/mesos.js';
 import { filterAgent, filterFramework } from '../read/filtered-cluster.js';
 import { describeAgent, describeFrameworkInEvent } from '../read/v1.js';
 import type { Context } from '../step/context.js';
@@ -50,12 +49,12 @@ function filterEvent(change: StateChange, event: master.Event, authorizer: ViewA
 function eventOf(change: StateChange): master.Event | undefined {
   switch (change.type) {
     case 'task-added':
-      return { type: 'TASK_ADDED', task_added: { task: copyOfTask(change.task.message) } };
+      return { type: 'TASK_ADDED', task_added: { task: change.task.message } };
     case 'task-updated': {
       if (!change.isChanged) return undefined;
-      const { framework_id, state } = change.task.message;
+      const { frameworkId, state } = change.task;
       const status = shallowMerge(change.status, { data: undefined });
-      return { type: 'TASK_UPDATED', task_updated: { framework_id, status, state } };
+      return { type: 'TASK_UPDATED', task_updated: { framework_id: { value: frameworkId }, status, state } };
     }
     case 'agent-added':
       return { type: 'AGENT_ADDED', agent_added: { agent: describeAgent(change.agent) } };
@@ -75,10 +74,4 @@ function eventOf(change: StateChange): master.Event | undefined {
     default:
       return undefined;
   }
-}
-
-/** Copies the task, because the record keeps changing and the event must not. */
-function copyOfTask(message: mesos.Task): mesos.Task {
-  const { statuses } = message;
-  return shallowMerge(message, { statuses: statuses === undefined ? undefined : [...statuses] });
 }

@@ -4,6 +4,7 @@
  */
 import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type { FrameworkRecord } from '../model/framework.js';
+import { taskReference } from '../model/task.js';
 import type { FrameworkView, OfferView, TaskView } from '../model/view.js';
 import { toApiAgent, toApiFramework, toApiOffer, toApiTask } from '../read/extension.js';
 import { filterFramework } from '../read/filtered-cluster.js';
@@ -131,7 +132,7 @@ const TASKS_REMOVED: EventBatchTopic<TaskView> = {
   to: 'TASKS',
   build: (_group, tasks) => ({
     type: 'TASKS_REMOVED',
-    tasks_removed: tasks.map(({ message: { framework_id, task_id } }) => ({ framework_id, task_id })),
+    tasks_removed: tasks.map(taskReference),
   }),
 };
 

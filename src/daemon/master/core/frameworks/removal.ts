@@ -115,7 +115,7 @@ function markKilled(context: Context, framework: FrameworkRecord, task: TaskReco
   const status = buildMasterTaskStatus(context, {
     taskId: task.id,
     agentId: task.agentId,
-    executorId: task.message.executor_id,
+    executorId: task.executorId,
     state: 'TASK_KILLED',
     reason: 'REASON_FRAMEWORK_REMOVED',
     message: `Framework ${framework.id} removed`,

@@ -4,6 +4,7 @@
  */
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { LazyMap } from './lazy-map.js';
 import { PagedItem } from './paged.js';
 import type { TaskRecord } from './task.js';
 import type { ExecutorView } from './view.js';
@@ -24,7 +25,7 @@ export class ExecutorRecord implements ExecutorView {
 
 export class AgentAllocation extends PagedItem {
   readonly tasks = new Map<string, TaskRecord>();
-  readonly executors = new Map<string, ExecutorRecord>();
+  readonly executors = new LazyMap<string, ExecutorRecord>();
   #used: Resources = Resources.empty;
 
   constructor(

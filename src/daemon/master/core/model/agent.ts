@@ -10,6 +10,7 @@ import type { AgentDeactivation, ConnectionId, RequestId } from '../protocol.js'
 import type { AgentAllocation } from './agent-allocation.js';
 import { AllocationOwner } from './allocation-owner.js';
 import { flatMap } from './iteration.js';
+import { LazyMap } from './lazy-map.js';
 import type { OfferRecord } from './offer.js';
 import type { OperationRecord } from './operation.js';
 import type { TaskRecord } from './task.js';
@@ -33,6 +34,11 @@ export interface PendingResize {
   readonly link: AgentChannelRef;
 }
 
+export interface AgentCapabilities {
+  readonly wire: readonly mesos.AgentInfo_Capability[];
+  readonly types: ReadonlySet<mesos.AgentInfo_Capability_Type>;
+}
+
 export interface AgentDetails {
   readonly info: mesos.AgentInfo;
   readonly version: string;
@@ -47,7 +53,7 @@ export interface AgentDetails {
   readonly address: string | undefined;
   /** Identifies the agent process. Undefined if the agent did not report it. */
   readonly instance: string | undefined;
-  readonly capabilities: readonly mesos.AgentInfo_Capability[];
+  readonly capabilities: AgentCapabilities;
   readonly total: Resources;
   /** The resource that the machine has run out of, if any. While set, the agent accepts no tasks. */
   readonly full: string | undefined;
@@ -71,20 +77,19 @@ export interface AgentDetails {
 
 export class AgentRecord extends AllocationOwner implements AgentView {
   #details: AgentDetails;
-  #capabilitySet: ReadonlySet<mesos.AgentInfo_Capability_Type>;
   readonly allocations = new Map<string, AgentAllocation>();
-  readonly offers = new Map<string, OfferRecord>();
   held: Resources = Resources.empty;
+  readonly offers = new LazyMap<string, OfferRecord>();
   link: AgentChannelRef | undefined;
   /** When the agent last connected or disconnected. */
   connectionSinceUnixMs: number;
   reregisteredAtUnixMs: number | undefined;
   /** Pending and unacknowledged operations by `key`, in the order in which they were sent. */
-  readonly operations = new Map<string, OperationRecord>();
+  readonly operations = new LazyMap<string, OperationRecord>();
   /** Unanswered resize requests, by the `operationKey` of their uuid. */
-  readonly resizes = new Map<string, PendingResize>();
+  readonly resizes = new LazyMap<string, PendingResize>();
   /** Unconfirmed kills by framework id and task id. They are resent when the agent re-registers. */
-  readonly pendingKills = new Map<string, Map<string, mesos.KillPolicy | undefined>>();
+  readonly pendingKills = new LazyMap<string, Map<string, mesos.KillPolicy | undefined>>();
   /** Set while the agent is deactivated or draining at an operator's request. */
   deactivation: AgentDeactivation | undefined;
   /** When the deactivation state last changed. Undefined if that was before the agent registered with this master. */
@@ -108,7 +113,7 @@ export class AgentRecord extends AllocationOwner implements AgentView {
    * Callbacks of other processes that claim this agent id and wait to learn whether this one is alive; see
    * agents/duplicate-ids.ts.
    */
-  readonly duplicateChecks = new Set<(isAlive: boolean) => void>();
+  duplicateChecks: Set<(isAlive: boolean) => void> | undefined;
   /** Whether the agent is waiting for a permit from the removal rate limiter. */
   awaitsRemoval = false;
   /** The id in wire format. All messages share this object, so it must not be mutated. */
@@ -122,13 +127,11 @@ export class AgentRecord extends AllocationOwner implements AgentView {
     super();
     this.wireId = { value: id };
     this.#details = details;
-    this.#capabilitySet = capabilityTypes(details.capabilities);
     this.connectionSinceUnixMs = registeredAtUnixMs;
   }
 
   update(details: AgentDetails): void {
     this.#details = details;
-    this.#capabilitySet = capabilityTypes(details.capabilities);
   }
 
   setFull(full: string | undefined): void {
@@ -168,10 +171,10 @@ export class AgentRecord extends AllocationOwner implements AgentView {
     return `slave(1)@${this.ip}:${this.port}`;
   }
   get capabilities(): readonly mesos.AgentInfo_Capability[] {
-    return this.#details.capabilities;
+    return this.#details.capabilities.wire;
   }
   get capabilitySet(): ReadonlySet<mesos.AgentInfo_Capability_Type> {
-    return this.#capabilitySet;
+    return this.#details.capabilities.types;
   }
   get total(): Resources {
     return this.#details.total;
@@ -222,12 +225,4 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   unused(): Resources {
     return this.total.subtract(this.allocated().unallocated().nonShared());
   }
-}
-
-function capabilityTypes(
-  capabilities: readonly mesos.AgentInfo_Capability[],
-): ReadonlySet<mesos.AgentInfo_Capability_Type> {
-  const types = new Set<mesos.AgentInfo_Capability_Type>();
-  for (const { type } of capabilities) if (type !== undefined) types.add(type);
-  return types;
 }

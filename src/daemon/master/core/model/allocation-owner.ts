@@ -3,13 +3,14 @@ import { Resources } from '../../../../offers/resources/resources.js';
 import type { AgentAllocation, ExecutorRecord } from './agent-allocation.js';
 import type { InverseOfferRecord } from './inverse-offer.js';
 import { flatMap, map } from './iteration.js';
+import { LazyMap } from './lazy-map.js';
 import type { OfferRecord } from './offer.js';
 import { PagedItem } from './paged.js';
 
 export abstract class AllocationOwner extends PagedItem {
   abstract readonly allocations: Map<string, AgentAllocation>;
-  abstract readonly offers: Map<string, OfferRecord>;
-  readonly inverseOffers = new Map<string, InverseOfferRecord>();
+  abstract readonly offers: ReadonlyMap<string, OfferRecord>;
+  readonly inverseOffers = new LazyMap<string, InverseOfferRecord>();
 
   get executors(): Iterable<ExecutorRecord> {
     return flatMap(this.allocations.values(), (allocation) => allocation.executors.values());

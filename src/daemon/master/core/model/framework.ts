@@ -12,10 +12,12 @@ import { rolesOfFramework } from '../../../../wire/validation/framework-info.js'
 import type { ConnectionId } from '../protocol.js';
 import type { AgentAllocation } from './agent-allocation.js';
 import { AllocationOwner } from './allocation-owner.js';
+import { ByteArena } from './byte-arena.js';
 import { CallLog } from './call-log.js';
 import type { ClaimRecord } from './claim.js';
 import { CompletedTasks } from './completed-tasks.js';
 import { map } from './iteration.js';
+import { MessageMemo, type ResourcesMemo } from './message-memo.js';
 import type { OfferRecord } from './offer.js';
 import type { OperationRecord } from './operation.js';
 import { PagedMap } from './paged.js';
@@ -76,6 +78,9 @@ export class FrameworkRecord extends AllocationOwner implements FrameworkView {
   readonly tasks = new PagedMap<TaskRecord>();
   readonly unreachableTasks = new PagedMap<TaskRecord>();
   readonly completedTasks: CompletedTasks;
+  /** Holds the encoded parts of the framework's tasks. */
+  readonly taskArena = new ByteArena();
+  readonly reportedTaskResources: ResourcesMemo = new MessageMemo();
   readonly networkScopes = new ScopeTable();
   /** The framework's claims, by role. */
   readonly claims = new Map<string, ClaimRecord>();

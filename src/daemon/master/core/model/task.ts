@@ -2,17 +2,26 @@
  * The master's record of a task. A task is either live (tracked by its framework and its agent), or among its
  * framework's unreachable or completed tasks. It holds resources exactly while it is live and not terminal. See
  * docs/protocol.md#task-states-and-reasons.
+ *
+ * Its fields are those that status updates, authorization and searches need. The rest may be encoded (encoded-task.ts).
  */
 import type { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { redactContainerSecrets, redactHealthCheckSecrets } from '../../../../wire/hide-secrets.js';
 import { isTerminal } from '../../../../wire/task-state.js';
-import { sameMessage } from './equality.js';
+import type { ByteArena } from './byte-arena.js';
+import { EncodedTask, type TaskDetails } from './encoded-task.js';
 import { PagedItem } from './paged.js';
 import type { TaskCollectionKind, TaskView } from './view.js';
 
 export class TaskRecord extends PagedItem implements TaskView {
   readonly id: string;
+  readonly name: string;
+  frameworkId: string;
+  agentId: string;
+  readonly executorId: mesos.ExecutorID | undefined;
+  readonly user: string | undefined;
+  readonly limits: mesos.Task['limits'];
   /** Which collection holds the task. Only tasks/tasks.ts moves it. */
   location: TaskCollectionKind = 'live';
   /**
@@ -23,38 +32,91 @@ export class TaskRecord extends PagedItem implements TaskView {
   readonly launchedAtUnixMs: number | undefined;
   /** Whether the task's resources are included in `used` of its `AgentAllocation`. */
   holdsResources = false;
+  /** The state of the last update that was forwarded to the scheduler. */
+  forwardedState: mesos.TaskState | undefined;
+  lastStatusState: mesos.TaskState | undefined;
+  healthy: boolean | undefined;
+  firstStatusTimestamp: number | undefined;
 
+  #state: mesos.TaskState;
   #resources: Resources;
+  /** The bytes as a Latin-1 string, which takes a sixth of the memory of a typed array. */
+  #forwardedUuid: string | undefined;
+  #statusCount: number;
+  #details: TaskDetails | EncodedTask;
 
+  /** Takes ownership of `message`. */
   constructor(
-    readonly message: mesos.Task,
+    message: mesos.Task,
     resources: Resources,
     /** Undefined for a task reported by an agent, whose first status supplies the launch time. */
     launchedAtUnixMs?: number,
   ) {
     super();
-    this.#resources = resources;
+    const { statuses = [] } = message;
     this.id = message.task_id.value;
-    this.launchedAtUnixMs = launchedAtUnixMs ?? unixMsOf(message.statuses?.[0]);
-    this.stateSinceUnixMs =
-      launchedAtUnixMs ?? unixMsOf(message.statuses?.find(({ state }) => state === message.state));
+    this.name = message.name;
+    this.frameworkId = message.framework_id.value;
+    this.agentId = message.agent_id.value;
+    this.executorId = message.executor_id;
+    this.user = message.user;
+    this.limits = message.limits;
+    this.launchedAtUnixMs = launchedAtUnixMs ?? unixMsOf(statuses[0]);
+    this.stateSinceUnixMs = launchedAtUnixMs ?? unixMsOf(statuses.find(({ state }) => state === message.state));
+    this.forwardedState = message.status_update_state;
+    this.lastStatusState = statuses.at(-1)?.state;
+    this.healthy = statuses.at(-1)?.healthy;
+    this.firstStatusTimestamp = statuses[0]?.timestamp;
+    this.#state = message.state;
+    this.#resources = resources;
+    this.#forwardedUuid = message.status_update_uuid && toLatin1(message.status_update_uuid);
+    this.#statusCount = statuses.length;
+    this.#details = message;
   }
 
-  get frameworkId(): string {
-    return this.message.framework_id.value;
+  /** The return type lists every field, so that a new field of `Task` does not compile until it is stored. */
+  get message(): { readonly [Field in keyof Required<mesos.Task>]: mesos.Task[Field] } {
+    const details = this.#details instanceof EncodedTask ? this.#details.decode(this) : this.#details;
+    return {
+      name: this.name,
+      task_id: { value: this.id },
+      framework_id: { value: this.frameworkId },
+      executor_id: this.executorId,
+      agent_id: { value: this.agentId },
+      state: this.#state,
+      resources: details.resources,
+      statuses: details.statuses,
+      status_update_state: this.forwardedState,
+      status_update_uuid: this.#forwardedUuid === undefined ? undefined : fromLatin1(this.#forwardedUuid),
+      labels: details.labels,
+      discovery: details.discovery,
+      container: details.container,
+      user: this.user,
+      health_check: details.health_check,
+      kill_policy: details.kill_policy,
+      limits: this.limits,
+    };
   }
 
-  get agentId(): string {
-    return this.message.agent_id.value;
+  get lastStatus(): mesos.TaskStatus | undefined {
+    return this.#details instanceof EncodedTask ? this.#details.decodeLastStatus(this) : this.#details.statuses?.at(-1);
   }
 
-  /** Replaces the task's id objects with the equal, shared ones of its framework and agent, to save memory. */
-  shareIds(framework_id: mesos.FrameworkID, agent_id: mesos.AgentID): void {
-    this.message.framework_id = framework_id;
-    this.message.agent_id = agent_id;
-    this.message.statuses?.forEach((status, at, all) => {
-      this.#share(status, all[at - 1]);
-    });
+  /** Moves the definition and the statuses out of the JavaScript heap, into the arena of the task's framework. */
+  encodeInto(arena: ByteArena): void {
+    if (this.#details instanceof EncodedTask) this.#details.retain();
+    else this.#details = new EncodedTask(arena, this, this.#details);
+  }
+
+  /** Lets the arena reclaim the task's space. The task stays readable for events that are still to be built. */
+  releaseEncoded(): void {
+    if (this.#details instanceof EncodedTask) this.#details.release();
+  }
+
+  /** Replaces the task's copies of these ids with the equal strings of its framework and agent, to save memory. */
+  shareIds(frameworkId: string, agentId: string): void {
+    this.frameworkId = frameworkId;
+    this.agentId = agentId;
   }
 
   /** The task's resources, tagged with allocation_info. */
@@ -62,66 +124,76 @@ export class TaskRecord extends PagedItem implements TaskView {
     return this.#resources;
   }
 
-  /** Sets the task's resources. The caller must update the resource accounting. */
+  /** Sets the task's resources, and leaves the task decoded. The caller must update the resource accounting. */
   setResources(resources: Resources): void {
+    this.releaseEncoded();
     this.#resources = resources;
-    this.message.resources = resources.toWire();
+    this.#details = { ...this.message, resources: resources.toWire() };
     this.touch();
   }
 
   get state(): mesos.TaskState {
-    return this.message.state;
+    return this.#state;
   }
 
   get isTerminal(): boolean {
-    return isTerminal(this.message.state);
+    return isTerminal(this.#state);
   }
 
   setState(state: mesos.TaskState, nowUnixMs: number): void {
-    if (state !== this.message.state) this.stateSinceUnixMs = nowUnixMs;
-    this.message.state = state;
+    if (state !== this.#state) this.stateSinceUnixMs = nowUnixMs;
+    this.#state = state;
     this.touch();
   }
 
   /** Records the last update forwarded to the scheduler, for acknowledgements and reconciliation. */
   setForwarded(state: mesos.TaskState, uuid: Uint8Array | undefined): void {
-    this.message.status_update_state = state;
-    this.message.status_update_uuid = uuid;
+    this.forwardedState = state;
+    this.#forwardedUuid = uuid && toLatin1(uuid);
     this.touch();
   }
 
-  /**
-   * Adds a status to the history without its `data`, replacing the last entry if the state is the same. Takes ownership
-   * of `status`.
-   */
+  get hasForwardedUpdate(): boolean {
+    return this.#forwardedUuid !== undefined;
+  }
+
+  /** Returns whether `uuid` identifies the last forwarded update, and that update is terminal. */
+  isTerminalUpdate(uuid: Uint8Array): boolean {
+    const state = this.forwardedState;
+    return state !== undefined && isTerminal(state) && this.#forwardedUuid === toLatin1(uuid);
+  }
+
+  /** Adds a status to the history without its `data`, replacing the last entry if the state is the same. */
   recordStatus(status: mesos.TaskStatus): void {
-    const { statuses = [] } = this.message;
-    const last = statuses.at(-1);
-    const stored = status.data === undefined ? status : { ...status, data: undefined };
-    this.#share(stored, last);
-    // Allocate an array of the exact size: `push` would reserve 17 slots.
-    this.message.statuses = statuses.toSpliced(statuses.length - (last?.state === status.state ? 1 : 0), 1, stored);
+    const details = this.#details;
+    const replacesLast = this.lastStatusState === status.state;
+    if (!replacesLast) this.#statusCount++;
+    if (this.#statusCount === 1) this.firstStatusTimestamp = status.timestamp;
+    this.lastStatusState = status.state;
+    this.healthy = status.healthy;
+    if (details instanceof EncodedTask) details.addStatus(this, status, replacesLast);
+    else {
+      const stored = status.data === undefined ? status : { ...status, data: undefined };
+      // The list is copied, because queued events may refer to it.
+      details.statuses = (details.statuses ?? []).toSpliced(this.#statusCount - 1, 1, stored);
+    }
     this.touch();
   }
+}
 
-  /** Reuses equal objects from the task and the previous status, to save memory with up to a million tasks. */
-  #share(status: mesos.TaskStatus, before: mesos.TaskStatus | undefined): void {
-    const { agent_id, executor_id, task_id } = this.message;
-    // A command executor has the same id as its task.
-    const executor = executor_id ?? task_id;
-    const container = status.container_status;
-    const earlier = before?.container_status;
-    if (status.task_id.value === task_id.value) status.task_id = task_id;
-    if (status.agent_id?.value === agent_id.value) status.agent_id = agent_id;
-    if (status.executor_id?.value === executor.value) status.executor_id = executor;
-    if (container === undefined || earlier === undefined) return;
-    if (sameMessage(container.container_id, earlier.container_id)) container.container_id &&= earlier.container_id;
-    if (sameMessage(container.network_infos, earlier.network_infos)) container.network_infos &&= earlier.network_infos;
-  }
+/** Returns the fields by which messages refer to a task. */
+export function taskReference({ frameworkId, id }: TaskView): Pick<mesos.Task, 'framework_id' | 'task_id'> {
+  return { framework_id: { value: frameworkId }, task_id: { value: id } };
+}
 
-  get lastStatus(): mesos.TaskStatus | undefined {
-    return this.message.statuses?.at(-1);
-  }
+function toLatin1(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString('latin1');
+}
+
+function fromLatin1(text: string): Uint8Array {
+  const bytes = new Uint8Array(text.length);
+  for (let index = 0; index < text.length; index++) bytes[index] = text.charCodeAt(index);
+  return bytes;
 }
 
 function unixMsOf(status: mesos.TaskStatus | undefined): number | undefined {

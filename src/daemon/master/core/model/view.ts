@@ -38,13 +38,27 @@ export interface TaskView extends Revisioned {
   readonly id: string;
   readonly frameworkId: string;
   readonly agentId: string;
-  /** The task as endpoints return it, with post-refinement resources and statuses without `data`. */
+  readonly name: string;
+  /** Undefined for a command task. */
+  readonly executorId: mesos.ExecutorID | undefined;
+  readonly user: string | undefined;
+  readonly limits: mesos.Task['limits'];
+  readonly state: mesos.TaskState;
+  /** The health in the last status. */
+  readonly healthy: boolean | undefined;
+  /** In Unix seconds. */
+  readonly firstStatusTimestamp: number | undefined;
+  /**
+   * The task as endpoints return it, with post-refinement resources and statuses without `data`. Each access may decode
+   * it, so scans should use the other fields. Later changes to the task do not affect the result.
+   */
   readonly message: Readonly<mesos.Task>;
   /** The task's resources, tagged with allocation_info. */
   readonly resources: Resources;
   readonly location: TaskCollectionKind;
   readonly stateSinceUnixMs: number | undefined;
   readonly launchedAtUnixMs: number | undefined;
+  /** Each access may decode the status. */
   readonly lastStatus: mesos.TaskStatus | undefined;
 }
 

@@ -219,18 +219,19 @@ function dominantShare(tally: ResourceTallyView, totals: ReadonlyMap<string, num
 // Tasks.
 
 export function toApiTask(task: TaskView): api.Task {
-  const { message, lastStatus } = task;
+  const { lastStatus } = task;
+  const task_id = { value: task.id };
   const networks = lastStatus?.container_status?.network_infos ?? [];
   return {
-    framework_id: message.framework_id,
-    task_id: message.task_id,
-    state: message.state,
+    framework_id: { value: task.frameworkId },
+    task_id,
+    state: task.state,
     place: LOCATIONS[task.location],
     since: seconds(task.stateSinceUnixMs),
     launched_at: seconds(task.launchedAtUnixMs),
-    agent_id: message.agent_id,
-    executor_id: message.executor_id ?? message.task_id,
-    name: message.name,
+    agent_id: { value: task.agentId },
+    executor_id: task.executorId ?? task_id,
+    name: task.name,
     role: task.resources.allocationRole,
     resources: toApiAmounts(task.resources),
     revocable: someAmounts(task.resources.revocable()),
@@ -241,7 +242,7 @@ export function toApiTask(task: TaskView): api.Task {
     healthy: lastStatus?.healthy,
     ip: networks[0]?.ip_addresses?.[0]?.ip_address,
     ports: portsOf(task.resources),
-    in_group: isInGroup(message) || undefined,
+    in_group: isInGroup(task, lastStatus) || undefined,
     networks: someOf(networks.flatMap(({ name }) => name || [])),
     published: someOf(networks.flatMap(({ port_mappings }) => port_mappings ?? []).slice(0, MAX_PORTS)),
   };
@@ -250,16 +251,17 @@ export function toApiTask(task: TaskView): api.Task {
 /**
  * Returns whether the task is in a task group, based on the nested container id that only the agent's statuses contain.
  */
-function isInGroup({ executor_id, statuses = [] }: mesos.Task): boolean {
-  return (
-    executor_id !== undefined &&
-    statuses.some(({ container_status }) => container_status?.container_id?.parent !== undefined)
-  );
+function isInGroup(task: TaskView, lastStatus: mesos.TaskStatus | undefined): boolean {
+  if (task.executorId === undefined) return false;
+  return hasNestedContainer(lastStatus) || task.message.statuses?.some(hasNestedContainer) === true;
+}
+
+function hasNestedContainer(status: mesos.TaskStatus | undefined): boolean {
+  return status?.container_status?.container_id?.parent !== undefined;
 }
 
 /** Returns the task's limits that differ from its requested resources. */
-function limitsOf({ message, resources }: TaskView): api.Amounts | undefined {
-  const { limits } = message;
+function limitsOf({ limits, resources }: TaskView): api.Amounts | undefined {
   if (limits === undefined) return undefined;
   const other = (name: string) => {
     const value = limits[name]?.value;

@@ -247,7 +247,7 @@ function searchTasks(view: MasterView, search: Search, frameworkId: string | und
 
 function considerTask(view: MasterView, search: Search, framework: FrameworkView, task: TaskView): void {
   const sinceUnixMs = task.launchedAtUnixMs ?? task.stateSinceUnixMs ?? 0;
-  if (!search.matches(task.id, task.message.name, TASK_LOCATION_RANK[task.location], sinceUnixMs)) return;
+  if (!search.matches(task.id, task.name, TASK_LOCATION_RANK[task.location], sinceUnixMs)) return;
   search.add((isOnly) => ({
     task: toApiTask(task),
     agent: toApiAgent(view, task.agentId),

@@ -133,7 +133,7 @@ function applyOperations(
     offered,
     remaining: offered,
     withheld: Resources.empty,
-    normalizer: new TaskNormalizer(framework.id, role),
+    normalizer: normalizerOf(context, framework, role),
     paid: [],
     used: [],
     secretBytes: 0,
@@ -155,4 +155,12 @@ function applyOne(scope: AcceptCallContext, operation: mesos.Offer_Operation): v
       flushLaunchAccounting(scope);
       applyResourceOperation(scope, operation);
   }
+}
+
+function normalizerOf({ state }: Context, framework: FrameworkRecord, role: string): TaskNormalizer {
+  const last = state.taskNormalizers.get(framework);
+  if (last?.role === role) return last;
+  const normalizer = new TaskNormalizer(framework.id, role);
+  state.taskNormalizers.set(framework, normalizer);
+  return normalizer;
 }

@@ -3,13 +3,11 @@
  * docs/protocol.md#calls-about-tasks.
  */
 import { assertPresent } from '../../../../base/assert.js';
-import { sameBytes } from '../../../../base/same-bytes.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../../wire/gen/scheduler.js';
-import { isTerminal } from '../../../../wire/task-state.js';
 import { sendToAgent } from '../events/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
-import type { TaskRecord } from '../model/task.js';
+import { type TaskRecord, taskReference } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { completeTask } from '../tasks/tasks.js';
 import { reconcileTask } from './reconcile.js';
@@ -51,7 +49,7 @@ export function killLiveTask(context: Context, task: TaskRecord, kill_policy: me
     const kills = agent.pendingKills.get(frameworkId) ?? new Map();
     agent.pendingKills.set(frameworkId, kills.set(task.id, kill_policy));
   }
-  const { framework_id, task_id } = task.message;
+  const { framework_id, task_id } = taskReference(task);
   if (sendToAgent(context, agent, { kill_task: { framework_id, task_id, kill_policy } })) return;
   const fields = { frameworkId, taskId: task.id, agentId: task.agentId };
   context.outbox.log('info', 'task kill deferred until the agent re-registers', fields);
@@ -69,7 +67,7 @@ export function handleAcknowledge(
   context.counters.add('messages_status_update_acknowledgement');
   const agent = context.state.agents.get(agent_id.value);
   const task = framework.tasks.get(task_id.value);
-  const isForwarded = task?.agentId !== agent_id.value || task.message.status_update_uuid !== undefined;
+  const isForwarded = task?.agentId !== agent_id.value || task.hasForwardedUpdate;
   if (agent?.link === undefined || !isForwarded) {
     context.counters.add('invalid_status_update_acknowledgements');
     const fields = { frameworkId: framework.id, taskId: task_id.value, agentId: agent_id.value };
@@ -82,9 +80,7 @@ export function handleAcknowledge(
     acknowledge_update: { framework_id: framework.wireId, task_id, uuid },
   });
   if (task === undefined || task.agentId !== agent.id) return;
-  const { status_update_state, status_update_uuid } = task.message;
-  const isLast = status_update_state !== undefined && isTerminal(status_update_state);
-  if (isLast && sameBytes(status_update_uuid, uuid)) completeTask(context, framework, task);
+  if (task.isTerminalUpdate(uuid)) completeTask(context, framework, task);
 }
 
 export function handleShutdownExecutor(

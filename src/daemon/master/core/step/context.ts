@@ -9,6 +9,7 @@ import { AllocationSchedule } from '../../../../offers/allocator/allocation-sche
 import type { Allocator } from '../../../../offers/allocator/allocator.js';
 import type { Approver } from '../../../../security/rules/approver.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { MAX_DECODED_TASKS } from '../limits.js';
 import { Counters } from '../metrics/counters.js';
 import { EventCounters } from '../metrics/event-counters.js';
 import type { MasterCoreConfig, MasterCoreOptions } from '../options.js';
@@ -28,6 +29,7 @@ export class Context {
   readonly approver: Approver;
   readonly secrets: Secrets;
   readonly random: Random;
+  readonly maxDecodedTasks: number;
   readonly state: MasterState;
   readonly timers = new Timers<() => void>();
   readonly outbox = new Outbox();
@@ -49,6 +51,7 @@ export class Context {
     this.approver = options.approver;
     this.secrets = options.secrets ?? NO_SECRETS;
     this.random = options.random;
+    this.maxDecodedTasks = options.maxDecodedTasks ?? MAX_DECODED_TASKS;
     this.now = options.startedAt;
     this.#ownerOf = options.ownerOf;
     this.state = new MasterState(options.masterInfo.id);

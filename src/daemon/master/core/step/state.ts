@@ -7,11 +7,12 @@ import type { Caller } from '../../../../security/caller.js';
 import type * as maintenance from '../../../../wire/gen/maintenance.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import type * as quota from '../../../../wire/gen/quota.js';
-import type { AgentChannelRef, AgentRecord } from '../model/agent.js';
+import type { AgentCapabilities, AgentChannelRef, AgentRecord } from '../model/agent.js';
 import type { ExecutorRecord } from '../model/agent-allocation.js';
 import type { ClaimRecord } from '../model/claim.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { InverseOfferRecord } from '../model/inverse-offer.js';
+import { MessageMemo, type ResourcesMemo } from '../model/message-memo.js';
 import type { OfferRecord } from '../model/offer.js';
 import { PagedMap } from '../model/paged.js';
 import { PreemptionIndex } from '../model/preemption-index.js';
@@ -19,6 +20,7 @@ import { RecoveredAgents } from '../model/recovered-agents.js';
 import type { TaskRecord } from '../model/task.js';
 import type { UnreachableAgentDetails } from '../model/view.js';
 import type { AgentDeactivation, ConnectionId } from '../protocol.js';
+import type { TaskNormalizer } from '../validation/normalization.js';
 import type { ViewAuthorizer } from '../validation/view-authorizer.js';
 
 /** The state of one channel of an agent link. */
@@ -52,8 +54,10 @@ export class MasterState {
   readonly recoveredAgents = new RecoveredAgents();
   /** When a recovered agent last re-registered, on the monotonic clock. */
   lastReregistrationMs = Number.NEGATIVE_INFINITY;
-  /** Each framework's most recently reported task, for sharing memory; see `parseReportedTask`. */
-  readonly lastReported = new WeakMap<FrameworkRecord, TaskRecord>();
+  readonly agentResources: ResourcesMemo = new MessageMemo();
+  readonly agentCapabilities = new MessageMemo<mesos.AgentInfo_Capability[], AgentCapabilities>();
+  /** The normalizer of each framework's last ACCEPT. */
+  readonly taskNormalizers = new WeakMap<FrameworkRecord, TaskNormalizer>();
   readonly unreachableAgents = new Map<string, mesos.TimeInfo>();
   /** Last known details of a limited number of unreachable agents, oldest first. */
   readonly lostAgents = new Map<string, UnreachableAgentDetails>();
@@ -105,6 +109,7 @@ export class MasterState {
   readonly preemption = new PreemptionIndex();
   /** Number of changes to the preemptible roles that `preemption` does not fully reflect yet. */
   pendingReindexes = 0;
+  liveTaskCount = 0;
   #nextFramework = 0;
   #nextAgent = 0;
   #nextOffer = 0;
@@ -112,6 +117,7 @@ export class MasterState {
   constructor(readonly masterId: string) {}
 
   countTask(state: mesos.TaskState, by: 1 | -1): void {
+    this.liveTaskCount += by;
     this.taskCounts.set(state, (this.taskCounts.get(state) ?? 0) + by);
   }
 

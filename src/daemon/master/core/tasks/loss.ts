@@ -33,7 +33,7 @@ export function buildLostTaskStatus(
   return buildMasterTaskStatus(context, {
     taskId: task.id,
     agentId: task.agentId,
-    executorId: task.message.executor_id,
+    executorId: task.executorId,
     state: lostUnlessPartitionAware(framework, aware.state),
     reason: framework.has('PARTITION_AWARE') ? aware.reason : 'REASON_AGENT_REMOVED',
     message,

@@ -39,13 +39,13 @@ export function currentTaskStatus(
 ): mesos.TaskStatus {
   const last = task.lastStatus;
   return {
-    task_id: task.message.task_id,
-    state: task.message.status_update_state ?? task.state,
+    task_id: { value: task.id },
+    state: task.forwardedState ?? task.state,
     source: 'SOURCE_MASTER',
     reason,
     message: reason === 'REASON_RECONCILIATION' ? 'latest known state' : 'the agent re-registered',
-    agent_id: task.message.agent_id,
-    executor_id: task.message.executor_id,
+    agent_id: { value: task.agentId },
+    executor_id: task.executorId,
     timestamp: context.now.unixMs / 1000,
     healthy: last?.healthy,
     check_status: last?.check_status,

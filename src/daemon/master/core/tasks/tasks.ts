@@ -57,7 +57,7 @@ export function addTaskWithoutAccounting(
   assert(!framework.tasks.has(task.id), 'live task ids must be unique within a framework');
   noteRoleOf(context, framework, task);
   const allocation = allocationOf(agent, framework);
-  task.shareIds(framework.wireId, agent.wireId);
+  task.shareIds(framework.id, agent.id);
   framework.tasks.set(task.id, task);
   allocation.tasks.set(task.id, task);
   joinScopes(context, framework, agent, task);
@@ -66,6 +66,11 @@ export function addTaskWithoutAccounting(
   if (task.holdsResources) context.state.preemption.add(task);
   countLive(context, framework, task.state, 1);
   publishChange(context, { type: 'task-added', task });
+  encodeIfManyTasks(context, framework, task);
+}
+
+function encodeIfManyTasks(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
+  if (context.state.liveTaskCount > context.maxDecodedTasks) task.encodeInto(framework.taskArena);
 }
 
 function noteRoleOf(context: Context, framework: FrameworkRecord, { resources }: TaskRecord): void {
@@ -151,8 +156,7 @@ export function applyTaskStatusUpdate(
   const before = task.state;
   const wasTerminal = task.isTerminal;
   const next = wasTerminal ? before : latestState;
-  const previous = task.lastStatus;
-  const isChanged = next !== before || previous?.state !== status.state || checksChanged(previous, status);
+  const isChanged = next !== before || task.lastStatusState !== status.state || checksChanged(task, status);
   if (next !== before) {
     countLive(context, framework, before, -1);
     countLive(context, framework, next, 1);
@@ -170,8 +174,8 @@ export function applyTaskStatusUpdate(
   });
 }
 
-function checksChanged(before: mesos.TaskStatus | undefined, status: mesos.TaskStatus): boolean {
-  return before?.healthy !== status.healthy || status.reason === 'REASON_TASK_CHECK_STATUS_UPDATED';
+function checksChanged(task: TaskRecord, status: mesos.TaskStatus): boolean {
+  return task.healthy !== status.healthy || status.reason === 'REASON_TASK_CHECK_STATUS_UPDATED';
 }
 
 /** Changes a task's resources without consuming an offer. Released resources can be offered immediately. */
@@ -179,6 +183,7 @@ export function resizeTask(context: Context, framework: FrameworkRecord, task: T
   const before = task.resources;
   if (before.equals(resources)) return;
   task.setResources(resources);
+  encodeIfManyTasks(context, framework, task);
   if (task.holdsResources) {
     const allocation = assertPresent(
       framework.allocations.get(task.agentId),
@@ -239,6 +244,7 @@ export function completeTask(context: Context, framework: FrameworkRecord, task:
 export function appendToCompletedTasks(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   noteRoleOf(context, framework, task);
   task.location = 'completed';
+  task.encodeInto(framework.taskArena);
   const forgotten = framework.completedTasks.push(task);
   publishChange(context, { type: 'task-moved', task });
   if (forgotten !== undefined) evictTask(context, framework, forgotten);
@@ -247,6 +253,7 @@ export function appendToCompletedTasks(context: Context, framework: FrameworkRec
 /** Marks a task as evicted from all collections and publishes the change. */
 export function evictTask(context: Context, framework: FrameworkRecord, task: TaskRecord): void {
   task.location = 'evicted';
+  task.releaseEncoded();
   publishChange(context, { type: 'task-evicted', framework, task });
 }
 
@@ -276,6 +283,7 @@ export function removeFromUnreachable(context: Context, framework: FrameworkReco
   if (task === undefined) return;
   framework.unreachableTasks.delete(taskId);
   task.location = 'evicted';
+  task.releaseEncoded();
   unindexUnreachable(context, task);
 }
 

@@ -25,7 +25,7 @@ interface PreparedResources {
 }
 
 /**
- * Normalizes the tasks of one ACCEPT. They nearly always request the same resources, so a task with the same plain
+ * Normalizes a framework's tasks in a role. They mostly request the same resources, so a task with the same plain
  * resources as its predecessor shares its list and `Resources`, which are parsed, validated and stored only once.
  */
 export class TaskNormalizer {
@@ -34,7 +34,7 @@ export class TaskNormalizer {
 
   constructor(
     private readonly frameworkId: string,
-    private readonly role: string,
+    readonly role: string,
   ) {}
 
   prepare(task: mesos.TaskInfo): NormalizedTask | Rejection {

@@ -27,7 +27,7 @@ export interface FrameworkVisibility {
   /** The framework's info, without the roles that the caller may not see. */
   readonly info: mesos.FrameworkInfo;
   includesRole(role: string): boolean;
-  seesTask(task: Pick<TaskView, 'message' | 'resources'>): boolean;
+  seesTask(task: Pick<TaskView, 'user' | 'resources'>): boolean;
   seesExecutor(executor: Pick<ExecutorView, 'info' | 'resources'>): boolean;
 }
 
@@ -107,7 +107,7 @@ export class ViewAuthorizer {
       isFullyVisible,
       info: isFullyVisible ? info : { ...info, roles: info.roles?.filter((role) => roles(role)) },
       includesRole: (role) => roles(role),
-      seesTask: ({ message, resources }) => tasks(resources.allocationRole, message.user),
+      seesTask: ({ user, resources }) => tasks(resources.allocationRole, user),
       seesExecutor: (executor) => executors(executor.resources.allocationRole, executor.info.command?.user),
     };
   }

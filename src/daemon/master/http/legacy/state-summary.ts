@@ -27,7 +27,7 @@ const STATE_INDEX: ReadonlyMap<string, number> = new Map(COUNTED_STATES.map((sta
 const TASK_COLUMNS: CachedComputation<PageView<TaskView>, TaskAgentAndStateArrays> = {
   write: ({ items }) => ({
     agentIds: items.map(({ agentId }) => agentId),
-    states: Uint8Array.from(items, ({ message }) => STATE_INDEX.get(message.state) ?? OTHER_STATES_INDEX),
+    states: Uint8Array.from(items, ({ state }) => STATE_INDEX.get(state) ?? OTHER_STATES_INDEX),
   }),
 };
 

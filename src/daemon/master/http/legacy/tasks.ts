@@ -132,7 +132,7 @@ function orderComputation(sign: 1 | -1): OrderComputation {
     write({ items }) {
       const keys = new Float64Array(items.length);
       let place = 0;
-      for (const { message } of items) keys[place++] = sign * (message.statuses?.[0]?.timestamp ?? 0);
+      for (const task of items) keys[place++] = sign * (task.firstStatusTimestamp ?? 0);
       if (keys.every((key, i) => i === 0 || key >= (keys[i - 1] ?? 0))) return { keys };
       const keyAt = (i: number) => keys[i] ?? 0;
       const indexes = [...keys.keys()].sort((one, other) => keyAt(one) - keyAt(other));

@@ -1,0 +1,75 @@
+/**
+ * The parts of a task that only reads need, as protobuf in an arena: its definition, followed by its statuses. A
+ * concatenation of messages decodes as one message, so adding a status decodes nothing.
+ */
+import { assert } from '../../../../base/assert.js';
+import { shallowMerge } from '../../../../base/merged.js';
+import { isRejection } from '../../../../base/rejection.js';
+import { decodeProtobuf, encodeProtobufTransient } from '../../../../wire/codec.js';
+import * as mesos from '../../../../wire/gen/mesos.js';
+import { type MessageType, messageType } from '../../../../wire/schema.js';
+import { ArenaBlock, type ByteArena } from './byte-arena.js';
+
+const DEFINITION_FIELDS = ['resources', 'labels', 'discovery', 'container', 'health_check', 'kill_policy'] as const;
+
+export type TaskDetails = Pick<mesos.Task, (typeof DEFINITION_FIELDS)[number] | 'statuses'>;
+
+const DEFINITION = partOfTask(DEFINITION_FIELDS);
+const STATUSES = partOfTask(['statuses']);
+const DETAILS = partOfTask([...DEFINITION_FIELDS, 'statuses']);
+
+interface TaskIds {
+  readonly id: string;
+  readonly agentId: string;
+  readonly executorId: mesos.ExecutorID | undefined;
+}
+
+/** Replaces the ids that a status repeats from its task, which are half of its size. No valid id is empty. */
+const SAME_AS_TASK = { value: '' };
+
+export class EncodedTask extends ArenaBlock {
+  #lastStatusOffset: number;
+
+  constructor(arena: ByteArena, task: TaskIds, details: TaskDetails) {
+    super(arena);
+    this.rewrite(0, encodeProtobufTransient(DEFINITION, details));
+    this.#lastStatusOffset = this.length;
+    for (const status of details.statuses ?? []) this.addStatus(task, status, false);
+  }
+
+  /** Stores a status without its `data`. */
+  addStatus({ id, agentId, executorId }: TaskIds, status: mesos.TaskStatus, replacesLast: boolean): void {
+    const stored = shallowMerge(status, {
+      data: undefined,
+      task_id: status.task_id.value === id ? SAME_AS_TASK : status.task_id,
+      agent_id: status.agent_id?.value === agentId ? SAME_AS_TASK : status.agent_id,
+      // A command executor has the same id as its task.
+      executor_id: status.executor_id?.value === (executorId?.value ?? id) ? SAME_AS_TASK : status.executor_id,
+    });
+    if (!replacesLast) this.#lastStatusOffset = this.length;
+    this.rewrite(this.#lastStatusOffset, encodeProtobufTransient(STATUSES, { statuses: [stored] }));
+  }
+
+  decode(task: TaskIds): TaskDetails {
+    return decodeDetails(task, this.read());
+  }
+
+  decodeLastStatus(task: TaskIds): mesos.TaskStatus | undefined {
+    return decodeDetails(task, this.read(this.#lastStatusOffset)).statuses?.[0];
+  }
+}
+
+function decodeDetails({ id, agentId, executorId }: TaskIds, bytes: Uint8Array): TaskDetails {
+  const details = decodeProtobuf(DETAILS, bytes);
+  assert(!isRejection(details), 'a task that the master encoded must be decodable');
+  for (const { task_id, agent_id, executor_id } of details.statuses ?? []) {
+    task_id.value ||= id;
+    if (agent_id !== undefined) agent_id.value ||= agentId;
+    if (executor_id !== undefined) executor_id.value ||= executorId?.value ?? id;
+  }
+  return details;
+}
+
+function partOfTask(names: readonly string[]): MessageType<TaskDetails> {
+  return messageType(mesos.Task.fullName, () => mesos.Task.fields.filter(({ name }) => names.includes(name)));
+}
