@@ -90,6 +90,7 @@ const WATCH_RESPONSE_TIMEOUT_MS = 5_000;
 const LOOKUP_TIMEOUT_MS = 5_000;
 const LOOKUPS: ReadonlySet<string> = new Set([
   'FIND',
+  'LIST',
   'WHY',
   'GET_INFO',
   'GET_RELEASES',

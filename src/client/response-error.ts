@@ -101,6 +101,7 @@ const CALLS_WITHOUT_404: ReadonlySet<unknown> = new Set([
   'GET_INFO',
   'WHY',
   'FIND',
+  'LIST',
   'SUBSCRIBE',
   'MEMBERS',
   'ADD_MEMBER',

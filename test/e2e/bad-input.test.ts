@@ -185,6 +185,11 @@ describe('extension API validation', () => {
     ['KILL_TASK without its payload', JSON_TYPE, '{"type":"KILL_TASK"}', 400],
     ['KILL_TASK without an id', JSON_TYPE, '{"type":"KILL_TASK","kill_task":{}}', 400],
     ['KILL_TASK of nothing', JSON_TYPE, '{"type":"KILL_TASK","kill_task":{"task_id":{"value":"x"}}}', 404],
+    ['LIST without its payload', JSON_TYPE, '{"type":"LIST"}', 400],
+    ['LIST of roles', JSON_TYPE, '{"type":"LIST","list":{"kind":"ROLES","limit":1}}', 400],
+    ['LIST beyond the limit', JSON_TYPE, '{"type":"LIST","list":{"kind":"TASKS","limit":1001}}', 400],
+    ['LIST by an unknown field', JSON_TYPE, '{"type":"LIST","list":{"kind":"TASKS","limit":1,"sort":"x"}}', 400],
+    ['LIST with half a term', JSON_TYPE, '{"type":"LIST","list":{"kind":"TASKS","limit":1,"filter":"id="}}', 400],
     ['FRAMEWORK_CALLS without its payload', JSON_TYPE, '{"type":"FRAMEWORK_CALLS"}', 400],
     ['FRAMEWORK_CALLS without an id', JSON_TYPE, '{"type":"FRAMEWORK_CALLS","framework_calls":{}}', 400],
     [

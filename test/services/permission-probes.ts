@@ -97,6 +97,7 @@ const extensionCalls: Payloads = ({ agentId, member, role, spareFrameworkId, tas
     KILL_TASK: { task_id: { value: taskId }, dry_run: true },
     RESIZE_TASK: { task_id: { value: taskId }, cpus: 0.2, dry_run: true },
     FIND: { kind: 'TASKS', reference: taskId },
+    LIST: { kind: 'TASKS', limit: 1000 },
     ADD_MEMBER: member,
     REMOVE_MEMBER: { name: 'none' },
     TRANSFER_LEADERSHIP: { name: 'none' },
@@ -196,7 +197,7 @@ const executorCalls: Payloads = ({ taskId }) => ({
 
 const markers: Markers = ({ containerId, role, spareFrameworkId, taskId }) => ({
   ...Object.fromEntries(
-    ['GET_STATE', 'GET_TASKS', 'FIND', '/state', '/tasks', '/frameworks'].map((name) => [name, taskId]),
+    ['GET_STATE', 'GET_TASKS', 'FIND', 'LIST', '/state', '/tasks', '/frameworks'].map((name) => [name, taskId]),
   ),
   ...Object.fromEntries(['GET_ROLES', '/roles'].map((name) => [name, `"${role}"`])),
   ...Object.fromEntries(['LIST_SECRETS', 'READ_SECRET', 'DELETE_SECRET'].map((name) => [name, `"secret-${role}"`])),

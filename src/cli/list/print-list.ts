@@ -2,16 +2,15 @@
 import { toJsonRecord } from '../../views/fields/json.js';
 import type { RowByTable, TableName } from '../../views/fields/rows.js';
 import type { EntityType } from '../cluster/entity-types.js';
-import { loadModel } from '../cluster/load-model.js';
 import type { ClusterSession } from '../cluster/session.js';
 import { formatJsonOrYaml } from '../output/output-format.js';
 import type { ListOptions } from './list-options.js';
 import { ListTable } from './list-table.js';
+import { loadList } from './load-list.js';
 import {
   emptyListMessage,
   formatOmittedRowsFooter,
   listRowContext,
-  openListView,
   recoveringAgentsWarning,
   selectColumnsToPrint,
 } from './rows.js';
@@ -27,11 +26,11 @@ export async function printList<N extends TableName>(
   session: ClusterSession,
 ): Promise<void> {
   const { console, nowMs } = session;
-  const model = await loadModel(session, noun.kinds, `the list of ${noun.many}`);
-  const view = openListView(model, noun, options);
-  const rows = view.window(0, limitOf(options, console.columns !== undefined));
+  const limit = limitOf(options, console.columns !== undefined);
+  const { model, view, selection } = await loadList(noun, options, limit, session);
+  const rows = view.window(0, limit);
   if (rows.length === 0) console.printMessage(emptyListMessage(noun, options.filter));
-  const awaited = recoveringAgentsWarning(noun, model.totals);
+  const awaited = recoveringAgentsWarning(noun, model.totals, selection?.awaited_agents);
   if (awaited !== undefined) console.printMessage(awaited);
   if (options.format === 'json' || options.format === 'yaml') {
     await console.print(
@@ -43,9 +42,10 @@ export async function printList<N extends TableName>(
     return;
   }
   if (rows.length === 0) return;
-  const columns = selectColumnsToPrint(noun, () => view.window(0, Number.POSITIVE_INFINITY), options, model);
+  const allRows = () => view.window(0, Number.POSITIVE_INFINITY);
+  const columns = selectColumnsToPrint(noun, allRows, options, model, selection?.agent_versions);
   await printLines(linesOf(noun, rows, { ...options, columns }, session, model.masterTime(nowMs())), session);
-  const footer = formatOmittedRowsFooter(rows.length, view.size, view.order);
+  const footer = formatOmittedRowsFooter(rows.length, selection?.total ?? view.size, view.order);
   if (footer !== undefined) console.hint(footer);
 }
 

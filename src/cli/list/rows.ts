@@ -21,13 +21,17 @@ export function openListView<N extends TableName>(
   { table }: EntityType<N>,
   { order, filter }: Pick<ListOptions<RowByTable[N]>, 'order' | 'filter'>,
 ): SortedView<RowByTable[N]> {
-  const { column: key = 'problem', descending = false } = order ?? {};
-  const column = table === 'tasks' && key === 'problem' ? 'worst' : key;
-  const view = model.tables[table].open({ filter, order: { column, descending } });
+  const view = model.tables[table].open({ filter, order: listSortOrder(table, order) });
   const unfinished = findIncompleteFilterTerm(filter, getTableFields(table));
   const problem = unfinished === undefined ? view.filterError : `incomplete term "${unfinished}": a value is missing`;
   if (problem === '') return view;
   throw new MesoError('BAD_INPUT', `--filter: ${problem}`, { details: { filter } });
+}
+
+/** Returns the order that `--sort` selects. */
+export function listSortOrder(table: TableName, order: SortOrder | undefined): SortOrder {
+  const { column = 'problem', descending = false } = order ?? {};
+  return { column: table === 'tasks' && column === 'problem' ? 'worst' : column, descending };
 }
 
 /**
@@ -57,12 +61,13 @@ export function selectColumnsToPrint<N extends TableName>(
   rows: () => readonly RowByTable[N][],
   { columns, isUntruncated }: ListOptions<RowByTable[N]>,
   { cluster }: ClusterModel,
+  /** The versions of all matching agents, if `rows` has only the first ones. */
+  agentVersions?: readonly string[],
 ): readonly Column<RowByTable[N]>[] {
   const version = getTableColumns(table).find(({ key }) => key === 'version');
   if (table !== 'agents' || isUntruncated || version === undefined) return columns;
-  const isMixed = (rows() as readonly AgentRow[]).some(
-    ({ agent }) => agent.mesoctl_version !== undefined && agent.mesoctl_version !== cluster.info?.version,
-  );
+  const versions = agentVersions ?? (rows() as readonly AgentRow[]).flatMap(({ agent }) => agent.mesoctl_version ?? []);
+  const isMixed = versions.some((one) => one !== cluster.info?.version);
   if (!isMixed) return columns;
   // Build versions differ at the end, so never truncate this column. Narrow terminals drop resource columns first.
   const { maxWidth: _cut, isWide: _wide, ...whole } = version;
@@ -81,8 +86,8 @@ export function emptyListMessage<N extends TableName>({ one, many }: EntityType<
 export function recoveringAgentsWarning<N extends TableName>(
   { kinds, table }: EntityType<N>,
   { agents }: ClusterTotals,
+  awaited = agents.get('RECOVERED') ?? 0,
 ): string | undefined {
-  const awaited = agents.get('RECOVERED') ?? 0;
   if (awaited === 0 || table === 'agents' || !kinds.includes('AGENTS')) return undefined;
   const who = awaited === 1 ? '1 agent has' : `${formatCount(awaited)} agents have`;
   return `${who} not re-registered with the new leader yet, so the list may be incomplete.`;

@@ -4,18 +4,11 @@
  * `version`. The view is empty after `close`. Pure: time comes from the model's clock.
  */
 import { type Field, findField } from '../fields/field.js';
-import { naturalSortKey } from '../fields/natural-key.js';
 import type { SortedView, SortOrder, ViewOptions } from './cluster-model.js';
 import { DueQueue } from './due-queue.js';
 import { type Filter, parseFilter } from './filter.js';
-import {
-  compareNumbers,
-  compareTexts,
-  compareTextsDescending,
-  type OrderedEntry,
-  OrderedList,
-  type SortPositionComparator,
-} from './ordered-list.js';
+import { compareNumbers, type OrderedEntry, OrderedList } from './ordered-list.js';
+import { RowOrder } from './row-order.js';
 import type { AnyRow, MasterClock, RowSlot } from './row-slot.js';
 
 export interface TableViewOptions<R extends AnyRow> {
@@ -29,10 +22,6 @@ export interface TableViewOptions<R extends AnyRow> {
 }
 
 const PROBLEMS_FIRST: SortOrder = { column: 'problem', descending: false };
-/** Sort key that puts missing text values last. */
-const LAST_TEXT = '\uffff';
-/** Maximum size of the sort key cache. A column with more distinct values gains little from caching. */
-const MAX_CACHED_KEYS = 16_384;
 
 export class TableView<R extends AnyRow> implements SortedView<R> {
   readonly #columns: readonly Field<R>[];
@@ -42,14 +31,12 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
   readonly #onClose: () => void;
   #version = 1;
   #order: SortOrder;
-  #sortColumn: Field<R>;
-  #isText = false;
+  #rowOrder: RowOrder<R>;
   #filterText: string;
   #filter: Filter<R>;
   #list: OrderedList<RowSlot<R>>;
   /** Rows ordered by the next time at which they enter or leave a time-based filter. */
   readonly #rechecks = new DueQueue();
-  readonly #naturalKeys = new Map<string, string>();
   #cachedWindow:
     | { readonly version: number; readonly from: number; readonly count: number; readonly rows: R[] }
     | undefined;
@@ -62,7 +49,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     this.#index = options.index;
     this.#onClose = options.onClose;
     this.#order = options.options.order ?? PROBLEMS_FIRST;
-    this.#sortColumn = this.#columnOf(this.#order);
+    this.#rowOrder = this.#rowOrderOf(this.#order);
     this.#filterText = options.options.filter ?? '';
     this.#filter = parseFilter(this.#filterText, this.#columns);
     this.#list = this.#rebuilt();
@@ -104,7 +91,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
   setOrder(order: SortOrder): void {
     if (!this.#isOpen || (order.column === this.#order.column && order.descending === this.#order.descending)) return;
     this.#order = order;
-    this.#sortColumn = this.#columnOf(order);
+    this.#rowOrder = this.#rowOrderOf(order);
     this.#rebuild();
   }
 
@@ -178,7 +165,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
 
   #update(slot: RowSlot<R>, entry: OrderedEntry<RowSlot<R>>): void {
     this.#version++;
-    if (this.#sortOf(slot.row) === entry.sort) return;
+    if (this.#rowOrder.sortValueOf(slot.row) === entry.sort) return;
     this.#list.remove(entry);
     const moved = this.#entryOf(slot);
     slot.setEntry(this.#index, moved);
@@ -194,9 +181,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
     const { now } = this.#clock;
     const filter = this.#filter;
     const entries: OrderedEntry<RowSlot<R>>[] = [];
-    this.#isText = this.#sortColumn.kind === 'text' || this.#sortColumn.sortValue !== undefined;
     this.#rechecks.clear();
-    this.#naturalKeys.clear();
     for (const slot of this.#slots.values()) {
       const isMatch = this.#matches(slot, now);
       const entry = isMatch ? this.#entryOf(slot) : undefined;
@@ -204,7 +189,7 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
       slot.setEntry(this.#index, entry);
       if (filter.isTimed) this.#scheduleRecheck(slot, now);
     }
-    return new OrderedList(this.#compare(), entries);
+    return new OrderedList(this.#rowOrder.compare, entries);
   }
 
   #scheduleRecheck(slot: RowSlot<R>, now: number): void {
@@ -214,39 +199,10 @@ export class TableView<R extends AnyRow> implements SortedView<R> {
   }
 
   #entryOf(slot: RowSlot<R>): OrderedEntry<RowSlot<R>> {
-    return { sort: this.#sortOf(slot.row), key: slot.key, item: slot, position: 0 };
+    return { sort: this.#rowOrder.sortValueOf(slot.row), key: slot.key, item: slot, position: 0 };
   }
 
-  /** Returns the natural sort key of `text`. Keys are cached, because states, hosts and names repeat. */
-  #naturalKey(text: string): string {
-    const known = this.#naturalKeys.get(text);
-    if (known !== undefined) return known;
-    const key = naturalSortKey(text);
-    if (this.#naturalKeys.size < MAX_CACHED_KEYS) this.#naturalKeys.set(text, key);
-    return key;
-  }
-
-  #columnOf(order: SortOrder): Field<R> {
-    return findField(this.#columns, order.column) ?? (this.#columns[0] as Field<R>);
-  }
-
-  #compare(): SortPositionComparator {
-    if (!this.#isText) return compareNumbers;
-    return this.#order.descending ? compareTextsDescending : compareTexts;
-  }
-
-  /** Returns a row's sort value. For descending order, numbers are negated here; strings use a reversed comparator. */
-  #sortOf(row: R): number | string {
-    const { kind, value, sortValue } = this.#sortColumn;
-    if (sortValue !== undefined) return sortValue(row);
-    const found = value(row);
-    if (this.#isText) {
-      if (found === undefined || found === '') return this.#order.descending ? '' : LAST_TEXT;
-      return this.#naturalKey(String(found));
-    }
-    if (found === undefined) return Number.POSITIVE_INFINITY;
-    // Age fields hold start times, and a later start means a smaller age.
-    const number = kind === 'age' ? -Number(found) : Number(found);
-    return this.#order.descending ? -number : number;
+  #rowOrderOf({ column, descending }: SortOrder): RowOrder<R> {
+    return new RowOrder(findField(this.#columns, column) ?? (this.#columns[0] as Field<R>), descending);
   }
 }

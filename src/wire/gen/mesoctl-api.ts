@@ -49,6 +49,7 @@ export interface Call {
   claim?: mesoctl_claims.Claim | undefined;
   release_claim?: mesoctl_claims.ReleaseClaim | undefined;
   set_preemptible?: mesoctl_claims.SetPreemptible | undefined;
+  list?: Call_List | undefined;
 }
 export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -84,10 +85,30 @@ export const Call: MessageType<Call> = messageType('mesoctl.api.v1.Call', () => 
   { no: 31, name: "claim", label: 'optional', kind: 'message', message: mesoctl_claims.Claim },
   { no: 32, name: "release_claim", label: 'optional', kind: 'message', message: mesoctl_claims.ReleaseClaim },
   { no: 33, name: "set_preemptible", label: 'optional', kind: 'message', message: mesoctl_claims.SetPreemptible },
+  { no: 34, name: "list", label: 'optional', kind: 'message', message: Call_List },
 ]);
 
-export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE';
-export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39 }, 'UNKNOWN');
+export type Call_Type = 'UNKNOWN' | 'GET_INFO' | 'WHY' | 'SUBSCRIBE' | 'KILL_TASK' | 'FIND' | 'MEMBERS' | 'ADD_MEMBER' | 'REMOVE_MEMBER' | 'TRANSFER_LEADERSHIP' | 'CHECK' | 'FRAMEWORK_CALLS' | 'RESIZE_TASK' | 'WHOAMI' | 'GET_TICKET' | 'LIST_USERS' | 'SET_USER' | 'DELETE_USER' | 'LIST_TOKENS' | 'CREATE_TOKEN' | 'DELETE_TOKEN' | 'LIST_NODES' | 'REVOKE_NODE' | 'ROTATE_AUTHORITY' | 'STORE_READ' | 'STORE_WRITE' | 'STORE_WATCH' | 'LEASE_TAKE' | 'LEASE_RELEASE' | 'LEASE_GET' | 'GET_RELEASES' | 'SET_SECRET' | 'LIST_SECRETS' | 'READ_SECRET' | 'DELETE_SECRET' | 'SET_SCOPE' | 'CLAIM' | 'RELEASE_CLAIM' | 'LIST_CLAIMS' | 'SET_PREEMPTIBLE' | 'LIST';
+export const Call_Type: EnumType<Call_Type> = enumType('mesoctl.api.v1.Call.Type', { UNKNOWN: 0, GET_INFO: 1, WHY: 2, SUBSCRIBE: 3, KILL_TASK: 4, FIND: 5, MEMBERS: 6, ADD_MEMBER: 7, REMOVE_MEMBER: 8, TRANSFER_LEADERSHIP: 9, CHECK: 10, FRAMEWORK_CALLS: 11, RESIZE_TASK: 12, WHOAMI: 13, GET_TICKET: 14, LIST_USERS: 15, SET_USER: 16, DELETE_USER: 17, LIST_TOKENS: 18, CREATE_TOKEN: 19, DELETE_TOKEN: 20, LIST_NODES: 21, REVOKE_NODE: 22, ROTATE_AUTHORITY: 23, STORE_READ: 24, STORE_WRITE: 25, STORE_WATCH: 26, LEASE_TAKE: 27, LEASE_RELEASE: 28, LEASE_GET: 29, GET_RELEASES: 30, SET_SECRET: 31, LIST_SECRETS: 32, READ_SECRET: 33, DELETE_SECRET: 34, SET_SCOPE: 35, CLAIM: 36, RELEASE_CLAIM: 37, LIST_CLAIMS: 38, SET_PREEMPTIBLE: 39, LIST: 40 }, 'UNKNOWN');
+
+/** Requests the first objects of a sorted, filtered list. The fields and the filter syntax are those of the list commands. */
+export interface Call_List {
+  /** AGENTS, TASKS or OFFERS */
+  kind: Kind;
+  /** 1 to 1,000 */
+  limit: number;
+  /** at most 512 characters */
+  filter?: string | undefined;
+  sort?: string | undefined;
+  descending?: boolean | undefined;
+}
+export const Call_List: MessageType<Call_List> = messageType('mesoctl.api.v1.Call.List', () => [
+  { no: 1, name: "kind", label: 'required', kind: 'enum', enum: Kind },
+  { no: 2, name: "limit", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 3, name: "filter", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "sort", label: 'optional', kind: 'scalar', scalar: 'string', default: "problem" },
+  { no: 5, name: "descending", label: 'optional', kind: 'scalar', scalar: 'bool', default: false },
+]);
 
 /** Requests a scheduler's recent calls and their outcomes. */
 export interface Call_FrameworkCalls {
@@ -260,6 +281,8 @@ export interface Response {
   claims?: mesoctl_claims.ClaimStatus[] | undefined;
   /** LIST_CLAIMS: the roles that SET_PREEMPTIBLE has marked, sorted */
   preemptible_roles?: string[] | undefined;
+  /** LIST, which also sets `info` */
+  list?: Response_List | undefined;
 }
 export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Response', () => [
   { no: 1, name: "type", label: 'required', kind: 'enum', enum: Call_Type },
@@ -286,6 +309,27 @@ export const Response: MessageType<Response> = messageType('mesoctl.api.v1.Respo
   { no: 22, name: "claim", label: 'optional', kind: 'message', message: mesoctl_claims.ClaimStatus },
   { no: 23, name: "claims", label: 'repeated', kind: 'message', message: mesoctl_claims.ClaimStatus },
   { no: 24, name: "preemptible_roles", label: 'repeated', kind: 'scalar', scalar: 'string' },
+  { no: 25, name: "list", label: 'optional', kind: 'message', message: Response_List },
+]);
+
+export interface Response_List {
+  /** the instant at which ages were evaluated */
+  time: number;
+  /** number of matches */
+  total: number;
+  /** the first matches in order, with their agents and frameworks */
+  objects: Event_Snapshot;
+  /** agents that have not reregistered, whose tasks are still unknown */
+  awaited_agents?: number | undefined;
+  /** AGENTS: the distinct mesoctl versions of all matches */
+  agent_versions?: string[] | undefined;
+}
+export const Response_List: MessageType<Response_List> = messageType('mesoctl.api.v1.Response.List', () => [
+  { no: 1, name: "time", label: 'required', kind: 'scalar', scalar: 'double' },
+  { no: 2, name: "total", label: 'required', kind: 'scalar', scalar: 'uint32' },
+  { no: 3, name: "objects", label: 'required', kind: 'message', message: Event_Snapshot },
+  { no: 4, name: "awaited_agents", label: 'optional', kind: 'scalar', scalar: 'uint32' },
+  { no: 5, name: "agent_versions", label: 'repeated', kind: 'scalar', scalar: 'string' },
 ]);
 
 export interface Response_Releases {

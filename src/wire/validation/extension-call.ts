@@ -23,6 +23,8 @@ import { validateKillPolicy } from './task.js';
 
 export const MAX_ENTITY_REFERENCE_CHARS = 512;
 export const MAX_FIND_LIMIT = 100;
+export const MAX_LIST_LIMIT = 1000;
+const MAX_LIST_FILTER_CHARS = 512;
 export const MAX_WHY_FINDINGS = 1000;
 /** Sanity limit for resource amounts, far above any real machine. */
 const MAX_AMOUNT = 1e12;
@@ -37,6 +39,7 @@ const PAYLOADS: PayloadFieldByCallType<api.Call_Type, api.Call> = {
   SUBSCRIBE: null,
   KILL_TASK: 'kill_task',
   FIND: 'find',
+  LIST: 'list',
   MEMBERS: null,
   ADD_MEMBER: 'add_member',
   REMOVE_MEMBER: 'remove_member',
@@ -90,6 +93,7 @@ function validatePayload(call: api.Call): Rejection | undefined {
   if (call.type === 'RESIZE_TASK' && call.resize_task !== undefined) return validateResize(call.resize_task);
   if (call.type === 'WHY' && call.why !== undefined) return validateWhy(call.why);
   if (call.type === 'FIND' && call.find !== undefined) return validateFind(call.find);
+  if (call.type === 'LIST' && call.list !== undefined) return validateList(call.list);
   if (call.type === 'CHECK' && call.check !== undefined) return validateMasterCall(call.check);
   if (call.type === 'FRAMEWORK_CALLS' && call.framework_calls?.framework_id.value === '')
     return missingFieldError('framework_calls.framework_id.value');
@@ -111,6 +115,16 @@ function validateWhy(why: api.Call_Why): Rejection | undefined {
   const roleError = role === undefined ? undefined : validateRole(role);
   if (roleError !== undefined || constraints === undefined) return roleError;
   return validateOfferConstraints({ role_constraints: { [role ?? DEFAULT_ROLE]: constraints } });
+}
+
+function validateList({ filter = '', kind, limit }: api.Call_List): Rejection | undefined {
+  if (kind !== 'AGENTS' && kind !== 'TASKS' && kind !== 'OFFERS')
+    return unknownKind('list.kind', 'AGENTS, TASKS or OFFERS');
+  if (limit < 1 || limit > MAX_LIST_LIMIT)
+    return reject('invalid', `Expecting 'list.limit' to be 1 to ${MAX_LIST_LIMIT}`);
+  return filter.length > MAX_LIST_FILTER_CHARS
+    ? reject('invalid', `Expecting 'list.filter' to have at most ${MAX_LIST_FILTER_CHARS} characters`)
+    : undefined;
 }
 
 function validateNewMember({ name, raft_address }: api.Call_AddMember): Rejection | undefined {

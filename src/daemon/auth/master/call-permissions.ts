@@ -80,6 +80,7 @@ export const MASTER_EXTENSION_CALL_PERMISSIONS: CallPermissions<api.Call_Type> =
   SUBSCRIBE: 'filtered',
   KILL_TASK: authorizedPerObject('teardown_frameworks'),
   FIND: 'filtered',
+  LIST: 'filtered',
   MEMBERS: requiresAction('view_masters'),
   GET_RELEASES: requiresAction('view_masters'),
   ADD_MEMBER: requiresAction('administer'),

@@ -10,7 +10,10 @@ import type { TaskRow } from '../rows.js';
  * Returns undefined unless `framework` is the built-in scheduler. A real Marathon has the same name and the same task
  * IDs, but connects with the legacy driver.
  */
-export function taskOwner({ task }: Pick<TaskRow, 'task'>, framework: Framework | undefined): TaskRow['owner'] {
+export function taskOwner(
+  { task }: Pick<TaskRow, 'task'>,
+  framework: Pick<Framework, 'name' | 'driver'> | undefined,
+): TaskRow['owner'] {
   if (framework?.name !== SERVICES_FRAMEWORK_NAME || framework.driver !== undefined) return undefined;
   const instanceId = parseTaskId(task.task_id.value)?.instanceId;
   if (instanceId !== undefined) return { table: 'apps', key: appIdFromInstanceId(instanceId) };

@@ -218,6 +218,15 @@ function dominantShare(tally: ResourceTallyView, totals: ReadonlyMap<string, num
 
 // Tasks.
 
+/** Returns whether a completed task is still in the history and is the newest task with its id. */
+export function isNewestCompleted(
+  { tasks: live, unreachableTasks, completedTasks }: FrameworkView,
+  task: TaskView,
+): boolean {
+  if (task.location !== 'completed' || live.has(task.id) || unreachableTasks.has(task.id)) return false;
+  return completedTasks.find(task.id) === task;
+}
+
 export function toApiTask(task: TaskView): api.Task {
   const { lastStatus } = task;
   const task_id = { value: task.id };

@@ -9,7 +9,7 @@ import type * as api from '../../../../wire/gen/mesoctl-api.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { qualifiedMachineName } from '../../../../wire/machine-name.js';
 import type { FrameworkView, MasterView, TaskView, UnreachableAgentDetails } from '../model/view.js';
-import { toApiAgent, toApiFramework, toApiOffer, toApiRole, toApiTask } from './extension.js';
+import { isNewestCompleted, toApiAgent, toApiFramework, toApiOffer, toApiRole, toApiTask } from './extension.js';
 import { describeAgent, describeFramework } from './v1.js';
 
 const DEFAULT_LIMIT = 10;
@@ -240,8 +240,7 @@ function searchTasks(view: MasterView, search: Search, frameworkId: string | und
     for (const task of unreachableTasks.values()) considerTask(view, search, framework, task);
     // A reused id resolves to the newest task.
     for (const task of completedTasks)
-      if (completedTasks.find(task.id) === task && !tasks.has(task.id) && !unreachableTasks.has(task.id))
-        considerTask(view, search, framework, task);
+      if (isNewestCompleted(framework, task)) considerTask(view, search, framework, task);
   }
 }
 

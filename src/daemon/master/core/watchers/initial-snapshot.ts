@@ -10,8 +10,8 @@ import { addToBatch, type EventBatchTopic, publishEvent } from '../events/broadc
 import { groupSeesSecret } from '../events/secrets.js';
 import { buildCountsForGroup, publishChangedRoles } from '../events/usage.js';
 import { MAX_ITEMS_PER_EVENT } from '../limits.js';
-import type { FrameworkView, MasterView, TaskView } from '../model/view.js';
-import { toApiAgent, toApiFramework, toApiOffer, toApiTask } from '../read/extension.js';
+import type { FrameworkView, MasterView } from '../model/view.js';
+import { isNewestCompleted, toApiAgent, toApiFramework, toApiOffer, toApiTask } from '../read/extension.js';
 import type { Context } from '../step/context.js';
 import type { Watcher } from '../step/watchers.js';
 
@@ -103,7 +103,7 @@ function* tasks(cluster: MasterView, add: (task: api.Task) => void): Generator<v
   for (const framework of allFrameworks(cluster)) {
     // Iterate over a copy, because the ring buffer can rotate between units.
     for (const task of [...framework.completedTasks]) {
-      if (isNewest(framework, task)) add(toApiTask(task));
+      if (isNewestCompleted(framework, task)) add(toApiTask(task));
       yield;
     }
     for (const table of [framework.unreachableTasks, framework.tasks])
@@ -112,12 +112,6 @@ function* tasks(cluster: MasterView, add: (task: api.Task) => void): Generator<v
         yield;
       }
   }
-}
-
-/** Returns whether a completed task is still in the history and is the newest task with its id. */
-function isNewest({ tasks: live, unreachableTasks, completedTasks }: FrameworkView, task: TaskView): boolean {
-  if (task.location !== 'completed' || live.has(task.id) || unreachableTasks.has(task.id)) return false;
-  return completedTasks.find(task.id) === task;
 }
 
 type Part =

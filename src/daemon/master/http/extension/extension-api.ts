@@ -1,7 +1,7 @@
 /**
  * `POST /api/mesoctl/v1`: the calls that the Mesos API lacks (docs/extension-api.md). Any master answers MEMBERS,
  * WHOAMI and LEASE_GET, and only the leader answers the rest. Reads are served synchronously from the view, except for
- * WHY (extension/why.ts). SUBSCRIBE and `CORE_CALLS` go to the core.
+ * WHY and LIST. SUBSCRIBE and `CORE_CALLS` go to the core.
  */
 import { isRejection, type Rejection, reject } from '../../../../base/rejection.js';
 import * as api from '../../../../wire/gen/mesoctl-api.js';
@@ -14,6 +14,7 @@ import { findEntities } from '../../core/read/find.js';
 import { describeFrameworkCallLog } from '../../core/read/framework-calls.js';
 import { filterContextForCaller, type MasterHandlerContext } from '../handler-context.js';
 import { requireLeader } from '../leader-only.js';
+import { ListQueries } from './list.js';
 import { changeMembers, isMembershipCall, listMembers } from './members.js';
 import { setPreemptible } from './preemptible-roles.js';
 import { describeClusterVersions } from './releases.js';
@@ -37,13 +38,14 @@ const REPEATABLE_CALLS: ReadonlySet<api.Call_Type> = new Set(['CHECK', 'CLAIM', 
 
 export function createExtensionApi(context: MasterHandlerContext): CallApiDefinition<api.Call, api.Response> {
   const why = createWhyHandler();
+  const lists = new ListQueries();
   return {
     realm: 'extension',
     permissions: MASTER_EXTENSION_CALL_PERMISSIONS,
     call: api.Call,
     response: api.Response,
     check: (call) => validateExtensionCall(call) ?? call,
-    answer: (received) => answer(filterContextForCaller(context, received.exchange.caller), received, why),
+    answer: (received) => answer(filterContextForCaller(context, received.exchange.caller), received, why, lists),
   };
 }
 
@@ -51,6 +53,7 @@ async function answer(
   context: MasterHandlerContext,
   { exchange, call, format }: ReceivedCall<api.Call>,
   explain: WhyHandler,
+  lists: ListQueries,
 ): Promise<CallApiResult<api.Response>> {
   const { caller } = exchange;
   if (call.type === 'MEMBERS') return listMembers(context);
@@ -76,6 +79,11 @@ async function answer(
     // Check leadership again, because the query may have taken a long time.
     if (!requireLeader(context, exchange)) return undefined;
     return isRejection(why) ? why : { type: 'WHY', why };
+  }
+  if (call.type === 'LIST' && call.list !== undefined) {
+    const list = await lists.run(context, call.list);
+    if (!requireLeader(context, exchange)) return undefined;
+    return isRejection(list) ? list : { type: 'LIST', list, info: describeCluster(context) };
   }
   if (call.type === 'SUBSCRIBE') {
     const connectionId = context.nextConnectionId();
