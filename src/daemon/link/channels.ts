@@ -39,6 +39,14 @@ export class ChannelSequenceTracker {
     return channel.sent;
   }
 
+  lastReceived(number: number): number {
+    return this.#channel(number).received;
+  }
+
+  lastSent(number: number): number {
+    return this.#channel(number).sent;
+  }
+
   /** Closes a channel and returns whether it was open. */
   close(number: number): boolean {
     const channel = this.#channels.get(number);

@@ -80,6 +80,8 @@ export interface LinkAcceptorObserver {
     readonly nodeId: string | undefined;
     readonly caller: Caller;
     readonly frame: link.AgentFrame;
+    /** Whether the frame confirms that the agent has received every frame of its channel. */
+    readonly isCaughtUp: boolean;
   }): void;
   /** Called only for connections that completed the handshake. */
   onClosed(connectionId: number, reason: LinkCloseReason): void;
@@ -399,9 +401,12 @@ export class LinkAcceptor {
     return disposition === 'deliver' && term === accepted.term;
   }
 
-  #deliver({ caller, connection, id: connectionId, nodeId, remoteIp }: AcceptedLink, frame: link.AgentFrame): void {
+  #deliver(accepted: AcceptedLink, frame: link.AgentFrame): void {
+    const { caller, channels, connection, id: connectionId, nodeId, remoteIp } = accepted;
     if (connection.isClosed) return;
-    this.#options.observer.onFrame({ connectionId, channel: frame.channel, remoteIp, nodeId, caller, frame });
+    const { channel, last_received } = frame;
+    const isCaughtUp = last_received !== undefined && last_received === channels?.lastSent(channel);
+    this.#options.observer.onFrame({ connectionId, channel, remoteIp, nodeId, caller, frame, isCaughtUp });
   }
 
   #onClosed(accepted: AcceptedLink, reason: LinkCloseReason, detail: string): void {

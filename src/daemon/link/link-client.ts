@@ -200,7 +200,8 @@ export class LinkClient {
     if (live?.welcome === undefined) return false;
     const sequence = live.channels.nextSent(channel);
     if (sequence === undefined) return false;
-    return live.connection.send({ agent: { channel, sequence, term: live.welcome.term, ...body } });
+    const last_received = live.channels.lastReceived(channel) || undefined;
+    return live.connection.send({ agent: { channel, sequence, term: live.welcome.term, last_received, ...body } });
   }
 
   /** Stops sending and delivering the channel's frames on the current connection. */

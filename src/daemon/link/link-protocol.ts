@@ -65,6 +65,6 @@ export type LinkCloseReason =
   | 'closed'; // closed by this side
 
 /** An agent's frame without the envelope that the link adds: exactly one member is set. */
-export type AgentFrameBody = Omit<link.AgentFrame, 'channel' | 'sequence' | 'term'>;
+export type AgentFrameBody = Omit<link.AgentFrame, 'channel' | 'sequence' | 'term' | 'last_received'>;
 /** A master's frame without the envelope that the link adds: exactly one member is set. */
 export type MasterFrameBody = Omit<link.MasterFrame, 'channel' | 'sequence' | 'term'>;

@@ -235,6 +235,11 @@ export interface AgentFrame {
   unregister?: Unregister | undefined;
   operation_update?: OperationUpdate | undefined;
   task_resized?: TaskResized | undefined;
+  /**
+   * The sequence number of the last frame that the agent received on this channel. By setting it, the agent also
+   * declares that any frame restarts its ping timeout, so the master may skip pings.
+   */
+  last_received?: Int64 | undefined;
 }
 export const AgentFrame: MessageType<AgentFrame> = messageType('mesoctl.link.v1.AgentFrame', () => [
   { no: 1, name: "channel", label: 'required', kind: 'scalar', scalar: 'uint32' },
@@ -250,8 +255,10 @@ export const AgentFrame: MessageType<AgentFrame> = messageType('mesoctl.link.v1.
   { no: 11, name: "unregister", label: 'optional', kind: 'message', message: Unregister, oneof: "body" },
   { no: 12, name: "operation_update", label: 'optional', kind: 'message', message: OperationUpdate, oneof: "body" },
   { no: 13, name: "task_resized", label: 'optional', kind: 'message', message: TaskResized, oneof: "body" },
+  { no: 14, name: "last_received", label: 'optional', kind: 'scalar', scalar: 'uint64' },
 ], {
   write(w, m, f, unset) {
+    if (m.last_received !== undefined) f[14](w, m.last_received);
     if (m.task_resized !== undefined) f[13](w, m.task_resized);
     if (m.operation_update !== undefined) f[12](w, m.operation_update);
     if (m.unregister !== undefined) f[11](w, m.unregister);
@@ -284,6 +291,7 @@ export const AgentFrame: MessageType<AgentFrame> = messageType('mesoctl.link.v1.
         case 90: if (has_body) other(r, m, tag); else m.unregister = f[11](r, m.unregister); has_body = true; break;
         case 98: if (has_body) other(r, m, tag); else m.operation_update = f[12](r, m.operation_update); has_body = true; break;
         case 106: if (has_body) other(r, m, tag); else m.task_resized = f[13](r, m.task_resized); has_body = true; break;
+        case 112: m.last_received = f[14](r); break;
         default: other(r, m, tag);
       }
     }

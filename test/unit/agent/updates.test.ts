@@ -229,15 +229,18 @@ describe('registration', () => {
     agent.frame({ kill_task: { framework_id: { value: 'f' }, task_id: { value: 't' } } });
   });
 
-  test('reconnects when the master sends no ping within the timeout', () => {
-    const agent = new CoreHarness();
-    agent.advance(74_999);
-    agent.frame({ ping: { connected: true } });
-    agent.advance(74_999);
-    expect(agent.take('reconnect')).toHaveLength(0);
-    agent.advance(1);
-    expect(agent.take('reconnect')).toHaveLength(1);
-  });
+  test.each([{ ping: { connected: true } }, { reconcile_tasks: {} }])(
+    'reconnects when the ping timeout passes after the frame %j',
+    (frame) => {
+      const agent = new CoreHarness();
+      agent.advance(74_999);
+      agent.frame(frame);
+      agent.advance(74_999);
+      expect(agent.take('reconnect')).toHaveLength(0);
+      agent.advance(1);
+      expect(agent.take('reconnect')).toHaveLength(1);
+    },
+  );
 
   test('is fatal if the master assigns a different agent ID', () => {
     const agent = new CoreHarness();

@@ -33,6 +33,7 @@ interface Frame {
   readonly connectionId: number;
   readonly channel: number;
   readonly frame: link.AgentFrame;
+  readonly isCaughtUp: boolean;
 }
 
 class Master {
@@ -170,6 +171,22 @@ function recordsOf(client: RawClient): link.LinkRecord[] {
 }
 
 describe('handshake and frames', () => {
+  test('a frame confirms the receipt of frames only if none of its channel is still in flight', async () => {
+    const [master, address] = await startMaster();
+    const agent = startAgent([address]);
+    await until('up', () => agent.client.isUp);
+    agent.client.send(1, { pong: {} });
+    await until('the first frame', () => master.frames.length === 1);
+    for (const round of [1, 2]) {
+      master.acceptor.send(master.frames[0]?.connectionId ?? 0, 1, { ping: { connected: true } });
+      agent.client.send(1, { pong: {} });
+      await until('the ping', () => agent.frames.length === round);
+      agent.client.send(1, { pong: {} });
+      await until('both frames', () => master.frames.length === 1 + 2 * round);
+    }
+    expect(master.frames.map(({ isCaughtUp }) => isCaughtUp)).toEqual([false, false, true, false, true]);
+  });
+
   test('an agent is welcomed, frames go both ways in order, several channels share a link', async () => {
     const [master, address] = await startMaster();
     const agent = startAgent([address]);

@@ -334,7 +334,7 @@ export type AgentEffect =
     };
 
 /** An AgentFrame without its envelope: exactly one member is set. */
-export type AgentToMasterMessage = Omit<link.AgentFrame, 'channel' | 'sequence' | 'term'>;
+export type AgentToMasterMessage = Omit<link.AgentFrame, 'channel' | 'sequence' | 'term' | 'last_received'>;
 
 /** A container's resource requests and limits. */
 export type ContainerRequestsAndLimits = Pick<ContainerSpec, 'requests' | 'limits'>;

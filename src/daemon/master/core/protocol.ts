@@ -113,6 +113,8 @@ export type MasterEvent =
       readonly nodeId?: string | undefined;
       readonly caller: Caller;
       readonly frame: link.AgentFrame;
+      /** Whether the frame confirms that the agent has received every frame of its channel. Older agents never do. */
+      readonly isCaughtUp?: boolean | undefined;
     }
   /** An agent connection closed, along with all its channels. */
   | { readonly kind: 'agent-link-closed'; readonly connectionId: ConnectionId }

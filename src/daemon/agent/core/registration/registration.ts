@@ -1,6 +1,6 @@
 /**
  * Registers with the master on every new link and whenever a ping reports the agent as disconnected, and drops a link
- * without pings. See docs/protocol.md#agent-registration.
+ * without frames. See docs/protocol.md#agent-registration.
  *
  * Invariants: the agent never follows a leader with a term below the highest seen in its cluster; the cluster id and
  * term are durable before anything is sent; an assigned agent id never changes.
@@ -99,10 +99,14 @@ export class Registration {
     operations.updates.pause();
   }
 
+  /** Any frame restarts the ping timeout, because the master skips pings on a link with traffic. */
+  onFrame(): void {
+    if (this.#link !== undefined) this.#expectPing(this.#link);
+  }
+
   onPing(ping: link.Ping): void {
     const current = this.#link;
     if (current === undefined) return;
-    this.#expectPing(current);
     const { operations, out, state, streams } = this.#context;
     out.emit({ type: 'now', kind: 'send', frame: { pong: {} } });
     if (ping.connected && state.registered) cancelDrainIfUnconfirmed(this.#context);

@@ -29,6 +29,7 @@ export function connectAgent(
 ): void {
   channel.registering = false;
   handleSignOfLife(context, agent);
+  agent.wasPinged = false;
   context.timers.cancel(agent.reregisterTimer);
   agent.reregisterTimer = undefined;
   if (findChannel(context, channel.link) !== channel) {

@@ -38,10 +38,11 @@ export function handleAgentFrame(context: Context, event: FrameEvent): void {
   if (frame.register !== undefined) handleRegister(context, channel, frame.register, event);
   else if (frame.reregister !== undefined) handleReregister(context, channel, frame.reregister, event);
   else if (agent === undefined) requestReregistration(context, channel, frame);
-  else handleFrameOf(context, agent, frame);
+  else handleFrameOf(context, agent, event);
 }
 
-function handleFrameOf(context: Context, agent: AgentRecord, frame: link.AgentFrame): void {
+function handleFrameOf(context: Context, agent: AgentRecord, { frame, isCaughtUp }: FrameEvent): void {
+  if (isCaughtUp === true && frame.pong === undefined) agent.lastConfirmedMs = agent.lastSentMs;
   if (frame.pong !== undefined) {
     handleSignOfLife(context, agent);
     resolveDuplicateChecks(agent, true);

@@ -19,14 +19,29 @@ export function startAgentPings(context: Context, agent: AgentRecord): void {
   const { agentPingTimeoutMs } = context.config;
   const nowMs = context.now.monotonicMs;
   const drawnMs = nowMs + Math.floor(context.random.next() * agentPingTimeoutMs);
-  const firstMs = Math.max(nowMs, drawnMs - (drawnMs % Math.ceil(agentPingTimeoutMs / AGENT_PING_BATCH_COUNT)));
-  agent.pingTimer = context.timers.arm(firstMs, () => ping(context, agent, firstMs));
+  schedulePing(context, agent, Math.max(nowMs, startOfBatchMs(context, drawnMs)));
+}
+
+function startOfBatchMs({ config }: Context, atMs: number): number {
+  const batchMs = Math.ceil(config.agentPingTimeoutMs / AGENT_PING_BATCH_COUNT);
+  return Math.floor(atMs / batchMs) * batchMs;
+}
+
+function schedulePing(context: Context, agent: AgentRecord, dueMs: number): void {
+  agent.pingTimer = context.timers.arm(dueMs, () => ping(context, agent, dueMs));
 }
 
 function ping(context: Context, agent: AgentRecord, dueMs: number): void {
   const { agentPingTimeoutMs, maxAgentPingTimeouts } = context.config;
-  const nextMs = nextDueTimeMs(dueMs, agentPingTimeoutMs, context.now.monotonicMs);
-  agent.pingTimer = context.timers.arm(nextMs, () => ping(context, agent, nextMs));
+  const nowMs = context.now.monotonicMs;
+  // A confirmed message is as good as an answered ping, so the interval restarts from it.
+  const postponedMs = startOfBatchMs(context, agent.lastConfirmedMs + agentPingTimeoutMs);
+  if (postponedMs > nowMs && agent.wasPinged && !agent.awaitsPong) {
+    schedulePing(context, agent, postponedMs);
+    return;
+  }
+  schedulePing(context, agent, nextDueTimeMs(dueMs, agentPingTimeoutMs, nowMs));
+  agent.wasPinged = true;
   if (agent.awaitsPong) agent.missedPings++;
   agent.awaitsPong = true;
   sendToAgent(context, agent, { ping: { connected: true } });

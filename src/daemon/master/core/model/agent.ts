@@ -105,6 +105,12 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   /** Consecutive pings without an answer. */
   missedPings = 0;
   awaitsPong = false;
+  /** Whether the agent was pinged since it registered. That ping is never skipped, because it ends a cancelled drain. */
+  wasPinged = false;
+  /** When the last message was sent to the agent, on the monotonic clock. */
+  lastSentMs = Number.NEGATIVE_INFINITY;
+  /** When the last message was sent that the agent has confirmed. */
+  lastConfirmedMs = Number.NEGATIVE_INFINITY;
   /** Number of pongs and re-registrations so far. A scheduled removal is cancelled if this has changed. */
   signsOfLife = 0;
   pingTimer: TimerHandle | undefined;
