@@ -1,6 +1,7 @@
 #!/bin/sh
-':' //; export MESOCTL_OPEN_FILES="$(ulimit -Sn)" MESOCTL_CA_CERTS="$NODE_EXTRA_CA_CERTS"; unset NODE_EXTRA_CA_CERTS; exec node -- "$0" "$@"
-// The shell runs the line above to start Node; in JavaScript it is a no-op. Without "--", Node would consume --env-file
+':' //; heap=; if [ "$1 $2" = 'master start' ]; then heap=$(self=$(readlink -f -- "$0") && . "${self%/*}/heap-flags.sh" && heap_flags); fi
+':' //; export MESOCTL_OPEN_FILES="$(ulimit -Sn)" MESOCTL_CA_CERTS="$NODE_EXTRA_CA_CERTS"; unset NODE_EXTRA_CA_CERTS; exec node $heap -- "$0" "$@"
+// The shell runs the lines above to start Node; in JavaScript they do nothing. Without "--", Node would consume --env-file
 // at any position. The open file limit is saved because Node raises it and tasks should inherit the original. Loading
 // extra CA certificates takes longer than most commands, so they are loaded on demand
 // (runtime/fetcher/trusted-certificates.ts).

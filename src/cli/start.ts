@@ -14,6 +14,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 /** Runs the CLI and exits the process. */
 export async function start(): Promise<never> {
+  if (process.argv[2] === 'master' && process.argv[3] === 'start') resetHeapFlags();
   redactProcessTitle();
   setUserEnvDefaults(process.env);
   const load = (path: string) => loadFile(join(ROOT, 'dist', path));
@@ -24,4 +25,14 @@ export async function start(): Promise<never> {
   }
   const { buildOclifLoadOptions, main } = load('cli/main.cjs') as typeof program;
   return main(buildOclifLoadOptions(ROOT, load));
+}
+
+/**
+ * Restores the defaults of the flags of bin/heap-flags.sh, because V8 accepts code caches only under the flags that wrote
+ * them. The main thread keeps its limits, and worker threads get Node's.
+ */
+function resetHeapFlags(): void {
+  for (const flag of ['--max-old-space-size=', '--max-semi-space-size='])
+    if (process.execArgv.some((arg) => arg.startsWith(flag)))
+      process.getBuiltinModule('node:v8').setFlagsFromString(`${flag}0`);
 }

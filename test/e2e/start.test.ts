@@ -77,3 +77,25 @@ it('the services bundle is ASCII, and has only the English messages of zod', () 
   expect(Buffer.byteLength(text)).toBe(text.length);
   expect(new Set(text.match(/(?<=zod\/v4\/locales\/)\w+/g))).toEqual(new Set(['en']));
 });
+
+it('a master gets the heap limit of its launcher unless NODE_OPTIONS sets one, and can still use the code cache', () => {
+  const probe = join(home, 'probe.cjs');
+  const figures = '[v8.getHeapStatistics().heap_size_limit / 2 ** 20, v8.cachedDataVersionTag()]';
+  writeFileSync(
+    probe,
+    `const v8 = require('v8'); process.on('exit', () => console.error(JSON.stringify(${figures})));`,
+  );
+  const launcher = join(home, 'mesoctl');
+  symlinkSync(join(projectRoot, 'bin/run.js'), launcher);
+  const { PATH } = process.env;
+  const run = (command: string, args: readonly string[], options = ''): number[] => {
+    const env = { PATH, NODE_OPTIONS: `--require ${probe} ${options}` };
+    return JSON.parse(spawnSync(command, args, { env, encoding: 'utf8' }).stderr);
+  };
+  const [limit] = run('sh', ['-c', '. "$0"; node $(heap_flags) -e 0', join(projectRoot, 'bin/heap-flags.sh')]);
+  const [, defaultCacheTag] = run('node', ['-e', '0']);
+  const args = ['master', 'start', '--help'];
+  expect(run(launcher, args)).toEqual([limit, defaultCacheTag]);
+  // The young generation consists of three semi-spaces.
+  expect(run(launcher, args, '--max-old-space-size=300 --max-semi-space-size=2')[0]).toBe(306);
+});

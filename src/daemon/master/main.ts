@@ -3,9 +3,6 @@
  * log and follows leadership changes. The server responds with 503 while there is no leader or the registry is being
  * read, and redirects while another master leads. It can be embedded in any process: it installs no signal handlers and
  * never exits (see lifecycle/run-daemon.ts), except that the watchdog kills a hung main thread.
- *
- * V8 sizes the heap by the machine's memory, up to 4 GiB. Tens of thousands of agents with hundreds of thousands of
- * tasks need an explicit size (`NODE_OPTIONS=--max-old-space-size=MIB`). The limit is logged at startup.
  */
 import { getHeapStatistics } from 'node:v8';
 import { systemClock } from '../../base/system/clock.js';

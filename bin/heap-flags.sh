@@ -1,0 +1,31 @@
+# Sourced by the launchers for `master start`, because a running Node process cannot change its heap limit.
+# src/daemon/emulator/spawned-masters.ts applies the same rule.
+
+# Prints the flags that give the heap half of the memory of the machine or cgroup. Settings in NODE_OPTIONS win.
+# $1 is the root directory, for tests.
+heap_flags() {
+  read -r _ kib _ < "$1/proc/meminfo" || return
+  mib=$((kib / 1024))
+  while IFS=: read -r _ controllers path; do
+    case ,$controllers, in
+      ,,) apply_cgroup_limits "$1/sys/fs/cgroup" "$path" memory.max ;;
+      *,memory,*) apply_cgroup_limits "$1/sys/fs/cgroup/memory" "$path" memory.limit_in_bytes ;;
+    esac
+  done < "$1/proc/self/cgroup"
+  case $NODE_OPTIONS in
+    *max[-_]old[-_]space[-_]size* | *max[-_]heap[-_]size*) ;;
+    *) echo "--max-old-space-size=$((mib / 2))" ;;
+  esac
+  case $NODE_OPTIONS in
+    *max[-_]semi[-_]space[-_]size*) ;;
+    *) if [ "$mib" -ge 4096 ]; then echo --max-semi-space-size=32; fi ;;
+  esac
+} 2> /dev/null
+
+# Lowers `mib` to the limits in the file $3 of the cgroup $2 and its ancestors, in the hierarchy at $1.
+apply_cgroup_limits() {
+  if read -r bytes < "$1$2/$3" && [ "$bytes" != max ] && [ $((bytes / 1048576)) -lt "$mib" ]; then
+    mib=$((bytes / 1048576))
+  fi
+  case $2 in */*) apply_cgroup_limits "$1" "${2%/*}" "$3" ;; esac
+}
