@@ -13,6 +13,8 @@ import type { Run } from './protocol.js';
 
 /** Maximum number of tasks of one role in a placement pass. More could not launch anyway. */
 export const MAX_TASKS_PER_PASS = 1_000;
+/** A pass may have this many tasks for each offer beyond the largest number of equal tasks that fit. */
+const SPARE_TASKS_PER_OFFER = 20;
 /** Maximum number of tasks that join a pass only to learn why they fit no offer. */
 const MAX_UNFIT_TASKS = 100;
 
@@ -120,19 +122,21 @@ export function selectForOffers(
 ): ReadonlyMap<OrderedRun, readonly number[]> {
   const selected = new Map<OrderedRun, number[]>();
   const slots = new Map<string, number>();
-  const isRestricted = offers.hasHeld || claim?.blocksRuns === true;
-  const count = { positions: 0, tasks: 0, certain: 0, unfit: 0 };
+  const isRestricted = offers.hasBackfill || claim?.blocksRuns === true;
+  const count = { positions: 0, tasks: 0, certain: 0, unfit: 0, maxFitting: 0 };
   const select = (current: OrderedRun) => {
     const positions = selected.get(current) ?? [];
     positions.push(count.positions++);
     selected.set(current, positions);
   };
   visitInOrder(queue, (current, { key, needsKey, profile }, launches) => {
-    if (count.certain >= MAX_TASKS_PER_PASS) return 'stop';
+    const limit = Math.min(MAX_TASKS_PER_PASS, count.maxFitting + SPARE_TASKS_PER_OFFER * offers.count);
+    if (count.certain >= limit) return 'stop';
     const { constraints, nodes } = current.run.spec.run;
     const known = slots.get(needsKey);
     const left = known ?? offers.countFitting(profile, nodes);
     slots.set(needsKey, left - 1);
+    count.maxFitting = Math.max(count.maxFitting, left);
     if (left <= 0 || (known !== undefined && count.tasks >= 2 * MAX_TASKS_PER_PASS)) {
       // Placement protects held resources only for a claimant that it sees waiting.
       if (key === claim?.key || (left === 0 && nodes === undefined && count.unfit++ < MAX_UNFIT_TASKS)) select(current);

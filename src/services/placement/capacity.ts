@@ -16,8 +16,9 @@ export function buildTaskSize(amountOf: (name: keyof TaskSize) => number): TaskS
 
 /** What one role is offered in a pass. */
 export interface RoleOffers {
-  /** True if an offer contains resources that are held for the role's claim. */
-  readonly hasHeld: boolean;
+  readonly count: number;
+  /** True if an offer contains resources that are held for a claim which is not ready. */
+  readonly hasBackfill: boolean;
   /** Returns an upper limit for the number of tasks that fit, or for the number of gangs if `nodes` is set. */
   countFitting(profile: ResourceProfile, nodes: number | undefined): number;
 }
@@ -39,7 +40,8 @@ function measureRoleOffers(
 ): RoleOffers {
   const largest = buildTaskSize((name) => offers.reduce((max, it) => Math.max(max, it.remaining.free()[name]), 0));
   return {
-    hasHeld: offers.some(({ claimMark }) => claimMark !== undefined),
+    count: offers.length,
+    hasBackfill: offers.some(({ claimMark }) => claimMark === 'backfill'),
     countFitting(profile, nodes = 1) {
       if (countTasks(profile, largest) === 0) return 0;
       let tasks = 0;
