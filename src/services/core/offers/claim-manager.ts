@@ -47,6 +47,8 @@ interface Claim {
 
 interface Skipped {
   readonly at: number;
+  /** True if the claim held back other work in vain. */
+  readonly wasCostly: boolean;
   readonly status: claims.ClaimStatus | undefined;
 }
 
@@ -140,8 +142,7 @@ export class ClaimManager implements ClaimHandler {
     if (capacity.of(resourceProfileOf(spec)).agents < (nodes ?? 1)) return false;
     const skipped = this.#skipped.get(key);
     if (skipped === undefined) return true;
-    const isCostly =
-      this.#claims.get(spec.role)?.status?.state === 'HOLDING' || skipped.status?.reason === 'QUOTA_LIMIT';
+    const isCostly = this.#claims.get(spec.role)?.status?.state === 'HOLDING' || skipped.wasCostly;
     // The time grows with the skipped work, whose retries would otherwise leave no turn for the work behind it.
     const skipMs = Math.min(SKIP_MS.max, SKIP_MS.min + this.#skipped.size * REPEAT_MS);
     const retryAt = skipped.at + (isCostly ? SKIP_MS.max : skipMs);
@@ -175,7 +176,7 @@ export class ClaimManager implements ClaimHandler {
     }
     const request = buildClaimRequest(candidate, { ...claim, capacity: context.capacity, unixMs });
     if (request === undefined) {
-      this.#skip(context, candidate, undefined);
+      this.#skip(context, claim, undefined);
       return;
     }
     const isConfirmed = request.count <= claim.count && monotonicMs - claim.progressAt >= CONFIRM_MS;
@@ -194,8 +195,9 @@ export class ClaimManager implements ClaimHandler {
     context.outbox.push({ type: 'afterPersist', kind: 'claim', role, request });
   }
 
-  #skip({ now }: ServicesContext, { key }: ClaimCandidate, status: claims.ClaimStatus | undefined): void {
-    this.#skipped.set(key, { at: now.monotonicMs, status });
+  #skip({ now }: ServicesContext, claim: Claim, status: claims.ClaimStatus | undefined): void {
+    const wasCostly = claim.unusableAgents.size > 0 || status?.reason === 'QUOTA_LIMIT';
+    this.#skipped.set(claim.candidate.key, { at: now.monotonicMs, wasCostly, status });
     this.requestReview();
   }
 
@@ -232,6 +234,7 @@ export class ClaimManager implements ClaimHandler {
     claim.readySince = status.state === 'READY' ? (claim.readySince ?? now.monotonicMs) : undefined;
     if (claim.readySince === undefined || now.monotonicMs - claim.readySince < UNUSED_MS) return;
     for (const { agent_id } of status.agents ?? []) claim.unusableAgents.add(agent_id.value);
+    claim.repeatAt = now.monotonicMs;
     claim.readySince = undefined;
   }
 
@@ -247,7 +250,7 @@ export class ClaimManager implements ClaimHandler {
     }
     const mayDropBelowLimit = waitedMs < MAX_BLOCK_MS && context.options.jobs?.queue.hasLiveTasks(candidate.spec.role);
     if (status.reason === 'AGENTS_CLAIMED' || (status.reason === 'QUOTA_LIMIT' && mayDropBelowLimit === true)) return;
-    this.#skip(context, candidate, status);
+    this.#skip(context, claim, status);
   }
 }
 
