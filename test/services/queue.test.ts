@@ -99,14 +99,19 @@ test('runs two gangs of 3 one after the other, past a gang that is larger than t
 test('starts only the run that ends in time on resources that are held for a gang', async () => {
   await submit('busy', { cpus: 2, timeout: '1h' });
   await untilStarted('busy');
+  // A run that downloads has no max_completion_time, so the master reads its estimate from a label.
+  const artifacts = [{ uri: pathOf('busy') }];
+  await submit('download', { cpus: 2, timeout: '1h', artifacts });
+  await untilStarted('download');
   await submit('gang', { nodes: 4, cpus: 2 });
-  await untilReason('gang', { state: 'holding', held: 3, expectedAt: expect.any(Number) });
+  await untilReason('gang', { state: 'holding', held: 2, expectedAt: expect.any(Number) });
   await submit('endless', { cpus: 1 });
   await submit('long', { cpus: 1, timeout: '2h' });
-  await submit('short', { cpus: 1, timeout: '10m' });
+  await submit('short', { cpus: 1, timeout: '10m', artifacts });
   await untilStarted('short');
   finish('short');
   finish('busy');
+  finish('download');
   await untilStarted('gang', 4);
   expect([...startsOf('endless'), ...startsOf('long')]).toEqual([]);
   finish('gang');

@@ -116,9 +116,11 @@ function restrictTo(
 }
 
 export function waitReasonOf(status: claims.ClaimStatus): WaitReason {
-  const { agents = [], expected_at, message, reason } = status;
+  const { agents = [], claim, expected_at, message, reason } = status;
+  // Fewer separate pieces may still be within the limit.
+  const isIndivisible = claim.together === true || (claim.count ?? 1) === 1;
   if (reason === 'QUOTA_LIMIT' || reason === 'EXCEEDS_LIMIT')
-    return { type: 'limit', isPermanent: reason === 'EXCEEDS_LIMIT', message };
+    return { type: 'limit', isPermanent: isIndivisible && reason === 'EXCEEDS_LIMIT', message };
   const awaited = agents
     .filter(({ shortfall = [] }) => shortfall.length > 0)
     .map((agent) => ({
