@@ -27,18 +27,32 @@ interface NomadJob extends Size {
 
 export class NomadCluster {
   readonly #server: StartedProcess;
-  readonly #client: StartedProcess;
+  #client: StartedProcess | undefined;
+  readonly #clientStarted: Promise<void>;
 
-  /** Starts both processes without waiting for them. After `stop`, `sweep(directory)` removes any remaining tasks. */
+  /** Starts the cluster without waiting for it. After `stop`, `sweep(directory)` removes any remaining tasks. */
   constructor(directory: string, capacity: Size) {
     assert(isInOwnNetworkNamespace(), 'Nomad must run in the network namespace of the benchmark');
     chmodSync(directory, 0o755);
     this.#server = startNomad(join(directory, 'nomad-server'), 'server {\n enabled = true\n bootstrap_expect = 1\n}');
+    this.#clientStarted = this.#startClient(directory, capacity);
+    // `untilReady` and `stop` report a failure.
+    this.#clientStarted.catch(() => undefined);
+  }
+
+  /** A client that registers before the server has its signing key is rejected, and retries only after 15 to 30 s. */
+  async #startClient(directory: string, capacity: Size): Promise<void> {
+    const hasKey = async () => (await this.call<{ keys: object[] }>('GET', '/.well-known/jwks.json')).keys.length > 0;
+    await until('Nomad has a signing key', () => hasKey().catch(() => false), {
+      pollMs: 25,
+      explain: () => this.logs(),
+    });
     this.#client = startNomad(join(directory, 'nomad-client'), clientSettings(capacity));
   }
 
   /** Resolves once the client can run tasks. */
   async untilReady(): Promise<void> {
+    await this.#clientStarted;
     const isReady = async () => (await this.call<{ Status: string }[]>('GET', '/v1/nodes'))[0]?.Status === 'ready';
     await until('the Nomad client is ready', () => isReady().catch(() => false), { explain: () => this.logs() });
   }
@@ -60,12 +74,19 @@ export class NomadCluster {
   }
 
   logs(): string {
-    return [this.#server, this.#client].map((one) => `--- ${one.name}, last output:\n${one.log()}`).join('\n');
+    return [this.#server, this.#client ?? []]
+      .flat()
+      .map((one) => `--- ${one.name}, last output:\n${one.log()}`)
+      .join('\n');
   }
 
   async stop(): Promise<void> {
-    await this.#client.end('SIGINT');
-    await this.#server.end('SIGINT');
+    try {
+      await this.#clientStarted;
+      await this.#client?.end('SIGINT');
+    } finally {
+      await this.#server.end('SIGINT');
+    }
   }
 }
 
@@ -84,6 +105,10 @@ export function localNomadSettings(directory: string): string {
       license { enabled = false }
     }
     vault { enabled = false }
+    # The Docker plugin connects to its engine even if the driver is not allowed. This socket does not exist.
+    plugin "docker" {
+      config { endpoint = "unix://${join(directory, 'no-docker')}" }
+    }
     consul {
       # Nomad always requests Consul's version, so it gets a socket that does not exist.
       address          = "unix://${join(directory, 'no-consul')}"
@@ -127,7 +152,7 @@ function startNomad(home: string, settings: string): StartedProcess {
     logPath: `${home}.log`,
     command: 'setpriv',
     args: [`--reuid=${NOBODY}`, `--regid=${NOBODY}`, '--clear-groups', 'nomad', 'agent', '-config', path],
-    env: { PATH: process.env.PATH, HOME: home, TMPDIR: home },
+    env: { PATH: process.env.PATH, HOME: home, TMPDIR: home, DOCKER_HOST: `unix://${join(home, 'no-docker')}` },
     cwd: home,
   });
 }
