@@ -193,3 +193,31 @@ test('job run keeps following a run when the services process restarts on anothe
   expect(await job('stop', 'watched')).toMatchObject({ status: 0 });
   expect((await run.done).status).toBe(143);
 });
+
+test('a graph of Chronos jobs in any order is converted, deployed, run and deleted', async () => {
+  const [chronos, converted] = [join(directory, 'chronos.json'), join(directory, 'converted.yaml')];
+  const load = { name: 'Load_All', command: 'true', disk: 1, parents: ['extract'] };
+  const extract = { name: 'extract', command: 'true', disk: 1, schedule: 'R/2090-01-01T03:00:00Z/P1D' };
+  const app = (...args: string[]) => mesoctl(['app', ...args], env);
+  writeFileSync(chronos, JSON.stringify([load]));
+  expect(await app('deploy', chronos, '--dry-run')).toMatchObject({
+    status: 2,
+    stderr: expect.stringContaining('cannot depend on job "extract"'),
+  });
+  writeFileSync(chronos, JSON.stringify([load, extract]));
+  writeFileSync(converted, (await app('convert', chronos)).stdout);
+  for (const flags of [['--dry-run'], []])
+    expect(await app('deploy', converted, ...flags)).toMatchObject({
+      status: 0,
+      stderr: expect.stringMatching(/extract: new job, next at .*2090.*\nload-all: new job, runs after extract/),
+    });
+  expect((await app('import', chronos)).stderr).toContain('2 unchanged');
+  await job('run', 'extract');
+  await until(
+    'the child has run',
+    async () => (await job('show', 'load-all', '--json')).stdout.includes('"succeeded"'),
+    API_POLL,
+  );
+  expect(await job('delete', 'extract')).toMatchObject({ status: 6, stderr: expect.stringContaining('load-all') });
+  expect((await job('delete', 'extract', 'load-all', '--yes')).status).toBe(0);
+});

@@ -302,6 +302,7 @@ const BATCH_JOBS = [
     suspended: true,
     run: { cmd: './render', array: '0-9%2', max_failures: 3, priority: 20, preemptible: true, wait: '12h' },
   },
+  { id: 'full-start', run: { cmd: './report' }, schedule: { cron: '0 2 * * *', start: '2090-01-01T00:00:00Z' } },
   { id: 'full-gang', dependencies: [{ id: 'full' }], run: { cmd: './train', nodes: 2 } },
 ];
 

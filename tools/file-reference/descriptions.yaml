@@ -262,6 +262,7 @@ schedules.id: *scheduleId
 cron: A cron expression, such as `0 2 * * *`.
 dialect: Selects how the two day fields combine.
 timezone: A time zone such as `Europe/Berlin`. The default is UTC.
+start: No run is due before this time, such as `2030-01-02T03:04:00Z`.
 timeZone: Another spelling of `timezone`.
 overlap: The action if the previous run is still active. The default is `allow`.
 concurrencyPolicy: Metronome's name for `overlap`.

@@ -1,10 +1,13 @@
 /**
- * Extracts app, group, pod and job definitions from the API responses of any Marathon or Metronome version, dropping
+ * Extracts app, group, pod and job definitions from the API responses of any Marathon, Metronome or Chronos version, dropping
  * status fields.
  */
+
 import { MesoError } from '../../base/error.js';
+import { isJsonObject } from '../../base/json-object.js';
 import { absoluteId } from '../../services/spec/app-id.js';
 import { appSchemas } from '../../services/spec/app-schema.js';
+import { chronosNameToJobId, isChronosJob } from '../../services/spec/jobs/chronos-job.js';
 import { withMetronomeDefaults } from '../../services/spec/jobs/metronome-job.js';
 import { podSchemas } from '../../services/spec/pods/pod-schema.js';
 import { lenientSchemaFactory } from '../../services/spec/schema.js';
@@ -28,7 +31,7 @@ export type ImportedDefinition =
       readonly dependencies: readonly string[];
       readonly enforceRole: boolean;
     }
-  | { readonly kind: 'job'; readonly id: string; readonly json: Json };
+  | { readonly kind: 'job'; readonly id: string; readonly json: Json; readonly isChronos?: true };
 
 const JOB_STATUS_KEYS = new Set(['activeRuns', 'history', 'historySummary']);
 const KNOWN = {
@@ -61,17 +64,22 @@ function read(value: unknown, at: TraversalContext): void {
     for (const one of value) read(one, at);
     return;
   }
-  if (!isObject(value) || at.depth > MAX_DEPTH)
-    throw new MesoError('BAD_INPUT', `${at.name} is not a response from /v2/groups, /v2/apps or /v1/jobs`);
-  if (isObject(value.app)) read(value.app, at);
+  if (!isJsonObject(value) || at.depth > MAX_DEPTH)
+    throw new MesoError(
+      'BAD_INPUT',
+      `${at.name} is not a response from /v2/groups, /v2/apps, /v1/jobs or /scheduler/jobs`,
+    );
+  if (isJsonObject(value.app)) read(value.app, at);
   else if (Array.isArray(value['*'])) read(value['*'], at);
   // The status of a pod has its definition under `spec`.
-  else if (isObject(value.spec) && 'containers' in value.spec) read(value.spec, at);
+  else if (isJsonObject(value.spec) && 'containers' in value.spec) read(value.spec, at);
   else if ('apps' in value || 'pods' in value || 'groups' in value) readGroup(value, at);
+  else if (isChronosJob(value))
+    at.found.push({ kind: 'job', id: chronosNameToJobId(String(value.name)), json: value, isChronos: true });
   else if (typeof value.id !== 'string')
     throw new MesoError(
       'BAD_INPUT',
-      `${at.name} is not a response from /v2/groups, /v2/apps or /v1/jobs: an entry has no id`,
+      `${at.name} is not a response from /v2/groups, /v2/apps, /v1/jobs or /scheduler/jobs: an entry has no id`,
     );
   else if ('containers' in value) at.found.push(appOf('pod', without(value, new Set(['version'])), at));
   else if ('run' in value)
@@ -102,10 +110,10 @@ function appOf(kind: 'app' | 'pod', json: Json, { base, enforceRole }: Traversal
  */
 function withoutLegacyDuplicates(app: Json): Json {
   const { container, fetch, ipAddress, networks, portDefinitions, ports, uris, ...others } = app;
-  const docker = isObject(container) && isObject(container.docker) ? container.docker : {};
+  const docker = isJsonObject(container) && isJsonObject(container.docker) ? container.docker : {};
   const modes = Array.isArray(networks) ? networks.map((network: Json) => network.mode) : [docker.network];
   const isInOwnNetwork =
-    isObject(ipAddress) || modes.some((mode) => !['host', 'HOST', undefined, null].includes(mode as string));
+    isJsonObject(ipAddress) || modes.some((mode) => !['host', 'HOST', undefined, null].includes(mode as string));
   const hostPorts = Array.isArray(portDefinitions) ? { portDefinitions } : { ports };
   const files = isEmpty(fetch) ? { uris } : { fetch };
   return without(
@@ -119,8 +127,4 @@ function without(fields: Json, keys: ReadonlySet<string>): Json {
   return Object.fromEntries(
     Object.entries(fields).filter(([key, value]) => !keys.has(key) && value !== undefined && value !== null),
   );
-}
-
-function isObject(value: unknown): value is Json {
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

@@ -1,5 +1,5 @@
 /**
- * Implements `app import`: copies definitions from Marathon or Metronome. Existing definitions are changed only with
+ * Implements `app import`: copies definitions from Marathon, Metronome or Chronos. Existing definitions are changed only with
  * --force, and never deleted.
  */
 
@@ -12,7 +12,7 @@ import { parseTimeoutFlag } from '../args/client-flags.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSession, type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
 import { extractDefinitions } from './extract-definitions.js';
-import { type ImportItem, planImport, splitIntoDeployments } from './import-plan.js';
+import { type ImportItem, isToBeImported, orderJobs, planImport, splitIntoDeployments } from './import-plan.js';
 import { withMarathonLbRoutes } from './marathon-lb.js';
 import { readMarathonSource } from './marathon-source.js';
 
@@ -26,7 +26,7 @@ export interface ImportFlags extends ServicesSessionFlags {
 /** Exit status when some definitions are not imported. */
 const INCOMPLETE = 6;
 
-/** Imports Marathon or Metronome definitions and returns the exit status. */
+/** Imports the definitions and returns the exit status. */
 export async function importApps(from: string, flags: ImportFlags): Promise<number> {
   const timeoutMs = parseTimeoutFlag(flags.timeout);
   const { documents, name, warnings } = await withinTimeout(timeoutMs, 'the definitions', (signal) =>
@@ -44,11 +44,15 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
       defaults: await services.accountDefaults(signal),
       nowMs: session.nowMs(),
     }));
-    const plain = found.map((one) => planImport(one, present));
+    const plain = orderJobs(
+      found.map((one) => planImport(one, present)),
+      present.jobs,
+      flags.force,
+    );
     const routed = withMarathonLbRoutes(plain, present.apps, flags.force);
     const withNewRoutes = routed.filter(({ json }, i) => json !== plain[i]?.json);
     const items = (await acceptsRoutes(withNewRoutes, session, flags)) ? routed : plain;
-    const due = items.filter(({ fate }) => fate === 'new' || (fate === 'differs' && flags.force));
+    const due = items.filter((item) => isToBeImported(item, flags.force));
     if (!flags.json) await console.print(items.map((item) => `${lineOf(item, flags)}\n`).join(''));
     await send(due, session, { force: flags.force, isDryRun: flags['dry-run'], timeoutMs });
     if (flags.json) await console.print(`${JSON.stringify(items.map((item) => recordOf(item, due)))}\n`);

@@ -1,16 +1,18 @@
 /**
- * Decides whether each Marathon or Metronome definition is imported, left unchanged or unsupported, and why. This
+ * Decides whether each Marathon, Metronome or Chronos definition is imported, left unchanged or unsupported, and why. This
  * module is pure.
  */
 
 import { isDeepEqual } from '../../services/core/apps/configuration.js';
 import type { AppReport, JobReport } from '../../services/http/reports.js';
+import { cycleMessage, parentsFirst } from '../../services/jobs/dependency-graph.js';
 import { describeDockerEngineRequirement } from '../../services/placement/docker-requirements.js';
 import type { AccountDefaults } from '../../services/spec/account-defaults.js';
 import { isWithinGroup } from '../../services/spec/app-id.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { hasPersistentVolumes } from '../../services/spec/app-traits.js';
 import { hasDockerSemantics, type ImageWorkload } from '../../services/spec/images/image-semantics.js';
+import { convertChronosJob } from '../../services/spec/jobs/chronos-job.js';
 import { jobWarnings } from '../../services/spec/jobs/job-warnings.js';
 import { readAppOrPod } from '../../services/spec/pods/read-pod.js';
 import type { GroupSettings } from '../../services/spec/read-group.js';
@@ -49,6 +51,7 @@ export interface ImportItem {
   readonly notes: readonly string[];
   /** The complete definition of an app or pod. */
   readonly spec?: AppSpec;
+  readonly parents?: readonly string[] | undefined;
   /** The definition to submit. */
   readonly json: Json;
 }
@@ -61,7 +64,7 @@ export function planImport(found: ImportedDefinition, present: ExistingDefinitio
     case 'group':
       return planGroup(found, present);
     case 'job':
-      return planJob(found, present);
+      return found.isChronos ? planChronosJob(found, present) : planJob(found, present);
   }
 }
 
@@ -175,7 +178,8 @@ function planJob(
     ...userNotes(spec.run, defaultUser),
     ...jobWarnings(json, spec).map(formatWarning),
   ];
-  if (before === undefined) return { kind, id, fate: 'new', text: 'new.', notes, json };
+  const parents = spec.dependencies;
+  if (before === undefined) return { kind, id, fate: 'new', text: 'new.', notes, json, parents };
   const isEqual = isDeepEqual(before.spec, spec);
   return {
     kind,
@@ -183,8 +187,43 @@ function planJob(
     fate: isEqual ? 'same' : 'differs',
     text: isEqual ? 'no changes.' : 'different definition.',
     notes,
+    parents,
     json,
   };
+}
+
+function planChronosJob({ id, json, kind }: DefinitionOf<'job'>, present: ExistingDefinitions): ImportItem {
+  const converted = convertChronosJob(json);
+  if (isSpecErrors(converted)) return impossible({ kind, id }, converted);
+  const item = planJob({ kind, id, json: converted.json }, present);
+  return { ...item, notes: [...item.notes, ...converted.warnings.map((one) => `warning: ${formatWarning(one)}`)] };
+}
+
+export function isToBeImported({ fate }: ImportItem, force: boolean): boolean {
+  return fate === 'new' || (fate === 'differs' && force);
+}
+
+/** Puts each job after its parents. A job cannot be imported if it lacks a parent, is in a cycle, or shares its id with another. */
+export function orderJobs(
+  items: readonly ImportItem[],
+  stored: readonly JobReport[],
+  force: boolean,
+): readonly ImportItem[] {
+  const existing = new Map(stored.map(({ spec }) => [spec.id, spec.dependencies]));
+  const jobs = new Map<string, ImportItem>();
+  const refuse = (item: ImportItem, text: string) => jobs.set(item.id, { ...item, fate: 'impossible', text });
+  for (const item of items.filter(({ kind }) => kind === 'job'))
+    if (jobs.has(item.id)) refuse(item, 'several jobs of the source would get this id: rename them');
+    else jobs.set(item.id, item);
+  const dueJob = (id: string) => [jobs.get(id)].find((item) => item && isToBeImported(item, force));
+  const { cycle, order } = parentsFirst(jobs.keys(), (id) => (dueJob(id) ? dueJob(id)?.parents : existing.get(id)));
+  for (const item of order.flatMap((id) => dueJob(id) ?? [])) {
+    const missing = item.parents?.find((parent) => !existing.has(parent));
+    if (cycle?.includes(item.id)) refuse(item, cycleMessage(cycle));
+    else if (missing !== undefined) refuse(item, `its parent ${missing} does not exist and is not imported`);
+    else existing.set(item.id, item.parents);
+  }
+  return [...items.filter(({ kind }) => kind !== 'job'), ...order.flatMap((id) => jobs.get(id) ?? [])];
 }
 
 function impossible(one: Pick<ImportItem, 'kind' | 'id'>, { errors }: SpecErrors): ImportItem {

@@ -1,4 +1,4 @@
-/** Reads definitions from a running Marathon or Metronome, using only GET requests, or from a saved response. */
+/** Reads definitions from a running Marathon, Metronome or Chronos, using only GET requests, or from a saved response. */
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { readFlagInput, STDIN } from '../input/flag-file.js';
 
@@ -19,6 +19,8 @@ export interface SourceOptions {
 const MAX_BYTES = 256 * 2 ** 20;
 /** Endpoints for the whole group tree and for jobs with their schedules. */
 const PATHS = ['/v2/groups', '/v1/jobs?embed=schedules'] as const;
+/** The job lists of Chronos 3 and Chronos 2. */
+const CHRONOS_PATHS: readonly string[] = ['/v1/scheduler/jobs', '/scheduler/jobs'];
 /** Message that Marathon returns, with status 500, for an unknown path. */
 const UNKNOWN_PATH = 'URI not found';
 
@@ -40,7 +42,8 @@ async function readFromServer(source: string, { passwordFile, signal }: SourceOp
   const base = `${url.origin}${url.pathname.replace(/\/+$/, '')}`;
   const documents: unknown[] = [];
   const warnings: string[] = [];
-  for (const path of PATHS) {
+  for (const path of [...PATHS, ...CHRONOS_PATHS]) {
+    if (documents.length > 0 && CHRONOS_PATHS.includes(path)) break;
     const target = `${base}${path}`;
     const { ok, status, text } = await get(target, authorization, signal);
     if (status === 404 || (status === 500 && text.includes(UNKNOWN_PATH))) continue;
@@ -51,7 +54,10 @@ async function readFromServer(source: string, { passwordFile, signal }: SourceOp
     else throw errorOf(target, status);
   }
   if (documents.length === 0)
-    throw new MesoError('NOT_FOUND', `${base} is not a Marathon or Metronome server: it serves neither apps nor jobs`);
+    throw new MesoError(
+      'NOT_FOUND',
+      `${base} is not a Marathon, Metronome or Chronos server: it serves neither apps nor jobs`,
+    );
   return { name: base, documents, warnings };
 }
 

@@ -5,11 +5,11 @@ import { rolloutFlags, servicesFlags } from '../../cli/services/services-flags.j
 
 /** Imports definitions from Marathon or Metronome. */
 export default class AppImport extends BaseCommand {
-  static override summary = 'Import apps, groups and jobs from a running Marathon or Metronome.';
+  static override summary = 'Import apps, groups and jobs from Marathon, Metronome or Chronos.';
   static override description = [
     'Reports the result for each item, and explains what is unsupported. Never modifies the source, and overwrites',
     'existing items only with --force. Run it again to import what is still missing. Also accepts a saved response',
-    'from /v2/groups, /v2/apps or /v1/jobs.',
+    'from /v2/groups, /v2/apps, /v1/jobs or /scheduler/jobs.',
   ].join('\n');
   static override examples = [
     'mesoctl app import http://marathon:8080 --dry-run',

@@ -448,15 +448,19 @@ interface DefinitionJson {
   readonly scope?: string | null;
   readonly run?: { readonly resourceLimits?: object | null } | null;
   readonly containers?: unknown;
+  readonly schedule?: { readonly start?: string };
+  readonly schedules?: readonly { readonly start?: string }[];
 }
 
 /** Finds a key in a request body that an earlier release does not support. It would drop most of them and run the app anyway. */
 function findNewDefinitionKey(json: unknown): string | undefined {
   if (typeof json !== 'object' || json === null) return undefined;
   if (Array.isArray(json)) return json.map(findNewDefinitionKey).find((key) => key !== undefined);
-  const { containers, files, pull_secret, rollout, routes, run, scope, secrets }: DefinitionJson = json;
+  const { containers, files, pull_secret, rollout, routes, run, schedule, schedules, scope, secrets }: DefinitionJson =
+    json;
   if ((routes ?? []).length > 0) return 'routes';
   if (scope) return 'scope';
+  if ((schedules ?? [schedule]).some((one) => one?.start)) return 'schedule.start';
   if (run?.resourceLimits) return 'run.resourceLimits';
   // Apps have had `dependencies` in every release.
   const batch = Object.entries(json).find(

@@ -112,7 +112,9 @@ function checkParents(spec: JobSpec, { dependencies, table }: JobRequestContext)
 }
 
 function timesOf(schedules: readonly Schedule[]): string {
-  return JSON.stringify(schedules.map(({ cron, dialect, enabled, timezone }) => [cron, dialect, timezone, enabled]));
+  return JSON.stringify(
+    schedules.map(({ cron, dialect, enabled, start, timezone }) => [cron, start, dialect, timezone, enabled]),
+  );
 }
 
 /** Enables or disables the schedules or dependencies of a job. Runs that were due while it was disabled are not made up. */

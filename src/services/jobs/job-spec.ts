@@ -103,6 +103,8 @@ export interface Schedule {
   readonly dialect?: CronDialect | undefined;
   /** A name from the tz database, or a fixed offset such as `GMT+2`. */
   readonly timezone: string;
+  /** An ISO 8601 time before which no run is due. Metronome's responses omit it. */
+  readonly start?: string | undefined;
   /** Maximum delay between a run's due time and its start. */
   readonly startingDeadlineSeconds: number;
   readonly concurrencyPolicy: 'ALLOW' | 'FORBID' | 'REPLACE';

@@ -37,6 +37,11 @@ const DEFINITION_FEATURES: readonly DefinitionFeature[] = [
     return { name, isUsedBy, isUsedByJob: isUsedBy };
   }),
   { name: 'dependencies between jobs', isUsedBy: () => false, isUsedByJob: (_, job) => job.dependencies !== undefined },
+  {
+    name: 'schedule.start',
+    isUsedBy: () => false,
+    isUsedByJob: (_, job) => job.schedules.some(({ start }) => start !== undefined),
+  },
   { name: RUN_CONDITIONS_FEATURE, isUsedBy: () => false },
   {
     name: 'resizing with persistent volumes',

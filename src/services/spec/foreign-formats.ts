@@ -13,12 +13,6 @@ const FORMATS: readonly { readonly matches: (fields: Fields) => boolean; readonl
     advice:
       'this is a Docker Compose file: deploy it with "mesoctl app deploy", or translate it with "mesoctl app convert"',
   },
-  {
-    matches: ({ epsilon, name, parents, schedule }) =>
-      name !== undefined && (epsilon !== undefined || parents !== undefined || /^R\d*\//.test(String(schedule))),
-    advice:
-      'this is a Chronos job, which mesoctl does not read. Write "id" for "name", "run: {cmd: ...}" for "command", and "schedule: {cron: ...}" for the ISO 8601 schedule',
-  },
 ];
 
 /** Returns the error message for a file of another tool, or undefined. Every definition of ours has an `id`, and none of these formats does. */

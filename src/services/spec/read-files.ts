@@ -14,6 +14,7 @@ import {
   podFileSchema,
 } from './file-schemas.js';
 import { foreignFormatError } from './foreign-formats.js';
+import { convertChronosJob, isChronosJob } from './jobs/chronos-job.js';
 import { jobFileSchema } from './jobs/job-schema.js';
 import { completeJob } from './jobs/read-job.js';
 import { readAppOrPod } from './pods/read-pod.js';
@@ -72,6 +73,7 @@ class DocumentReader implements ParsedDefinitionFile {
   #readObject(value: object, at: FieldPath, base: string, dependencies: readonly string[]): void {
     const foreign = foreignFormatError(value);
     if (foreign !== undefined) this.errors.push({ at, why: foreign });
+    else if (isChronosJob(value)) this.#readChronosJob(value, at);
     // A response of /v2/groups lists the status of each pod, which contains its definition.
     else if ('spec' in value && 'status' in value) this.read(value.spec, [...at, 'spec'], base, dependencies);
     else if ('containers' in value) this.#readPod(value, at, base, dependencies);
@@ -137,6 +139,15 @@ class DocumentReader implements ParsedDefinitionFile {
     this.#fail(errors, at);
     if (isSpecErrors(spec) && errors.length === 0) this.#fail(spec.errors, at, origins);
     this.definitions.push({ kind: 'app', id: ids.id, json: app, at });
+  }
+
+  #readChronosJob(value: object, at: FieldPath): void {
+    const converted = convertChronosJob(value);
+    if (isSpecErrors(converted)) this.#fail(converted.errors, at);
+    else {
+      this.#warn(converted.warnings, at);
+      this.#readJob(converted.json, at);
+    }
   }
 
   #readJob(value: unknown, at: FieldPath): void {

@@ -70,7 +70,7 @@ export function parseDefinitions(
   throw new MesoError('BAD_INPUT', shown.join('\n'), { details: first.details });
 }
 
-function plainValue({ document, lines }: ParsedYamlDocument, file: string): unknown {
+export function plainValue({ document, lines }: ParsedYamlDocument, file: string): unknown {
   try {
     return document.toJS();
   } catch (error) {

@@ -60,7 +60,8 @@ function inDependencyOrder(plans: readonly JobDeployPlan[], stored: readonly Job
   const planned = new Map(plans.map((plan) => [plan.id, plan]));
   const { cycle, order } = parentsFirst(planned.keys(), (id) => specs.get(id)?.dependencies);
   for (const { id, known, locate, spec } of plans) {
-    const invalid = (why: string) => new MesoError('BAD_INPUT', locate([['after'], ['dependencies']], `${id}: ${why}`));
+    const invalid = (why: string) =>
+      new MesoError('BAD_INPUT', locate([['after'], ['dependencies'], ['parents']], `${id}: ${why}`));
     // An existing parent may be hidden from this account.
     const unknown = spec.dependencies?.find(
       (parent) => !specs.has(parent) && !known?.spec.dependencies?.includes(parent),

@@ -210,7 +210,6 @@ test.each([
   ['id: a\ncontainers: [{name: a}]', 'the key "containers.0.resources" is missing'],
   ['services:\n  web: {image: nginx}', 'this is a Docker Compose file'],
   ['apiVersion: apps/v1\nkind: Deployment', 'this is a Kubernetes manifest'],
-  ['{"name": "tidy", "command": "true", "schedule": "R/2027-01-01T03:00:00Z/P1D"}', 'this is a Chronos job'],
 ])('the error for %j names the missing key or the format', (text, message) => {
   expect(validationErrors(text)).toEqual([expect.stringContaining(message)]);
 });

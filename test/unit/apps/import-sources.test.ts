@@ -59,3 +59,7 @@ it.each([
 it('finds the apps in a response of /v2/apps/*', () => {
   expect(extractDefinitions({ '*': [APP] }, 'file')).toMatchObject([{ kind: 'app', json: APP }]);
 });
+
+it.each(['/v1/scheduler/jobs', '/scheduler/jobs'])('reads a Chronos that serves %s', async (path) => {
+  expect((await importFrom((url) => (url === path ? [200, []] : [404, {}]))).documents).toEqual([[]]);
+});

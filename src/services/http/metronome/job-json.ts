@@ -51,7 +51,7 @@ export function writeSchedule({ nextDueAt, spec }: Job, schedule: Schedule, now:
   const next = isOnly ? nextDueAt : nextDue(schedule, now);
   // The dialect is named only where Metronome would read the pattern differently.
   const dialect = schedule.dialect !== 'metronome' && differsBetweenDialects(schedule.cron) ? 'vixie' : undefined;
-  return { ...schedule, dialect, nextRunAt: next === undefined ? undefined : time(next) };
+  return { ...schedule, dialect, start: undefined, nextRunAt: next === undefined ? undefined : time(next) };
 }
 
 export function writeJobRun(run: Run): object {

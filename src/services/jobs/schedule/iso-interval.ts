@@ -28,7 +28,7 @@ export function isoIntervalToCron({ cron, timezone }: CronSpec, now: number): Cr
     return refuse(cron, `the interval does not follow local time in ${timezone}; set the time zone to UTC`);
   const at = new Date(`${clock}:00Z`);
   if (Number.isNaN(at.getTime())) return refuse(cron, 'the start time is invalid');
-  const pattern = patternOf(at, Number(days ?? hours), `${unitOfDays ?? `T${unitOfHours}`}`.toUpperCase());
+  const pattern = periodToCron(at, Number(days ?? hours), `${unitOfDays ?? `T${unitOfHours}`}`.toUpperCase());
   if (pattern === undefined) return refuse(cron, 'the period has no equivalent cron pattern');
   const when = { cron: pattern, timezone };
   const beginsAt =
@@ -38,7 +38,8 @@ export function isoIntervalToCron({ cron, timezone }: CronSpec, now: number): Cr
   return when;
 }
 
-function patternOf(at: Date, count: number, unit: string): string | undefined {
+/** Returns the pattern that repeats the UTC fields of `at`. `unit` is an ISO 8601 designator, with T before H and M(inutes). */
+export function periodToCron(at: Date, count: number, unit: string): string | undefined {
   const [minute, hour, day, month] = [at.getUTCMinutes(), at.getUTCHours(), at.getUTCDate(), at.getUTCMonth() + 1];
   const isInAllMonths = day <= LAST_DAY_OF_ALL_MONTHS;
   switch (unit) {

@@ -9,7 +9,7 @@ import type { Schedule } from '../job-spec.js';
 import { mustMatchBothDayFields } from './cron-dialect.js';
 import { describeInvalidPattern, hasInvalidYear, toCroner } from './cron-syntax.js';
 
-export type CronSpec = Pick<Schedule, 'cron' | 'dialect' | 'timezone'>;
+export type CronSpec = Pick<Schedule, 'cron' | 'dialect' | 'start' | 'timezone'>;
 
 /**
  * LRU cache of parsed patterns, keyed by time zone, dialect and text. At about 100 kB each, they are too large to keep
@@ -28,7 +28,8 @@ const TIMES_WRITTEN_OUT = /^\s*[\d,]+\s+[\d,]+\s/;
  * `validateSchedule`.
  */
 export function nextDue(when: CronSpec, after: number): number | undefined {
-  return patternOf(when).nextRun(new Date(after))?.getTime();
+  const from = when.start === undefined ? after : Math.max(after, Date.parse(when.start) - 1);
+  return patternOf(when).nextRun(new Date(from))?.getTime();
 }
 
 /** Returns an error if the schedule is invalid or never due after `after`; otherwise undefined. */

@@ -3,7 +3,7 @@ import { isRejection } from '../../../base/rejection.js';
 import { SpecErrors } from '../../spec/spec-errors.js';
 import type { Schedule } from '../job-spec.js';
 import { isInterval, isoIntervalToCron } from './iso-interval.js';
-import { validateSchedule } from './next-due.js';
+import { nextDue, validateSchedule } from './next-due.js';
 
 /**
  * Validates schedules and converts intervals to cron patterns. A pattern already in `stored` remains valid after its
@@ -21,7 +21,12 @@ export function readSchedules(
     if (isRejection(when)) return invalid('cron', when.message);
     const error = validateSchedule(when, stored.some(({ cron }) => cron === when.cron) ? 0 : now);
     if (error !== undefined) return invalid(error.key, error.message);
-    read.push(when === schedule ? schedule : { ...schedule, cron: when.cron });
+    const { start, ...plain } = { ...schedule, cron: when.cron };
+    // Chronos advances the start after each run. A new start that delays nothing must not make a repeated import differ.
+    const keepsStart =
+      start !== undefined &&
+      (stored.some((one) => one.start === start) || Date.parse(start) > (nextDue(plain, now) ?? 0));
+    read.push(keepsStart ? { ...plain, start } : plain);
   }
   return read;
 }

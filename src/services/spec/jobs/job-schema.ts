@@ -29,6 +29,7 @@ function jobSchema(factory: SchemaFactory) {
     dialect: z.enum(['vixie', 'metronome']).optional(),
     timezone: nonEmptyText.optional(),
     timeZone: nonEmptyText.optional(),
+    start: z.iso.datetime({ offset: true, error: 'must be a time such as 2030-01-02T03:04:00Z' }).optional(),
     startingDeadlineSeconds: seconds.optional(),
     concurrencyPolicy: z.enum(['ALLOW', 'FORBID', 'REPLACE']).optional(),
     enabled: flag.optional(),

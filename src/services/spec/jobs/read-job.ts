@@ -137,6 +137,7 @@ function scheduleOf(schedule: NonNullable<JobJson['schedule']>, index: number): 
     cron: schedule.cron,
     dialect: dialectToStore(schedule.cron, schedule.dialect ?? 'vixie'),
     timezone: schedule.timezone ?? schedule.timeZone ?? 'UTC',
+    ...(schedule.start && { start: schedule.start }),
     startingDeadlineSeconds: schedule.catch_up ?? schedule.startingDeadlineSeconds ?? 900,
     concurrencyPolicy: schedule.concurrencyPolicy ?? overlap ?? 'ALLOW',
     enabled: schedule.enabled ?? true,
