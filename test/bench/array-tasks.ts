@@ -1,0 +1,148 @@
+/**
+ * Runs one array of empty tasks on one real agent of mesoctl, Slurm and Nomad, with the same number of slots.
+ *
+ *   node --import tsx test/bench/array-tasks.ts [--systems mesoctl,slurm,nomad] [--tasks 10000] [--slots 100]
+ *     [--limit-seconds 180] [--runs 1]
+ *
+ * Each task is a shell that appends its index to a file instead of running `true`, which shows how often it ran. The time
+ * lasts from the submission until the system reports the end. At the time limit, the rate so far is reported. The exit
+ * status is 1 unless mesoctl ran every index exactly once.
+ *
+ * The work differs: mesoctl's agent runs as root with its default isolation, and the others run unprivileged without any.
+ * Slurm keeps no output and no accounting records. Nomad has no arrays, so it gets a batch job with a count.
+ *
+ * Requires root, Debian's slurmctld, slurmd, slurm-client and munge, and a `nomad` in PATH that every user can run.
+ */
+import { chmodSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
+import { parseArgs } from 'node:util';
+import type { JobReport } from '../../src/services/http/reports.js';
+import { mesoctlPath, sweep, until } from '../harness/process.mjs';
+import { compare, type Figures, parseCount } from './compare.js';
+import { callJson } from './peers/call-json.js';
+import { enterNetworkNamespace } from './peers/network-namespace.js';
+import { NomadCluster } from './peers/nomad.js';
+import { SlurmCluster } from './peers/slurm.js';
+import { printHeader } from './report.js';
+import { startMesoctl } from './small-cluster/systems.js';
+
+const { values } = parseArgs({
+  options: {
+    systems: { type: 'string', default: 'mesoctl,slurm,nomad' },
+    tasks: { type: 'string', default: '10000' },
+    slots: { type: 'string', default: '100' },
+    'limit-seconds': { type: 'string', default: '180' },
+    runs: { type: 'string', default: '1' },
+  },
+});
+const tasks = parseCount('--tasks', values.tasks);
+const slots = parseCount('--slots', values.slots);
+const limitMs = parseCount('--limit-seconds', values['limit-seconds']) * 1000;
+
+const POLL_MS = 200;
+const TASK = { cpus: 1, memoryMb: 32 };
+/** Only the CPUs limit the number of tasks. */
+const CAPACITY = { cpus: slots, memoryMb: 4 * slots * TASK.memoryMb };
+
+interface BatchSystem {
+  readonly cluster: { logs(): string; stop(): Promise<void> };
+  readonly indexVariable: string;
+  untilReady(): Promise<unknown>;
+  submit(command: string): Promise<unknown>;
+  isFinished(): Promise<boolean>;
+}
+
+function mesoctl(directory: string): BatchSystem {
+  const url = 'http://127.0.0.1:8080/mesoctl/v1/jobs';
+  const isReady = async () => {
+    await callJson('GET', url);
+    return (await callJson<{ slaves: unknown[] }>('GET', 'http://127.0.0.1:5050/slaves')).slaves.length > 0;
+  };
+  return {
+    cluster: startMesoctl(directory, mesoctlPath, CAPACITY),
+    indexVariable: 'MESOCTL_ARRAY_INDEX',
+    untilReady: () =>
+      until('the scheduler and the agent are ready', () => isReady().catch(() => false), { pollMs: POLL_MS }),
+    submit: async (cmd) => {
+      await callJson('PUT', `${url}/array`, {
+        run: { cmd, array: `0-${tasks - 1}`, cpus: TASK.cpus, mem: TASK.memoryMb },
+      });
+      await callJson('POST', `${url}/array/runs`, {});
+    },
+    isFinished: async () => (await callJson<JobReport>('GET', `${url}/array`)).runs[0]?.state === 'succeeded',
+  };
+}
+
+function slurm(directory: string): BatchSystem {
+  const cluster = new SlurmCluster(directory, slots);
+  return {
+    cluster,
+    indexVariable: 'SLURM_ARRAY_TASK_ID',
+    untilReady: () => cluster.start(),
+    submit: (command) => cluster.run('sbatch', `--array=0-${tasks - 1}`, '--output=/dev/null', '--wrap', command),
+    isFinished: async () => (await cluster.run('squeue', '-h')) === '',
+  };
+}
+
+function nomad(directory: string): BatchSystem {
+  const cluster = new NomadCluster(directory, CAPACITY);
+  return {
+    cluster,
+    indexVariable: 'NOMAD_ALLOC_INDEX',
+    untilReady: () => cluster.untilReady(),
+    submit: (command) => cluster.submit({ id: 'array', type: 'batch', command, count: tasks, ...TASK }),
+    isFinished: async () => (await cluster.call<{ Status: string }>('GET', '/v1/job/array')).Status === 'dead',
+  };
+}
+
+async function runArray(system: BatchSystem, path: string) {
+  writeFileSync(path, '');
+  chmodSync(path, 0o666);
+  const readIndexes = () => readFileSync(path, 'utf8').split('\n').slice(0, -1);
+  await system.untilReady();
+  const startedMs = performance.now();
+  await system.submit(`echo $${system.indexVariable} >> ${path}`);
+  let isFinished = false;
+  while (!isFinished && performance.now() - startedMs < limitMs) {
+    await pause(POLL_MS);
+    // The system is queried only at the end, so that polling does not slow it down.
+    isFinished = readIndexes().length >= tasks && (await system.isFinished());
+  }
+  return { indexes: readIndexes(), isFinished, seconds: (performance.now() - startedMs) / 1000 };
+}
+
+async function measure(create: (directory: string) => BatchSystem): Promise<Figures> {
+  const directory = mkdtempSync(join(tmpdir(), 'mesoctl-bench-'));
+  chmodSync(directory, 0o755);
+  const system = create(directory);
+  try {
+    const { indexes, isFinished, seconds } = await runArray(system, join(directory, 'indexes'));
+    const distinct = new Set(indexes.filter((index) => /^\d+$/.test(index) && Number(index) < tasks)).size;
+    if (distinct === 0) throw new Error('No task ran within the time limit');
+    if (create === mesoctl && !(isFinished && distinct === tasks && indexes.length === tasks)) process.exitCode = 1;
+    return {
+      'Tasks per second': distinct / seconds,
+      'Time, s': seconds,
+      'Indexes that ran': distinct,
+      'Surplus executions': indexes.length - distinct,
+    };
+  } catch (error) {
+    console.error(system.cluster.logs());
+    throw error;
+  } finally {
+    await system.cluster.stop().finally(() => sweep(directory));
+  }
+}
+
+const known = new Map(Object.entries({ mesoctl, slurm, nomad }));
+const systems = new Map<string, () => Promise<Figures>>();
+for (const name of values.systems.split(',')) {
+  const create = known.get(name);
+  if (create === undefined) throw new Error(`--systems accepts ${[...known.keys()].join(', ')}, not '${name}'`);
+  systems.set(name, () => measure(create));
+}
+enterNetworkNamespace();
+printHeader(`an array of ${tasks} tasks on ${slots} slots, for at most ${limitMs / 1000} s`);
+await compare(systems, parseCount('--runs', values.runs));
