@@ -42,9 +42,6 @@ const slots = parseCount('--slots', values.slots);
 const limitMs = parseCount('--limit-seconds', values['limit-seconds']) * 1000;
 
 const POLL_MS = 200;
-const TASK = { cpus: 1, memoryMb: 32 };
-/** Only the CPUs limit the number of tasks. */
-const CAPACITY = { cpus: slots, memoryMb: 4 * slots * TASK.memoryMb };
 
 interface BatchSystem {
   readonly cluster: { logs(): string; stop(): Promise<void> };
@@ -56,18 +53,21 @@ interface BatchSystem {
 
 function mesoctl(directory: string): BatchSystem {
   const url = 'http://127.0.0.1:8080/mesoctl/v1/jobs';
-  const isReady = async () => {
-    await callJson('GET', url);
-    return (await callJson<{ slaves: unknown[] }>('GET', 'http://127.0.0.1:5050/slaves')).slaves.length > 0;
+  const agentResources = async () => {
+    type Agents = { slaves: { resources: { cpus: number; mem: number } }[] };
+    return (await callJson<Agents>('GET', 'http://127.0.0.1:5050/slaves')).slaves[0]?.resources;
   };
+  const isReady = () => callJson('GET', url).then(agentResources);
+  const perSlot = (amount = 0) => Math.floor((amount / slots) * 1000) / 1000;
   return {
-    cluster: startMesoctl(directory, mesoctlPath, CAPACITY),
+    cluster: startMesoctl(directory, mesoctlPath),
     indexVariable: 'MESOCTL_ARRAY_INDEX',
     untilReady: () =>
       until('the scheduler and the agent are ready', () => isReady().catch(() => false), { pollMs: POLL_MS }),
     submit: async (cmd) => {
+      const total = await agentResources();
       await callJson('PUT', `${url}/array`, {
-        run: { cmd, array: `0-${tasks - 1}`, cpus: TASK.cpus, mem: TASK.memoryMb },
+        run: { cmd, array: `0-${tasks - 1}`, cpus: perSlot(total?.cpus), mem: perSlot(total?.mem) },
       });
       await callJson('POST', `${url}/array/runs`, {});
     },
@@ -87,12 +87,12 @@ function slurm(directory: string): BatchSystem {
 }
 
 function nomad(directory: string): BatchSystem {
-  const cluster = new NomadCluster(directory, CAPACITY);
+  const cluster = new NomadCluster(directory, { cpus: slots, memoryMb: slots * 128 });
   return {
     cluster,
     indexVariable: 'NOMAD_ALLOC_INDEX',
     untilReady: () => cluster.untilReady(),
-    submit: (command) => cluster.submit({ id: 'array', type: 'batch', command, count: tasks, ...TASK }),
+    submit: (command) => cluster.submit({ id: 'array', type: 'batch', command, count: tasks, cpus: 1, memoryMb: 128 }),
     isFinished: async () => (await cluster.call<{ Status: string }>('GET', '/v1/job/array')).Status === 'dead',
   };
 }

@@ -219,6 +219,7 @@ export const APP_KEYS: readonly KeyRow[] = [
     'readiness',
   ),
   ...rolloutKeys(SCALED),
+  ...keys(APP, '', { priority: extension(80) }, 'labels'),
   ...routeKeys(PORTS),
   ...keys(APP, '', { scope: extension('shop') }),
   ...keys({ ...APP, scope: 'shop' }, '', { aliases: extension(['www']) }, 'scope'),

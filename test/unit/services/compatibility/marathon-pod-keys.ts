@@ -155,6 +155,7 @@ export const POD_KEYS: readonly KeyRow[] = [
   ...keys(podOf({ endpoints }), '', { allAgents: ALL_AGENTS }, 'instances'),
   ...keys(SCALED, '', { instances: extension(3), dependencies: extension(['/data/db']) }, 'instances'),
   ...rolloutKeys(SCALED),
+  ...keys(POD, '', { priority: extension(80) }, 'labels'),
   ...routeKeys(SCALED),
   ...keys(POD, '', { scope: refused('shop', NO_SCOPE), aliases: refused(['www'], NO_SCOPE) }),
 ];

@@ -14,6 +14,8 @@ import { routesOf } from '../../../../src/services/spec/network/routes.js';
 import type { GroupSettings } from '../../../../src/services/spec/read-group.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
 import { ServicesSimulation } from '../../../sim/services/services-simulation.js';
+import { ResidentSimulation } from '../../../sim/services/resident-simulation.js';
+import { ROLE } from '../../../sim/services/reserving-cluster.js';
 import { silentLogger } from '../../http/fixture.js';
 import { appSpec, demandOf, matchOffers, offerOf, passInput, schedulerAgentsOf } from '../placement/small-cluster.js';
 
@@ -111,10 +113,21 @@ async function readiness(spec: AppSpec) {
   return { paths, delays, result: instance.readiness };
 }
 
+/** Returns the labels that the core adds to a task for the master. */
+function labels(spec: AppSpec) {
+  const launches: unknown[] = [];
+  const world = new ResidentSimulation({ onEffect: (effect) => effect.kind === 'accept' && launches.push(effect.operations) });
+  world.addAgent('a');
+  world.ask({ type: 'apps', apps: [{ id: spec.id, spec: { ...spec, role: ROLE }, basedOn: null }], force: true });
+  world.advance(1_000);
+  return JSON.stringify(launches).match(/"key":"mesoctl\.[^}]+/g);
+}
+
 export const SCENARIOS: Readonly<Record<string, (spec: AppSpec) => unknown>> = {
   launch,
   instances,
   readiness,
+  labels,
   routes: routesOf,
   scope: (spec) =>
     buildScope(new Timeline().deploy([spec]).run(4).world.core.view, { role: spec.role, name: spec.scope ?? '' }),

@@ -13,7 +13,7 @@ import { withMetronomeDefaults } from '../../../../src/services/spec/jobs/metron
 import { readJob } from '../../../../src/services/spec/jobs/read-job.js';
 import { writeMetronomeJob } from '../../../../src/services/spec/jobs/write-job.js';
 import { isSpecErrors } from '../../../../src/services/spec/spec-errors.js';
-import { JobSimulation } from '../../../sim/services/job-simulation.js';
+import { JobSimulation, jobSpec } from '../../../sim/services/job-simulation.js';
 import { startJobsPort } from '../http/jobs-fixture.js';
 import { checkKeys } from './check-keys.js';
 import { jobKeys, ownJobKeys, routes, variables } from './metronome.js';
@@ -42,10 +42,29 @@ function simulate(spec: JobSpec): unknown {
   });
 }
 
+/** Lets the job "first" succeed and a run of `spec` fail, and returns the launches. */
+function simulateBatch(spec: JobSpec): unknown {
+  const launches: unknown[] = [];
+  const world = new JobSimulation({
+    core: { match: matchOffersInTimeSlices },
+    onEffect: (effect) => effect.kind === 'accept' && launches.push(effect.operations),
+  });
+  for (const one of [{ ...jobSpec([], { mem: 0 }), id: 'first' }, spec])
+    expect(world.answerTo({ type: 'put-job', spec: one })?.type).toBe('job');
+  for (const jobId of ['first', spec.id]) {
+    world.answerTo({ type: 'run-job', jobId });
+    world.begin();
+    world.finish(jobId === 'first' ? 'TASK_FINISHED' : 'TASK_FAILED');
+    world.advance(10_000);
+  }
+  return launches;
+}
+
 describe('the keys of a job', () => {
   checkKeys(jobRequestSchema, [...jobKeys, ...ownJobKeys], (definition, { scenario }) => {
     const spec = readJob(withMetronomeDefaults(definition));
     if (isSpecErrors(spec)) return { errors: spec.errors };
+    if (scenario === 'batch') return { warnings: jobWarnings(definition, spec), effect: simulateBatch(spec) };
     // The only purpose of metadata is to be read back.
     const metadata = [writeMetronomeJob(spec).description, spec.schedules[0]?.id];
     const effect = scenario === 'metadata' ? metadata : [launch(spec), simulate(spec)];

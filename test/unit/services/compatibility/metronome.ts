@@ -32,13 +32,16 @@ export const jobKeys: readonly KeyRow[] = [
   key('id', PLAIN, 'team.report'),
   { ...key('description', PLAIN, 'Nightly'), scenario: 'metadata' },
   key('labels', PLAIN, { team: 'shop' }),
-  key(
-    'dependencies',
-    PLAIN,
-    [{ id: 'first' }],
-    'refused',
-    'A job cannot start another job. An empty list is accepted.',
-  ),
+  {
+    ...key(
+      'dependencies[].id',
+      PLAIN,
+      'first',
+      'different',
+      'A failed job runs again after the next success of its parents. While a job is active, one further run waits.',
+    ),
+    scenario: 'batch',
+  },
   key('activeRuns', PLAIN, [{ id: 'a' }], 'read-only'),
   key('history', PLAIN, { successCount: 1 }, 'read-only'),
   key('historySummary', PLAIN, { successCount: 1 }, 'read-only'),
@@ -121,7 +124,7 @@ export const jobKeys: readonly KeyRow[] = [
     job(UNPLACEABLE),
     5,
     'different',
-    "A manual run or a retry fails if no agent takes it in this time. Metronome's schema says so too, but its runs wait without a limit.",
+    "A manual run or a retry fails if no agent takes it in this time. Metronome's schema says so too, but its runs wait without a limit. A job with `wait: unlimited` reports 2147483647.",
   ),
   key('run.taskKillGracePeriodSeconds', PLAIN, 7),
   { ...key('schedules[].id', SCHEDULED, 'nightly'), scenario: 'metadata' },
@@ -155,6 +158,7 @@ const IMAGE = job({ image: 'report:1' });
 const ownScheduleKeys = [
   key('schedules[].dialect', job({}, { schedules: [{ cron: '1 0 1 * 1' }] }), 'vixie'),
   key('schedules[].timeZone', SCHEDULED, 'Europe/Berlin'),
+  key('schedules[].start', SCHEDULED, '2090-01-01T00:00:00Z'),
   key('schedules[].overlap', SCHEDULED, 'forbid'),
   key('schedules[].catch_up', job(UNPLACEABLE, { schedules: [SCHEDULE] }), '1m'),
 ];
@@ -162,6 +166,16 @@ const ownScheduleKeys = [
 /** Keys that Metronome does not have. They are tested in the same way, but are not on the page. */
 export const ownJobKeys: readonly KeyRow[] = [
   key('run.image', PLAIN, 'report:1'),
+  ...[
+    key('after', PLAIN, ['first']),
+    key('suspended', job({}, { after: ['first'] }), true),
+    key('run.array', PLAIN, '1-2'),
+    key('run.max_failures', job({ array: '1-3%1' }), 1),
+    key('run.nodes', PLAIN, 2),
+    key('run.priority', PLAIN, 80),
+    key('run.preemptible', PLAIN, true),
+  ].map((row) => ({ ...row, scenario: 'batch' })),
+  key('run.wait', job(UNPLACEABLE), '5s'),
   key('run.retries', PLAIN, 1),
   key('run.timeout', PLAIN, '2s'),
   key('run.role', PLAIN, 'team'),
