@@ -54,12 +54,12 @@ describe('dependencies between jobs', () => {
   function runDiamond(crashAt: number): boolean {
     let remaining = Number.POSITIVE_INFINITY;
     const world = new Pipeline({ crashes: () => remaining-- === 0 });
-    world.define({ a: [] }, { schedules: [schedule('*/10 * * * *')] }).define({ b: ['a'], c: ['a'], d: ['b', 'c'] });
+    world.define({ a: [] }, { schedules: [schedule('* * * * *')] }).define({ b: ['a'], c: ['a'], d: ['b', 'c'] });
     remaining = crashAt;
     for (const round of [1, 2]) {
-      world.advance(round * 10 * MINUTE - world.elapsedMs);
+      world.advance(round * MINUTE - world.elapsedMs);
       for (const id of round === 1 ? 'abcd' : 'acbd') {
-        world.advance(2 * MINUTE);
+        world.advance(10_000);
         expect(world.states('d'), `crash at ${crashAt}`).toHaveLength(id === 'd' ? round : round - 1);
         world.end(id);
       }
