@@ -77,6 +77,8 @@ export interface ClusterTotals {
   readonly others: Amounts;
   /** `total - allocated - offered - others`. Never negative, and the five values always add up. */
   readonly free: Amounts;
+  /** The part of `free` that is held for claims. */
+  readonly held: Amounts;
   readonly agents: ReadonlyMap<api.Agent_State, number>;
   readonly agentCount: number;
   readonly frameworks: ReadonlyMap<api.Framework_State, number>;

@@ -23,6 +23,7 @@ export class TotalsTracker {
   readonly #allocated = new AmountSum();
   readonly #offered = new AmountSum();
   readonly #others = new AmountSum();
+  readonly #held = new AmountSum();
   readonly #agents = new Tally<api.Agent_State>();
   readonly #frameworks = new Tally<api.Framework_State>();
   readonly #tasks = new Tally<string>();
@@ -36,6 +37,7 @@ export class TotalsTracker {
     this.#allocated.add(usage.allocated, sign);
     this.#offered.add(usage.offered, sign);
     this.#others.add(usage.others, sign);
+    this.#held.add(usage.held, sign);
   }
 
   addFramework({ framework }: FrameworkRow, sign: 1 | -1): void {
@@ -66,6 +68,7 @@ export class TotalsTracker {
       offered: this.#offered.toAmounts(),
       others: this.#others.toAmounts(),
       free: whole.without(...taken).toAmounts(),
+      held: this.#held.toAmounts(),
       agents: this.#agents.counts,
       agentCount: this.#agents.sum(),
       frameworks: this.#frameworks.counts,

@@ -38,11 +38,12 @@ function problemSentences(model: ClusterModel, now: number): readonly string[] {
 }
 
 function resourceSentence({ cluster, totals }: ClusterModel, { name, word, format }: ResourceKind): string {
-  const { total, allocated, offered, others, free } = totals;
+  const { total, allocated, offered, others, free, held } = totals;
   const part = (amounts: ClusterTotals['total']) =>
     `${format(amounts[name])} (${formatPercent(amounts[name], total[name])})`;
   const ofOthers = cluster.visibility === '' ? '' : `, used by others ${part(others)}`;
-  return `${word}: ${format(total[name])}, allocated ${part(allocated)}, offered ${part(offered)}${ofOthers}, free ${part(free)}`;
+  const ofClaims = held[name] > 0 ? `, of which ${format(held[name])} held for claims` : '';
+  return `${word}: ${format(total[name])}, allocated ${part(allocated)}, offered ${part(offered)}${ofOthers}, free ${part(free)}${ofClaims}`;
 }
 
 function countSentence(name: string, count: number, counts: ReadonlyMap<string, number>): string {

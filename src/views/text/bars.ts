@@ -12,10 +12,11 @@ export interface BarSegment {
 
 const FREE = { ascii: '.', block: '·' } as const;
 
-/** Renders allocated, offered, hidden frameworks' and free resources, in that order: `####==--..` or `██▒▒░░··`. */
+/** Renders allocated, offered, held, hidden frameworks' and free resources, in that order: `####==++--..` or `██▒▒▓▓░░··`. */
 export function allocationBar(options: {
   readonly allocated: number;
   readonly offered: number;
+  readonly held?: number | undefined;
   readonly others?: number | undefined;
   readonly cells: number;
   readonly unicode: boolean;
@@ -23,6 +24,7 @@ export function allocationBar(options: {
   const parts: readonly BarSegment[] = [
     { part: options.allocated, ascii: '#', block: '█' },
     { part: options.offered, ascii: '=', block: '▒' },
+    { part: options.held ?? 0, ascii: '+', block: '▓' },
     { part: options.others ?? 0, ascii: '-', block: '░' },
   ];
   return stackedBar(parts, options.cells, options.unicode);

@@ -201,6 +201,8 @@ export interface TotalsPayload {
   readonly offered: Amounts;
   readonly others: Amounts;
   readonly free: Amounts;
+  /** The part of `free` that is held for claims. */
+  readonly held: Amounts;
   /** Number of agents in each state. States without agents are omitted. */
   readonly agents: Readonly<Record<string, number>>;
   readonly agentCount: number;

@@ -5,7 +5,7 @@ import type { UiCommand } from '../../../src/views/tui/ui.js';
 import type * as api from '../../../src/wire/gen/mesoctl-api.js';
 import { Emulator } from '../../harness/emulator.js';
 import { Driver, logOf, withoutColors } from './driver.js';
-import { frameworkId, infoOf, mockupModel, NOW_MS } from './mockup-cluster.js';
+import { agentId, frameworkId, infoOf, mockupModel, NOW_MS } from './mockup-cluster.js';
 
 const NOW = NOW_MS / 1000;
 const FAILED_KEY = `${frameworkId(1)}/web.11d0`;
@@ -549,4 +549,11 @@ describe('other keys', () => {
     driver.ui.onActionDone({ ok: true, text: 'done' });
     expect(driver.ui.isDirty).toBe(true);
   });
+});
+
+it('shows resources that are held for claims in the bars of the overview', () => {
+  const model = mockupModel();
+  const agents_used = [{ agent_id: { value: agentId(1) }, held: { cpus: 1 } }];
+  model.apply({ type: 'AGENTS_USED', time: NOW, agents_used }, NOW_MS);
+  expect(new Driver(model, { columns: 120 }).text()).toMatch(/\+ held {2}\. free.*\n.*#=+\+\./);
 });

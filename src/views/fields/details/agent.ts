@@ -67,7 +67,12 @@ function capacitySection({ agent, usage }: AgentRow): DetailSection {
   if (total === undefined) return resourceSection({});
   const barOf = (name: keyof Amounts): DetailBar => {
     const part = (amounts: Amounts) => (amounts[name] ?? 0) / (total[name] || 1);
-    return { allocated: part(allocated), offered: part(offered), ...(others && { others: part(others) }) };
+    return {
+      allocated: part(allocated),
+      offered: part(offered),
+      ...(held && { held: part(held) }),
+      ...(others && { others: part(others) }),
+    };
   };
   const parts = revocable === undefined ? 'reserved is' : 'reserved and revocable are';
   // Next to a column named Others, "the other columns" would be misread.

@@ -54,6 +54,7 @@ export interface DetailColumn {
 export interface DetailBar {
   readonly allocated: number;
   readonly offered?: number;
+  readonly held?: number;
   readonly others?: number;
   /** The position of a marker line, such as a quota guarantee. */
   readonly mark?: number;

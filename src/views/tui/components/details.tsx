@@ -131,7 +131,12 @@ function columnWidth(texts: readonly string[]): number {
 }
 
 /** A bar in the remaining width of a row. It is omitted if it does not fit completely. */
-function Bar(parts: { readonly allocated: number; readonly offered?: number; readonly others?: number }) {
+function Bar(parts: {
+  readonly allocated: number;
+  readonly offered?: number;
+  readonly held?: number;
+  readonly others?: number;
+}) {
   const { unicode } = useTop().theme;
   return (
     <FitRow columnGap={1} marginLeft={-2}>

@@ -1,6 +1,6 @@
 /**
- * Stacked capacity bar with the same fills on all pages: solid for allocated, striped for offered, dotted for reserved
- * but idle, pale for hidden frameworks, and empty for free.
+ * Stacked capacity bar with the same fills on all pages: solid for allocated, striped for offered, dotted for held
+ * for claims, pale for hidden frameworks, and empty for free.
  */
 import { formatPercent } from '../../../base/text/format.js';
 
@@ -8,7 +8,7 @@ export interface CapacityBarAmounts {
   readonly total: number;
   readonly allocated: number;
   readonly offered?: number | undefined;
-  readonly reserved?: number | undefined;
+  readonly held?: number | undefined;
   /** Amount used by frameworks that the user may not see. */
   readonly others?: number | undefined;
 }
@@ -22,7 +22,7 @@ interface CapacityBarProps extends CapacityBarAmounts {
 }
 
 export function CapacityBar({ size, mark, label, ...parts }: CapacityBarProps) {
-  const { total, allocated, offered = 0, reserved = 0, others = 0 } = parts;
+  const { total, allocated, offered = 0, held = 0, others = 0 } = parts;
   const text = label ?? shareText(parts);
   return (
     <svg className={size === undefined ? 'capacity-bar' : `capacity-bar ${size}`} role="img" aria-label={text}>
@@ -30,8 +30,8 @@ export function CapacityBar({ size, mark, label, ...parts }: CapacityBarProps) {
       <rect className="fill-free" width="100%" height="100%" />
       <Segment className="fill-allocated" from={0} amount={allocated} total={total} />
       <Segment className="fill-offered" from={allocated} amount={offered} total={total} />
-      <Segment className="fill-reserved" from={allocated + offered} amount={reserved} total={total} />
-      <Segment className="fill-others" from={allocated + offered + reserved} amount={others} total={total} />
+      <Segment className="fill-held" from={allocated + offered} amount={held} total={total} />
+      <Segment className="fill-others" from={allocated + offered + held} amount={others} total={total} />
       {mark !== undefined && total > 0 && (
         <rect className="bar-marker" x={percent(mark, total)} width="2" height="100%" transform="translate(-2 0)" />
       )}
@@ -62,11 +62,11 @@ function percent(part: number, whole: number): string {
   return `${Number(((100 * part) / whole).toFixed(2))}%`;
 }
 
-function shareText({ total, allocated, offered = 0, reserved = 0, others = 0 }: CapacityBarAmounts): string {
-  const free = Math.max(0, total - allocated - offered - reserved - others);
+function shareText({ total, allocated, offered = 0, held = 0, others = 0 }: CapacityBarAmounts): string {
+  const free = Math.max(0, total - allocated - offered - held - others);
   const texts = [`${formatPercent(allocated, total)} allocated`];
   if (offered > 0) texts.push(`${formatPercent(offered, total)} offered`);
-  if (reserved > 0) texts.push(`${formatPercent(reserved, total)} reserved and idle`);
+  if (held > 0) texts.push(`${formatPercent(held, total)} held for claims`);
   if (others > 0) texts.push(`${formatPercent(others, total)} used by others`);
   return [...texts, `${formatPercent(free, total)} free`].join(', ');
 }
@@ -74,14 +74,20 @@ function shareText({ total, allocated, offered = 0, reserved = 0, others = 0 }: 
 const KEYS = {
   allocated: 'fill-allocated',
   offered: 'fill-offered',
-  'reserved, idle': 'fill-reserved',
+  held: 'fill-held',
   others: 'fill-others',
   free: 'fill-free',
 } as const;
 
-/** Returns the legend entries for a capacity bar. `others` adds the entry for hidden frameworks. */
-export function capacityLegendKeys(others: boolean): readonly (keyof typeof KEYS)[] {
-  return ['allocated', 'offered', ...(others ? (['others'] as const) : []), 'free'];
+/** Returns the legend entries for a capacity bar. `others` adds the entry for hidden frameworks, and `held` for claims. */
+export function capacityLegendKeys(others: boolean, held: boolean): readonly (keyof typeof KEYS)[] {
+  return [
+    'allocated',
+    'offered',
+    ...(held ? (['held'] as const) : []),
+    ...(others ? (['others'] as const) : []),
+    'free',
+  ];
 }
 
 /** Legend for the fill patterns of capacity bars. */

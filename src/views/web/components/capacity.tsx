@@ -16,9 +16,11 @@ interface CapacityTableProps {
   /** Resources used by frameworks that the user may not see. Undefined if all are visible. */
   readonly others?: Amounts | undefined;
   readonly free: Amounts;
+  /** The part of `free` that is held for claims. */
+  readonly held: Amounts;
 }
 
-export function CapacityTable({ caption, whole, total, allocated, offered, others, free }: CapacityTableProps) {
+export function CapacityTable({ caption, whole, total, allocated, offered, others, free, held }: CapacityTableProps) {
   const amounts = (heading: string, of: Amounts, cardSlot: 'left' | 'right' | 'hidden'): GridColumn<ResourceKind> => ({
     heading,
     cardSlot,
@@ -43,6 +45,7 @@ export function CapacityTable({ caption, whole, total, allocated, offered, other
           total={total[name]}
           allocated={allocated[name]}
           offered={offered[name]}
+          held={held[name]}
           others={others?.[name]}
         />
       ),

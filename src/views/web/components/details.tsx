@@ -35,7 +35,9 @@ export function DetailPanels({ details }: { readonly details: Pick<Details, 'fie
 export function DetailPanel({ section }: { readonly section: DetailSection | undefined }) {
   if (section === undefined || !hasContent(section)) return null;
   const bar = section.kind === 'table' ? section.rows.find((row) => row.bar)?.bar : undefined;
-  const legend = bar?.offered !== undefined && <Legend parts={capacityLegendKeys(bar.others !== undefined)} />;
+  const legend = bar?.offered !== undefined && (
+    <Legend parts={capacityLegendKeys(bar.others !== undefined, bar.held !== undefined)} />
+  );
   return (
     <Panel title={section.title} about={section.note} side={legend}>
       <DetailContent section={section} />

@@ -33,7 +33,7 @@ const COLUMNS: readonly LiveColumn[] = [
   }),
   fieldColumn('age', 'Since', 'hidden', { style: 'num low-priority' }),
 ];
-const JSON_FIELDS = ['total', 'allocated', 'offered', 'others'];
+const JSON_FIELDS = ['total', 'allocated', 'offered', 'held', 'others'];
 
 function amountsOf({ facts }: TableRow, name: string): Amounts | null {
   return (facts[name] ?? null) as Amounts | null;
@@ -56,9 +56,12 @@ function barColumn(name: 'cpus' | 'mem_mb', heading: string): LiveColumn {
       const total = amountsOf(row, 'total')?.[name] ?? 0;
       const allocated = amountsOf(row, 'allocated')?.[name] ?? 0;
       const offered = amountsOf(row, 'offered')?.[name] ?? 0;
+      const held = amountsOf(row, 'held')?.[name] ?? 0;
       const others = amountsOf(row, 'others')?.[name] ?? 0;
       return (
-        total > 0 && <CapacityBar size="thin" total={total} allocated={allocated} offered={offered} others={others} />
+        total > 0 && (
+          <CapacityBar size="thin" total={total} allocated={allocated} offered={offered} held={held} others={others} />
+        )
       );
     },
   };
@@ -103,7 +106,7 @@ function AgentTable({ totals }: { readonly totals: TotalsPayload }) {
         choices={choicesOf(totals)}
         onChange={setFilter}
       >
-        <Legend parts={capacityLegendKeys(hasNonZeroAmount(totals.others))} />
+        <Legend parts={capacityLegendKeys(hasNonZeroAmount(totals.others), hasNonZeroAmount(totals.held))} />
         <RowCount view={view} noun="agents" />
       </FilterBar>
       <LiveTable

@@ -2,6 +2,7 @@
 
 import { useState } from 'react';
 import { formatCount, formatCountWithNoun, formatPercent, formatRate } from '../../../base/text/format.js';
+import { hasNonZeroAmount } from '../../fields/amounts.js';
 import { AgentMap } from '../components/agent-map.js';
 import { BarChart } from '../components/bar-chart.js';
 import { CapacityTable } from '../components/capacity.js';
@@ -70,7 +71,11 @@ function Resources({ totals, sight }: ResourcesProps) {
   const isRestricted = sight !== '';
   const about = isRestricted ? `Allocated and offered: ${sight}. Others: frameworks that you cannot view` : undefined;
   return (
-    <Panel title="Resources" about={about} side={<Legend parts={capacityLegendKeys(isRestricted)} />}>
+    <Panel
+      title="Resources"
+      about={about}
+      side={<Legend parts={capacityLegendKeys(isRestricted, hasNonZeroAmount(totals.held))} />}
+    >
       <CapacityTable
         caption="Resources of the registered agents"
         whole="All registered agents"

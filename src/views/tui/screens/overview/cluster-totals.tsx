@@ -2,7 +2,7 @@
 import { Box } from 'ink';
 import type { PropsWithChildren } from 'react';
 import { formatAge, formatAgeSince, formatCount, formatPercent, formatRate } from '../../../../base/text/format.js';
-import { RESOURCE_KINDS } from '../../../fields/amounts.js';
+import { hasNonZeroAmount, RESOURCE_KINDS } from '../../../fields/amounts.js';
 import type { ClusterTotals } from '../../../model/cluster-model.js';
 import { allocationBar, sparkline } from '../../../text/bars.js';
 import { type Count, Counts } from '../../components/counts.js';
@@ -70,12 +70,18 @@ export function ResourceTable(data: Overview) {
 function AllocationBars({ isRestricted, totals }: Overview) {
   const { unicode } = useTop().theme;
   const { ref, width } = useSize();
+  const held = hasNonZeroAmount(totals.held) ? `${unicode ? '▓' : '+'} held  ` : '';
   const others = isRestricted ? `${unicode ? '░' : '-'} others  ` : '';
-  const legend = unicode ? `█ alloc  ▒ offered  ${others}· free` : `# alloc  = offered  ${others}. free`;
+  const legend = unicode ? `█ alloc  ▒ offered  ${held}${others}· free` : `# alloc  = offered  ${held}${others}. free`;
   const bars = resourceKinds(totals).map(({ name }) => {
-    const share = (part: (typeof PARTS)[number]) =>
+    const share = (part: (typeof PARTS)[number] | 'held') =>
       totals.total[name] <= 0 ? 0 : totals[part][name] / totals.total[name];
-    const shares = { allocated: share('allocated'), offered: share('offered'), others: share('others') };
+    const shares = {
+      allocated: share('allocated'),
+      offered: share('offered'),
+      held: share('held'),
+      others: share('others'),
+    };
     return (
       <Label key={name} tone="accent">
         {allocationBar({ ...shares, cells: width, unicode })}
