@@ -101,6 +101,7 @@ export class EmulatedAgent {
       mesoctl_version: PRODUCT_VERSION,
       ip: ipOf(number),
       capabilities: CAPABILITIES,
+      preempts_tasks: true,
     };
     if (this.#id === undefined) {
       this.#send({ register });
@@ -136,13 +137,17 @@ export class EmulatedAgent {
   }
 
   /** Sets a task's state and queues a status update. Does nothing if the task is already terminal. */
-  report(task: EmulatedTask, state: mesos.TaskState): void {
+  report(task: EmulatedTask, state: mesos.TaskState, preemption?: link.Preemption): void {
     if (isTerminal(task.state)) return;
     if (isTerminal(state)) this.#context.ends.cancel(task.end);
     task.state = state;
     task.updates ??= [];
     const status = this.#statusOf(task, state, randomUuidBytes(this.#context.random));
     if (this.#drain !== undefined) status.reason = 'REASON_AGENT_DRAINING';
+    if (preemption !== undefined) {
+      status.reason = 'REASON_CONTAINER_PREEMPTED';
+      status.message = preemption.message;
+    }
     if (task.updates.push(status) === 1) this.repeat(task);
   }
 
@@ -212,10 +217,10 @@ export class EmulatedAgent {
     if (task.updates === undefined && isTerminal(task.state)) this.#tasks.delete(key);
   }
 
-  #kill({ framework_id, task_id }: link.KillTask): void {
+  #kill({ framework_id, preemption, task_id }: link.KillTask): void {
     const task = this.#tasks.get(keyOf(framework_id.value, task_id.value));
     if (task === undefined) this.#reportUnknownTask(framework_id, task_id, 'TASK_LOST');
-    else this.report(task, 'TASK_KILLED');
+    else this.report(task, 'TASK_KILLED', preemption);
   }
 
   #beginDrain({ config }: link.DrainAgent): void {

@@ -98,6 +98,15 @@ describe('an emulated agent', () => {
     expect([states(), world.ends.size]).toEqual([['TASK_RUNNING', 'TASK_KILLED'], 0]);
   });
 
+  it('supports preemption', () => {
+    const { acknowledge, comeBack, run, sendFrame, updates } = start({ reportsStarting: false });
+    run('./serve');
+    acknowledge();
+    sendFrame({ kill_task: { framework_id, task_id, preemption: { message: 'for web', max_grace_ms: 0 } } });
+    expect(updates().at(-1)).toMatchObject({ reason: 'REASON_CONTAINER_PREEMPTED', message: 'for web' });
+    expect(comeBack()).toMatchObject({ preempts_tasks: true });
+  });
+
   it('kills and rejects tasks while draining, until a new leader does not repeat the drain', () => {
     const { acknowledge, admit, comeBack, run, sendFrame, updates } = start({ reportsStarting: false });
     run('./serve');
