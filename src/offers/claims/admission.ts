@@ -51,18 +51,45 @@ export function findAdmissionBlocker(
   return isAboveFairShare(ledger, client, yielded) ? 'FAIR_SHARE' : undefined;
 }
 
-/** Whether the limits allow the placement once the role-tagged `victims` have been released. */
-export function fitsLimits(
+/** Whether limits and the guarantees of other roles allow the placement once the role-tagged `victims` have been released. */
+export function fitsQuota(
   ledger: Ledger,
   claim: Claim,
   placement: ClaimPlacement,
   victims: Resources,
-  claims: Iterable<Claim>,
+  claims: readonly Claim[],
 ): boolean {
   // Claims without a plan give way at their next review.
-  const others = [...claims].filter((other) => other !== claim && other.hasHold((hold) => hold.pinned > 0));
+  const others = claims.filter((other) => other !== claim && other.pinned > 0);
   const demand = amountsOf(ledger, quotaDemand(claim, placement));
-  return findLimitBlocker(ledger, claim.client.role, demand, victims, others) === undefined;
+  if (findLimitBlocker(ledger, claim.client.role, demand, victims, others) !== undefined) return false;
+  const released = victims.filter(isQuotaResource);
+  return [...spareHeadroom(ledger, claim, others)].every(
+    ([name, spare]) => demand(ledger.names.indexOf(name)) <= Math.max(0, spare + released.scalarMilli(name)),
+  );
+}
+
+/** See `AllocatorClaims.spareHeadroom`. An amount is negative while the victims of other claims are terminating. */
+export function spareHeadroom(ledger: Ledger, claim: Claim, claims: readonly Claim[]): ReadonlyMap<string, number> {
+  const { role } = claim.client;
+  const consumed = consumedBy(ledger, role, Resources.empty);
+  const spare = new Map<string, number>();
+  const others = claims.filter((other) => other !== claim && !other.rank.isGuaranteed);
+  for (const [index, headroom] of headroomOfOthers(role).values.entries()) {
+    if (headroom === 0) continue;
+    const name = ledger.names.names[index] ?? '';
+    const left = unreservedTotal(ledger, index) - ledger.tree.root.allocatedQuota.get(index) - headroom;
+    const planned = others.reduce((sum, { pinned, request }) => sum + pinned * request.piece.scalarMilli(name), 0);
+    // If the headroom is too small already, replacing tasks does not make that worse.
+    const unclaimed = left < 0 ? 0 : left - planned;
+    const guaranteed = (role.quota?.guarantees.get(index) ?? 0) - consumed(index);
+    spare.set(name, guaranteed > 0 ? Math.max(guaranteed, unclaimed) : unclaimed);
+  }
+  return spare;
+}
+
+function unreservedTotal({ totals, tree }: Ledger, index: number): number {
+  return totals.all.get(index) - totals.revocable.get(index) - tree.root.reservations.get(index);
 }
 
 /** Returns the quota that the pieces would consume. Reservations have consumed theirs already. */
@@ -88,7 +115,6 @@ function findHeadroomBlocker(
   demand: AmountOf,
   others: readonly Claim[],
 ): ClaimBlocker | undefined {
-  const { totals, tree } = ledger;
   const longRunning = amountsOf(ledger, claim.longRunning);
   const claimed = demandOf(
     ledger,
@@ -97,8 +123,7 @@ function findHeadroomBlocker(
   let blocker: ClaimBlocker | undefined;
   for (const [index, headroom] of headroomOfOthers(claim.client.role).values.entries()) {
     if (headroom === 0 || demand(index) === 0) continue;
-    const total = totals.all.get(index) - totals.revocable.get(index) - tree.root.reservations.get(index);
-    const left = total - headroom - longRunning(index);
+    const left = unreservedTotal(ledger, index) - headroom - longRunning(index);
     if (demand(index) > left) return 'HEADROOM';
     if (demand(index) + claimed(index) > left) blocker = 'OTHER_CLAIMS';
   }

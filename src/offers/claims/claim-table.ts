@@ -11,7 +11,14 @@ import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { compileConstraintGroups } from '../allocator/offer-constraints.js';
 import { Resources } from '../resources/resources.js';
-import { findAdmissionBlocker, fitsLimits, headroomOfOthers, quotaDemand, rankClaim } from './admission.js';
+import {
+  findAdmissionBlocker,
+  fitsQuota,
+  headroomOfOthers,
+  quotaDemand,
+  rankClaim,
+  spareHeadroom,
+} from './admission.js';
 import { AgentSearch } from './agent-search.js';
 import { Claim, type ClaimPlacement, compareClaims, Hold } from './claim.js';
 import { type ClaimDecisions, Holding } from './holding.js';
@@ -108,14 +115,31 @@ export class ClaimTable implements AllocatorClaims {
     const claim = this.#find(key);
     const agent = this.ledger.agentOfId.get(agentId);
     if (claim === undefined || agent === undefined || !this.#mayUse(claim, agent)) return 0;
-    return claim.countFitting(agent, agent.allocated.unallocated().subtract(freed.unallocated()));
+    return claim.countFitting(agent, agent.allocated, freed);
+  }
+
+  listLacking(key: ClaimKey, agentId: string, freed: Resources): readonly string[] {
+    const piece = this.#find(key)?.piece;
+    const agent = this.ledger.agentOfId.get(agentId);
+    if (piece === undefined || agent === undefined) return [];
+    const unused = piece.measure(agent.total, agent.allocated, freed);
+    return [...piece.missing(unused, piece.countIn(unused) + 1).keys()];
+  }
+
+  spareHeadroom(key: ClaimKey): ReadonlyMap<string, number> {
+    const claim = this.#find(key);
+    return claim === undefined ? new Map() : spareHeadroom(this.ledger, claim, [...this.#claims.values()]);
+  }
+
+  canPin(key: ClaimKey, pieces: ReadonlyMap<string, number>, victims: Resources): boolean {
+    const claim = this.#find(key);
+    return claim !== undefined && this.#resolvePlan(claim, pieces, victims) !== undefined;
   }
 
   pin(key: ClaimKey, pieces: ReadonlyMap<string, number>, victims: Resources): boolean {
     const claim = this.#find(key);
-    if (claim === undefined) return false;
-    const plan = this.#resolvePlan(claim, pieces);
-    if (plan === undefined || !fitsLimits(this.ledger, claim, plan, victims, this.#claims.values())) return false;
+    const plan = claim && this.#resolvePlan(claim, pieces, victims);
+    if (claim === undefined || plan === undefined) return false;
     if (plan.size > 0) this.#place(claim, plan);
     for (const hold of claim.holds.values()) hold.pinned = plan.get(hold.agent) ?? 0;
     claim.revision++;
@@ -249,8 +273,9 @@ export class ClaimTable implements AllocatorClaims {
 
   #fill(hold: Hold): void {
     this.#toFill.delete(hold);
+    hold.lacksQuota = !this.#holding.fill(hold);
     // Quota can become free on any agent, so a hold that it restricts is tried again in every pass.
-    if (!this.#holding.fill(hold)) this.#toServe.add(hold.claim);
+    if (hold.lacksQuota) this.#toServe.add(hold.claim);
   }
 
   /** Returns as many claims to review as the rate limit allows, the least recently reviewed first. */
@@ -428,7 +453,7 @@ export class ClaimTable implements AllocatorClaims {
   }
 
   /** Returns the agents of a preemption plan, or undefined if the claim cannot follow it. */
-  #resolvePlan(claim: Claim, pieces: ReadonlyMap<string, number>): ClaimPlacement | undefined {
+  #resolvePlan(claim: Claim, pieces: ReadonlyMap<string, number>, victims: Resources): ClaimPlacement | undefined {
     const plan = new Map<AgentState, number>();
     if (pieces.size === 0) return plan;
     let left = claim.remaining;
@@ -439,7 +464,9 @@ export class ClaimTable implements AllocatorClaims {
       left -= count;
     }
     const hasValidCount = claim.request.together ? left === 0 : left >= 0;
-    return hasValidCount && !claim.isLaunched && this.#wantsOffers(claim) && this.#mayPlace(claim, plan)
+    if (!hasValidCount || claim.isLaunched || !this.#wantsOffers(claim) || !this.#mayPlace(claim, plan))
+      return undefined;
+    return this.ledger.tree.quota.isEmpty || fitsQuota(this.ledger, claim, plan, victims, [...this.#claims.values()])
       ? plan
       : undefined;
   }

@@ -61,6 +61,13 @@ export class Claim {
     return pieces === this.remaining;
   }
 
+  /** The number of pieces that a preemption plan has fixed. */
+  get pinned(): number {
+    let pieces = 0;
+    for (const hold of this.holds.values()) pieces += hold.pinned;
+    return pieces;
+  }
+
   hasHold(predicate: (hold: Hold) => boolean): boolean {
     for (const hold of this.holds.values()) if (predicate(hold)) return true;
     return false;
@@ -78,10 +85,10 @@ export class Claim {
     );
   }
 
-  /** Returns how many of the remaining pieces fit on the agent in addition to `used`. */
-  countFitting(agent: AgentState, used: Resources): number {
+  /** Returns how many of the remaining pieces fit on the agent in addition to `used`, of which `freed` is released. */
+  countFitting(agent: AgentState, used: Resources, freed?: Resources): number {
     const max = this.request.onePerAgent ? 1 : this.remaining;
-    return Math.min(max, this.piece.countIn(this.piece.measure(agent.total, used)));
+    return Math.min(max, this.piece.countIn(this.piece.measure(agent.total, used, freed)));
   }
 
   /**
@@ -102,7 +109,7 @@ export class Claim {
       pieces: hold.pieces,
       held: hold.secured,
       missing: this.piece.missing(hold.unused, hold.pieces),
-      isPinned: hold.pinned > 0,
+      pinned: hold.pinned,
     }));
     const blocker = state === 'blocked' ? this.blocker : undefined;
     return { frameworkId, role, state, blocker, remaining: this.remaining, agents };
@@ -111,7 +118,7 @@ export class Claim {
   #state(): ClaimStatus['state'] {
     if (this.isLaunched) return 'launched';
     if (this.holds.size === 0) return this.blocker === undefined ? 'pending' : 'blocked';
-    return this.isPlaced && !this.hasHold((hold) => hold.shortfall > 0) ? 'ready' : 'holding';
+    return this.isPlaced && !this.hasHold((hold) => hold.shortfall > 0 || hold.lacksQuota) ? 'ready' : 'holding';
   }
 }
 
@@ -138,6 +145,8 @@ export class Hold {
   pinned = 0;
   /** The untagged resources that are charged to the claimant and are not on offer. */
   held = Resources.empty;
+  /** Whether quota kept the last attempt from holding all the free resources that the pieces need. */
+  lacksQuota = false;
   offer: HoldOffer | undefined;
   /** The number of ready pieces in the offer that has just ended. A launch that follows uses them up. */
   acceptedPieces: number | undefined;

@@ -149,7 +149,7 @@ export class Holding {
     });
   }
 
-  /** A pinned hold ignores the headroom of guarantees, because its victims would otherwise be killed for nothing. */
+  /** A pinned hold ignores the headroom of guarantees. Its plan has accounted for it, and its victims are killed already. */
   #withinQuota(role: RoleNode, resources: Resources, isPinned: boolean): Resources {
     const { ledger } = this;
     if (ledger.tree.quota.isEmpty) return resources;

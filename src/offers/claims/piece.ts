@@ -23,9 +23,12 @@ export class Piece {
     this.#sizes = this.#entries.map(entryQuantityMilli);
   }
 
-  /** Returns the amounts in `resources`, less those in `used`, that pieces can use. Allocation roles are ignored. */
-  measure(resources: Resources, used = Resources.empty): number[] {
-    return this.#entries.map((wanted) => this.#amount(wanted, resources) - this.#amount(wanted, used));
+  /** Returns the amounts of `resources - used + freed` that pieces can use. Allocation roles are ignored. */
+  measure(resources: Resources, used = Resources.empty, freed = Resources.empty): number[] {
+    return this.#entries.map(
+      (wanted) =>
+        this.#amount(wanted, resources) - Math.max(0, this.#amount(wanted, used) - this.#amount(wanted, freed)),
+    );
   }
 
   /** Returns the number of whole pieces in `amounts`. */

@@ -1,5 +1,5 @@
 /** The quota rules of preemption, evaluated on the roles' consumption as it will be once the victims have terminated. */
-import type { RoleUsage } from '../allocator/allocator.js';
+import type { Allocator, RoleUsage } from '../allocator/allocator.js';
 import { isQuotaResource } from '../allocator/eligibility.js';
 import { toMilli } from '../resources/resource-value.js';
 import type { Resources } from '../resources/resources.js';
@@ -15,22 +15,28 @@ export class PreemptionQuota {
   readonly #quotas = new Map<string, RoleQuota>();
   readonly #piece: Resources;
   readonly #claimant: readonly RoleQuota[];
+  /** What the claim may take without using the headroom of other roles, by resource name, in thousandths. */
+  readonly #spare: Map<string, number>;
 
-  constructor(roles: readonly RoleUsage[], { piece, role }: ClaimRequest) {
-    for (const { consumed, guarantee, limit, name } of roles) {
+  constructor(allocator: Pick<Allocator, 'claims' | 'roles'>, claim: ClaimRequest) {
+    for (const { consumed, guarantee, limit, name } of allocator.roles()) {
       if (guarantee === undefined && limit === undefined) continue;
       const milli = new Map(Array.from(consumed, ([resource, amount]) => [resource, toMilli(amount)]));
       this.#quotas.set(name, { guarantee, limit, consumed: milli });
     }
-    this.#piece = piece;
-    this.#claimant = this.#pathOf(role);
+    this.#piece = claim.piece;
+    this.#claimant = this.#pathOf(claim.role);
+    this.#spare = new Map(allocator.claims.spareHeadroom(claim));
   }
 
   /** Adds `times` the role-tagged resources to the consumption of their roles. */
   charge(resources: Resources, times: number): void {
-    for (const { allocationRole, kind, milli } of resources.entries.filter(isQuotaResource))
+    for (const { allocationRole, kind, milli } of resources.entries.filter(isQuotaResource)) {
+      const spare = this.#spare.get(kind.name);
+      if (spare !== undefined) this.#spare.set(kind.name, spare - times * milli);
       for (const { consumed } of this.#pathOf(allocationRole))
         consumed.set(kind.name, (consumed.get(kind.name) ?? 0) + times * milli);
+    }
   }
 
   /** Counts pieces that another claim is about to launch, but only against the claimant: they are no surplus to preempt. */
@@ -40,14 +46,22 @@ export class PreemptionQuota {
         consumed.set(kind.name, (consumed.get(kind.name) ?? 0) + pieces * milli);
   }
 
-  piecesWithinLimits(): number {
-    return Math.min(...this.#claimant.map((quota) => this.#piecesWithin(quota, quota.limit)));
+  /** Returns how many pieces the claimant's limits and the unused guarantees of other roles allow. */
+  piecesAllowed(): number {
+    return Math.min(
+      this.#piecesIn(this.#spare),
+      ...this.#claimant.map((quota) => this.#piecesWithin(quota, quota.limit)),
+    );
   }
 
-  /** Returns how many pieces are guaranteed against another role. The guarantee of a common ancestor favours neither. */
-  piecesGuaranteedAgainst(role: string): number {
+  /**
+   * Returns how many pieces are guaranteed against another role. The guarantee of a common ancestor favours neither. If
+   * `lacking` is given, a guarantee must name one of those resources.
+   */
+  piecesGuaranteedAgainst(role: string, lacking?: readonly string[]): number {
     const common = this.#pathOf(role);
-    const own = this.#claimant.filter((quota) => !common.includes(quota));
+    const applies = ({ guarantee }: RoleQuota) => lacking?.some((name) => guarantee?.has(name)) ?? true;
+    const own = this.#claimant.filter((quota) => !common.includes(quota) && applies(quota));
     return Math.max(0, ...own.map((quota) => this.#piecesWithin(quota, quota.guarantee)).filter(Number.isFinite));
   }
 
@@ -62,12 +76,16 @@ export class PreemptionQuota {
     return this.#pathOf(role).every((quota) => this.#claimant.includes(quota) || keeps(quota));
   }
 
-  /** Returns infinity if `amounts` names no resource of the piece. */
   #piecesWithin({ consumed }: RoleQuota, amounts: ReadonlyMap<string, number> = new Map()): number {
+    return this.#piecesIn([...amounts].map(([name, amount]) => [name, toMilli(amount) - (consumed.get(name) ?? 0)]));
+  }
+
+  /** Returns infinity if `amounts` names no resource of the piece. */
+  #piecesIn(amounts: Iterable<readonly [name: string, milli: number]>): number {
     let pieces = Number.POSITIVE_INFINITY;
-    for (const [name, amount] of amounts) {
+    for (const [name, milli] of amounts) {
       const each = this.#piece.scalarMilli(name);
-      if (each > 0) pieces = Math.min(pieces, Math.floor((toMilli(amount) - (consumed.get(name) ?? 0)) / each));
+      if (each > 0) pieces = Math.min(pieces, Math.floor(milli / each));
     }
     return Math.max(0, pieces);
   }

@@ -53,15 +53,15 @@ export interface ClaimedAgent {
   readonly held: Resources;
   /** The amounts that tasks must still release, by name, in natural units. Empty if all pieces are free. */
   readonly missing: ReadonlyMap<string, number>;
-  /** Whether a preemption plan has fixed this agent. */
-  readonly isPinned: boolean;
+  /** The number of `pieces` that a preemption plan has fixed on this agent. */
+  readonly pinned: number;
 }
 
 export interface ClaimStatus extends ClaimKey {
   /**
    * - `pending`: no allocation run has examined the claim yet.
    * - `blocked`: nothing is held, and `blocker` says why.
-   * - `holding`: agents are chosen, and tasks still use some of what the claim needs.
+   * - `holding`: agents are chosen, and tasks still use some of the resources or the quota that the claim needs.
    * - `ready`: all pieces on the chosen agents are free.
    * - `launched`: the framework has launched on the offered pieces.
    */
@@ -95,11 +95,20 @@ export interface AllocatorClaims {
    * Returns 0 if the claim may not use the agent.
    */
   countFitting(key: ClaimKey, agentId: string, freed: Resources): number;
+  /** Returns the names of the resources that the agent would lack for one more piece than `countFitting` counts. */
+  listLacking(key: ClaimKey, agentId: string, freed: Resources): readonly string[];
+  /**
+   * Returns how much a preemption plan may take beyond what its victims release, in thousandths. It names only the
+   * resources of which other roles have unused guarantees.
+   */
+  spareHeadroom(key: ClaimKey): ReadonlyMap<string, number>;
+  /** Whether `pin` would succeed. */
+  canPin(key: ClaimKey, pieces: ReadonlyMap<string, number>, victims: Resources): boolean;
   /**
    * Fixes agents for a preemption plan, in place of any earlier plan. `pieces` has the count for each agent id, and
    * `victims` is the role-tagged sum of the tasks to be killed. Pinned agents are held regardless of fair share, and
-   * are neither replaced nor backfilled. Returns false and changes nothing if an agent is not eligible or a limit
-   * would be exceeded. An empty map removes the plan.
+   * are neither replaced nor backfilled. Returns false and changes nothing if an agent is not eligible or quota
+   * forbids the plan. An empty map removes the plan.
    */
   pin(key: ClaimKey, pieces: ReadonlyMap<string, number>, victims: Resources): boolean;
 }

@@ -6,7 +6,7 @@ import { groupBy } from '../../base/group-by.js';
 import type { Allocator } from '../allocator/allocator.js';
 import { Resources } from '../resources/resources.js';
 import { PreemptionQuota } from './preemption-quota.js';
-import type { ClaimBlocker, ClaimRequest, ClaimStatus } from './types.js';
+import type { AllocatorClaims, ClaimBlocker, ClaimRequest, ClaimStatus } from './types.js';
 
 /** A preemptible task, or all the tasks that must be killed together. */
 export interface Candidate {
@@ -28,13 +28,25 @@ export interface PreemptionCluster<C extends Candidate> {
   /** The role-tagged resources of earlier victims that are still running, by agent id. They count as free. */
   readonly terminating: ReadonlyMap<string, Resources>;
   readonly claims: Iterable<ClaimRequest>;
-  /** Returns the candidates. It may omit those that `mayPreempt` rejects. */
-  findCandidates(mayPreempt: MayPreempt): readonly C[];
+  /** Returns the candidates. It may omit those that `mayPreempt` rejects, and yield undefined for a step without a result. */
+  findCandidates(mayPreempt: MayPreempt): Iterable<C | undefined>;
 }
 
 type CountFitting = (agentId: string, freed: Resources) => number;
 
-const CURABLE_BLOCKERS: readonly ClaimBlocker[] = ['FAIR_SHARE', 'QUOTA_LIMIT', 'LONG_RUNNING', 'OTHER_CLAIMS'];
+/** Work that can be sliced. It yields after each agent or candidate that it examines. */
+type Sliced<Result> = Generator<void, Result>;
+
+interface PreemptionPlan<C> {
+  readonly victims: readonly C[];
+  /** The number of pieces, by agent id. */
+  readonly pieces: ReadonlyMap<string, number>;
+  /** The role-tagged resources of these and all earlier victims. */
+  readonly released: Resources;
+}
+
+/** The blockers with which all pieces can never run at once, whichever tasks are killed. */
+const SIZE_BLOCKERS: readonly ClaimBlocker[] = ['TOO_LARGE', 'EXCEEDS_LIMIT'];
 
 /** Returns the candidates that the caller must kill now, for at most `claim.count` pieces, and pins their agents. */
 export function planPreemption<C extends Candidate>(
@@ -42,39 +54,54 @@ export function planPreemption<C extends Candidate>(
   claim: PreemptingClaim,
   cluster: PreemptionCluster<C>,
 ): readonly C[] {
+  const search = searchVictims(allocator, claim, cluster);
+  let step = search.next();
+  while (step.done !== true) step = search.next();
+  const plan = step.value;
+  return plan !== undefined && allocator.claims.pin(claim, plan.pieces, plan.released) ? plan.victims : [];
+}
+
+/**
+ * Searches for a new plan. If it finds none, it unpins an earlier plan that no longer works. The cluster may change
+ * between slices, so the caller must pass the victims and agents of the result to `planPreemption` before it kills.
+ */
+export function* searchVictims<C extends Candidate>(
+  allocator: Pick<Allocator, 'claims' | 'roles'>,
+  claim: PreemptingClaim,
+  cluster: PreemptionCluster<C>,
+): Sliced<PreemptionPlan<C> | undefined> {
   const { claims } = allocator;
   const status = claims.status(claim);
-  if (status === undefined || !canBenefit(status)) return [];
+  if (status === undefined || !canBenefit(claim, status)) return undefined;
   const wanted = Math.min(status.remaining, claim.count);
-  if (claim.together && wanted < status.remaining) return [];
   const countFitting: CountFitting = (agentId, freed) =>
     claims.countFitting(claim, agentId, freed.add(cluster.terminating.get(agentId) ?? Resources.empty));
-  const isPlanValid = status.agents.every(
-    ({ agentId, isPinned, pieces }) => !isPinned || countFitting(agentId, Resources.empty) >= pieces,
-  );
-  if (isPlanValid && countPinned(status) >= wanted) return [];
+  const isPlanValid = status.agents.every(({ agentId, pinned }) => countFitting(agentId, Resources.empty) >= pinned);
+  if (isPlanValid && countPinned(status) >= wanted) return undefined;
 
   const terminating = Resources.sum(cluster.terminating.values());
-  const quota = new PreemptionQuota(allocator.roles(), claim);
+  const quota = new PreemptionQuota(allocator, claim);
   quota.charge(terminating, -1);
   for (const other of findRelatedClaims(claim, cluster.claims))
     quota.chargeClaim(other, countPinned(claims.status(other)));
-  const min = claim.together ? wanted : 1;
-  const attempts = listAttempts({ ...claim, count: wanted }, cluster, quota, terminating);
-  const agentIds =
-    attempts.length === 0
-      ? []
-      : [...cluster.terminating.keys(), ...status.agents.map(({ agentId }) => agentId), ...cluster.agentIds];
-  const selection = new Selection<C>(agentIds, countFitting, quota);
+  const attempts = yield* listAttempts(claims, { ...claim, count: wanted }, cluster, quota);
+  const selection = new Selection<C>(countFitting, quota);
+  if (attempts.length > 0)
+    yield* selection.addAgents([
+      ...cluster.terminating.keys(),
+      ...status.agents.map(({ agentId }) => agentId),
+      ...cluster.agentIds,
+    ]);
   for (const attempt of attempts) {
-    const { pieces, victims } = selection.select(attempt, min);
+    const { pieces, victims } = yield* selection.select(attempt, claim.together ? wanted : 1);
     // After an election, the victims may be terminating already. Their agents must be pinned again.
     const needsPin =
       victims.length > 0 || [...pieces].some(([id, count]) => claims.countFitting(claim, id, Resources.empty) < count);
-    if (needsPin && claims.pin(claim, pieces, Resources.sum([terminating, ...victims.map(totalOf)]))) return victims;
+    const released = Resources.sum([terminating, ...victims.map(totalOf)]);
+    if (needsPin && claims.canPin(claim, pieces, released)) return { victims, pieces, released };
   }
   if (!isPlanValid) claims.pin(claim, new Map(), Resources.empty);
-  return [];
+  return undefined;
 }
 
 interface Attempt<C> {
@@ -85,30 +112,40 @@ interface Attempt<C> {
 }
 
 /** A guarantee may cover only some of the pieces, so the candidates that may yield the most pieces are tried first. */
-function listAttempts<C extends Candidate>(
+function* listAttempts<C extends Candidate>(
+  claims: AllocatorClaims,
   claim: PreemptingClaim,
   cluster: PreemptionCluster<C>,
   quota: PreemptionQuota,
-  terminating: Resources,
-): readonly Attempt<C>[] {
-  const allowance = (role: string, priority: number) => {
+): Sliced<readonly Attempt<C>[]> {
+  const lackingOn = (id: string) => claims.listLacking(claim, id, cluster.terminating.get(id) ?? Resources.empty);
+  const allowance = (role: string, priority: number, uses?: Candidate['uses']) => {
     if (role === claim.role) return priority < claim.priority ? claim.count : 0;
-    const pieces = Math.min(claim.count, quota.piecesGuaranteedAgainst(role));
+    const lacking = uses && [...uses.keys()].flatMap(lackingOn);
+    const pieces = Math.min(claim.count, quota.piecesGuaranteedAgainst(role, lacking));
     return claim.together && pieces < claim.count ? 0 : pieces;
   };
-  const sorted = sortCandidates(cluster.findCandidates((role, priority) => allowance(role, priority) > 0));
-  const allowances = sorted.map(({ priority, role }) => allowance(role, priority));
-  const ofTerminating = Array.from(terminating.byAllocationRole().keys(), (role) => allowance(role, 0));
-  const distinct = [...new Set([...allowances, ...ofTerminating])].filter((pieces) => pieces > 0).sort((a, b) => b - a);
-  return distinct.flatMap((maxPieces) => {
-    const candidates = sorted.filter((_, index) => (allowances[index] ?? 0) >= maxPieces);
+  const allowances = new Map<C, number>();
+  for (const found of cluster.findCandidates((role, priority) => allowance(role, priority) > 0)) {
+    if (found !== undefined) allowances.set(found, allowance(found.role, found.priority, found.uses));
+    yield;
+  }
+  const sorted = sortCandidates([...allowances.keys()]);
+  const terminatingRoles = Resources.sum(cluster.terminating.values()).byAllocationRole().keys();
+  const distinct = new Set([...allowances.values(), ...Array.from(terminatingRoles, (role) => allowance(role, 0))]);
+  distinct.delete(0);
+  const descending = [...distinct].sort((a, b) => b - a);
+  return descending.flatMap((maxPieces) => {
+    const candidates = sorted.filter((candidate) => (allowances.get(candidate) ?? 0) >= maxPieces);
     const attempt = { candidates, maxPieces, freesQuota: false };
-    return quota.piecesWithinLimits() < maxPieces ? [attempt, { ...attempt, freesQuota: true }] : [attempt];
+    return quota.piecesAllowed() < maxPieces ? [attempt, { ...attempt, freesQuota: true }] : [attempt];
   });
 }
 
-function canBenefit({ blocker, state }: ClaimStatus): boolean {
-  return state === 'holding' || (blocker !== undefined && CURABLE_BLOCKERS.includes(blocker));
+function canBenefit({ count, together }: ClaimRequest, { blocker, remaining, state }: ClaimStatus): boolean {
+  if (together && count < remaining) return false;
+  if (blocker === undefined) return state === 'holding';
+  return blocker !== 'INACTIVE' && !(together && SIZE_BLOCKERS.includes(blocker));
 }
 
 /** Returns the other claims that may share a quota with `claim`. */
@@ -120,7 +157,7 @@ function findRelatedClaims(claim: ClaimRequest, claims: Iterable<ClaimRequest>):
 }
 
 function countPinned(status: ClaimStatus | undefined): number {
-  return status?.agents.reduce((sum, { isPinned, pieces }) => sum + (isPinned ? pieces : 0), 0) ?? 0;
+  return status?.agents.reduce((sum, { pinned }) => sum + pinned, 0) ?? 0;
 }
 
 function totalOf({ uses }: Candidate): Resources {
@@ -151,22 +188,33 @@ class Selection<C extends Candidate> {
   readonly #quota: PreemptionQuota;
   #fitting = 0;
 
-  constructor(agentIds: Iterable<string>, countFitting: CountFitting, quota: PreemptionQuota) {
+  constructor(countFitting: CountFitting, quota: PreemptionQuota) {
     this.#countFitting = countFitting;
     this.#quota = quota;
-    for (const agentId of agentIds) this.#setFreed(agentId, Resources.empty);
+  }
+
+  /** Counts the pieces that fit without victims. Pieces are distributed over the agents in this order. */
+  *addAgents(agentIds: readonly string[]): Sliced<void> {
+    for (const agentId of agentIds) {
+      this.#setFreed(agentId, Resources.empty);
+      yield;
+    }
   }
 
   /** Returns the victims for as many pieces as possible, and the pieces by agent. Both are empty if fewer than `min` fit. */
-  select({ candidates, freesQuota, maxPieces }: Attempt<C>, min: number) {
+  *select({ candidates, freesQuota, maxPieces }: Attempt<C>, min: number): Sliced<Omit<PreemptionPlan<C>, 'released'>> {
     const fitting = () => Math.min(maxPieces, this.#fitting);
-    const allowed = () => (freesQuota ? Math.min(fitting(), this.#quota.piecesWithinLimits()) : fitting());
-    for (const victim of this.#victims) this.#change(victim, false);
-    this.#freeAgents(candidates, maxPieces);
-    for (const candidate of candidates) if (allowed() < fitting()) this.#add(candidate);
+    const allowed = () => (freesQuota ? Math.min(fitting(), this.#quota.piecesAllowed()) : fitting());
+    yield* this.#spare([...this.#victims], () => true);
+    yield* this.#freeAgents(candidates, maxPieces);
+    for (const candidate of candidates) {
+      if (allowed() >= fitting()) break;
+      this.#add(candidate);
+      yield;
+    }
     const count = allowed() < min ? 0 : allowed();
     const selected = candidates.filter((candidate) => this.#victims.has(candidate));
-    this.#spare(selected, () => allowed() >= count);
+    yield* this.#spare(selected, () => allowed() >= count);
     return { victims: [...this.#victims], pieces: this.#distribute(count) };
   }
 
@@ -184,7 +232,7 @@ class Selection<C extends Candidate> {
    * Goes through the candidates in order, and selects those of an agent only once they free a further piece there.
    * Otherwise, useless victims on many agents would exhaust what their role has above its guarantee.
    */
-  #freeAgents(candidates: readonly C[], target: number): void {
+  *#freeAgents(candidates: readonly C[], target: number): Sliced<void> {
     const shortlists = new Map<string, Shortlist<C>>();
     for (const candidate of candidates) {
       const total = totalOf(candidate);
@@ -195,28 +243,30 @@ class Selection<C extends Candidate> {
         if (this.#quota.keepsGuarantee(candidate.role, ofRole.add(total))) {
           shortlist.candidates.push(candidate);
           shortlist.total = shortlist.total.add(resources);
-          shortlists.set(agentId, this.#tryShortlist(agentId, shortlist, target));
-        } else this.#tryShortlist(agentId, { candidates: [candidate], total: resources }, target);
+          shortlists.set(agentId, yield* this.#tryShortlist(agentId, shortlist, target));
+        } else yield* this.#tryShortlist(agentId, { candidates: [candidate], total: resources }, target);
       }
     }
   }
 
   /** Selects the shortlisted candidates that free a further piece on the agent, if any. Returns those that are left. */
-  #tryShortlist(agentId: string, shortlist: Shortlist<C>, target: number): Shortlist<C> {
+  *#tryShortlist(agentId: string, shortlist: Shortlist<C>, target: number): Sliced<Shortlist<C>> {
+    yield;
     const { fitting = 0, freed = Resources.empty } = this.#agents.get(agentId) ?? {};
     if (this.#countFitting(agentId, freed.add(shortlist.total)) <= fitting) return shortlist;
     const added = shortlist.candidates.filter((candidate) => this.#add(candidate));
     const reached = Math.min(target, this.#fitting);
-    this.#spare(added, () => this.#fitting >= reached);
+    yield* this.#spare(added, () => this.#fitting >= reached);
     const candidates = added.filter((candidate) => !this.#victims.has(candidate));
     return { candidates, total: Resources.sum(candidates.flatMap(({ uses }) => uses.get(agentId) ?? [])) };
   }
 
   /** Deselects each victim without which `suffices` still holds, starting with the last. */
-  #spare(victims: readonly C[], suffices: () => boolean): void {
+  *#spare(victims: readonly C[], suffices: () => boolean): Sliced<void> {
     for (const victim of victims.toReversed()) {
       this.#change(victim, false);
       if (!suffices()) this.#change(victim, true);
+      yield;
     }
   }
 

@@ -49,6 +49,33 @@ describe('within a role', () => {
     );
   });
 
+  it.each([
+    ['limit', 3, 4, 3],
+    ['cluster', undefined, 5, 3],
+  ])('kills for the separate pieces that fit if the count exceeds the %s', (_, limit, count, victims) => {
+    const cluster = new ClaimCluster(1);
+    cluster.run('a', 0, 't1 t2 t3', LOW);
+    if (limit !== undefined) cluster.quota('a', { limit });
+    cluster.claim('a', 1, { count, together: true });
+    expect(cluster.victims).toEqual([]);
+    cluster.claim('a', 1, { count });
+    expect(cluster.claim('a', 1, { count }).agents).toMatchObject([{ pieces: limit ?? 4 }]);
+    expect(cluster.victims).toHaveLength(victims);
+  });
+
+  it.each([
+    [1, ['t3']],
+    [2, ['t2', 't3']],
+    [4, []],
+  ])("leaves another role's unused guarantee free when it kills for %i cpus", (cpus, victims) => {
+    const cluster = new ClaimCluster(1);
+    cluster.run('a', 0, 't1 t2 t3', LOW);
+    cluster.quota('b', { guarantee: 1 });
+    cluster.claim('a', cpus);
+    cluster.claim('a', cpus);
+    expect(cluster.victims.sort()).toEqual(victims);
+  });
+
   it('kills nothing for a repetition that crosses the launch of its piece', () => {
     const cluster = fullCluster('a');
     const scheduler = cluster.scheduler('a');
@@ -92,6 +119,19 @@ describe('between roles', () => {
     cluster.claim('a', cpus, { count: 4 });
     cluster.claim('a', cpus, { count: 4 });
     expect(cluster.victims.sort()).toEqual(victims);
+  });
+
+  it.each([
+    ['spares a task if only a resource outside the guarantee is lacking', 1, []],
+    ['kills a task if guaranteed cpus are lacking as well as other resources', 4, ['t1']],
+  ])('%s', (_, cpus, victims) => {
+    const cluster = new ClaimCluster(0);
+    const withFpga = (amount: number) => [...cpusMem(amount, 128), resource('fpgas', 1)];
+    cluster.harness.agent({ hostname: 'n0', resources: withFpga(4) }).register();
+    cluster.run('b', 0, 't1', { ...LOW, resources: withFpga(cpus) });
+    cluster.quota('a', { guarantee: 2 });
+    cluster.claim('a', 1, { resources: withFpga(1) });
+    expect(cluster.victims).toEqual(victims);
   });
 
   it('takes one large task if younger small ones would exhaust the surplus without sufficing', () => {
@@ -215,7 +255,47 @@ describe('gangs and task groups', () => {
   });
 });
 
+describe('a sliced search', () => {
+  it.each<[string, (cluster: ClaimCluster) => unknown]>([
+    ['the claim is released', (cluster) => cluster.send({ ...cluster.claimCall('a', 4), type: 'RELEASE_CLAIM' })],
+    ['the priority is lowered', (cluster) => cluster.send(cluster.claimCall('a', 4, { priority: 1 }))],
+    ['the agent disconnects', (cluster) => cluster.agent(0).disconnect()],
+    ['another task frees the piece', (cluster) => cluster.terminate('unmarked')],
+  ])('kills nothing if %s between its slices', (_, change) => {
+    for (let slices = 1; slices <= 7; slices++) {
+      const cluster = new ClaimCluster(2, { stepBudget: 1 });
+      const { harness } = cluster;
+      cluster.run('a', 0, 'victim', LOW);
+      cluster.run('a', 1, 'unmarked');
+      cluster.scheduler('a').call({ type: 'REVIVE' });
+      const call = cluster.claimCall('a', 4);
+      cluster.send(call);
+      harness.settle();
+      const requestId = harness.newId();
+      harness.requests.add(requestId);
+      harness.core.step([{ kind: 'extension-call', requestId, caller: harness.caller, call }], harness.now());
+      for (let i = 1; i < slices; i++) harness.core.step([], harness.now());
+      harness.nowMs += 5;
+      change(cluster);
+      expect(harness.core.view.counters.get('master/tasks_preempted')).toBe(0);
+      expect(harness.outcome(requestId)).toBeDefined();
+    }
+  });
+});
+
 describe('after failures', () => {
+  it('stops waiting for a custom executor whose task finished before the kill arrived', () => {
+    const cluster = new ClaimCluster(2, { config: { preemptionGraceMs: 1000 } });
+    const executor = { executor_id: { value: 'e' }, command: { value: 'run' }, resources: cpusMem(1, 64) };
+    cluster.run('a', 0, 'older', LOW);
+    cluster.agent(1).reregister({ tells_executor_ends: true });
+    cluster.run('a', 1, 'custom', { ...LOW, command: undefined, executor });
+    cluster.claim('a', 4);
+    cluster.agent(1).update('custom', 'TASK_FINISHED');
+    for (let seconds = 0; seconds < 35; seconds++) cluster.claim('a', 4);
+    expect(cluster.victims).toEqual(['custom', 'older']);
+  });
+
   it('resends a preemption that a reconnected agent has missed', () => {
     const cluster = fullCluster('a');
     cluster.claim('a', 1);

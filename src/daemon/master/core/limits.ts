@@ -108,6 +108,8 @@ export const MAX_UNREACHABLE_AGENT_DETAILS = 10_000;
 
 /** A claim expires this long after its last CLAIM call. */
 export const CLAIM_TIMEOUT_MS = 30_000;
+/** How long after the maximum grace period the executor of preempted tasks is still expected to exit. */
+export const PREEMPTED_EXECUTOR_MARGIN_MS = 30_000;
 /** A search for victims stops adding agents at this many tasks, but not before a gang has this many agents for each piece. */
 export const VICTIM_SAMPLE = { tasks: 1000, agentsPerPiece: 2 } as const;
 /** The delay after a search without victims, for each task and agent examined. */

@@ -12,32 +12,44 @@ export interface TaskCandidate extends Candidate {
   readonly tasks: readonly TaskRecord[];
 }
 
-/** Returns the preemptible tasks on the agents that the claim may use. If they are many, it returns those of random agents. */
-export function sampleTasks(context: Context, claim: PreemptingClaim, mayPreempt: MayPreempt): readonly TaskRecord[] {
+/** Yields the preemptible tasks of each agent that the claim may use. If they are many, it samples random agents. */
+export function* sampleTasks(
+  context: Context,
+  claim: PreemptingClaim,
+  mayPreempt: MayPreempt,
+): Iterable<readonly TaskRecord[]> {
   const { allocator, random, state } = context;
   const classes = state.preemption.classes().filter(({ priority, role }) => mayPreempt(role, priority));
   const agentIds = new Set(classes.flatMap(({ tasks }) => [...tasks.keys()]));
   const minAgents = claim.together ? claim.count * VICTIM_SAMPLE.agentsPerPiece : 0;
-  const sample: TaskRecord[] = [];
+  let sampled = 0;
   let agents = 0;
   for (const agentId of shuffle([...agentIds], random)) {
-    if (sample.length >= VICTIM_SAMPLE.tasks && agents >= minAgents) break;
+    if (sampled >= VICTIM_SAMPLE.tasks && agents >= minAgents) break;
     const agent = state.agents.get(agentId);
-    if (agent === undefined || allocator.claims.countFitting(claim, agentId, agent.allocated()) === 0) continue;
-    for (const { tasks } of classes) for (const task of tasks.get(agentId) ?? []) sample.push(task);
-    agents++;
+    const isUsable = agent !== undefined && allocator.claims.countFitting(claim, agentId, agent.allocated()) > 0;
+    const found = isUsable ? classes.flatMap(({ tasks }) => [...(tasks.get(agentId) ?? [])]) : [];
+    sampled += found.length;
+    if (isUsable) agents++;
+    yield found;
   }
-  return sample;
 }
 
-export function toCandidates(context: Context, tasks: readonly TaskRecord[]): readonly TaskCandidate[] {
+/** Yields the candidates that the tasks belong to, and undefined for each step that finds none. */
+export function* toCandidates(
+  context: Context,
+  batches: Iterable<readonly TaskRecord[]>,
+): Iterable<TaskCandidate | undefined> {
   const seen = new Set<TaskRecord>();
-  return tasks.flatMap((task) => {
-    if (seen.has(task)) return [];
-    const members = findMembers(context, task);
-    for (const member of members.tasks) seen.add(member);
-    return toCandidate(context, members) ?? [];
-  });
+  for (const tasks of batches) {
+    for (const task of tasks) {
+      if (seen.has(task)) continue;
+      const members = findMembers(context, task);
+      for (const member of members.tasks) seen.add(member);
+      yield toCandidate(context, members);
+    }
+    yield undefined;
+  }
 }
 
 interface Members {

@@ -1,9 +1,9 @@
 /** Kills the victims of a claim, and tracks them until they have terminated. offers/claims/victims.ts selects them. */
-import { planPreemption } from '../../../../offers/claims/victims.js';
+import { planPreemption, searchVictims } from '../../../../offers/claims/victims.js';
 import type { Caller } from '../../../../security/caller.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import { sendToAgent } from '../events/agent.js';
-import { FAILED_SEARCH_BACKOFF_MS_PER_ITEM } from '../limits.js';
+import { FAILED_SEARCH_BACKOFF_MS_PER_ITEM, PREEMPTED_EXECUTOR_MARGIN_MS } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { ClaimRecord } from '../model/claim.js';
 import type { TaskRecord } from '../model/task.js';
@@ -11,24 +11,62 @@ import type { Context } from '../step/context.js';
 import { sampleTasks, sumByAgent, toCandidates } from './candidates.js';
 
 /** Preempts tasks for up to `count` pieces of a claim, if that is allowed and sufficient. */
-export function preemptForClaim(context: Context, claim: ClaimRecord, count: number, caller: Caller): void {
-  const { allocator, now, state } = context;
-  // Agents that have not re-registered may have free resources, and tasks that count against quotas.
-  if (state.recoveredAgents.size > 0 || state.pendingReindexes > 0 || now.monotonicMs < claim.nextSearchAtMs) return;
+export function* preemptForClaim(
+  context: Context,
+  claim: ClaimRecord,
+  count: number,
+  caller: Caller,
+): Generator<void, void> {
+  const { allocator, state } = context;
+  if (!mayPreemptNow(context, claim)) return;
   const request = { ...claim.request, count };
   let examined = 0;
-  const victims = planPreemption(allocator, request, {
+  const plan = yield* searchVictims(allocator, request, {
+    ...describePlans(context),
     agentIds: state.agents.keys(),
-    terminating: sumByAgent([...state.preemption.terminating.keys()]),
-    claims: Array.from(state.claims, (other) => other.request),
-    findCandidates: (mayPreempt) => {
-      const tasks = sampleTasks(context, request, mayPreempt);
-      examined = tasks.length && tasks.length + state.agents.size;
-      return toCandidates(context, tasks);
+    *findCandidates(mayPreempt) {
+      for (const candidate of toCandidates(context, sampleTasks(context, request, mayPreempt))) {
+        examined++;
+        yield candidate;
+      }
     },
   });
-  if (victims.length === 0) claim.nextSearchAtMs = now.monotonicMs + examined * FAILED_SEARCH_BACKOFF_MS_PER_ITEM;
-  for (const task of victims.flatMap(({ tasks }) => tasks)) preemptTask(context, task, claim, caller);
+  const nowMs = context.now.monotonicMs;
+  if (plan !== undefined && mayPreemptNow(context, claim)) {
+    // Events were handled during the search, so the decision is repeated in this step, for only what the search found.
+    const victims = planPreemption(
+      allocator,
+      { ...claim.request, count },
+      {
+        ...describePlans(context),
+        agentIds: plan.pieces.keys(),
+        findCandidates: () =>
+          toCandidates(
+            context,
+            plan.victims.map(({ tasks }) => tasks),
+          ),
+      },
+    );
+    for (const task of victims.flatMap(({ tasks }) => tasks)) preemptTask(context, task, claim, caller);
+    // The run holds the pinned agents, and rescinds their offers.
+    context.allocation.requestNow(nowMs, '');
+  }
+  if (examined > 0 && !plan?.victims.length)
+    claim.nextSearchAtMs = nowMs + (examined + state.agents.size) * FAILED_SEARCH_BACKOFF_MS_PER_ITEM;
+}
+
+function mayPreemptNow({ now, state }: Context, claim: ClaimRecord): boolean {
+  // Agents that have not re-registered may have free resources, and tasks that count against quotas.
+  if (state.recoveredAgents.size > 0 || state.pendingReindexes > 0) return false;
+  return state.claims.has(claim) && now.monotonicMs >= claim.nextSearchAtMs;
+}
+
+/** Returns what a search must know about earlier preemptions. */
+function describePlans({ state }: Context) {
+  return {
+    terminating: sumByAgent([...state.preemption.terminating.keys()]),
+    claims: Array.from(state.claims, ({ request }) => request),
+  };
 }
 
 function preemptTask(context: Context, task: TaskRecord, { message, request }: ClaimRecord, caller: Caller): void {
@@ -49,10 +87,17 @@ function preemptTask(context: Context, task: TaskRecord, { message, request }: C
   outbox.push({ type: 'now', kind: 'audit-preemption', caller, taskId, frameworkId, claimant });
 }
 
-function markTerminating({ state }: Context, task: TaskRecord, preemption?: link.Preemption): void {
+function markTerminating(context: Context, task: TaskRecord, preemption?: link.Preemption): void {
+  const { config, state } = context;
+  const { terminating } = state.preemption;
   const executor = state.findExecutorOf(task);
-  state.preemption.terminating.set(task, preemption);
-  if (executor !== undefined) state.preemption.terminating.set(executor, undefined);
+  terminating.set(task, preemption);
+  if (executor === undefined) return;
+  terminating.set(executor, undefined);
+  // A custom executor survives if its tasks finish before the kill arrives. The claim must not wait for it forever.
+  context.after(config.preemptionGraceMs + PREEMPTED_EXECUTOR_MARGIN_MS, () => {
+    if (!state.listTasksOf(executor).some((other) => terminating.has(other))) terminating.delete(executor);
+  });
 }
 
 function sendPreemption(context: Context, task: TaskRecord): void {

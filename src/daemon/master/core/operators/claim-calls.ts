@@ -9,6 +9,7 @@ import type { Claim, ClaimStatus, ReleaseClaim } from '../../../../wire/gen/meso
 import { validateOfferConstraints } from '../../../../wire/validation/offer-constraints.js';
 import { releaseClaim, setClaim } from '../claims/lifecycle.js';
 import { preemptForClaim } from '../claims/preemption.js';
+import type { ClaimRecord } from '../model/claim.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { MasterEvent } from '../protocol.js';
 import { describeClaim } from '../read/claims.js';
@@ -26,7 +27,7 @@ const STATUS: Partial<Record<Rejection['code'], 400 | 403 | 501>> = {
 const NOT_SUBSCRIBED = reject('conflict', 'Cannot claim resources: the framework is not subscribed to this role');
 
 export function handleClaim(context: Context, event: CallEvent, call: Claim): void {
-  const { allocator, approver, outbox, state } = context;
+  const { allocator, state } = context;
   const framework = state.frameworks.get(call.framework_id.value);
   const error =
     validateCaller(context, event.caller, call) ??
@@ -39,10 +40,24 @@ export function handleClaim(context: Context, event: CallEvent, call: Claim): vo
   framework.claimEpoch = Number(call.epoch ?? 0);
   // A call can cross the ACCEPT that launches its pieces, so only the pieces that were already waiting cause preemption.
   const waiting = allocator.claims.status({ frameworkId: framework.id, role: call.role })?.remaining ?? 0;
-  const claim = setClaim(context, framework, call);
-  if (waiting > 0) preemptForClaim(context, claim, waiting, event.caller);
-  const viewer = new ViewAuthorizer(approver, event.caller, state);
-  outbox.respondExtension(event.requestId, { type: 'CLAIM', claim: describeClaim(context, claim, viewer) });
+  context.work.add(preemptAndRespond(context, event, setClaim(context, framework, call), waiting));
+}
+
+/** The response waits for the search, because a scheduler may give up a claim that is reported as blocked. */
+function* preemptAndRespond(
+  context: Context,
+  event: CallEvent,
+  record: ClaimRecord,
+  waiting: number,
+): Generator<void, void> {
+  const { approver, outbox, state } = context;
+  if (waiting > 0) yield* preemptForClaim(context, record, waiting, event.caller);
+  if (!state.claims.has(record)) {
+    refuse(context, event, reject('conflict', 'Cannot claim resources: the claim was released during this call'));
+    return;
+  }
+  const claim = yield* describeClaim(context, record, new ViewAuthorizer(approver, event.caller, state));
+  outbox.respondExtension(event.requestId, { type: 'CLAIM', claim });
 }
 
 export function handleReleaseClaim(context: Context, event: CallEvent, call: ReleaseClaim): void {
@@ -56,15 +71,14 @@ export function handleReleaseClaim(context: Context, event: CallEvent, call: Rel
   context.outbox.respondExtension(event.requestId, { type: 'RELEASE_CLAIM' });
 }
 
-/** Responds to LIST_CLAIMS. Each chosen agent is one unit of work. */
+/** Responds to LIST_CLAIMS. */
 export function* listClaims(context: Context, { caller, requestId }: CallEvent): Generator<void, void> {
   const { approver, outbox, state } = context;
   const viewer = new ViewAuthorizer(approver, caller, state);
   const claims: ClaimStatus[] = [];
   for (const claim of [...state.claims]) {
     if (!state.claims.has(claim) || !viewer.seesOffer(claim.request)) continue;
-    claims.push(describeClaim(context, claim, viewer));
-    for (const _agentId of claim.agentIds) yield;
+    claims.push(yield* describeClaim(context, claim, viewer));
   }
   const preemptible_roles = [...state.preemption.preemptibleRoles].filter((role) => viewer.seesQuota(role)).sort();
   outbox.respondExtension(requestId, { type: 'LIST_CLAIMS', claims, preemptible_roles });

@@ -1,4 +1,4 @@
-/** Describes claims for CLAIM and LIST_CLAIMS. The cost grows with the tasks on the chosen agents. */
+/** Describes claims for CLAIM and LIST_CLAIMS. Each task on a chosen agent is one unit of work. */
 import { assertPresent } from '../../../../base/assert.js';
 import { findAwaited, type TimedUse } from '../../../../offers/claims/expected-release.js';
 import type { ClaimBlocker, ClaimedAgent } from '../../../../offers/claims/types.js';
@@ -25,7 +25,11 @@ const REASONS: Readonly<Record<ClaimBlocker | 'PENDING', readonly [wire.ClaimSta
   OTHER_CLAIMS: ['AGENTS_CLAIMED', 'other claims hold the matching agents'],
 };
 
-export function describeClaim(context: Context, record: ClaimRecord, viewer: ViewAuthorizer): wire.ClaimStatus {
+export function* describeClaim(
+  context: Context,
+  record: ClaimRecord,
+  viewer: ViewAuthorizer,
+): Generator<void, wire.ClaimStatus> {
   const { message: claim, request, sinceUnixMs } = record;
   const status = assertPresent(context.allocator.claims.status(request), 'the allocator must know every claim');
   const framework_name = context.state.frameworks.get(request.frameworkId)?.info.name;
@@ -34,27 +38,34 @@ export function describeClaim(context: Context, record: ClaimRecord, viewer: Vie
     const [reason, message] = REASONS[status.blocker ?? 'PENDING'];
     return { ...common, state: 'WAITING', reason, message };
   }
-  const agents = status.agents.map((agent) => describeAgent(context, record, agent, viewer));
+  const agents: wire.ChosenAgent[] = [];
+  for (const chosen of status.agents) {
+    const agent = context.state.agents.get(chosen.agentId);
+    if (agent !== undefined) agents.push(yield* describeAgent(context, record, agent, chosen, viewer));
+  }
   const busy = agents.filter(({ shortfall }) => shortfall?.length).length;
+  const awaited = busy > 0 ? `tasks on ${busy} of ${agents.length} chosen agents` : 'tasks to release quota';
   const isHolding = status.state === 'holding';
   return {
     ...common,
     state: isHolding ? 'HOLDING' : 'READY',
-    message: isHolding ? `waiting for tasks on ${busy} of ${agents.length} chosen agents` : 'the resources are free',
+    message: isHolding ? `waiting for ${awaited}` : 'the resources are free',
     agents,
     expected_at: finite(Math.max(...agents.map(({ expected_at = NEVER }) => expected_at))),
   };
 }
 
-function describeAgent(
+function* describeAgent(
   context: Context,
   { request }: ClaimRecord,
+  agent: AgentRecord,
   chosen: ClaimedAgent,
   viewer: ViewAuthorizer,
-): wire.ChosenAgent {
+): Generator<void, wire.ChosenAgent> {
   const { allocator, now, state } = context;
-  const agent = assertPresent(state.agents.get(chosen.agentId), 'a chosen agent must exist');
-  const awaited = findAwaited(allocator.claims, request, chosen, listUses(context, agent));
+  const uses = listUses(context, agent);
+  const awaited = findAwaited(allocator.claims, request, chosen, uses);
+  for (const _use of uses) yield;
   const visible = (awaited ?? []).flatMap(({ task }) =>
     task && viewer.ofFramework(task.frameworkId)?.seesTask(task) ? task : [],
   );
