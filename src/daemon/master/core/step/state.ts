@@ -123,14 +123,14 @@ export class MasterState {
 
   /** Returns undefined for a command task. */
   findExecutorOf(task: TaskRecord): ExecutorRecord | undefined {
-    const id = task.message.executor_id;
+    const id = task.executorId;
     return id && this.agents.get(task.agentId)?.allocations.get(task.frameworkId)?.executors.get(id.value);
   }
 
   /** Returns the executor's tasks that hold resources. */
   listTasksOf({ agentId, frameworkId, id }: ExecutorRecord): readonly TaskRecord[] {
     const tasks = this.agents.get(agentId)?.allocations.get(frameworkId)?.tasks.values() ?? [];
-    return [...tasks].filter((task) => task.holdsResources && task.message.executor_id?.value === id);
+    return [...tasks].filter((task) => task.holdsResources && task.executorId?.value === id);
   }
 
   newFrameworkId(): string {
