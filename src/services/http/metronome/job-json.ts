@@ -4,11 +4,16 @@
  */
 import { countRunOutcomes } from '../../jobs/history.js';
 import type { Schedule } from '../../jobs/job-spec.js';
-import type { Job, Run, RunState } from '../../jobs/protocol.js';
-import { isRunFinished } from '../../jobs/run.js';
+import type { Job, JobsView, Run, RunMember, RunState } from '../../jobs/protocol.js';
+import { isRunFinished, unitsOf } from '../../jobs/run.js';
 import { differsBetweenDialects } from '../../jobs/schedule/cron-dialect.js';
 import { nextDue } from '../../jobs/schedule/next-due.js';
 import { writeMetronomeJob } from '../../spec/jobs/write-job.js';
+
+type ListedTask = Pick<Run, 'isSeen' | 'startedAt' | 'state' | 'taskId'>;
+
+/** A finished array or gang lists its tasks only up to this size, because a job's history has many runs. */
+const MAX_LISTED_MEMBERS = 100;
 
 const STATUSES: Readonly<Record<RunState, string>> = {
   waiting: 'STARTING',
@@ -27,16 +32,25 @@ export function treatStoppingRunAsStopped(run: Run): Run {
   return run.ending === 'stopped' ? { ...run, state: 'stopped', endedAt: run.stoppedAt ?? run.dueAt } : run;
 }
 
+export function writeJobDefinition(job: Job, now: number): object {
+  return { ...writeMetronomeJob(job.spec), schedules: writeSchedules(job, now) };
+}
+
 /** Serializes a job with the extra data that `embed` selects. */
-export function writeJobInfo(job: Job, runs: readonly Run[], embed: ReadonlySet<string>, now: number): object {
+export function writeJobInfo(
+  job: Job,
+  runs: readonly Run[],
+  { embed, jobs, now }: { readonly embed: ReadonlySet<string>; readonly jobs: JobsView; readonly now: number },
+): object {
   const active = runs.filter((run) => !isRunFinished(run));
   const history = embed.has('history') || embed.has('historySummary') ? historyOf(runs) : undefined;
   return {
-    ...writeMetronomeJob(job.spec),
-    schedules: writeSchedules(job, now),
+    ...writeJobDefinition(job, now),
     // Omit an empty `activeRuns`: in the job list, clients treat its presence as a running job.
-    ...(embed.has('activeRuns') && active.length > 0 ? { activeRuns: active.map(writeJobRun) } : {}),
-    ...(embed.has('history') ? { history: { ...history?.summary, ...history?.lists } } : {}),
+    ...(embed.has('activeRuns') && active.length > 0
+      ? { activeRuns: active.map((run) => writeJobRun(run, jobs)) }
+      : {}),
+    ...(embed.has('history') ? { history: { ...history?.summary, ...history?.writeLists(jobs) } } : {}),
     ...(embed.has('historySummary') ? { historySummary: history?.summary } : {}),
   };
 }
@@ -54,30 +68,45 @@ export function writeSchedule({ nextDueAt, spec }: Job, schedule: Schedule, now:
   return { ...schedule, dialect, start: undefined, nextRunAt: next === undefined ? undefined : time(next) };
 }
 
-export function writeJobRun(run: Run): object {
-  const { earlierTasks = [], endedAt, startedAt, taskId } = run;
+export function writeJobRun(run: Run, jobs: JobsView): object {
+  const { earlierTasks = [], endedAt, startedAt = run.dueAt } = run;
   const completedAt = endedAt === undefined ? null : time(endedAt);
-  const task = { id: taskId, startedAt: time(startedAt ?? run.dueAt), completedAt, status: taskStateOf(run) };
   const earlier = earlierTasks
     .toReversed()
-    .map(({ at, taskId: id }) => ({ ...task, id, completedAt: time(at), status: 'TASK_FAILED' }));
+    .map(({ at, taskId: id }) => ({ id, startedAt: time(startedAt), completedAt: time(at), status: 'TASK_FAILED' }));
+  const tasks: readonly ListedTask[] =
+    listEndedMembers(run, jobs) ??
+    (isRunFinished(run) ? [run] : unitsOf(run, jobs)).filter(({ place }) => place !== undefined);
+  const latest = tasks.map((task) => ({
+    id: task.taskId,
+    startedAt: time(task.startedAt ?? startedAt),
+    completedAt,
+    status: taskStateOf(task),
+  }));
   return {
     id: run.id,
     jobId: run.jobId,
     status: STATUSES[run.state],
     createdAt: time(run.dueAt),
     completedAt,
-    tasks: run.place === undefined ? earlier : [...earlier, task],
+    tasks: [...earlier, ...latest],
   };
 }
 
-function taskStateOf({ isSeen, state }: Run): string {
+/** Returns the members of a finished array or gang that had a task. Undefined if they are too many or have expired. */
+function listEndedMembers(run: Run, jobs: JobsView): readonly RunMember[] | undefined {
+  if (run.members === undefined || run.members.total > MAX_LISTED_MEMBERS || !isRunFinished(run)) return undefined;
+  const members = [...jobs.membersOf(run.id)].filter(({ agentId }) => agentId !== undefined);
+  return members.length > 0 ? members : undefined;
+}
+
+function taskStateOf({ isSeen, state }: ListedTask): string {
   if (state === 'running') return 'TASK_RUNNING';
   if (state === 'waiting' || state === 'starting') return isSeen === true ? 'TASK_STARTING' : 'TASK_STAGING';
   return state === 'succeeded' ? 'TASK_FINISHED' : 'TASK_FAILED';
 }
 
-function historyOf(runs: readonly Run[]): { readonly summary: object; readonly lists: object } {
+function historyOf(runs: readonly Run[]): { readonly summary: object; writeLists(jobs: JobsView): object } {
   const ended = runs.filter(isRunFinished);
   const good = ended.filter(({ state }) => state === 'succeeded');
   const bad = ended.filter(({ state }) => state !== 'succeeded' && state !== 'skipped');
@@ -89,7 +118,10 @@ function historyOf(runs: readonly Run[]): { readonly summary: object; readonly l
       lastSuccessAt: lastOf(good),
       lastFailureAt: lastOf(bad),
     },
-    lists: { successfulFinishedRuns: good.map(writeFinished), failedFinishedRuns: bad.map(writeFinished) },
+    writeLists: (jobs) => ({
+      successfulFinishedRuns: good.map((run) => writeFinished(run, jobs)),
+      failedFinishedRuns: bad.map((run) => writeFinished(run, jobs)),
+    }),
   };
 }
 
@@ -98,9 +130,11 @@ function lastOf([newest]: readonly Run[]): string | null {
   return newest === undefined ? null : time(newest.endedAt ?? newest.dueAt);
 }
 
-function writeFinished({ dueAt, earlierTasks = [], endedAt, id, spec, taskId }: Run): object {
-  // An array has too many tasks to list, and none of its own.
-  const tasks = spec.run.array === undefined ? [...earlierTasks.map((task) => task.taskId).reverse(), taskId] : [];
+function writeFinished(run: Run, jobs: JobsView): object {
+  const { dueAt, earlierTasks = [], endedAt, id, spec } = run;
+  // An array has no task of its own.
+  const latest = listEndedMembers(run, jobs) ?? (spec.run.array === undefined ? [run] : []);
+  const tasks = [...earlierTasks.toReversed(), ...latest].map(({ taskId }) => taskId);
   return { id, createdAt: time(dueAt), finishedAt: time(endedAt ?? dueAt), tasks };
 }
 

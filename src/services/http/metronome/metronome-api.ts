@@ -22,7 +22,14 @@ import { matchRoute, type RouteTable } from '../match-route.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
 import { withWarnings } from '../warning-header.js';
 import { showMetronomeMetrics } from './info.js';
-import { treatStoppingRunAsStopped, writeJobInfo, writeJobRun, writeSchedule, writeSchedules } from './job-json.js';
+import {
+  treatStoppingRunAsStopped,
+  writeJobDefinition,
+  writeJobInfo,
+  writeJobRun,
+  writeSchedule,
+  writeSchedules,
+} from './job-json.js';
 
 interface RouteContext {
   readonly request: ApiRequest;
@@ -32,8 +39,6 @@ interface RouteContext {
 }
 
 type RouteHandler = (context: RouteContext) => Reply | Promise<Reply>;
-
-const NO_EMBED: ReadonlySet<string> = new Set();
 
 export const METRONOME_ROUTES: RouteTable<RouteHandler> = [
   [/^v1\/jobs$/, { get: listJobs, post: ({ request }) => createJob(request) }],
@@ -66,7 +71,9 @@ async function listJobs({ request }: RouteContext): Promise<Reply> {
   const { unixMs } = systemClock.now();
   const embed = embedOf(request);
   const jobs = [...services.jobs.jobs.values()].filter(({ spec }) => permissions.maySee(spec.run));
-  const write = (job: Job) => [writeJobInfo(job, metronomeRuns(request, job.spec.id), embed, unixMs)];
+  const write = (job: Job) => [
+    writeJobInfo(job, metronomeRuns(request, job.spec.id), { embed, jobs: services.jobs, now: unixMs }),
+  ];
   return { status: 200, body: await toJsonArrayInTimeSlices(jobs, write) };
 }
 
@@ -74,7 +81,11 @@ function showJob({ id, request }: RouteContext): Reply {
   const job = findJob(request, id);
   if (isErrorReply(job)) return job;
   const embed = embedOf(request);
-  const info = writeJobInfo(job, metronomeRuns(request, id), embed, systemClock.now().unixMs);
+  const info = writeJobInfo(job, metronomeRuns(request, id), {
+    embed,
+    jobs: request.services.jobs,
+    now: systemClock.now().unixMs,
+  });
   return jsonReply(embed.has('activeRuns') ? { activeRuns: [], ...info } : info);
 }
 
@@ -105,7 +116,7 @@ function deleteJob({ id, request }: RouteContext): Reply | Promise<Reply> {
   const job = findJob(request, id);
   if (isErrorReply(job)) return job;
   const stopsRuns = request.flag('stopCurrentJobRuns');
-  const written = jsonReply(writeJobInfo(job, [], NO_EMBED, systemClock.now().unixMs));
+  const written = jsonReply(writeJobDefinition(job, systemClock.now().unixMs));
   return submitJobChange(request, { type: 'delete-job', jobId: id, stopsRuns }, 200, () => written);
 }
 
@@ -206,7 +217,7 @@ function listRuns({ id, request }: RouteContext): Reply {
   return jsonReply(
     metronomeRuns(request, id)
       .filter((run) => !isRunFinished(run))
-      .map(writeJobRun),
+      .map((run) => writeJobRun(run, request.services.jobs)),
   );
 }
 
@@ -216,7 +227,7 @@ function showRun({ id, part, request }: RouteContext): Reply {
   const run = metronomeRuns(request, id).find((one) => one.id === part);
   return run === undefined
     ? new ErrorReply(404, 'Job Run not found', { jobSpec: id, id: part })
-    : jsonReply(writeJobRun(run));
+    : jsonReply(writeJobRun(run, request.services.jobs));
 }
 
 function startRun({ id, request }: RouteContext): Reply | Promise<Reply> {
@@ -293,7 +304,7 @@ export async function submitJobChange(
   request: ApiRequest,
   change: JobChange,
   status = 200,
-  write: (answer: JobChangeResult) => Reply = (answer) => writeAnswer(answer, status),
+  write: (answer: JobChangeResult) => Reply = (answer) => writeAnswer(request, answer, status),
 ): Promise<Reply> {
   const { permissions, services } = request;
   const forbidden = request.authorizeJob(change) ?? authorizeParents(permissions, services.jobs, change);
@@ -313,8 +324,7 @@ export async function submitJobChange(
   }
 }
 
-function writeAnswer(answer: JobChangeResult, status: number): Reply {
-  if (answer.type === 'job')
-    return jsonReply(writeJobInfo(answer.job, [], NO_EMBED, systemClock.now().unixMs), { status });
-  return jsonReply(answer.type === 'run' ? writeJobRun(answer.run) : {}, { status });
+function writeAnswer({ services }: ApiRequest, answer: JobChangeResult, status: number): Reply {
+  if (answer.type === 'job') return jsonReply(writeJobDefinition(answer.job, systemClock.now().unixMs), { status });
+  return jsonReply(answer.type === 'run' ? writeJobRun(answer.run, services.jobs) : {}, { status });
 }

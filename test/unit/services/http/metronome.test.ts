@@ -31,6 +31,29 @@ async function start() {
   return { address, ask, nextTimes, startRun, stored, world };
 }
 
+describe.each([
+  ['an array', { array: '0-1' }],
+  ['a gang', { nodes: 2 }],
+])('the tasks of %s', (_, kind) => {
+  it("are listed in its run, in its job's history and in the drain of their agent", async () => {
+    const { ask, world } = await start();
+    world.cluster.addAgent('a2', 100);
+    world.answerTo({ type: 'put-job', spec: jobSpec([], { ...kind, cpus: 100 }) });
+    const { id } = (await ask('POST', `${JOB}/runs`)).json;
+    const ids = [`${id}_0.1`, `${id}_1.1`];
+    const tasks = (status: string) => ids.map((taskId) => ({ id: taskId, status }));
+    const drained = async () => (await ask('GET', '/mesoctl/v1/evacuations/a2')).json.tasks;
+    world.advance(1_000);
+    world.begin();
+    expect((await ask('GET', `${JOB}/runs`)).json).toMatchObject([{ tasks: tasks('TASK_RUNNING') }]);
+    expect(await drained()).toEqual([{ id: 'report', state: 'job' }]);
+    world.finish('TASK_FINISHED');
+    expect((await ask('GET', `${JOB}/runs/${id}`)).json.tasks).toMatchObject(tasks('TASK_FINISHED'));
+    expect((await ask('GET', `${JOB}?embed=history`)).json.history.successfulFinishedRuns[0].tasks).toEqual(ids);
+    expect(await drained()).toEqual([]);
+  });
+});
+
 describe('restart.activeDeadlineSeconds', () => {
   it.each(['NEVER', 'ON_FAILURE'])('does not kill a running task under policy %s', async (policy) => {
     const { startRun, world } = await start();
