@@ -55,7 +55,7 @@ export class DependencyTracker {
     for (const run of this.#ended) {
       for (const { runId } of run.blockedBy ?? []) unlink(this.#blockedRuns, runId, run.id);
       // Children come first, because a released run of the same job would become its newest run.
-      this.#updateChildJobs(run, host);
+      if (run.blockedBy === undefined) this.#updateChildJobs(run, host);
       this.#updateBlockedRuns(run, host);
     }
     this.#ended = [];

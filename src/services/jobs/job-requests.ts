@@ -135,10 +135,15 @@ function setPriority(job: Job, { account, priority }: SetPriority, context: JobR
   const withPriority = (spec: JobSpec): JobSpec => ({ ...spec, run: { ...spec.run, priority } });
   const result = putJob({ type: 'put-job', spec: withPriority(job.spec), account }, context);
   if (result.type !== 'job') return result;
-  // The caller was authorized for the job's current role, and an older run may have another.
-  for (const run of [...context.table.liveOf(job.spec.id).values()])
-    if (run.spec.run.role === job.spec.run.role && run.spec.run.priority !== priority)
-      context.tracker.put({ ...run, spec: withPriority(run.spec) }, context.host);
+  // Runs that shared a definition keep sharing it, because placement caches its results by identity.
+  const specs = new Map<JobSpec, JobSpec>();
+  for (const run of [...context.table.liveOf(job.spec.id).values()]) {
+    // The caller was authorized for the job's current role, and an older run may have another.
+    if (run.spec.run.role !== job.spec.run.role || run.spec.run.priority === priority) continue;
+    const spec = specs.get(run.spec) ?? withPriority(run.spec);
+    specs.set(run.spec, spec);
+    context.tracker.put({ ...run, spec }, context.host);
+  }
   return result;
 }
 

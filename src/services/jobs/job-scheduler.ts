@@ -144,6 +144,8 @@ export class JobScheduler implements JobSchedulerHooks {
     const later = applyRunStatus(run, stall === undefined ? status : { ...status, message: stall }, host.now.unixMs);
     if (later !== run) this.#tracker.put(later, host);
     if (statusClass !== 'ended') this.#tracker.recordReachability(later, statusClass !== 'unreachable', host);
+    // A later event or due time of this step could create a newer run of the job, which would hide this one's success.
+    else this.#dependencies.flush(host);
   }
 
   notAccepted(event: Extract<ServicesEvent, { readonly kind: 'not-accepted' }>, host: JobSchedulerContext): void {
@@ -186,7 +188,7 @@ export class JobScheduler implements JobSchedulerHooks {
     this.#tracker.runTimers(host);
     this.#dependencies.flush(host);
     this.#tracker.applyMemberLimit(host);
-    this.#table.members.expire(host);
+    this.#table.members.runTimers(host);
     this.#reconcileIfDue(host);
     this.queue.run(host);
   }
@@ -195,11 +197,9 @@ export class JobScheduler implements JobSchedulerHooks {
     const { monotonicMs, unixMs } = this.#now;
     const dueAt = this.#due.nextDeadlineMs();
     const due = dueAt && monotonicMs + Math.min(CLOCK_CHECK_MS, Math.max(0, dueAt - unixMs));
-    const { nextExpiryAt } = this.#table.members;
-    const expiry = nextExpiryAt && monotonicMs + Math.max(0, nextExpiryAt - unixMs);
     const deadlines = [
       due,
-      expiry,
+      this.#table.members.nextDeadlineMs(this.#now),
       this.#tracker.nextDeadlineMs(),
       this.queue.nextDeadlineMs(),
       this.#reconcileAt,
@@ -285,6 +285,8 @@ export class JobScheduler implements JobSchedulerHooks {
     if (this.#reconcileAt === undefined || this.#reconcileAt > host.now.monotonicMs) return;
     const tasks = [...this.#tracker.tasks()].filter(({ taskId }) => this.#unconfirmed.has(unitIdFromTaskId(taskId)));
     if (tasks.length > 0) host.push({ type: 'now', kind: 'reconcile', tasks });
+    // The remaining ids belong to tasks that were abandoned or whose job was deleted.
+    else this.#unconfirmed.clear();
     this.#scheduleReconciliation();
   }
 }

@@ -10,6 +10,8 @@ import { formatMemberId, taskNumberOf } from './run-id.js';
 
 /** The maximum number of an array's indexes that have a task or wait for a retry. */
 const MAX_LIVE_INDEXES = 1_000;
+/** Half of the scheduler's concurrent launches, so that an array with a slow download does not stop all others. */
+const MAX_STARTING_INDEXES = 500;
 
 /** The members that may start now: `count` in total, first from `retries` and then from those without a record. */
 export interface StartableMembers {
@@ -45,19 +47,24 @@ export function newMember(run: Run, index: number): Run {
   return isGang(run) ? { ...member, isAttached, preemptions, startedAt } : member;
 }
 
-export function findStartableMembers(run: Run, set: MemberSet, mayCreate: boolean, now: number): StartableMembers {
+/** `isPaused` means that the run must not create members (member-limit.ts). */
+export function findStartableMembers(run: Run, set: MemberSet, isPaused: boolean, now: number): StartableMembers {
   const { active, total, waiting } = set.counts;
-  if (isGang(run)) return { count: run.state === 'waiting' ? total : 0, retries: [] };
-  if (waiting === 0 || mustStopMembers(run, set)) return { count: 0, retries: [] };
+  if (waiting === 0 || mustStopMembers(run, set) || (isGang(run) && run.state !== 'waiting')) return held(undefined);
+  if (isGang(run)) return isPaused ? held({ type: 'task-limit' }) : { count: total, retries: [] };
   const limit = Math.min(set.indexes.maxActive ?? MAX_LIVE_INDEXES, MAX_LIVE_INDEXES);
+  if (active >= limit) return held({ type: 'array-limit', limit });
   const retries = [...set.waiting.values()].filter((member) => backoffLeftMs(member, now) === 0);
-  const fresh = mayCreate ? Math.min(total - set.created, MAX_LIVE_INDEXES - set.live.size) : 0;
+  const fresh = isPaused ? 0 : Math.min(total - set.created, MAX_LIVE_INDEXES - set.live.size);
   const count = Math.min(retries.length + fresh, limit - active);
-  if (count > 0) return { count, retries };
-  if (active >= limit || set.waiting.size === 0)
-    return { count, retries, hold: { type: 'array-limit', limit: active } };
+  if (count > 0) return { count: Math.min(count, Math.max(0, MAX_STARTING_INDEXES - set.starting.size)), retries };
+  if (set.waiting.size === 0) return held({ type: 'task-limit' });
   const until = Math.min(...Array.from(set.waiting.values(), ({ notBefore = now }) => notBefore));
-  return { count, retries, hold: { type: 'backoff', until } };
+  return held({ type: 'backoff', until });
+}
+
+function held(hold: RunHold | undefined): StartableMembers {
+  return { count: 0, retries: [], hold };
 }
 
 /** Returns up to `limit` of the startable members, lowest index first. */

@@ -5,26 +5,29 @@
  * Invariant: the indexes of an array that have no record or outcome are exactly those from position `created` on.
  */
 import { groupBy } from '../../base/group-by.js';
-import type { ArrayIndexes } from './array-indexes.js';
+import { type ArrayIndexes, memberIndexesOf } from './array-indexes.js';
 import { decodeOutcomePage, encodeOutcomePage, OUTCOMES_PER_PAGE, outcomeOf, toRunMember } from './outcome-pages.js';
 import type { MemberCounts, OutcomePage, Run, RunMember } from './protocol.js';
 import { isRunFinished } from './run.js';
 
 export class MemberSet {
-  readonly runId: string;
+  /** The run when the set was created. Only its id, owner and indexes are current. */
+  readonly run: Run;
   readonly indexes: ArrayIndexes;
   /** The members that have not ended, by index. */
   readonly live = new Map<number, Run>();
   /** The live members that have no task, by index. */
   readonly waiting = new Map<number, Run>();
+  /** The indexes of the members between ACCEPT and TASK_RUNNING. */
+  readonly starting = new Set<number>();
   /** The ended members that are in no page yet, by index. */
   readonly ended = new Map<number, Run>();
   readonly pages = new Map<number, OutcomePage>();
   readonly #outcomes = { succeeded: 0, failed: 0, stopped: 0 };
 
-  constructor(runId: string, indexes: ArrayIndexes) {
-    this.runId = runId;
-    this.indexes = indexes;
+  constructor(run: Run) {
+    this.run = run;
+    this.indexes = memberIndexesOf(run.spec.run);
   }
 
   /** The number of members that are live or have ended. */
@@ -43,6 +46,8 @@ export class MemberSet {
     const { index = 0, state } = member;
     if (state === 'waiting') this.waiting.set(index, member);
     else this.waiting.delete(index);
+    if (state === 'starting') this.starting.add(index);
+    else this.starting.delete(index);
     if (isRunFinished(member)) {
       this.live.delete(index);
       this.ended.set(index, member);
@@ -58,7 +63,7 @@ export class MemberSet {
   /** Moves the ended members into pages, and returns the pages that changed. */
   compact(): readonly OutcomePage[] {
     const changed = Array.from(this.#groupByPage([...this.ended.values()]), ([number, members]) =>
-      encodeOutcomePage(this.runId, number, this.#readPage(number, members)),
+      encodeOutcomePage(this.run.id, number, this.#readPage(number, members)),
     );
     for (const page of changed) this.pages.set(page.number, page);
     this.ended.clear();

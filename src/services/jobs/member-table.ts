@@ -1,6 +1,7 @@
 /** Stores the members and outcomes of all arrays and gangs, and deletes the outcomes of finished runs when they expire. */
+import type { Instant } from '../../base/clock.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
-import { memberIndexesOf } from './array-indexes.js';
+import { MemberLimit } from './member-limit.js';
 import { MemberSet } from './member-set.js';
 import { outcomePageId } from './outcome-pages.js';
 import type { JobRecord, Run } from './protocol.js';
@@ -12,26 +13,23 @@ const COMPACTION_BATCH = 100;
 const RETENTION_MS = 7 * 24 * 3_600_000;
 /** The size of the pages of all finished runs above which the oldest expire early. It is enough for a million outcomes. */
 const MAX_RETAINED_CHARS = 32 * 1024 * 1024;
-/** The number of member records at which arrays start no further indexes. The store keeps 20,000 keys free for running work. */
-const MAX_RECORDS = 15_000;
-const RESUME_AT_RECORDS = 14_000;
+/** How long TASK_RUNNING may remain unstored. A task that exits within this time saves a write. */
+const RUNNING_WRITE_DELAY_MS = 1_000;
 
 export class MemberTable {
+  readonly limit = new MemberLimit();
   readonly #sets = new Map<string, MemberSet>();
   /** The finished runs whose outcomes are kept, by id, oldest first. */
   readonly #retained = new Map<string, { readonly expiresAt: number; readonly chars: number }>();
   #retainedChars = 0;
-  #records = 0;
-  #isFull = false;
+  /** The running members whose record still says `starting`, by id, oldest first. `dueMs` is monotonic. */
+  readonly #unstored = new Map<string, { readonly member: Run; readonly dueMs: number }>();
 
-  /** True while arrays must not create members. */
-  get isFull(): boolean {
-    return this.#isFull;
-  }
-
-  /** When the oldest outcomes expire, in Unix ms. */
-  get nextExpiryAt(): number | undefined {
-    return this.#retained.values().next().value?.expiresAt;
+  /** When `runTimers` has work, in monotonic ms. */
+  nextDeadlineMs({ monotonicMs, unixMs }: Instant): number | undefined {
+    const [unstored] = this.#unstored.values();
+    const [retained] = this.#retained.values();
+    return unstored?.dueMs ?? (retained && monotonicMs + Math.max(0, retained.expiresAt - unixMs));
   }
 
   /** `runs` has the active and finished arrays and gangs, by id. */
@@ -57,18 +55,23 @@ export class MemberTable {
   }
 
   /** Returns the members of an active array or gang. */
-  of({ id, spec }: Run): MemberSet {
-    const set = this.#sets.get(id) ?? new MemberSet(id, memberIndexesOf(spec.run));
-    this.#sets.set(id, set);
+  of(run: Run): MemberSet {
+    const set = this.#sets.get(run.id) ?? new MemberSet(run);
+    this.#sets.set(run.id, set);
     return set;
   }
 
   put(run: Run, member: Run, host: JobSchedulerContext): void {
     const set = this.of(run);
-    const { spec: _, ...stored } = member;
+    const before = set.live.get(member.index ?? 0);
     this.#add(set, member);
-    host.put({ kind: 'member', member: stored });
-    if (set.ended.size >= (this.#isFull ? 1 : COMPACTION_BATCH)) this.compactArray(run, host);
+    // The stored `isSeen` already prevents a second start, and reconciliation restores the state after a takeover.
+    if (before?.state === 'starting' && before.isSeen === true && member.state === 'running')
+      this.#unstored.set(member.id, { member, dueMs: host.now.monotonicMs + RUNNING_WRITE_DELAY_MS });
+    else this.#store(member, host);
+    // A paused array may never complete a batch, and its ended members would keep it paused.
+    if (set.ended.size >= COMPACTION_BATCH || (set.ended.size >= set.counts.active && this.limit.isPaused(run)))
+      this.compactArray(run, host);
   }
 
   /** Moves an array's ended indexes into pages. A gang needs the records of its ended members until all have ended. */
@@ -86,7 +89,12 @@ export class MemberTable {
     this.#retainedChars += chars;
   }
 
-  expire(host: JobSchedulerContext): void {
+  /** Makes the delayed writes that are due, and deletes expired outcomes. */
+  runTimers(host: JobSchedulerContext): void {
+    for (const { dueMs, member } of this.#unstored.values()) {
+      if (dueMs > host.now.monotonicMs) break;
+      this.#store(member, host);
+    }
     for (const [runId, { expiresAt }] of this.#retained) {
       if (expiresAt > host.now.unixMs && this.#retainedChars <= MAX_RETAINED_CHARS) return;
       this.delete(runId, host);
@@ -97,7 +105,7 @@ export class MemberTable {
   delete(runId: string, host: JobSchedulerContext): void {
     const set = this.#sets.get(runId);
     if (set === undefined) return;
-    this.#removeRecords([...set.live.values(), ...set.ended.values()], host);
+    this.#removeRecords(set, [...set.live.values(), ...set.ended.values()], host);
     for (const page of set.pages.values()) host.remove({ kind: 'outcomes', id: outcomePageId(page) });
     this.#retainedChars -= this.#retained.get(runId)?.chars ?? 0;
     this.#retained.delete(runId);
@@ -105,18 +113,25 @@ export class MemberTable {
   }
 
   #add(set: MemberSet, member: Run): void {
-    if (!set.live.has(member.index ?? 0) && ++this.#records >= MAX_RECORDS) this.#isFull = true;
+    if (!set.live.has(member.index ?? 0)) this.limit.count(set.run, 1);
     set.put(member);
   }
 
+  #store({ spec: _, ...member }: Run, host: JobSchedulerContext): void {
+    this.#unstored.delete(member.id);
+    host.put({ kind: 'member', member });
+  }
+
   #compact(set: MemberSet, host: JobSchedulerContext): void {
-    this.#removeRecords([...set.ended.values()], host);
+    this.#removeRecords(set, [...set.ended.values()], host);
     for (const page of set.compact()) host.put({ kind: 'outcomes', page });
   }
 
-  #removeRecords(members: readonly Run[], host: JobSchedulerContext): void {
-    for (const { id } of members) host.remove({ kind: 'member', id });
-    this.#records -= members.length;
-    if (this.#records <= RESUME_AT_RECORDS) this.#isFull = false;
+  #removeRecords(set: MemberSet, members: readonly Run[], host: JobSchedulerContext): void {
+    for (const { id } of members) {
+      this.#unstored.delete(id);
+      host.remove({ kind: 'member', id });
+    }
+    this.limit.count(set.run, -members.length);
   }
 }

@@ -42,6 +42,8 @@ export function describeWaitReason({ needs, reason, role, since }: QueuedRun): s
       return `waits for ${formatFirst(reason.runIds.map(shortRunName))}`;
     case 'array-limit':
       return `runs at most ${formatCount(reason.limit)} of its indexes at a time`;
+    case 'task-limit':
+      return "waits because its account has reached its share of the cluster's limit on array and gang tasks";
     case 'backoff':
       return `retries at ${formatTimeAfter(reason.until, since)}`;
     case 'secret':

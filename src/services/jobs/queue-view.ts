@@ -29,6 +29,8 @@ export type RunHold =
   | { readonly type: 'parent'; readonly runIds: readonly string[] }
   /** As many indexes are live as the array's `%N`, or the general maximum, allows. */
   | { readonly type: 'array-limit'; readonly limit: number }
+  /** The account's arrays and gangs have their share of the cluster's member records (member-limit.ts). */
+  | { readonly type: 'task-limit' }
   | { readonly type: 'backoff'; readonly until: number }
   | { readonly type: 'secret'; readonly message: string }
   /** The runs that this one replaces are still stopping. */

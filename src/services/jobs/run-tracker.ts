@@ -1,5 +1,5 @@
 /**
- * Tracks active runs: which need an offer, which need reconciliation, and their timers. All changes of active runs go
+ * Tracks active runs: which need an offer, which need reconciliation, and their timers. All changes of active runs
  * and their members go through this class. Timers and task state belong to units: single runs and members.
  */
 import { assertPresent } from '../../base/assert.js';
@@ -48,7 +48,6 @@ export class RunTracker {
   readonly #startable = new Map<string, StartableMembers>();
   /** The placements of a job's tasks, cached until one of its runs or members changes. */
   readonly #placements = new Map<string, readonly InstancePlacement[]>();
-  #wasMemberTableFull = false;
 
   constructor(table: JobTable) {
     this.#table = table;
@@ -156,14 +155,16 @@ export class RunTracker {
         if (place !== undefined) yield { taskId, agentId: place.agentId };
   }
 
-  /** Pauses or resumes all arrays if the number of member records has crossed its limit. */
+  /** Pauses or resumes the arrays and gangs of owners that have crossed their limit of member records. */
   applyMemberLimit(host: JobSchedulerContext): void {
     const { members } = this.#table;
-    if (members.isFull === this.#wasMemberTableFull) return;
-    const runs = [...this.#table.live()].filter((run) => run.members !== undefined);
-    for (const run of runs) members.compactArray(run, host);
-    this.#wasMemberTableFull = members.isFull;
-    for (const run of runs) this.#updateQueue(run, host);
+    // Compaction frees records, which may resume an owner again.
+    while (members.limit.update())
+      for (const run of this.#table.live()) {
+        if (run.members === undefined) continue;
+        if (members.limit.isPaused(run)) members.compactArray(run, host);
+        this.#updateQueue(run, host);
+      }
   }
 
   /** Handles the runs whose timers have expired. */
@@ -314,7 +315,7 @@ export class RunTracker {
     if (hold !== undefined || !hasWaitingTask(run)) queue.update(run, { ready: 0, live, hold }, host);
     else if (run.members === undefined) queue.update(run, { ready: 1, live }, host);
     else {
-      const startable = findStartableMembers(run, members.of(run), !this.#wasMemberTableFull, host.now.unixMs);
+      const startable = findStartableMembers(run, members.of(run), members.limit.isPaused(run), host.now.unixMs);
       this.#startable.set(run.id, startable);
       queue.update(run, { ready: startable.count, live, hold: startable.hold }, host);
     }

@@ -69,6 +69,8 @@ function nextStepFor({ jobId, reason, role }: QueuedRun): readonly [step: string
       return ['Wait until that run has finished.', sh`mesoctl why job ${jobIdFromRunId(reason.runIds[0] ?? '')}`];
     case 'array-limit':
       return ['Wait. The number after % in --array sets this limit, up to 1,000.', sh`mesoctl job show ${jobId}`];
+    case 'task-limit':
+      return ['Wait until other arrays or gangs have finished, or stop some.', queue];
     case 'behind':
       return ['Wait, or raise its priority.', queue, sh`mesoctl job priority ${jobId} PRIORITY`];
     case 'limit':

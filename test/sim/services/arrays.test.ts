@@ -1,10 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import { newMember } from '../../../src/services/jobs/member-rules.js';
+import type { JobChange } from '../../../src/services/jobs/protocol.js';
 import { isRunFinished, placeRun } from '../../../src/services/jobs/run.js';
 import { measureOffers } from '../../../src/services/placement/capacity.js';
 import { matchOffersInTimeSlices } from '../../../src/services/placement/match-offers.js';
+import { costOfJobChange } from '../../../src/services/store/change-cost.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';
+import { StoreUsageTracker } from '../../../src/services/store/store-space.js';
 import { jobSpec, schedule } from './job-simulation.js';
 import { indexOfTask, MemberSimulation, PREEMPTED } from './member-simulation.js';
 
@@ -142,18 +145,86 @@ describe('an array', () => {
     expect(world.wait(1).wait(1).wait(1).active).toEqual(range(1_000));
   });
 
-  it('waits while the other arrays have 15,000 member records, and starts when they have fewer', () => {
+  it('waits while its account has too many member records, which does not block other accounts', () => {
     const { world } = withRealPlacement();
     // The records are stored directly, because launching so many tasks takes seconds.
-    for (let count = 0; count < 15; count++) {
+    for (let count = 0; count < 14; count++) {
       const { newest } = world.start({ array: '0-999', cpus: 200 });
       for (const member of range(1_000).map((index) => newMember(newest, index)))
         world.stored.set(`member ${member.id}`, { kind: 'member', member });
       world.stored.set(`run ${newest.id}`, { kind: 'run', run: placeRun(newest, undefined) });
     }
     expect(world.takeOver().wait(1).start({ array: '5-6' }).active).toEqual([]);
-    world.answerTo({ type: 'stop-run', jobId: 'report', runId: world.runs[1]?.id ?? '' });
-    expect(world.wait(0).active).toEqual([5, 6]);
+    const reason = () => world.core.jobs.queue.find(world.newest.id)?.reason.type;
+    expect(reason()).toBe('task-limit');
+    world.start({ nodes: 2 });
+    expect(reason()).toBe('task-limit');
+    expect(world.start({ array: '8' }, 'bob').active).toEqual([8]);
+    world.answerTo({ type: 'stop-run', jobId: 'report', runId: world.runs.at(-1)?.id ?? '' });
+    expect(world.wait(0).active).toEqual([5, 6, 8]);
+  });
+
+  it('leaves half of the concurrent launches to other runs while its tasks are slow to start', () => {
+    const { world } = withRealPlacement();
+    for (const array of ['0-999', '5000']) {
+      world.answerTo({ type: 'put-job', spec: jobSpec([], { array, cpus: 0.05, mem: 0 }) });
+      world.answerTo({ type: 'run-job', jobId: 'report' });
+      world.advance(1_000);
+    }
+    expect(world.active).toEqual([...range(500), 5_000]);
+  });
+
+  it('stores TASK_RUNNING only for an index that runs for a second, and never starts one twice because of that', () => {
+    const written: string[] = [];
+    const world = new MemberSimulation({
+      onEffect: (effect) => {
+        if (effect.kind === 'put' && effect.record.kind === 'member' && effect.record.member.state === 'running')
+          written.push(effect.record.member.id);
+      },
+    });
+    world.start({ array: '0-2' }).exit(0, 0);
+    world.cluster.tasks.delete(world.taskOf(1).id);
+    expect(world.takeOver().wait(2).active).toEqual([2]);
+    expect(world.members().map(({ state }) => state)).toEqual(['succeeded', 'failed', 'running']);
+    expect(written).toEqual([`${world.newest.id}_2`]);
+  });
+
+  it('continues after a change of priority, and still shares its definition with the other runs', () => {
+    const world = new MemberSimulation().start({ array: '0-3%1' }).exit(0, 0);
+    world.answerTo({ type: 'run-job', jobId: 'report' });
+    world.answerTo({ type: 'set-priority', jobId: 'report', priority: 80 });
+    expect([...new Set(world.runs.map(({ spec }) => spec))]).toMatchObject([{ run: { priority: 80 } }]);
+    expect([world.takeOver().succeed().ends, world.cluster.launches.size]).toEqual([['succeeded', 'succeeded'], 8]);
+  });
+
+  it('leaves no timer if its job is deleted while tasks await reconciliation', () => {
+    const world = new MemberSimulation({ fateOfAccept: () => 'lost' }).start({ array: '0-1' });
+    const members = world.members();
+    world.answerTo({ type: 'delete-job', jobId: 'report', stopsRuns: true });
+    // A master treats the KILL of an unknown task as a reconciliation.
+    world.cluster.reconcile(members);
+    expect(world.wait(3_600).core.nextDeadlineMs()).toBeUndefined();
+  });
+
+  it('is admitted to the store by the size of its outcomes, and its retry by that of the remaining ones', () => {
+    const world = new MemberSimulation().start({ array: '0-99999%1', maxFailures: 1 }).exit(0, 1);
+    const store = new StoreUsageTracker();
+    store.capacity = { bytes: 1024 * 1024, keys: 1_000 };
+    const admit = (change: JobChange) => store.reserve(costOfJobChange(change, world.core.jobs, () => true));
+    expect(admit({ type: 'run-job', jobId: 'report' })).toMatch('The store is full');
+    expect(admit({ type: 'retry-run', jobId: 'report', runId: world.newest.id })).toMatch('The store is full');
+    expect(admit({ type: 'run-job', jobId: 'report', settings: { array: '0-999' } })).toBeTypeOf('function');
+  });
+
+  it('loses its outcomes early once newer ones fill 32 MB', () => {
+    const world = new MemberSimulation();
+    for (let count = 0; count < 3; count++) world.start({ array: '0' }).succeed();
+    const padding = ' '.repeat(12 * 1024 * 1024);
+    for (const [key, record] of world.stored)
+      if (record.kind === 'outcomes')
+        world.stored.set(key, { ...record, page: { ...record.page, text: record.page.text + padding } });
+    expect(world.takeOver().runs.map(({ id }) => [...world.core.jobs.membersOf(id)].length)).toEqual([1, 1, 0]);
+    expect(world.storedKinds).toEqual(['outcomes', 'outcomes']);
   });
 
   it('writes less than 2 kB for an index whatever the size of its definition, and keeps less than 16 bytes', () => {

@@ -96,6 +96,15 @@ describe('dependencies between jobs', () => {
     expect(world.states('b', 'c')).toEqual(['starting', 'succeeded', 'starting']);
   });
 
+  it('counts the success of a job that its own parent starts again in the same step', () => {
+    const world = new Pipeline().define({ a: [], b: ['a'], c: ['b'] });
+    for (const id of 'ab') world.start(id);
+    world.advance(1_000);
+    world.begin();
+    world.finish('TASK_FINISHED');
+    expect(world.states('c')).toHaveLength(1);
+  });
+
   it('runs a failed child again after the next success, also if the clock was set back', () => {
     const world = new Pipeline().define({ a: [], b: ['a'] });
     world.complete('a');
@@ -193,7 +202,7 @@ describe('dependencies between runs', () => {
   });
 
   it('accepts 10,000 waiting runs and no more, and skips them all when their parent fails', () => {
-    const world = new Pipeline().define({ a: [], b: [] });
+    const world = new Pipeline().define({ a: [], b: [], c: ['b'] });
     world.start('a');
     for (let i = 0; i < 10_000; i++)
       world.submitJobChange({ type: 'run-job', jobId: 'b', after: [{ jobId: 'a', on: 'success' }] });

@@ -16,9 +16,9 @@ export function indexOfTask(taskId: string): number {
 
 export class MemberSimulation extends JobSimulation {
   /** Defines the job, starts a run, and moves the launched tasks to TASK_RUNNING. */
-  start(spec: Partial<RunSpec>): this {
+  start(spec: Partial<RunSpec>, account?: string): this {
     this.answerTo({ type: 'put-job', spec: jobSpec([], { mem: 0, ...spec }) });
-    this.answerTo({ type: 'run-job', jobId: 'report' });
+    this.answerTo({ type: 'run-job', jobId: 'report', account });
     return this.wait(0);
   }
 
