@@ -22,6 +22,7 @@ export const CLAIM_LIMITS = {
   pieces: 1000,
   resources: 16,
   excludedAgents: 10_000,
+  taskPriorities: 10_000,
   nameChars: 255,
 } as const;
 

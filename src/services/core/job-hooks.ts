@@ -3,11 +3,13 @@
  * writes, placement passes and acknowledgements.
  */
 import type { Instant } from '../../base/clock.js';
+import type { TaskPriority } from '../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { JobEvent, JobRecord, JobRecordId, JobsView } from '../jobs/protocol.js';
-import type { WaitReason } from '../jobs/queue-view.js';
+import type { TaskSize, WaitReason } from '../jobs/queue-view.js';
 import type { ClusterCapacity, OffersByRole } from '../placement/capacity.js';
 import type { PlacedTask, PlacementDemand, RoleClaim } from '../placement/placement.js';
+import type { ResourceProfile } from '../placement/resource-profile.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import type { KillRequest } from './instances/kills.js';
 import type { ServicesEffect, ServicesEvent, TaskToReconcile } from './protocol.js';
@@ -27,7 +29,7 @@ export interface JobSchedulerContext {
   watchSecrets(): void;
   put(record: JobRecord): void;
   remove(name: JobRecordId): void;
-  /** Queues a KILL, which is retried until the task terminates. It shares the concurrency limit of app kills. */
+  /** Queues a KILL, which is retried until the task terminates. */
   kill(kill: KillRequest): void;
   /** Stops retrying the KILL, because the task has terminated or will never launch. */
   killed(taskId: string): void;
@@ -73,7 +75,10 @@ export interface JobQueueHooks {
   readonly demandVersion: number;
   /** Whether the run waits for offers. */
   isReady(runId: string): boolean;
-  hasLiveTasks(role: string): boolean;
+  /** Returns the number of the role's placed tasks, and their resources. */
+  liveIn(role: string): TaskSize & { readonly tasks: number };
+  /** Returns the priorities that may differ from the labels of the role's placed tasks. */
+  listTaskPriorities(role: string): readonly TaskPriority[];
   /** Returns the runs for a placement pass, in order. */
   demands(offersOf: OffersByRole, claims: ReadonlyMap<string, RoleClaim>): readonly PlacementDemand[];
   /** Records why offers did not match, by demand id. */
@@ -89,8 +94,9 @@ export interface ClaimCandidate {
   /** The `claimKey` of its demands. */
   readonly key: string;
   readonly spec: AppSpec;
+  readonly profile: ResourceProfile;
   readonly priority: number;
-  /** The start of its wait, in Unix ms. */
+  /** Since when it has been ready to launch without interruption, in Unix ms. */
   readonly since: number;
   readonly isApp?: boolean | undefined;
   /** The size of a gang. */

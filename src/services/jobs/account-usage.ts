@@ -48,8 +48,10 @@ export class AccountUsage {
     return known === undefined ? 0 : known.usage + dominantShareOf(known.launched, total);
   }
 
-  hasLiveTasks(role: string): boolean {
-    return [...this.#accounts.values()].some((known) => known.role === role && known.liveTasks > 0);
+  liveIn(role: string): TaskSize & { readonly tasks: number } {
+    const accounts = [...this.#accounts.values()].filter((known) => known.role === role);
+    const size = buildTaskSize((name) => accounts.reduce((sum, { live }) => sum + live[name], 0));
+    return { ...size, tasks: accounts.reduce((sum, { liveTasks }) => sum + liveTasks, 0) };
   }
 
   /** Records that `change` tasks of the run were launched or, if it is negative, have terminated. */

@@ -29,6 +29,10 @@ export function splitMemberId(id: string): { readonly runId: string; readonly in
   return at > id.lastIndexOf('.') ? { runId: id.slice(0, at), index: Number(id.slice(at + 1)) } : { runId: id };
 }
 
+export function isMemberTaskId(taskId: string): boolean {
+  return /_\d+\.\d+$/.test(taskId);
+}
+
 /** Returns the id of the single run or the member that a job's task belongs to. */
 export function unitIdFromTaskId(taskId: string): string {
   return taskId.slice(0, taskId.lastIndexOf('.'));

@@ -32,6 +32,8 @@ export interface RunGroup {
   readonly needsKey: string;
   readonly profile: ResourceProfile;
   readonly priority: number;
+  /** When the group was created, in Unix ms. */
+  readonly since: number;
   /** Oldest first. Never empty. */
   readonly runs: OrderedRun[];
 }
@@ -122,14 +124,19 @@ export function selectForOffers(
 ): ReadonlyMap<OrderedRun, readonly number[]> {
   const selected = new Map<OrderedRun, number[]>();
   const slots = new Map<string, number>();
-  const isRestricted = offers.hasBackfill || claim?.blocksRuns === true;
+  const isRestricted = offers.hasBackfill || claim?.maxRunTasks !== undefined;
   const count = { positions: 0, tasks: 0, certain: 0, unfit: 0, maxFitting: 0 };
   const select = (current: OrderedRun) => {
     const positions = selected.get(current) ?? [];
     positions.push(count.positions++);
     selected.set(current, positions);
   };
-  visitInOrder(queue, (current, { key, needsKey, profile }, launches) => {
+  // In a full cluster most sizes fit no offer, and ordering them would cost far more than this check.
+  let tooLarge = 0;
+  const groups = queue.groups.filter(
+    ({ key, profile }) => offers.mayFit(profile) || key === claim?.key || tooLarge++ < MAX_UNFIT_TASKS,
+  );
+  visitInOrder({ ...queue, groups }, (current, { key, needsKey, profile }, launches) => {
     const limit = Math.min(MAX_TASKS_PER_PASS, count.maxFitting + SPARE_TASKS_PER_OFFER * offers.count);
     if (count.certain >= limit) return 'stop';
     const { constraints, nodes } = current.run.spec.run;

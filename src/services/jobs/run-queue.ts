@@ -3,6 +3,7 @@
  * explains why a run waits. An array or gang is one entry.
  */
 import { assertPresent } from '../../base/assert.js';
+import type { TaskPriority } from '../../wire/gen/mesoctl-claims.js';
 import type { ClaimCandidate, JobQueueHooks, JobSchedulerContext } from '../core/job-hooks.js';
 import type { OfferRejectionCount } from '../core/view.js';
 import { buildTaskSize, type OffersByRole } from '../placement/capacity.js';
@@ -122,7 +123,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
 
   #joinGroup(entry: Entry): void {
     if (entry.group !== undefined) return;
-    const created = createGroup(entry.run);
+    const created = createGroup(entry.run, this.#deps.host.now.unixMs);
     const groups = this.#groups.get(created.profile.role) ?? new Map<string, Group>();
     const group = groups.get(created.key) ?? created;
     this.#groups.set(group.profile.role, groups.set(group.key, group));
@@ -151,8 +152,16 @@ export class RunQueue implements QueueView, JobQueueHooks {
     return this.#entries.get(runId)?.group !== undefined;
   }
 
-  hasLiveTasks(role: string): boolean {
-    return this.#usage.hasLiveTasks(role);
+  liveIn(role: string): ReturnType<JobQueueHooks['liveIn']> {
+    return this.#usage.liveIn(role);
+  }
+
+  listTaskPriorities(role: string): readonly TaskPriority[] {
+    return [...this.#entries.values()].flatMap(({ live, run: { id, members, spec } }) => {
+      const { priority } = spec.run;
+      if (live === 0 || priority === undefined || spec.run.role !== role) return [];
+      return { task_id_prefix: members === undefined ? `${id}.` : `${id}_`, priority };
+    });
   }
 
   demands(offersOf: OffersByRole, claims: ReadonlyMap<string, RoleClaim>): readonly PlacementDemand[] {
@@ -165,12 +174,13 @@ export class RunQueue implements QueueView, JobQueueHooks {
 
   findClaimCandidate(role: string, accepts: (candidate: ClaimCandidate) => boolean): ClaimCandidate | undefined {
     let found: ClaimCandidate | undefined;
-    visitInOrder(this.#queueOf(role), ({ run }, { key, priority, runs }) => {
-      const { dueAt: since, id, spec } = run;
+    visitInOrder(this.#queueOf(role), ({ run }, { key, priority, profile, runs, since }) => {
+      const { id, spec } = run;
       const candidate = {
         id,
         key,
         priority,
+        profile,
         since,
         spec: appSpecOf(spec),
         nodes: spec.run.nodes,
@@ -260,8 +270,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
     const { capacity, claims } = this.#deps.host;
     const { id, spec } = entry.run;
     const { agents, largest, suitable } = capacity.of(group.profile);
-    if (capacity.agents.length > 0 && agents < (spec.run.nodes ?? 1))
-      return { type: 'too-large', agents, suitable, largest };
+    if (capacity.isKnown && agents < (spec.run.nodes ?? 1)) return { type: 'too-large', agents, suitable, largest };
     const claim = claims.reasonOf({ id, key: group.key, role: spec.run.role, nodes: spec.run.nodes });
     if (claim !== undefined && claim.type !== 'claim') return claim;
     return this.#findAhead(entry, group) ?? claim ?? { type: 'offers', message: this.describeRejections(id) };
@@ -283,13 +292,13 @@ export class RunQueue implements QueueView, JobQueueHooks {
   }
 }
 
-function createGroup(run: Run): Group {
+function createGroup(run: Run, since: number): Group {
   const { constraints, nodes } = run.spec.run;
   const profile = resourceProfileOf(appSpecOf(run.spec));
   const priority = priorityOf(run.spec.run);
   const counted = hasCountedConstraints(constraints) && [run.jobId, constraints];
   const needsKey = JSON.stringify([nodes, maxRuntimeOf(run)?.seconds, counted]) + profile.key;
-  return { key: JSON.stringify([priority, run.account]) + needsKey, needsKey, profile, priority, runs: [] };
+  return { key: JSON.stringify([priority, run.account]) + needsKey, needsKey, profile, priority, since, runs: [] };
 }
 
 /** Returns the index of `entry` in a group, by binary search. */

@@ -19,6 +19,8 @@ export interface RoleOffers {
   readonly count: number;
   /** True if an offer contains resources that are held for a claim which is not ready. */
   readonly hasBackfill: boolean;
+  /** Returns false if a task needs more of a resource than any offer has. It takes constant time. */
+  mayFit(profile: ResourceProfile): boolean;
   /** Returns an upper limit for the number of tasks that fit, or for the number of gangs if `nodes` is set. */
   countFitting(profile: ResourceProfile, nodes: number | undefined): number;
 }
@@ -39,11 +41,14 @@ function measureRoleOffers(
   { maxLaunching, region }: Omit<PlacementInput, 'demands'>,
 ): RoleOffers {
   const largest = buildTaskSize((name) => offers.reduce((max, it) => Math.max(max, it.remaining.free()[name]), 0));
+  const mayFit = ({ amounts: { cpus, disk, gpus, mem } }: ResourceProfile) =>
+    cpus <= largest.cpus && mem <= largest.mem && disk <= largest.disk && gpus <= largest.gpus;
   return {
+    mayFit,
     count: offers.length,
     hasBackfill: offers.some(({ claimMark }) => claimMark === 'backfill'),
     countFitting(profile, nodes = 1) {
-      if (countTasks(profile, largest) === 0) return 0;
+      if (!mayFit(profile)) return 0;
       let tasks = 0;
       let fitting = 0;
       for (const offer of offers) {
@@ -76,11 +81,15 @@ interface ProfileCapacity {
 export class ClusterCapacity {
   readonly total: TaskSize;
   readonly agents: readonly SchedulerAgent[];
+  /** False if there are no agents, or if a new leader still waits for some to report their sizes. */
+  readonly isKnown: boolean;
   readonly #region: string | undefined;
   readonly #byProfile = new Map<string, ProfileCapacity>();
 
   constructor(agents: Iterable<SchedulerAgent>, region: string | undefined) {
-    this.agents = [...agents].filter(({ total }) => total !== undefined);
+    const all = [...agents];
+    this.agents = all.filter(({ total }) => total !== undefined);
+    this.isKnown = this.agents.length > 0 && !all.some(({ isRecovered }) => isRecovered);
     this.total = buildTaskSize((name) => this.agents.reduce((sum, { total }) => sum + (total?.[name] ?? 0), 0));
     this.#region = region;
   }

@@ -52,6 +52,8 @@ class Pass {
   readonly #gangs = new PriorityQueue<PendingApp>();
   /** The demands that each role's claim serves, in order. */
   readonly #claimants = new Map<string, PendingApp[]>();
+  /** The number of placed tasks of runs, by role. */
+  readonly #runTasks = new Map<string, number>();
   #residents: ResidentPlacement | undefined;
   /** The outcome for each demand with pinned tasks, with the demand's id. */
   readonly #pinned: (PinnedPlacementResult & { readonly id: string })[] = [];
@@ -114,20 +116,26 @@ class Pass {
       this.#placed.push(...result.placed);
       this.#launching += result.placed.length;
       this.#pinned.push({ ...result, id: demand.id });
+      const placedIds = new Set(result.placed.map(({ taskId }) => taskId));
+      const waiting = [...demand.pinned.values()].filter(({ taskId }) => !placedIds.has(taskId));
+      this.#addIfClaimant(new PendingApp({ ...demand, waiting }, undefined));
     }
+  }
+
+  #addIfClaimant(pendingApp: PendingApp): void {
+    const { spec, traits } = pendingApp.demand;
+    if (traits === undefined || traits.claimKey !== this.#input.claims?.get(spec.role)?.key) return;
+    const claimants = this.#claimants.get(spec.role) ?? [];
+    claimants.push(pendingApp);
+    this.#claimants.set(spec.role, claimants);
   }
 
   #enter(demand: PlacementDemand, queues: Map<string, ProfileQueue>, known: SpreadCandidates): void {
     const profile = resourceProfileOf(demand.spec);
     const pendingApp = new PendingApp(demand, this.#countersOf(demand, known));
     this.#pendingApps.push(pendingApp);
-    const { traits } = demand;
-    if (traits !== undefined && traits.claimKey === this.#input.claims?.get(profile.role)?.key) {
-      const claimants = this.#claimants.get(profile.role) ?? [];
-      claimants.push(pendingApp);
-      this.#claimants.set(profile.role, claimants);
-    }
-    if (traits?.gangId !== undefined) {
+    this.#addIfClaimant(pendingApp);
+    if (demand.traits?.gangId !== undefined) {
       if (this.#input.allowsGangs === true) this.#gangs.add(pendingApp);
       return;
     }
@@ -176,10 +184,16 @@ class Pass {
       .filter((offer) => this.#allows(gang, offer))
       .sort((a, b) => Number(b.claimMark === 'ready') - Number(a.claimMark === 'ready'));
     for (const member of yield* placeGang(gang.demand, offers, this.#input)) {
-      this.#placed.push(member);
-      gang.place(member.place.values);
-      this.#launching++;
+      this.#record(gang, member, member.place.values);
     }
+  }
+
+  #record(pendingApp: PendingApp, task: PlacedTask, values: ConstraintValues): void {
+    const { positions, spec } = pendingApp.demand;
+    this.#placed.push(task);
+    pendingApp.place(values);
+    this.#launching++;
+    if (positions !== undefined) this.#runTasks.set(spec.role, (this.#runTasks.get(spec.role) ?? 0) + 1);
   }
 
   #allows(gang: PendingApp, offer: OpenOffer): boolean {
@@ -192,7 +206,9 @@ class Pass {
     const claim = claims?.get(role);
     if (claim === undefined) return false;
     const { positions, traits } = pendingApp.demand;
-    if (claimMark === undefined && !(claim.blocksRuns && positions !== undefined)) return false;
+    const isHeldBack =
+      positions !== undefined && (this.#runTasks.get(role) ?? 0) >= (claim.maxRunTasks ?? Number.POSITIVE_INFINITY);
+    if (claimMark === undefined && !isHeldBack) return false;
     const claimant = this.#claimants.get(role)?.find(({ left }) => left > 0);
     if (claimant?.isBefore(pendingApp) !== true) return false;
     const maxRuntimeMs = traits?.maxRuntime && traits.maxRuntime.seconds * 1000;
@@ -272,9 +288,7 @@ class Pass {
     if (pendingApp === undefined) return;
     const values = constraintValuesOf(offer.agentProperties, pendingApp.fields);
     markOfferUsed(offer);
-    this.#placed.push(placeOnOffer(pendingApp, offer, values, this.#input));
-    pendingApp.place(values);
-    this.#launching++;
+    this.#record(pendingApp, placeOnOffer(pendingApp, offer, values, this.#input), values);
     this.#left--;
     if (pendingApp.left > 0) profileQueue.apps.add(pendingApp);
     else this.#waitingApps--;

@@ -8,13 +8,19 @@ import { constraintValuesOf } from './field-value.js';
 import { placeOnOffer } from './launch.js';
 import { markOfferUsed, type OpenOffer } from './open-offer.js';
 import type { PlacedTask, PlacementDemand, PlacementInput } from './placement.js';
-import { offerRejectionReasonOf, resourceProfileOf } from './resource-profile.js';
+import { offerRejectionReasonOf, type ResourceProfile, resourceProfileOf } from './resource-profile.js';
 
 export interface PinnedPlacementResult {
   readonly placed: readonly PlacedTask[];
   readonly rejected: readonly UnusedOffer[];
   /** Suitable offers that were not used because of the launch limit. */
   readonly heldBack: readonly OpenOffer[];
+}
+
+/** Agents with GPUs are not kept free of an app that is meant to run everywhere. */
+export function pinnedProfileOf(spec: PlacementDemand['spec']): ResourceProfile {
+  const profile = resourceProfileOf(spec);
+  return { ...profile, key: `pinned ${profile.key}`, mayWasteGpus: true };
 }
 
 /** Places at most `limit` of the demand's pinned tasks. */
@@ -24,13 +30,14 @@ export function* placePinnedTasks(
   input: PlacementInput,
   limit: number,
 ): Generator<undefined, PinnedPlacementResult, undefined> {
-  // Agents with GPUs are not kept free of an app that is meant to run everywhere.
-  const profile = { ...resourceProfileOf(demand.spec), mayWasteGpus: true };
+  const profile = pinnedProfileOf(demand.spec);
   const fields = constraintFieldsOf(demand.spec.constraints);
   const placed = new Map<string, PlacedTask>();
   const rejected: UnusedOffer[] = [];
   const heldBack: OpenOffer[] = [];
-  for (const offer of offers) {
+  // An instance that was preempted must not take back what it has freed.
+  const isOutranked = (input.claims?.get(profile.role)?.priority ?? 0) > (demand.traits?.priority ?? 0);
+  for (const offer of isOutranked ? offers.filter(({ claimMark }) => claimMark === undefined) : offers) {
     const next = demand.pinned?.get(offer.agentId);
     if (next === undefined || placed.has(offer.agentId) || offer.role !== profile.role) continue;
     const reason = offerRejectionReasonOf(profile, offer, input.region);

@@ -60,10 +60,11 @@ export interface SchedulingTraits {
 export interface RoleClaim {
   /** The `claimKey` of the demands that it serves. */
   readonly key: string;
+  readonly priority: number;
   /** When it is expected to be ready, in Unix ms. */
   readonly expectedAt: number | undefined;
-  /** True if it waits for the role's use to drop below a limit, so that no run behind it may start. */
-  readonly blocksRuns: boolean;
+  /** If set, the runs behind it start only until the pass has placed this many tasks of the role's runs. */
+  readonly maxRunTasks: number | undefined;
 }
 
 export interface WaitingTask {

@@ -23,6 +23,10 @@ export interface Claim {
   name?: string | undefined;
   /** fencing: a call is refused after one with a higher epoch */
   epoch?: Int64 | undefined;
+  /** at most 10000; applied before the claim preempts anything */
+  task_priorities?: TaskPriority[] | undefined;
+  /** false: this call kills no tasks */
+  preempt?: boolean | undefined;
 }
 export const Claim: MessageType<Claim> = messageType('mesoctl.claims.v1.Claim', () => [
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
@@ -36,6 +40,19 @@ export const Claim: MessageType<Claim> = messageType('mesoctl.claims.v1.Claim', 
   { no: 9, name: "excluded_agents", label: 'repeated', kind: 'message', message: mesos.AgentID },
   { no: 10, name: "name", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 11, name: "epoch", label: 'optional', kind: 'scalar', scalar: 'uint64' },
+  { no: 12, name: "task_priorities", label: 'repeated', kind: 'message', message: TaskPriority },
+  { no: 13, name: "preempt", label: 'optional', kind: 'scalar', scalar: 'bool', default: true },
+]);
+
+/** Replaces the label `mesoctl.priority` of the framework's current tasks in the claim's role, until the leader changes. */
+export interface TaskPriority {
+  /** the longest matching prefix applies */
+  task_id_prefix: string;
+  priority: number;
+}
+export const TaskPriority: MessageType<TaskPriority> = messageType('mesoctl.claims.v1.TaskPriority', () => [
+  { no: 1, name: "task_id_prefix", label: 'required', kind: 'scalar', scalar: 'string' },
+  { no: 2, name: "priority", label: 'required', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 /** Succeeds even if there is no such claim. */
@@ -51,7 +68,7 @@ export const ReleaseClaim: MessageType<ReleaseClaim> = messageType('mesoctl.clai
 ]);
 
 export interface ClaimStatus {
-  /** without `constraints`, `excluded_agents` and `epoch` */
+  /** without `constraints`, `excluded_agents`, `epoch` and `task_priorities` */
   claim: Claim;
   state: ClaimStatus_State;
   /** set if WAITING */

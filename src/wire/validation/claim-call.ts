@@ -21,13 +21,20 @@ function* unmetExpectations(claim: Claim): Iterable<string> {
   const { count = 1, excluded_agents = [], name = '', priority = PRIORITY.default, resources = [] } = claim;
   const limits = CLAIM_LIMITS;
   if (count < 1 || count > limits.pieces) yield `'claim.count' to be between 1 and ${limits.pieces}`;
-  if (priority < PRIORITY.min || priority > PRIORITY.max)
-    yield `'claim.priority' to be between ${PRIORITY.min} and ${PRIORITY.max}`;
+  const range = `between ${PRIORITY.min} and ${PRIORITY.max}`;
+  if (!isPriority(priority)) yield `'claim.priority' to be ${range}`;
+  const { task_priorities = [] } = claim;
+  if (task_priorities.length > limits.taskPriorities || !task_priorities.every((one) => isPriority(one.priority)))
+    yield `at most ${limits.taskPriorities} 'claim.task_priorities', each ${range}`;
   if (name.length > limits.nameChars || /\p{Cc}/u.test(name))
     yield `'claim.name' to have at most ${limits.nameChars} characters and no control characters`;
   if (excluded_agents.length > limits.excludedAgents) yield `at most ${limits.excludedAgents} 'claim.excluded_agents'`;
   if (resources.length > limits.resources) yield `at most ${limits.resources} 'claim.resources'`;
   if (!resources.every(isPlain)) yield "'claim.resources' to have no reservations, volumes or revocable resources";
+}
+
+function isPriority(value: number): boolean {
+  return value >= PRIORITY.min && value <= PRIORITY.max;
 }
 
 function isPlain({ disk, provider_id, reservations, revocable, role = '*' }: mesos.Resource): boolean {

@@ -54,7 +54,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   bug(
     'a kill that is lost is not sent again',
     'instances/kills.ts',
-    'this.#connected.waiting.set(kill.taskId, kill);\n  }\n}',
+    'this.#queueOf(kill).waiting.set(kill.taskId, kill);\n  }\n}',
     '}\n}',
   ),
   bug(

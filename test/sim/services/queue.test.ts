@@ -1,5 +1,5 @@
 /** The order within a role, gang placement, and the scheduler's side of claims. */
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import type { UsageRecord } from '../../../src/services/jobs/protocol.js';
 import { RecordCodec } from '../../../src/services/store/record-codec.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
@@ -226,8 +226,103 @@ describe('claims', () => {
     sim.submit('small');
     sim.advance(MINUTE_MS);
     expect(sim.end('busy', 1)).toEqual([]);
-    sim.advance(60 * MINUTE_MS);
+    sim.advance(61 * MINUTE_MS);
     expect(sim.names).toEqual(['busy', 'busy', 'small']);
+  });
+
+  it('drains a role above its fair share for a gang, and keeps it at the level at which the claim is served', () => {
+    const sim = new QueueSimulation([4, 4]);
+    const { tasks } = sim.world.cluster;
+    sim.respond = () =>
+      claimStatus(tasks.size > 5 ? { state: 'WAITING', reason: 'ABOVE_FAIR_SHARE' } : { state: 'HOLDING' });
+    sim.submit('busy', {}, { count: 8 });
+    sim.submit('train', { nodes: 2, cpus: 4 });
+    sim.submit('small', { array: '1-100' });
+    expect(sim.end('busy', 1)).toEqual(['small']);
+    for (let i = 0; i < 3; i++) {
+      sim.advance(40 * MINUTE_MS);
+      expect(sim.end('busy', 1)).toEqual([]);
+    }
+    sim.advance(MINUTE_MS);
+    expect(tasks.size).toBe(5);
+    sim.end('busy', 1);
+    sim.advance(3 * MINUTE_MS);
+    expect(sim.names.slice(8)).toEqual(['small', 'small']);
+  });
+
+  it('does not hold back small runs for an app that is scaled beyond its limit', () => {
+    const sim = new QueueSimulation([5]);
+    sim.respond = () => claimStatus({ state: 'WAITING', reason: 'QUOTA_LIMIT' });
+    sim.submit('backup', { cpus: 0.25 });
+    sim.deploy('/web', { cpus: 2, mem: 10_000, instances: 3 });
+    sim.advance(MINUTE_MS);
+    sim.submit('report', { cpus: 0.25 });
+    sim.advance(2_000);
+    expect(sim.names).toContain('report');
+  });
+
+  it.each([
+    ['an array at its %N', (sim: QueueSimulation) => sim.submit('ahead', { array: '1-9%1' })],
+    ['an app after its backoff', (sim: QueueSimulation) => sim.deploy('/ahead', { backoffSeconds: 20 })],
+  ])("keeps a gang's claim while %s starts a task without waiting", (_, start) => {
+    const sim = new QueueSimulation([2, 2]);
+    sim.submit('busy');
+    start(sim);
+    sim.submit('train', { nodes: 2, cpus: 2 });
+    sim.advance(8_000);
+    sim.end('ahead', 1, { state: 'TASK_FAILED' });
+    sim.advance(MINUTE_MS);
+    expect(sim.names).toEqual(['busy', 'ahead', 'ahead']);
+    expect(sim.calls.filter((call) => call?.together !== true)).toEqual([]);
+  });
+
+  it('sends the current priorities of running tasks', () => {
+    const sim = new QueueSimulation([3]);
+    sim.deploy('/shop/web', { priority: 70 });
+    sim.submit('single', { priority: 5 });
+    sim.submit('sweep', { array: '1-9', preemptible: true });
+    sim.world.answerTo({ type: 'set-priority', jobId: 'sweep', priority: 80 });
+    sim.advance(6_000);
+    const sent = sim.calls[0]?.task_priorities ?? [];
+    const matches = sim.launched.map(({ task_id }) => sent.find((one) => task_id.value.startsWith(one.task_id_prefix)));
+    expect(matches.map((one) => one?.priority)).toEqual([70, 5, 80]);
+  });
+
+  it('claims the full agents for an app on all agents, which yields only to a higher priority', () => {
+    const sim = new QueueSimulation([2, 2]);
+    sim.submit('spare', { array: '1-9', preemptible: true, constraints: [['hostname', 'IS', 'a1']] });
+    sim.deploy('/logs', { cpus: 2, allAgents: true });
+    sim.advance(6_000);
+    expect(sim.calls.at(-1)).toMatchObject({
+      name: '/logs',
+      count: 1,
+      one_per_agent: true,
+      excluded_agents: [{ value: 'a2' }],
+    });
+    sim.marks.set('a1', 'backfill');
+    sim.end('spare', 1, PREEMPTED);
+    sim.advance(10_000);
+    sim.marks.set('a1', 'ready');
+    expect(sim.end('spare', 1, PREEMPTED)).toEqual(['logs']);
+    sim.submit('urgent', { cpus: 2, priority: 80 });
+    sim.advance(6_000);
+    sim.marks.set('a2', 'ready');
+    expect(sim.end('logs', 1, PREEMPTED)).toEqual(['urgent']);
+  });
+
+  it('leaves a gang ever longer periods of holding behind an app that cannot be placed', () => {
+    const sim = new QueueSimulation([2, 2]);
+    sim.respond = ({ together }) =>
+      claimStatus(together ? { state: 'HOLDING' } : { state: 'WAITING', reason: 'LONG_RUNNING' });
+    sim.submit('busy', { cpus: 2 }, { count: 2 });
+    sim.deploy('/stuck', { cpus: 2 });
+    sim.submit('train', { nodes: 2 });
+    sim.advance(45 * MINUTE_MS);
+    sim.calls.length = 0;
+    sim.advance(30 * MINUTE_MS);
+    expect(new Set(sim.calls.map((call) => call?.together))).toEqual(new Set([true]));
+    sim.advance(10 * MINUTE_MS);
+    expect(sim.calls.map((call) => call?.name)).toContain('/stuck');
   });
 
   it('claims fewer pieces if the leader cannot serve all of them', () => {
@@ -264,6 +359,32 @@ describe('claims', () => {
     expect([sim.calls[0]?.name, sim.calls.at(-1)]).toEqual(['/web', undefined]);
   });
 
+  it('stops preempting once placement could not use a ready agent', () => {
+    const sim = new QueueSimulation([1, 1]);
+    sim.respond = () => claimStatus({ state: 'READY', agents: [{ agent_id: { value: 'a1' }, pieces: 1 }] });
+    sim.deploy('/web', { acceptedResourceRoles: ['reserved'] });
+    sim.advance(25_000);
+    expect([sim.calls[0]?.preempt, sim.calls.at(-1)?.preempt]).toEqual([true, false]);
+  });
+
+  it('does not call a gang too large while a new leader waits for agents', () => {
+    const sim = new QueueSimulation([1]);
+    const recovered = {
+      id: 'a2',
+      host: 'a2',
+      isDraining: false,
+      attributes: [],
+      isAway: true,
+      isRecovered: true,
+    } as const;
+    sim.world.post({ kind: 'agents', changed: [recovered], gone: [], isWhole: false });
+    sim.submit('train', { nodes: 2 });
+    expect(sim.reasonOf('train')?.type).toBe('offers');
+    sim.postAgents();
+    sim.advance(300);
+    expect(sim.reasonOf('train')?.type).toBe('too-large');
+  });
+
   it('keeps gangs waiting under a leader without claims, and claims again under the next leader', () => {
     const sim = new QueueSimulation([2, 2]);
     sim.respond = () => ({ type: 'unsupported', message: 'not implemented' });
@@ -281,4 +402,14 @@ describe('claims', () => {
     sim.advance(5_000);
     expect(sim.names).toEqual(['single', 'train', 'train']);
   });
+});
+
+it('kills a single run at once while hundreds of indexes ignore their kills', () => {
+  const sim = new QueueSimulation([300]);
+  sim.submit('sweep', { array: '1-250', timeoutSeconds: 5 });
+  sim.submit('single', { timeoutSeconds: 6 });
+  const kill = vi.spyOn(sim.world.cluster, 'kill').mockImplementation(() => {});
+  sim.advance(10_000);
+  expect(kill.mock.calls.filter(([taskId]) => taskId.startsWith('single.'))).toHaveLength(1);
+  expect(kill).toHaveBeenCalledTimes(101);
 });

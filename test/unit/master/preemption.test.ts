@@ -27,6 +27,38 @@ describe('within a role', () => {
     expect(cluster.harness.core.view.counters.get('master/tasks_preempted')).toBe(3);
   });
 
+  it('uses the priorities that the claim gives its own tasks instead of their labels', () => {
+    const cluster = fullCluster('a');
+    const raised = { task_id_prefix: 't', priority: 80 };
+    cluster.claim('a', 1, { priority: 80, task_priorities: [raised] });
+    expect(cluster.victims).toEqual([]);
+    const status = cluster.claim('a', 1, {
+      priority: 5,
+      task_priorities: [raised, { task_id_prefix: 't2', priority: 1 }],
+    });
+    expect(cluster.victims).toEqual(['t2']);
+    expect(status.claim.task_priorities).toBeUndefined();
+  });
+
+  it('does not let a claim change the priorities of another framework', () => {
+    const cluster = fullCluster('a');
+    cluster.claim('b', 1, { task_priorities: [{ task_id_prefix: 't', priority: 1 }] });
+    cluster.claim('a', 1, { priority: 5 });
+    expect(cluster.victims).toEqual([]);
+  });
+
+  it('does not wait for an app task that an earlier release launched without labels', () => {
+    const cluster = new ClaimCluster(1);
+    cluster.run('a', 0, 'web.instance-0b7e3c1a-52d4-4f6e-9a10-3c5d7e9f1b2d._app.1');
+    expect(cluster.claim('a', 4).reason).toBe('LONG_RUNNING');
+  });
+
+  it('kills nothing for a claim that disables preemption', () => {
+    const cluster = fullCluster('a');
+    expect(cluster.claim('a', 1, { preempt: false }).state).toBe('HOLDING');
+    expect(cluster.victims).toEqual([]);
+  });
+
   it('prefers a lower priority to a lower age, and spares a task that proves unnecessary', () => {
     const cluster = new ClaimCluster(2);
     cluster.run('a', 0, 'large', { ...LOW, resources: cpusMem(3, 128) });

@@ -3,8 +3,10 @@
  * agent comes back: a new leader drops KILLs for agents that have not re-registered with it.
  *
  * At most 100 KILLs are in flight for connected agents, and another 100 for disconnected ones, so a lost agent does not delay kills elsewhere.
+ * The members of arrays and gangs have a third 100, because one command can stop thousands of them.
  */
 import type { TimerHandle, Timers } from '../../../base/timers.js';
+import { isMemberTaskId } from '../../jobs/run-id.js';
 import type { Outbox } from '../state/outbox.js';
 import type { ServicesState } from '../state/services-state.js';
 
@@ -34,12 +36,13 @@ class KillQueue {
 export class KillTracker {
   readonly #connected = new KillQueue();
   readonly #disconnected = new KillQueue();
-  readonly #queues = [this.#connected, this.#disconnected];
+  readonly #members = new KillQueue();
+  readonly #queues = [this.#connected, this.#members, this.#disconnected];
 
   enqueue(kill: KillRequest): void {
     if (this.#queues.some(({ inFlight }) => inFlight.has(kill.taskId))) return;
     this.#disconnected.waiting.delete(kill.taskId);
-    this.#connected.waiting.set(kill.taskId, kill);
+    this.#queueOf(kill).waiting.set(kill.taskId, kill);
   }
 
   ended(context: KillContext, taskId: string): void {
@@ -64,14 +67,19 @@ export class KillTracker {
   send(context: KillContext): void {
     const { agents, framework } = context.state;
     if (!framework.isConnected) return;
-    for (const kill of this.#connected.waiting.values()) {
-      if (agents.get(kill.agentId ?? '')?.isAway === true) {
-        this.#connected.waiting.delete(kill.taskId);
-        this.#disconnected.waiting.set(kill.taskId, kill);
-      } else if (!this.#sendOne(context, this.#connected, kill)) break;
-    }
+    for (const queue of [this.#connected, this.#members])
+      for (const kill of queue.waiting.values()) {
+        if (agents.get(kill.agentId ?? '')?.isAway === true) {
+          queue.waiting.delete(kill.taskId);
+          this.#disconnected.waiting.set(kill.taskId, kill);
+        } else if (!this.#sendOne(context, queue, kill)) break;
+      }
     for (const kill of this.#disconnected.waiting.values())
       if (!this.#sendOne(context, this.#disconnected, kill)) break;
+  }
+
+  #queueOf({ taskId }: KillRequest): KillQueue {
+    return isMemberTaskId(taskId) ? this.#members : this.#connected;
   }
 
   /** Sends one KILL and schedules its retry. Returns false if the queue is at its in-flight limit. */
@@ -90,6 +98,6 @@ export class KillTracker {
 
   #requeue(context: KillContext, kill: KillRequest): void {
     this.ended(context, kill.taskId);
-    this.#connected.waiting.set(kill.taskId, kill);
+    this.#queueOf(kill).waiting.set(kill.taskId, kill);
   }
 }

@@ -9,12 +9,12 @@ import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type { WaitReason } from '../../jobs/queue-view.js';
 import type { PlacementDemand, RoleClaim } from '../../placement/placement.js';
-import { resourceProfileOf } from '../../placement/resource-profile.js';
 import type { ClaimHandler, ServicesContext } from '../context.js';
 import type { ClaimCandidate, ClaimsView } from '../job-hooks.js';
 import type { ClaimRequest, ClaimResult } from '../protocol.js';
 import { buildClaimRequest, claimStateOf, toUnixMs, waitReasonOf } from './claim-request.js';
-import { listAppClaimCandidates } from './demand.js';
+import { listAppClaimCandidates, listAppTaskPriorities } from './demand.js';
+import { countAllowedTasks, nextThrottle, type RunThrottle } from './run-throttle.js';
 
 /** How long work other than a gang waits before it claims. */
 const CLAIM_AFTER_MS = 5_000;
@@ -25,8 +25,6 @@ const CONFIRM_MS = 1_000;
 const REVIEW_MS = 250;
 /** How long work whose claim cannot be served is skipped. The longer time applies if a retry would undo progress. */
 const SKIP_MS = { min: 30_000, max: 600_000 };
-/** How long the runs behind a claim are held back so that the role's use drops below its limit. */
-const MAX_BLOCK_MS = 3_600_000;
 /** A claim gives up agents whose free resources it has not used for this long. */
 const UNUSED_MS = 15_000;
 
@@ -40,6 +38,9 @@ interface Claim {
   progressAt: number;
   /** Agents that placement rejects for a reason that a claim cannot express, such as the type of a disk. */
   readonly unusableAgents: Set<string>;
+  /** False from the exclusion of an unusable agent until a launch, because more tasks would probably be killed in vain. */
+  preempt: boolean;
+  throttle?: RunThrottle | undefined;
   readySince?: number | undefined;
   status?: claims.ClaimStatus | undefined;
   error?: string | undefined;
@@ -47,6 +48,8 @@ interface Claim {
 
 interface Skipped {
   readonly at: number;
+  /** How long the work had waited by then. */
+  readonly waitedMs: number;
   /** True if the claim held back other work in vain. */
   readonly wasCostly: boolean;
   readonly status: claims.ClaimStatus | undefined;
@@ -60,6 +63,8 @@ export class ClaimManager implements ClaimHandler {
   readonly #first = new Map<string, ClaimCandidate>();
   /** Work whose claim cannot be served, by candidate key. */
   readonly #skipped = new Map<string, Skipped>();
+  /** When each waiting configuration of an app became a candidate, in Unix ms, by key. */
+  #appsSince = new Map<string, number>();
   /** The leader's response if it has no claims. */
   #unsupported: string | undefined;
   #reviewAt = Number.POSITIVE_INFINITY;
@@ -80,15 +85,18 @@ export class ClaimManager implements ClaimHandler {
     this.#reviewAt = Math.min(this.#reviewAt, monotonicMs);
   }
 
-  forPlacement(): ReadonlyMap<string, RoleClaim> {
-    return new Map(Array.from(this.#claims, ([role, claim]) => [role, roleClaimOf(claim)]));
+  forPlacement(context: ServicesContext): ReadonlyMap<string, RoleClaim> {
+    return new Map(Array.from(this.#claims, ([role, claim]) => [role, roleClaimOf(context, claim)]));
   }
 
-  launched({ now }: ServicesContext, { spec, traits }: PlacementDemand): void {
+  launched({ now, offerManager }: ServicesContext, { spec, traits }: PlacementDemand): void {
     const claim = this.#claims.get(spec.role);
     if (claim === undefined || claim.candidate.key !== traits?.claimKey) return;
     claim.progressAt = now.monotonicMs;
     claim.readySince = undefined;
+    if (claim.throttle !== undefined) offerManager.reconsiderOffers([spec.role]);
+    claim.throttle = undefined;
+    claim.preempt = true;
     // The release travels on another connection. It must not overtake the ACCEPTs, or a rescind could split the gang.
     if (traits.gangId !== undefined) this.#notBefore = now.monotonicMs + REVIEW_MS;
   }
@@ -116,11 +124,12 @@ export class ClaimManager implements ClaimHandler {
   }
 
   #review(context: ServicesContext, appIds: Iterable<string>): void {
-    const { now, options, state } = context;
+    const { now, options } = context;
     this.#reviewAt = Number.POSITIVE_INFINITY;
     this.#first.clear();
-    for (const [key, { at }] of this.#skipped) if (now.monotonicMs - at > 2 * SKIP_MS.max) this.#skipped.delete(key);
-    const apps = groupBy(listAppClaimCandidates(state, appIds, now.monotonicMs), ({ spec }) => spec.role);
+    for (const [key, { at, waitedMs }] of this.#skipped)
+      if (now.monotonicMs - at > 2 * Math.max(SKIP_MS.max, waitedMs)) this.#skipped.delete(key);
+    const apps = groupBy(this.#listApps(context, appIds), ({ spec }) => spec.role);
     for (const role of new Set([...this.#claims.keys(), ...apps.keys(), ...(options.jobs?.queue.roles ?? [])])) {
       this.#notBefore = now.monotonicMs + REVIEW_MS;
       const find = (accepts: (candidate: ClaimCandidate) => boolean) => {
@@ -137,17 +146,32 @@ export class ClaimManager implements ClaimHandler {
     }
   }
 
-  #couldFit({ capacity, now }: ServicesContext, { key, nodes, spec }: ClaimCandidate): boolean {
+  /** Time in launch backoff does not count as waiting, or each restart of a crashing app would displace a claim. */
+  #listApps({ now, state }: ServicesContext, appIds: Iterable<string>): readonly ClaimCandidate[] {
+    const apps = listAppClaimCandidates(state, appIds, now.monotonicMs).map((app) => ({
+      ...app,
+      since: Math.max(app.since, this.#appsSince.get(app.key) ?? now.unixMs),
+    }));
+    this.#appsSince = new Map(apps.map(({ key, since }) => [key, since]));
+    return apps;
+  }
+
+  #couldFit({ capacity, now }: ServicesContext, { key, nodes, profile, spec }: ClaimCandidate): boolean {
     if (nodes !== undefined && this.#unsupported !== undefined) return false;
-    if (capacity.of(resourceProfileOf(spec)).agents < (nodes ?? 1)) return false;
+    if (capacity.of(profile).agents < (nodes ?? 1)) return false;
     const skipped = this.#skipped.get(key);
     if (skipped === undefined) return true;
-    const isCostly = this.#claims.get(spec.role)?.status?.state === 'HOLDING' || skipped.wasCostly;
-    // The time grows with the skipped work, whose retries would otherwise leave no turn for the work behind it.
-    const skipMs = Math.min(SKIP_MS.max, SKIP_MS.min + this.#skipped.size * REPEAT_MS);
-    const retryAt = skipped.at + (isCostly ? SKIP_MS.max : skipMs);
+    const retryAt = skipped.at + this.#skipMsOf(skipped, this.#claims.get(spec.role));
     if (retryAt > now.monotonicMs) this.requestReview(retryAt);
     return retryAt <= now.monotonicMs;
+  }
+
+  #skipMsOf({ at, waitedMs, wasCostly }: Skipped, current: Claim | undefined): number {
+    // A retry undoes the progress of the current claim. The interval doubles, so that the claim eventually completes.
+    if (current !== undefined && hasProgressToLose(current))
+      return current.progressAt > at + SKIP_MS.max ? SKIP_MS.max : Math.max(SKIP_MS.max, waitedMs);
+    // The time grows with the skipped work, whose retries would otherwise leave no turn for the work behind it.
+    return wasCostly ? SKIP_MS.max : Math.min(SKIP_MS.max, SKIP_MS.min + this.#skipped.size * REPEAT_MS);
   }
 
   #hasWaited({ now }: ServicesContext, { key, nodes, since, spec }: ClaimCandidate): boolean {
@@ -174,7 +198,11 @@ export class ClaimManager implements ClaimHandler {
       this.requestReview(claim.repeatAt);
       return;
     }
-    const request = buildClaimRequest(candidate, { ...claim, capacity: context.capacity, unixMs });
+    const priorities = [
+      ...listAppTaskPriorities(context.state, candidate),
+      ...(context.options.jobs?.queue.listTaskPriorities(role) ?? []),
+    ];
+    const request = buildClaimRequest(candidate, { ...claim, priorities, capacity: context.capacity, unixMs });
     if (request === undefined) {
       this.#skip(context, claim, undefined);
       return;
@@ -196,8 +224,13 @@ export class ClaimManager implements ClaimHandler {
   }
 
   #skip({ now }: ServicesContext, claim: Claim, status: claims.ClaimStatus | undefined): void {
-    const wasCostly = claim.unusableAgents.size > 0 || status?.reason === 'QUOTA_LIMIT';
-    this.#skipped.set(claim.candidate.key, { at: now.monotonicMs, wasCostly, status });
+    const wasCostly = claim.unusableAgents.size > 0 || claim.throttle !== undefined;
+    this.#skipped.set(claim.candidate.key, {
+      at: now.monotonicMs,
+      waitedMs: now.unixMs - claim.candidate.since,
+      wasCostly,
+      status,
+    });
     this.requestReview();
   }
 
@@ -219,21 +252,24 @@ export class ClaimManager implements ClaimHandler {
 
   #handleStatus(context: ServicesContext, claim: Claim, status: claims.ClaimStatus): void {
     const { now, offerManager } = context;
-    const before = roleClaimOf(claim);
+    const before = roleClaimOf(context, claim);
     claim.status = status;
     claim.error = undefined;
-    const after = roleClaimOf(claim);
+    claim.throttle = nextThrottle(context, claim, status);
+    const after = roleClaimOf(context, claim);
     if (!this.isSupported) offerManager.reconsiderOffers();
-    else if ((after.expectedAt ?? 0) > (before.expectedAt ?? 0) || after.blocksRuns !== before.blocksRuns)
+    else if ((after.expectedAt ?? 0) > (before.expectedAt ?? 0) || after.maxRunTasks !== before.maxRunTasks)
       offerManager.reconsiderOffers([claim.candidate.spec.role]);
     this.isSupported = true;
     const state = claimStateOf(status);
     if (state === 'pending') claim.repeatAt = Math.min(claim.repeatAt, now.monotonicMs + CONFIRM_MS);
     else this.#skipped.delete(claim.candidate.key);
-    if (state === 'no-agents') this.#handleRefusal(context, claim, status);
+    if (claim.throttle?.state === 'failed') this.#skip(context, claim, status);
+    else if (state === 'no-agents') this.#handleRefusal(context, claim, status);
     claim.readySince = status.state === 'READY' ? (claim.readySince ?? now.monotonicMs) : undefined;
     if (claim.readySince === undefined || now.monotonicMs - claim.readySince < UNUSED_MS) return;
     for (const { agent_id } of status.agents ?? []) claim.unusableAgents.add(agent_id.value);
+    claim.preempt = false;
     claim.repeatAt = now.monotonicMs;
     claim.readySince = undefined;
   }
@@ -248,19 +284,36 @@ export class ClaimManager implements ClaimHandler {
       claim.maxCount = Math.floor(count / 2);
       return;
     }
-    const mayDropBelowLimit = waitedMs < MAX_BLOCK_MS && context.options.jobs?.queue.hasLiveTasks(candidate.spec.role);
-    if (status.reason === 'AGENTS_CLAIMED' || (status.reason === 'QUOTA_LIMIT' && mayDropBelowLimit === true)) return;
+    if (status.reason === 'AGENTS_CLAIMED' || claim.throttle?.state === 'draining') return;
     this.#skip(context, claim, status);
   }
 }
 
 function createClaim(candidate: ClaimCandidate, progressAt: number): Claim {
-  return { candidate, count: 0, maxCount: CLAIM_LIMITS.pieces, repeatAt: 0, progressAt, unusableAgents: new Set() };
+  return {
+    candidate,
+    count: 0,
+    maxCount: CLAIM_LIMITS.pieces,
+    preempt: true,
+    repeatAt: 0,
+    progressAt,
+    unusableAgents: new Set(),
+  };
 }
 
-function roleClaimOf({ candidate, status }: Claim): RoleClaim {
+function hasProgressToLose({ status, throttle }: Claim): boolean {
+  return throttle !== undefined || status?.state === 'HOLDING' || status?.reason === 'ABOVE_FAIR_SHARE';
+}
+
+function roleClaimOf(context: ServicesContext, claim: Claim): RoleClaim {
+  const { candidate, status } = claim;
   // Separate pieces start one by one, so backfill must not delay the earliest.
   const times = candidate.nodes === undefined ? (status?.agents ?? []).flatMap((it) => it.expected_at ?? []) : [];
   const expectedAt = status?.expected_at === undefined ? undefined : Math.min(status.expected_at, ...times);
-  return { key: candidate.key, expectedAt: toUnixMs(expectedAt), blocksRuns: status?.reason === 'QUOTA_LIMIT' };
+  return {
+    key: candidate.key,
+    expectedAt: toUnixMs(expectedAt),
+    priority: candidate.priority,
+    maxRunTasks: countAllowedTasks(context, claim),
+  };
 }

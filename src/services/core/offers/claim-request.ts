@@ -26,6 +26,8 @@ const PSEUDOATTRIBUTES = new Map<string, scheduler.AttributeConstraint_Selector_
 interface ClaimOptions {
   readonly capacity: ClusterCapacity;
   readonly unixMs: number;
+  readonly priorities: readonly claims.TaskPriority[];
+  readonly preempt: boolean;
   readonly maxCount: number;
   readonly unusableAgents: ReadonlySet<string>;
 }
@@ -33,9 +35,9 @@ interface ClaimOptions {
 /** Builds the claim of a candidate. Returns undefined if its constraints leave too few agents. */
 export function buildClaimRequest(candidate: ClaimCandidate, options: ClaimOptions): ClaimRequest | undefined {
   const { id, live, nodes, priority, spec } = candidate;
-  const { capacity, maxCount, unixMs, unusableAgents } = options;
+  const { capacity, maxCount, preempt, priorities, unixMs, unusableAgents } = options;
   const demand = candidate.buildDemand();
-  const profile = resourceProfileOf(nodes === undefined ? spec : withLeaderPort(spec));
+  const profile = nodes === undefined ? candidate.profile : resourceProfileOf(withLeaderPort(spec));
   const counted = spec.constraints.filter((constraint) => !isAgentOnlyConstraint(constraint));
   // A claim cannot express that one piece restricts the agents of the next, as it does with UNIQUE on a rack.
   const isCoupled = counted.some(
@@ -51,21 +53,26 @@ export function buildClaimRequest(candidate: ClaimCandidate, options: ClaimOptio
         )
       : allowedAgents(demand, usable);
   if (agents.length < (nodes ?? 1)) return undefined;
-  const onePerAgent = nodes !== undefined || counted.length > 0 || profile.namedPorts.length > 0;
+  const onePerAgent =
+    nodes !== undefined || demand.pinned !== undefined || counted.length > 0 || profile.namedPorts.length > 0;
   const slots = onePerAgent ? agents.length : Math.max(1, capacity.of(profile).tasks - live);
   return {
     name: id.slice(0, CLAIM_LIMITS.nameChars),
     priority,
+    preempt,
     resources: pieceOf(profile),
     count: nodes ?? (isCoupled ? 1 : Math.min(candidate.countWaiting(), slots, maxCount)),
     together: nodes !== undefined,
     one_per_agent: onePerAgent,
+    // The highest priorities matter most, because they protect tasks from this claim.
+    task_priorities: priorities.toSorted((a, b) => b.priority - a.priority).slice(0, CLAIM_LIMITS.taskPriorities),
     ...restrictTo(new Set(agents), capacity.agents, profile.fixed),
   };
 }
 
 function allowedAgents(demand: PlacementDemand, agents: readonly SchedulerAgent[]): readonly SchedulerAgent[] {
-  const { avoidedAgents, departing, placed, spec, waiting } = demand;
+  const { avoidedAgents, departing, pinned, placed, spec, waiting } = demand;
+  if (pinned !== undefined) return agents.filter(({ id }) => pinned.has(id));
   if (avoidedAgents === undefined && spec.constraints.every(isAgentOnlyConstraint)) return agents;
   const total = Math.max(spec.instances, placed.length + waiting.length);
   const counted = new CountedConstraints(spec.constraints, { placed, departing, total, candidates: () => [] });

@@ -1,12 +1,15 @@
 /** Builds the input of a placement pass from the instances that are waiting for offers. */
 
 import { assertPresent } from '../../../base/assert.js';
-import type * as mesos from '../../../wire/gen/mesos.js';
+import type { TaskPriority } from '../../../wire/gen/mesoctl-claims.js';
 import { hasCountedConstraints } from '../../placement/counted-constraints.js';
+import { pinnedProfileOf } from '../../placement/pinned-placement.js';
 import type { PlacementDemand, WaitingTask } from '../../placement/placement.js';
+import { resourceProfileOf } from '../../placement/resource-profile.js';
 import type { AppSpec } from '../../spec/app-spec.js';
 import { hasPersistentVolumes } from '../../spec/app-traits.js';
 import { priorityOf } from '../../spec/priority.js';
+import { formatInstanceId } from '../instances/instance-id.js';
 import type { ClaimCandidate } from '../job-hooks.js';
 import { type Instance, type InstancePlacement, taskIdOf } from '../model.js';
 import { requestedSecretVersions } from '../secrets/pinned-versions.js';
@@ -26,13 +29,13 @@ export interface DemandOptions {
   /** Maximum number of waiting instances to include per configuration. */
   readonly limit: number;
   readonly spreadOver: PlacementDemand['spreadOver'];
-  /** The offers of the pass. */
-  readonly offers: readonly mesos.Offer[];
+  /** The agents for which an `instances: all` app lists its tasks. */
+  readonly agentIds: Iterable<string>;
 }
 
 export function buildAppPlacementDemands(
   appEntry: AppEntry,
-  { state, monotonicMs, limit, offers, spreadOver }: DemandOptions,
+  { state, monotonicMs, limit, agentIds, spreadOver }: DemandOptions,
 ): readonly PlacementDemand[] {
   const demands = wantedOf(state, appEntry, monotonicMs).map(({ secretVersions, spec, version }): PlacementDemand => {
     const byStatus = appEntry.instanceIndex.of(version);
@@ -48,7 +51,7 @@ export function buildAppPlacementDemands(
             placed: placementsOf(byStatus, PLACED),
             departing: placementsOf(byStatus, DEPARTING),
           }
-        : { waiting: [], placed: [], pinned: pinnedTasksOf(appEntry, version, offers, monotonicMs) }),
+        : { waiting: [], placed: [], pinned: pinnedTasksOf(appEntry, version, agentIds, monotonicMs) }),
       spreadOver,
       launching: byStatus.starting.size,
       enforcesRole: state.groups.get(`/${spec.id.split('/')[1]}`)?.enforceRole === true,
@@ -62,7 +65,7 @@ function claimKeyOf({ id }: AppSpec, version: string): string {
   return `${id} ${version}`;
 }
 
-/** Returns the waiting configurations in the order of placement. Instances that are bound to one agent do not claim. */
+/** Returns the waiting configurations in the order of placement. An instance with a reservation needs no claim. */
 export function listAppClaimCandidates(
   state: ServicesState,
   appIds: Iterable<string>,
@@ -70,7 +73,7 @@ export function listAppClaimCandidates(
 ): readonly ClaimCandidate[] {
   const candidates = [...appIds].flatMap((id) => {
     const appEntry = state.appEntry(id);
-    if (appEntry === undefined || appEntry.slots !== undefined) return [];
+    if (appEntry === undefined) return [];
     return wantedOf(state, appEntry, monotonicMs).flatMap((wanted) => claimCandidateOf(state, appEntry, wanted) ?? []);
   });
   return candidates.sort(
@@ -82,15 +85,25 @@ export function listAppClaimCandidates(
   );
 }
 
+/** Returns the priorities of the role's apps that set one, and of the claimant, which must never preempt itself. */
+export function listAppTaskPriorities({ apps }: ServicesState, claimant: ClaimCandidate): readonly TaskPriority[] {
+  return [...apps.values()]
+    .filter(({ spec }) => spec.id === claimant.id || (spec.priority !== undefined && spec.role === claimant.spec.role))
+    .map(({ spec }) => ({ task_id_prefix: formatInstanceId(spec.id, ''), priority: priorityOf(spec) }));
+}
+
 function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, version }: Wanted) {
   const byStatus = appEntry.instanceIndex.of(version);
+  const isPinned = appEntry.slots !== undefined;
   const buildDemand = () => {
-    const options = { state, monotonicMs: state.monotonicMs, limit: 1, offers: [], spreadOver: undefined };
+    const agentIds = isPinned ? [...byStatus.waiting.values()].flatMap(({ pinnedAgentId }) => pinnedAgentId ?? []) : [];
+    const options = { state, monotonicMs: state.monotonicMs, limit: 1, agentIds, spreadOver: undefined };
     const demand = buildAppPlacementDemands(appEntry, options).find((one) => one.version === version);
     return assertPresent(demand, 'a waiting configuration must have a demand');
   };
-  const withoutVolumes = hasPersistentVolumes(spec) ? buildDemand().waiting : undefined;
-  const [first] = withoutVolumes ?? waitingOf(byStatus.waiting, 1);
+  const demand = isPinned || hasPersistentVolumes(spec) ? buildDemand() : undefined;
+  const claiming = demand && [...demand.waiting, ...(demand.pinned?.values() ?? [])];
+  const [first] = claiming ?? waitingOf(byStatus.waiting, 1);
   if (first === undefined) return undefined;
   const { isReplacement, since } = first;
   const live = PLACED.reduce((sum, status) => sum + byStatus[status].size, 0);
@@ -99,28 +112,29 @@ function claimCandidateOf(state: ServicesState, appEntry: AppEntry, { spec, vers
     id: spec.id,
     key: claimKeyOf(spec, version),
     spec,
+    profile: isPinned ? pinnedProfileOf(spec) : resourceProfileOf(spec),
     priority,
     since,
     isApp: true,
     isReplacement,
     live,
-    countWaiting: () => withoutVolumes?.length ?? byStatus.waiting.size,
+    countWaiting: () => claiming?.length ?? byStatus.waiting.size,
     buildDemand,
   };
 }
 
-/** Returns the waiting tasks of an `instances: all` app for the agents that have made an offer, by agent id. */
+/** Returns the waiting tasks of an `instances: all` app for these agents, by agent id. */
 function pinnedTasksOf(
   appEntry: AppEntry,
   version: string,
-  offers: readonly mesos.Offer[],
+  agentIds: Iterable<string>,
   monotonicMs: number,
 ): ReadonlyMap<string, WaitingTask> {
   const tasks = new Map<string, WaitingTask>();
-  for (const { agent_id } of offers) {
-    const [instance, other] = appEntry.slots?.instancesOn(agent_id.value) ?? [];
+  for (const agentId of agentIds) {
+    const [instance, other] = appEntry.slots?.instancesOn(agentId) ?? [];
     if (instance?.phase !== 'waiting' || instance.version !== version || other !== undefined) continue;
-    if (appEntry.backoffLeftMsOf(instance, monotonicMs) === 0) tasks.set(agent_id.value, waitingTaskOf(instance));
+    if (appEntry.backoffLeftMsOf(instance, monotonicMs) === 0) tasks.set(agentId, waitingTaskOf(instance));
   }
   return tasks;
 }

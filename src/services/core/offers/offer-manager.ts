@@ -187,7 +187,7 @@ export class OfferManager implements OfferHandler {
     const { state, options, now, portCooldown } = context;
     const offers = Array.from(this.#fresh).flatMap((id) => this.#held.get(id)?.offer ?? []);
     this.#fresh = new Set();
-    const claims = this.claims.forPlacement();
+    const claims = this.claims.forPlacement(context);
     const input = {
       offers,
       claims,
@@ -284,7 +284,12 @@ export class OfferManager implements OfferHandler {
   ): readonly PlacementDemand[] {
     const demands: PlacementDemand[] = [];
     const limit = Math.max(MIN_INSTANCES_PER_APP, Math.ceil((2 * MAX_CONCURRENT_LAUNCHES) / this.#demand.count));
-    const wanted = { state, monotonicMs: now.monotonicMs, limit, offers };
+    const wanted = {
+      state,
+      monotonicMs: now.monotonicMs,
+      limit,
+      agentIds: offers.map(({ agent_id }) => agent_id.value),
+    };
     for (const requester of this.#demand.waiting) {
       const appEntry = state.appEntry(requester);
       const spreadOver = this.#appSpreads.candidatesOf(requester);

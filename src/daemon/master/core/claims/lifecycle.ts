@@ -13,7 +13,13 @@ export function setClaim(context: Context, framework: FrameworkRecord, call: Cla
   const { monotonicMs, unixMs } = context.now;
   const request = toRequest(context, call);
   const { count, piece, priority } = request;
-  const { constraints: _constraints, epoch: _epoch, excluded_agents: _excluded, ...listed } = call;
+  const {
+    constraints: _constraints,
+    epoch: _epoch,
+    excluded_agents: _excluded,
+    task_priorities: _tasks,
+    ...listed
+  } = call;
   const message = { ...listed, count, priority, resources: piece.toWire() };
   const renewal = { message, request, expiresAtMs: monotonicMs + CLAIM_TIMEOUT_MS };
   context.allocator.claims.set(request, monotonicMs);

@@ -1,6 +1,7 @@
 /** Kills the victims of a claim, and tracks them until they have terminated. offers/claims/victims.ts selects them. */
 import { planPreemption, searchVictims } from '../../../../offers/claims/victims.js';
 import type { Caller } from '../../../../security/caller.js';
+import type { TaskPriority } from '../../../../wire/gen/mesoctl-claims.js';
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import { sendToAgent } from '../events/agent.js';
 import { FAILED_SEARCH_BACKOFF_MS_PER_ITEM, PREEMPTED_EXECUTOR_MARGIN_MS } from '../limits.js';
@@ -9,6 +10,33 @@ import type { ClaimRecord } from '../model/claim.js';
 import type { TaskRecord } from '../model/task.js';
 import type { Context } from '../step/context.js';
 import { sampleTasks, sumByAgent, toCandidates } from './candidates.js';
+
+/** Changes the priorities of the claimant's own preemptible tasks in the claim's role. */
+export function* applyTaskPriorities(
+  { state }: Context,
+  { request }: ClaimRecord,
+  priorities: readonly TaskPriority[] = [],
+): Generator<void, void> {
+  if (priorities.length === 0) return;
+  const byPrefix = new Map(priorities.map(({ priority, task_id_prefix }) => [task_id_prefix, priority]));
+  const lengths = [...new Set(priorities.map(({ task_id_prefix }) => task_id_prefix.length))].sort((a, b) => b - a);
+  const priorityOf = ({ id }: TaskRecord) =>
+    byPrefix.get(
+      id.slice(
+        0,
+        lengths.find((length) => byPrefix.has(id.slice(0, length))),
+      ),
+    );
+  const classes = state.preemption.classes().filter(({ role }) => role === request.role);
+  for (const onAgent of classes.flatMap(({ tasks }) => [...tasks.values()])) {
+    for (const task of [...onAgent].filter(({ frameworkId }) => frameworkId === request.frameworkId)) {
+      const priority = priorityOf(task);
+      if (priority !== undefined && priority !== state.preemption.classOf(task)?.priority)
+        state.preemption.add(task, priority);
+    }
+    yield;
+  }
+}
 
 /** Preempts tasks for up to `count` pieces of a claim, if that is allowed and sufficient. */
 export function* preemptForClaim(

@@ -1,6 +1,6 @@
 /**
  * What claims need to know about the tasks that hold resources. A task has entries only if it has one of the labels of
- * wire/claims.ts, a time limit or a preemptible role.
+ * wire/claims.ts, the id of an app task, a time limit or a preemptible role.
  */
 import { parentRole } from '../../../../offers/resources/roles.js';
 import {
@@ -17,6 +17,8 @@ import type { ExecutorRecord } from './agent-allocation.js';
 import type { TaskRecord } from './task.js';
 
 const MAX_EXPECTED_SECONDS = 1e9;
+/** Matches the tasks of apps and pods. Those that Marathon or an earlier release has launched have no labels for claims. */
+const APP_TASK_ID = /\.instance-[0-9a-f-]{36}\./;
 
 /** The preemptible tasks of one role and priority. */
 interface PriorityClass {
@@ -51,14 +53,16 @@ export class PreemptionIndex {
   readonly #gangs = new TaskGroups();
   readonly #gangOf = new Map<TaskRecord, string>();
 
-  /** Indexes a task, or updates its entries. */
-  add(task: TaskRecord): void {
+  /** Indexes a task, or updates its entries. `currentPriority` overrides its label. */
+  add(task: TaskRecord, currentPriority = this.#classOf.get(task)?.priority): void {
     this.#removeFromClass(task);
     const labels = task.message.labels?.labels;
-    if (labels === undefined && this.preemptibleRoles.size === 0) return;
     const label = (name: string) => labels?.find(({ key }) => key === name)?.value;
+    const longRunning = label(LONG_RUNNING_LABEL);
+    if (longRunning === undefined ? APP_TASK_ID.test(task.id) : longRunning === 'true')
+      this.longRunning.add(task.agentId, task);
+    if (labels === undefined && this.preemptibleRoles.size === 0) return;
     const role = task.resources.allocationRole ?? DEFAULT_ROLE;
-    if (label(LONG_RUNNING_LABEL) === 'true') this.longRunning.add(task.agentId, task);
     this.#addEstimate(task, Number(label(EXPECTED_SECONDS_LABEL)));
     if (label(GANG_LABEL)) {
       // Teams share frameworks, so the role keeps one team's task from joining another's gang.
@@ -67,7 +71,7 @@ export class PreemptionIndex {
       this.#gangOf.set(task, gang);
     }
     if (label(PREEMPTIBLE_LABEL) !== 'true' && !this.#isMarked(role)) return;
-    const priority = parsePriority(label(PRIORITY_LABEL));
+    const priority = currentPriority ?? parsePriority(label(PRIORITY_LABEL));
     const key = `${role} ${priority}`;
     const priorityClass = this.#classes.get(key) ?? { role, priority, tasks: new TaskGroups() };
     priorityClass.tasks.add(task.agentId, task);

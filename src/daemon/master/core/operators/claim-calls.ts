@@ -8,7 +8,7 @@ import { CLAIM_LIMITS } from '../../../../wire/claims.js';
 import type { Claim, ClaimStatus, ReleaseClaim } from '../../../../wire/gen/mesoctl-claims.js';
 import { validateOfferConstraints } from '../../../../wire/validation/offer-constraints.js';
 import { releaseClaim, setClaim } from '../claims/lifecycle.js';
-import { preemptForClaim } from '../claims/preemption.js';
+import { applyTaskPriorities, preemptForClaim } from '../claims/preemption.js';
 import type { ClaimRecord } from '../model/claim.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import type { MasterEvent } from '../protocol.js';
@@ -51,7 +51,8 @@ function* preemptAndRespond(
   waiting: number,
 ): Generator<void, void> {
   const { approver, outbox, state } = context;
-  if (waiting > 0) yield* preemptForClaim(context, record, waiting, event.caller);
+  yield* applyTaskPriorities(context, record, event.call.claim?.task_priorities);
+  if (waiting > 0 && record.message.preempt !== false) yield* preemptForClaim(context, record, waiting, event.caller);
   if (!state.claims.has(record)) {
     refuse(context, event, reject('conflict', 'Cannot claim resources: the claim was released during this call'));
     return;
