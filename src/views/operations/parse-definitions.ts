@@ -58,7 +58,11 @@ export function parseDefinitions(
       definitions.push({ ...definition, locate: (paths, why) => locate(firstOf(paths) ?? definition.at, why).message });
     }
     for (const warning of read.warnings) warn?.(locate(warning.at, formatWarning(warning)).message);
-    const found = [...inliner.errors, ...read.errors];
+    const found = [
+      ...inliner.errors,
+      ...read.errors,
+      ...read.definitions.flatMap(({ at }) => validateArrayCommas(written, [...at, 'run'])),
+    ];
     errorCount += found.length;
     for (const { at, why } of found.slice(0, MAX_REPORTED_ERRORS - errors.length)) errors.push(locate(at, why));
   }
@@ -68,6 +72,14 @@ export function parseDefinitions(
   const shown = [...new Set(errors.map(({ message }) => message))];
   if (errorCount > MAX_REPORTED_ERRORS) shown.push(`and ${errorCount - MAX_REPORTED_ERRORS} more`);
   throw new MesoError('BAD_INPUT', shown.join('\n'), { details: first.details });
+}
+
+/** YAML reads `{array: 1,5}` as the array `1` and an empty key `5`, which would silently drop indexes. */
+function validateArrayCommas(written: ParsedYamlDocument, at: FieldPath): FieldError[] {
+  const run = nodeAt(written, at);
+  const keys = isMap(run) && run.flow ? [...pairsOf(run).keys()] : [];
+  if (!keys.includes('array') || !/^\d/.test(keys[keys.indexOf('array') + 1] ?? '')) return [];
+  return [{ at: [...at, 'array'], why: 'a comma ends a value inside { }: quote the indexes, as in array: "1,5"' }];
 }
 
 export function plainValue({ document, lines }: ParsedYamlDocument, file: string): unknown {

@@ -213,3 +213,11 @@ test.each([
 ])('the error for %j names the missing key or the format', (text, message) => {
   expect(validationErrors(text)).toEqual([expect.stringContaining(message)]);
 });
+
+test('rejects array indexes that a comma in a flow mapping would cut off', () => {
+  expect(validationErrors('id: a\nrun: {cmd: x, array: 1,10-20:5}')).toEqual([
+    expect.stringMatching(/line 2.*quote the indexes/),
+  ]);
+  for (const run of [' {array: "1,5", cmd: x}', ' {cmd: x, array: 5}', '\n  cmd: x\n  array: 1,5'])
+    expect(validationErrors(`id: a\nrun:${run}`)).toEqual([]);
+});
