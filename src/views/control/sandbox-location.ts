@@ -23,7 +23,7 @@ export function findAgentEndpoint(model: ClusterModel, agentId: string): AgentEn
 }
 
 /** Locates a task's sandbox. Throws NOT_FOUND if the task never had an agent or the agent's address is unknown. */
-export function findSandbox(model: ClusterModel, row: TaskRow): TaskSandboxLocation {
+export function findSandbox(model: ClusterModel, row: Pick<TaskRow, 'task'>): TaskSandboxLocation {
   const { agent_id, task_id, executor_id } = row.task;
   const path = taskSandboxPath(row);
   if (agent_id === undefined || path === undefined)

@@ -4,16 +4,26 @@ import { MesoError } from '../../base/error.js';
 import type { FileSource } from '../../client/log-follower.js';
 import { RelocatingAgentClient } from '../../client/relocating-agent-client.js';
 import { isTerminal } from '../../wire/task-state.js';
+import { isServicesTaskId } from '../fields/entities/task-owner.js';
+import type { TaskRow } from '../fields/rows.js';
 import type { ClusterModel } from '../model/cluster-model.js';
+import { fetchEvictedTask, type ServicesRecords } from './evicted-task.js';
 import { failureText } from './failure-text.js';
 import { LogTail } from './log-tail.js';
 import { findAgentEndpoint, findSandbox } from './sandbox-location.js';
 import type { AgentAccessDeps } from './task-usage.js';
 import type { LogState, LogStreamChoice } from './ui-commands.js';
 
+const SCHEDULER_TIMEOUT_MS = 10_000;
+
 export interface TaskLogRef {
   readonly taskKey: string;
   readonly file: LogStreamChoice;
+}
+
+interface TaskLogDeps extends AgentAccessDeps {
+  /** Connects to the services scheduler, which knows the agents of tasks that the master no longer lists. */
+  readonly connectServices?: (signal: AbortSignal) => Promise<ServicesRecords | undefined>;
 }
 
 /**
@@ -21,17 +31,16 @@ export interface TaskLogRef {
  * errors are reported through `onState`.
  */
 export async function followTaskLog(
-  { model, connect, clock }: AgentAccessDeps,
+  { model, connect, connectServices, clock }: TaskLogDeps,
   { taskKey, file: choice }: TaskLogRef,
   onState: (state: LogState) => void,
   signal: AbortSignal,
 ): Promise<void> {
-  const row = model.tables.tasks.get(taskKey);
-  const preferred = row?.severity === 'bad' ? 'stderr' : 'stdout';
-  let file: LogState['file'] = choice === 'auto' ? preferred : choice;
+  let file: LogState['file'] = choice === 'auto' ? 'stdout' : choice;
   let client: RelocatingAgentClient | undefined;
   try {
-    if (row === undefined) throw new MesoError('NOT_FOUND', 'task not found');
+    const row = model.tables.tasks.get(taskKey) ?? (await fetchEvictedRow(connectServices, taskKey, signal));
+    if (choice === 'auto' && row.severity === 'bad') file = 'stderr';
     const { agent, path, agentText } = findSandbox(model, row);
     const find = () => Promise.resolve(findAgentEndpoint(model, row.task.agent_id?.value ?? ''));
     const { agentId } = agent;
@@ -62,6 +71,21 @@ export async function followTaskLog(
   } finally {
     client?.close();
   }
+}
+
+async function fetchEvictedRow(
+  connectServices: TaskLogDeps['connectServices'],
+  taskKey: string,
+  signal: AbortSignal,
+): Promise<Pick<TaskRow, 'severity' | 'task'>> {
+  const [frameworkId = '', taskId = ''] = taskKey.split('/');
+  if (!isServicesTaskId(taskId)) throw new MesoError('NOT_FOUND', 'task not found');
+  const deadline = AbortSignal.any([signal, AbortSignal.timeout(SCHEDULER_TIMEOUT_MS)]);
+  const services = await connectServices?.(deadline);
+  const task = services && (await fetchEvictedTask(services, frameworkId, taskId, deadline));
+  if (task?.agent_id === undefined)
+    throw new MesoError('NOT_FOUND', 'task not found. "mesoctl task logs" also searches the agents');
+  return { task, severity: task.state === 'TASK_FAILED' ? 'bad' : 'normal' };
 }
 
 /** Whether stderr and its rotated files are empty. Returns false if the listing fails, which the tail then reports. */

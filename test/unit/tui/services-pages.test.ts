@@ -72,6 +72,15 @@ describe('batch jobs', () => {
     expect(driver.press('j i').text()).toContain('report.20260102T030000Z_17.1');
   });
 
+  it('opens the log of an index that the master does not list', () => {
+    const driver = new ServicesDriver();
+    makeReportAnArray(driver.jobs);
+    expect(driver.press('8 8 j enter j enter').text()).toContain('[Log]');
+    expect(driver.takeCommands()).toContainEqual(
+      expect.objectContaining({ kind: 'follow-log', taskKey: expect.stringContaining('_17.1') }),
+    );
+  });
+
   it('shows the queue with reasons, stops a run from it, and opens its job', () => {
     const driver = new ServicesDriver().press('8 8 8');
     expect(driver.text()).toContain('clean/k3x9ab needs 4 agents with 8 gpus, 2 cpus, 4G mem: 3 are held, node-7');

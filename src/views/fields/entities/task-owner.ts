@@ -43,3 +43,8 @@ export function taskDisplayName({ owner, task }: TaskRow): string {
   const prefix = instanceId.replace(/(-[\da-f]{4}){3}-[\da-f]{12}$/, '');
   return [prefix, container, incarnation > 1 && `#${incarnation}`].filter(Boolean).join(' ');
 }
+
+/** Whether the ID has the form that the tasks of apps and jobs have. */
+export function isServicesTaskId(taskId: string): boolean {
+  return parseTaskId(taskId) !== undefined || runIdFromTaskId(taskId) !== undefined;
+}

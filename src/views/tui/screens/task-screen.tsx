@@ -2,7 +2,7 @@
 import { isTerminal } from '../../../wire/task-state.js';
 import { taskUsageSection } from '../../fields/details/resources.js';
 import { taskDetails } from '../../fields/details/task.js';
-import { taskOwner } from '../../fields/entities/task-owner.js';
+import { isServicesTaskId, taskOwner } from '../../fields/entities/task-owner.js';
 import { detailItems, FieldSummary, Headline, sectionItems } from '../components/details.js';
 import { Fill, Stack, useBorder, WIDE_MIN_COLUMNS } from '../components/layout.js';
 import { DetailScreen, usePage } from '../components/screen.js';
@@ -28,8 +28,20 @@ export function TaskScreen({ taskKey }: { readonly taskKey: string }) {
   const { row, isGone, found, refresh, screen: base } = useEntity('tasks', taskKey);
   const log = useLog(taskKey);
   const path = [row?.owner?.key ?? row?.frameworkName ?? 'tasks', taskIdFromRowKey(taskKey)];
-  if (row === undefined)
-    return <MissingEntityPage {...base} path={path} pages={PAGES} keys={{}} hints={[]} help={[]} />;
+  const logPage = (screen: PageProps) => (
+    <DetailScreen
+      {...log.addTo(screen)}
+      command={taskLogsCommandLine(taskKey, log.file === 'stderr' ? 'stderr' : 'stdout')}
+    >
+      {log.pane}
+    </DetailScreen>
+  );
+  if (row === undefined) {
+    const bare = { ...base, path, pages: PAGES, keys: {}, hints: [], help: [] };
+    if (!isServicesTaskId(taskIdFromRowKey(taskKey))) return <MissingEntityPage {...bare} />;
+    // The scheduler can still locate the log of a task that the master has evicted.
+    return logPage({ ...bare, pages: ['Log'], keys: { r: log.refresh }, status: undefined });
+  }
 
   const framework = model.tables.frameworks.get(row.task.framework_id.value)?.framework;
   const owner = taskOwner(row, framework);
@@ -66,15 +78,7 @@ export function TaskScreen({ taskKey }: { readonly taskKey: string }) {
   if (page === 'Resources') return <ScrollPage key={page} {...screen} items={usage} />;
   if (page === 'Events')
     return <ScrollPage key={page} {...screen} items={[...eventItems(model.events, taskKey), ...statuses]} />;
-  if (page === 'Log')
-    return (
-      <DetailScreen
-        {...log.addTo(screen)}
-        command={taskLogsCommandLine(taskKey, log.file === 'stderr' ? 'stderr' : 'stdout')}
-      >
-        {log.pane}
-      </DetailScreen>
-    );
+  if (page === 'Log') return logPage(screen);
 
   const summary = (
     <>

@@ -1,6 +1,7 @@
 /** Subscriptions for a task's log tail and resource usage, which are polled from its agent. */
 
 import { roundToThousandths } from '../../../base/text/format.js';
+import { findDisplayServicesClient } from '../../control/display-services.js';
 import { failureText } from '../../control/failure-text.js';
 import { findEntity } from '../../control/find-entity.js';
 import { followTaskLog } from '../../control/task-log.js';
@@ -36,7 +37,13 @@ export function subscribeToTaskLog(
 ): BrowserSubscription {
   return createAsyncSubscription<LogPayload>(async (publish, signal) => {
     await waitForTaskRow(context, taskKey, signal);
-    await followTaskLog(context, { taskKey, file }, (state) => publish(toLogPayload(state)), signal);
+    const connectServices = (deadline: AbortSignal) => findDisplayServicesClient(context, deadline);
+    await followTaskLog(
+      { ...context, connectServices },
+      { taskKey, file },
+      (state) => publish(toLogPayload(state)),
+      signal,
+    );
   });
 }
 

@@ -87,8 +87,7 @@ function KnownJob({ payload, row, cluster, command }: KnownJobProps) {
               )}
               {members.length < progress.total && (
                 <p className="hint">
-                  <code>mesoctl job show JOB/RUN</code> lists all tasks. <code>mesoctl job logs</code> also finds those
-                  that the master no longer lists.
+                  <code>mesoctl job show JOB/RUN</code> lists all tasks.
                 </p>
               )}
             </Panel>

@@ -23,7 +23,7 @@ import { Link } from '../shell/router.js';
 import { CopyRelaunchCommandButton } from './task/launch-again.js';
 import { SimilarFailures } from './task/similar-failures.js';
 import type { TaskDetail, TaskRecord } from './task/task-record.js';
-import { TaskTabs } from './task/task-tabs.js';
+import { TaskLog, TaskTabs } from './task/task-tabs.js';
 import { TaskTimeline } from './task/timeline.js';
 import { UsageHistory } from './task/usage-history.js';
 
@@ -32,8 +32,25 @@ export default function Task({ params: { framework = '', task = '' } }: PageProp
   const entity = useEntity('tasks', key);
   const cluster = useSubscription({ part: 'cluster' });
   if (entity === undefined) return <LoadingSkeleton lines={12} />;
-  if (entity.row === null) return <NoTask id={task} />;
+  if (entity.row === null) return <UnlistedTask id={task} taskKey={key} />;
   return <KnownTask entity={entity} row={entity.row} cluster={cluster?.name ?? ''} />;
+}
+
+/** The scheduler can still locate the log of an app's or job's task that the master has evicted. */
+function UnlistedTask({ id, taskKey }: { readonly id: string; readonly taskKey: string }) {
+  const log = useSubscription({ part: 'log', task: taskKey, file: 'auto' });
+  if (log === undefined) return <LoadingSkeleton lines={12} />;
+  if (log.status === 'failed') return <NoTask id={id} />;
+  return (
+    <Page
+      title={id}
+      lead="The master no longer lists this task, so only its log is shown."
+      command={shellCommand(['mesoctl', 'task', 'logs', id])}
+      crumbs={<Link to="/tasks">Tasks</Link>}
+    >
+      <TaskLog taskKey={taskKey} canSave={false} />
+    </Page>
+  );
 }
 
 function NoTask({ id }: { readonly id: string }) {

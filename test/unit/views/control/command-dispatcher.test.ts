@@ -47,9 +47,9 @@ async function startAgent(answer: (call: agent.Call) => agent.Response | undefin
   return (server.address() as AddressInfo).port;
 }
 
-function serveSandbox(files: Readonly<Record<string, string>>): Promise<number> {
+function serveSandbox(files: Readonly<Record<string, string>>, taskId = 'web.1'): Promise<number> {
   return startAgent(({ type, read_file, list_files }) => {
-    if (type === 'LIST_FILES' && list_files?.path.endsWith('/executors/web.1/runs/latest') === true)
+    if (type === 'LIST_FILES' && list_files?.path.endsWith(`/executors/${taskId}/runs/latest`) === true)
       return {
         type,
         list_files: {
@@ -111,7 +111,7 @@ function modelOf(agentPort: number, more: Partial<api.Task> = {}): ClusterModel 
   return model;
 }
 
-function open(model: ClusterModel, client: Partial<CommandDispatcherOptions['client']> = {}) {
+function open(model: ClusterModel, client: Partial<CommandDispatcherOptions['client']> = {}, services?: object) {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-test-'));
   const over = new AbortController();
   closers.push(() => {
@@ -135,6 +135,7 @@ function open(model: ClusterModel, client: Partial<CommandDispatcherOptions['cli
       onWhy: (_table, _key, lines) => results.why.push(lines),
       onLog: (state) => results.logs.push(state),
     },
+    connectServices: (async () => services) as CommandDispatcherOptions['connectServices'],
     connect: (agent) => new AgentClient({ agent }),
     clock: { unixMs: () => NOW_MS, pause },
     onResult: () => undefined,
@@ -321,6 +322,19 @@ describe('CommandDispatcher', () => {
     dispatcher.dispatch({ kind: 'follow-log', taskKey: KEY, file });
     await until('the log is read', () => results.logs.at(-1)?.status === 'ended');
     expect(new Set(results.logs.map((log) => log.file))).toEqual(new Set([expected]));
+  });
+
+  it("opens the log of an index that the master has evicted, using the scheduler's records", async () => {
+    const id = 'report.20260102T030000Z';
+    const taskId = `${id}_17.1`;
+    const services = {
+      job: async () => ({ runs: [{ id, dueAt: NOW_MS }] }),
+      runMembers: async () => [{ index: 17, taskId, agentId: 'a-1', state: 'failed' }],
+    };
+    const { dispatcher, results } = open(modelOf(await serveSandbox({ stderr: 'err\n' }, taskId)), {}, services);
+    dispatcher.dispatch({ kind: 'follow-log', taskKey: `${FRAMEWORK}/${taskId}`, file: 'auto' });
+    await until('the log is read', () => results.logs.at(-1)?.status === 'ended');
+    expect(results.logs.at(-1)?.lines).toEqual(['err']);
   });
 
   it('says which agent cannot be reached', async () => {

@@ -41,7 +41,7 @@ class Scheduler {
     void new ServicesFeed({
       topic,
       connect,
-      client: { accessToAgent: vi.fn(), find: vi.fn(), why: vi.fn() },
+      client: { accessToAgent: vi.fn(), callExtension: vi.fn(async () => ({})), find: vi.fn(), why: vi.fn() },
       clock,
       onUpdate: (news) => this.news.push(news),
       signal: over.signal,

@@ -1,7 +1,6 @@
 /** The app-specific and job-specific behaviour that the shared list and detail screens use. */
 
 import { formatAgeSince } from '../../../../base/text/format.js';
-import { shellCommand } from '../../../../base/text/shell-word.js';
 import type { RowsUpdate, ServicesUpdate } from '../../../control/services-updates.js';
 import type { Field } from '../../../fields/field.js';
 import { EXAMPLE_APP_COMMAND, EXAMPLE_JOB_COMMAND, readyAppsText } from '../../../fields/services/headlines.js';
@@ -105,9 +104,6 @@ export function openTaskEffect(
   otherwise: string,
 ): ScreenEffect {
   if (key === '') return { kind: 'toast', text: otherwise };
-  if (model.tables.tasks.get(key) === undefined) {
-    const command = shellCommand(['mesoctl', 'task', 'logs', key.slice(key.indexOf('/') + 1)]);
-    return { kind: 'toast', text: `Task not found on the master. Try: ${command}` };
-  }
-  return { kind: 'open', subject: { table: 'tasks', key }, page };
+  const isListed = model.tables.tasks.get(key) !== undefined;
+  return { kind: 'open', subject: { table: 'tasks', key }, page: isListed ? page : 'Log' };
 }

@@ -24,7 +24,7 @@ export function TaskTabs({ taskKey, detail, statuses, isRunning }: TaskTabsProps
   return (
     <Tabs
       tabs={{
-        Log: () => <Log taskKey={taskKey} />,
+        Log: () => <TaskLog taskKey={taskKey} canSave />,
         Files: () => <SandboxBrowser taskKey={taskKey} />,
         Terminal: () => <Terminal taskKey={taskKey} isRunning={isRunning} />,
         Statuses: () =>
@@ -73,7 +73,7 @@ function Json({ detail }: { readonly detail: TaskDetail | undefined }) {
 
 const OUTPUTS = ['stdout', 'stderr'] as const;
 
-function Log({ taskKey }: { readonly taskKey: string }) {
+export function TaskLog({ taskKey, canSave }: { readonly taskKey: string; readonly canSave: boolean }) {
   const [chosen, setChosen] = useQueryParam('output');
   const requested = OUTPUTS.find((name) => name === chosen);
   const payload = useSubscription({ part: 'log', task: taskKey, file: requested ?? 'auto' });
@@ -81,9 +81,11 @@ function Log({ taskKey }: { readonly taskKey: string }) {
   return (
     <LogView payload={payload} name={file}>
       <SegmentedControl label="Output" names={OUTPUTS} chosen={file} onChoose={setChosen} />
-      <DownloadLink className="btn plain" taskKey={taskKey} path={file}>
-        Save
-      </DownloadLink>
+      {canSave && (
+        <DownloadLink className="btn plain" taskKey={taskKey} path={file}>
+          Save
+        </DownloadLink>
+      )}
     </LogView>
   );
 }
