@@ -2,10 +2,11 @@
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { CommandHost } from '../e2e/cli-process.js';
 import { API_POLL, waitForScheduler } from '../e2e/services-fixture.js';
 import { type Cluster, startCluster, untilAgentsActive } from '../harness/cluster.mjs';
+import { FakeServices, jobOf } from '../harness/fake-services.js';
 import { until } from '../harness/process.mjs';
 import { schemaErrors } from '../harness/schemas.js';
 
@@ -75,7 +76,7 @@ test.each([
   ['run bad --array 0-100000', 2, '--array: an array can list at most 100000'],
   ['run bad --array 1-9%0', 2, '--array: the limit after "%"'],
   ['run bad --array 1-2 --nodes 2', 2, 'array'],
-  ['run bad --max-failures 2', 2, 'array'],
+  ['run bad --max-failures 2', 2, '--max-failures: applies only to an array'],
   ['run bad --max-wait soon', 2, '--max-wait: '],
   ['run bad --after nowhere', 3, 'job "nowhere" not found'],
   ['schedule bad', 2, '--cron or --after'],
@@ -83,6 +84,14 @@ test.each([
 ])('job %s is refused and creates no job', async (line, status, message) => {
   expect(await mesoctl(`job ${line}`, 'true')).toMatchObject({ status, stderr: expect.stringContaining(message) });
   expect(await get('/mesoctl/v1/jobs/bad')).toContain('does not exist');
+});
+
+test('job run --after creates no job on a scheduler of an earlier release', async () => {
+  const old = await FakeServices.start();
+  onTestFinished(() => old.close());
+  old.jobs.set('clean', jobOf('clean', 'succeeded', 0));
+  const { status, stderr } = await mesoctl(`job run new -d --after clean --services ${old.address}`, 'true');
+  expect([status, stderr, old.changes]).toEqual([6, expect.stringContaining('earlier release'), []]);
 });
 
 test('an array exits as its lowest failed index did, and job retry repeats only the failed indexes', async () => {
@@ -122,6 +131,7 @@ test('a failure skips the runs that wait for success, and starts those that wait
   touch('go');
   expect(await third).toMatchObject({ status: 1, stderr: expect.stringMatching(/third was skipped: .*second/) });
   expect(await output('job show second')).toMatch(/ skipped .*first.* failed/);
+  expect(await output('why job second')).toContain('mesoctl job retry second');
   await untilState('fourth', 'succeeded');
   touch('repaired');
   await output('job retry first -d');
@@ -135,7 +145,9 @@ test('job schedule --after runs a job after its parent, and --cron replaces the 
   await output('job run parent');
   await untilState('child', 'succeeded');
   expect((await mesoctl('job suspend child')).stderr).toContain('child is suspended');
-  await output('job schedule child --cron 0\t0\t29\t2\t*');
+  expect((await mesoctl('job schedule child --cron 0\t0\t29\t2\t*')).stderr).toContain(
+    'Removed the previous trigger of child: after parent',
+  );
   expect(await json('job-show', 'job show child')).toMatchObject({
     after: [],
     schedules: [{ enabled: false }],
@@ -173,6 +185,13 @@ test('job queue lists runs in order with reasons, and only a run that cannot fit
   expect(await output('job queue')).toMatch(/^POS +RUN +BY +PRIORITY +NEEDS +WAITED +REASON\n +1 +late\//);
   expect(await output('job queue --role other')).toBe('');
   expect(await get('/metrics/prometheus')).toContain('mesoctl_services_queued_runs{role="*",reason="behind"} 1');
+  await output('app run pressing -d --cpus 1 --priority 90', 'exec sleep 600');
+  await until(
+    'why app reports the claim',
+    async () => (await output('why app pressing')).includes('The master holds'),
+    { pollMs: 1_000 },
+  );
+  await output('app delete pressing --yes');
   await output('job delete full early late huge --yes');
 });
 

@@ -199,7 +199,7 @@ export function fillServices(services: FakeServices): void {
   for (const job of [jobOf('report', 'failed', 3), jobOf('clean', 'succeeded', 0)]) services.jobs.set(job.spec.id, job);
 }
 
-function jobOf(id: string, state: 'failed' | 'succeeded', exitStatus: number): JobReport {
+export function jobOf(id: string, state: 'failed' | 'succeeded', exitStatus: number): JobReport {
   const spec = readJob({
     id,
     run: { cmd: `./${id} --all`, cpus: 0.1, mem: 64, disk: 0 },

@@ -8,7 +8,7 @@ import { sh } from '../../base/text/shell-word.js';
 import type { JobReport } from '../../services/http/reports.js';
 import type { Run } from '../../services/jobs/protocol.js';
 import { isRunActive, runToRetry } from '../../views/fields/services/job.js';
-import { unwrapParsedFlag } from '../args/bad-flag.js';
+import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { InterruptSignalListener } from '../input/interrupts.js';
 import { parseEnvironment } from '../launch/request/task-request.js';
@@ -49,11 +49,14 @@ export function runJob(
       throw new MesoError('NOT_FOUND', `job "${id}" not found`, {
         suggestions: [sh`mesoctl job run ${id} -- COMMAND`, 'mesoctl job list'],
       });
+    if (flags['max-failures'] !== undefined && (flags.array ?? known?.spec.run.array) === undefined)
+      throw invalidFlagError('--max-failures', 'applies only to an array: add --array');
     const after = await resolveRunConditions(flags, session);
     return followNewRun(session, flags, async () => {
       if (known === undefined) {
         const job = { id, run: { ...buildJobRunSpec(input, process.env), ...settings } };
         if (input.secrets !== undefined) await requireJobSecrets(job, undefined, session);
+        await request((signal) => services.requireSupportFor({ after }, signal));
         await request((signal) => services.putJob(id, job, signal));
       }
       const how =

@@ -56,6 +56,9 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
     };
     if (input.secrets !== undefined) await requireJobSecrets(job, known?.spec, session);
     const report = await withinTimeout(timeoutMs, 'the response', (signal) => services.putJob(id, job, signal));
+    const replaced = after === undefined ? known?.spec.dependencies : known?.spec.schedules;
+    if (known !== undefined && replaced?.length)
+      console.printMessage(`Removed the previous trigger of ${id}: ${scheduleText(known.spec)}.`);
     if (after !== undefined) console.printMessage(`${id} runs ${scheduleText(report.spec)}.`);
     else if (isSuspended(report))
       console.printMessage(`${id} stays suspended. After ${sh`mesoctl job resume ${id}`} it runs at:`);

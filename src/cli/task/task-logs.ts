@@ -172,7 +172,7 @@ async function followLogs(job: LogJob): Promise<void> {
     throw denied.signal.reason;
   }
   if (interrupt.aborted) {
-    printMessage('stopped following; the task keeps running');
+    if (job.attachment === undefined) printMessage('stopped following; the task keeps running');
     await relay.stop();
     return;
   }

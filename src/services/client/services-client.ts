@@ -425,14 +425,19 @@ export class ServicesClient {
     }
   }
 
-  async #request(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
-    const key = findNewDefinitionKey(request.json);
+  /** Rejects with REFUSED if a request body has a key that the scheduler's release would ignore. */
+  async requireSupportFor(json: unknown, signal: AbortSignal): Promise<void> {
+    const key = findNewDefinitionKey(json);
     if (key !== undefined && (await this.#requestOptional('/mesoctl/v1/features', signal)) === undefined)
       throw new MesoError(
         'REFUSED',
         `the definition uses ${key}, but the scheduler at ${this.address} runs an earlier release: upgrade the masters first`,
         { suggestions: ['mesoctl upgrade check'] },
       );
+  }
+
+  async #request(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
+    await this.requireSupportFor(request.json, signal);
     return this.#connection.request(request, signal);
   }
 }

@@ -91,12 +91,13 @@ function describeShortage({ agents, largest, suitable }: WaitReason & { type: 't
 
 function describeClaim({ awaited, held, state }: ClaimProgress, since: number): string {
   if (state !== 'holding') return CLAIM_OBSTACLES[state];
+  if (held === 0 && awaited.length === 0) return CLAIM_OBSTACLES.pending;
   const busy = awaited.map(({ expectedAt, host, taskIds }) => {
     const names = [...new Set(taskIds.map((id) => shortRunName(runIdFromTaskId(id) ?? id)))];
     const when = expectedAt === undefined ? 'once its tasks finish' : `by ${formatTimeAfter(expectedAt, since)}`;
     return `${host} is free ${when}${names.length === 0 ? '' : ` (${formatFirst(names)})`}`;
   });
-  return formatFirst(held === 0 && busy.length > 0 ? busy : [`${held} ${held === 1 ? 'is' : 'are'} held`, ...busy]);
+  return formatFirst(held === 0 ? busy : [`${held} ${held === 1 ? 'is' : 'are'} held`, ...busy]);
 }
 
 /** Formats a local time. The date is omitted if it is that of `since`. */

@@ -35,6 +35,8 @@ async function explainActiveRun(
   signal: AbortSignal,
 ): Promise<WhyExplanation | undefined> {
   if (awaitedSecret !== undefined) return undefined;
+  const unreachable = run?.state === 'running' ? await explainUnreachableTasks(run, client, signal) : undefined;
+  if (unreachable !== undefined) return unreachable;
   if (run?.queued !== undefined && !isExplainedByMaster(run.queued)) return undefined;
   if (run?.state === 'running' && run.members === undefined)
     return explainImpairedTasks(client, { ...spec.run, name: spec.id, taskIds: [run.taskId] }, signal);
@@ -43,6 +45,25 @@ async function explainActiveRun(
   const explanation = await requestPlacementExplanation(client, query, undefined, signal);
   if (run.queued?.reason.type === 'too-large') return { ...explanation, ...explainQueuedRun(run, run.queued) };
   return { ...explanation, summary: `${spec.id} is waiting for an agent. ${explanation.summary}` };
+}
+
+/** The scheduler reports an unreachable task as running, so this queries the master. An older one rejects the call. */
+async function explainUnreachableTasks(
+  { id, jobId }: RunReport,
+  client: ExplainClient,
+  signal: AbortSignal,
+): Promise<WhyExplanation | undefined> {
+  const filter = `state=unreachable task=${id}`;
+  const response = await client
+    .callExtension({ type: 'LIST', list: { kind: 'TASKS', limit: 1, filter } }, { signal })
+    .catch(() => undefined);
+  const count = response?.list?.total ?? 0;
+  if (count === 0) return undefined;
+  return {
+    summary: `${jobId} is running, and has ${formatCountWithNoun(count, 'task')} whose agent is unreachable. Such a task counts as failed after 10 minutes.`,
+    first_step: 'Check the agent. If it will not return, mark it with "mesoctl agent gone".',
+    commands: [sh`mesoctl task list --filter ${filter}`, sh`mesoctl job show ${jobId}`],
+  };
 }
 
 /** Whether the master can add the obstacle on each agent. It explains one task, so it cannot explain a gang. */
@@ -141,6 +162,13 @@ function explainLastRun(report: JobReport, nowMs: number): WhyExplanation {
         sh`mesoctl job logs ${id} --${memberNoun(run)} ${String(run.failedIndex)}`,
         sh`mesoctl job retry ${id}`,
       ],
+    };
+  // `job run` would start the job without its conditions.
+  if (run.state === 'skipped' && run.blockedBy !== undefined)
+    return {
+      summary,
+      first_step: 'If it is still needed, retry the runs that it waited for, and then this one.',
+      commands: [sh`mesoctl job retry ${id}`],
     };
   const isUnplaced = run.place === undefined;
   return {

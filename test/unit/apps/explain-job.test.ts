@@ -1,0 +1,23 @@
+import { expect, test, vi } from 'vitest';
+import { describeWaitReason } from '../../../src/services/jobs/queue-messages.js';
+import { explainJob } from '../../../src/views/explain/explain-job.js';
+import { QUEUED_GANG } from '../../harness/batch-reports.js';
+import { jobOf } from '../../harness/fake-services.js';
+
+test('why job reports unreachable tasks of a run, and works if the master cannot list tasks', async () => {
+  const job = jobOf('train', 'failed', 1);
+  const runs = job.runs.map((run) => ({ ...run, state: 'running' as const, endedAt: undefined }));
+  const callExtension = vi
+    .fn()
+    .mockResolvedValueOnce({ list: { total: 1 } })
+    .mockRejectedValueOnce(new Error('501'));
+  const client = { accessToAgent: vi.fn(), callExtension, find: async () => ({}), why: vi.fn() };
+  const explain = () => explainJob({ ...job, runs }, client, Date.now(), new AbortController().signal);
+  expect((await explain()).summary).toContain('1 task whose agent is unreachable');
+  expect((await explain()).summary).toContain('train has been running');
+});
+
+test('a claim whose agents were used up is described as pending', () => {
+  const reason = { type: 'claim', state: 'holding', held: 0, awaited: [] } as const;
+  expect(describeWaitReason({ ...QUEUED_GANG, reason })).toMatch(/: the master is choosing agents$/);
+});
