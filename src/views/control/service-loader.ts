@@ -140,6 +140,7 @@ function withCachedDenial(client: ExplainClient): ExplainClient {
   let denied: ReturnType<ExplainClient['why']> | undefined;
   return {
     accessToAgent: (...args) => client.accessToAgent(...args),
+    callExtension: (call, options) => client.callExtension(call, options),
     find: (...args) => client.find(...args),
     why(...args) {
       const response = denied ?? client.why(...args);

@@ -21,7 +21,7 @@ function openPage(respond: () => Promise<{ summary: string }>) {
   const why = vi.fn(respond);
   const history = vi.fn().mockResolvedValue({ versions: [WAITING] });
   const loader = new ServiceDetailLoader({
-    client: { accessToAgent: vi.fn(), find: vi.fn(), why },
+    client: { accessToAgent: vi.fn(), callExtension: vi.fn(async () => ({})), find: vi.fn(), why },
     clock: { unixMs: () => Date.now(), pause },
   });
   const poll = async (report = WAITING) => {
