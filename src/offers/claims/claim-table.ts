@@ -273,6 +273,7 @@ export class ClaimTable implements AllocatorClaims {
 
   #fill(hold: Hold): void {
     this.#toFill.delete(hold);
+    if (!this.ledger.tree.quota.isEmpty && hold.canSaveQuota) this.#empty(hold);
     hold.lacksQuota = !this.#holding.fill(hold);
     // Quota can become free on any agent, so a hold that it restricts is tried again in every pass.
     if (hold.lacksQuota) this.#toServe.add(hold.claim);

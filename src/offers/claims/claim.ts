@@ -1,6 +1,6 @@
 /** The allocator's records of a claim and of its hold on each chosen agent. */
 import type { AgentState, FrameworkRoleClient } from '../allocator/allocator-state.js';
-import { findAgentClientMismatch } from '../allocator/eligibility.js';
+import { findAgentClientMismatch, isQuotaResource } from '../allocator/eligibility.js';
 import type { AgentPredicate } from '../allocator/offer-constraints.js';
 import { Resources } from '../resources/resources.js';
 import { Piece } from './piece.js';
@@ -169,6 +169,15 @@ export class Hold {
   /** The held resources, including those on offer to the claimant. */
   get secured(): Resources {
     return this.held.add(this.offer?.held ?? Resources.empty);
+  }
+
+  /**
+   * Whether free reservations could replace held resources that consume quota. Admission assumes that they do, so the
+   * claim might otherwise never fit its limit.
+   */
+  get canSaveQuota(): boolean {
+    const preferred = this.claim.piece.take(this.held.add(this.agent.available), this.pieces, this.offer?.held);
+    return !preferred.contains(this.held.filter(isQuotaResource));
   }
 
   get hasReadyOffer(): boolean {

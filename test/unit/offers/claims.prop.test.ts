@@ -207,6 +207,23 @@ const STEPS = {
 type StepName = keyof typeof STEPS;
 const FREQUENT: StepName[] = ['claim', 'slice', 'slice', 'run', 'launch', 'launch', 'decline', 'finish'];
 
+/** A sequence in which a claim holds unreserved cpus first, but fits its limit only with the reserved ones. */
+const RESERVATION_FREED_LATE: [number, [StepName, number, number][]] = [
+  474001409,
+  [
+    ['claim', 25, 262],
+    ['agent', 26, 233],
+    ['run', 0, 0],
+    ['quota', 0, 218],
+    ['claim', 0, 0],
+    ['claim', 305, 218],
+    ['decline', 267, 0],
+    ['slice', 8, 0],
+    ['slice', 0, 0],
+    ['agent', 306, 127],
+  ],
+];
+
 /** Checks the invariants after each step of random sequences, and calls `atEnd` on the emptied cluster. */
 function checkSequences(hasQuota: boolean, atEnd: (model: Model) => void): void {
   const names = (Object.keys(STEPS) as StepName[]).filter((name) => hasQuota || name !== 'quota');
@@ -220,7 +237,7 @@ function checkSequences(hasQuota: boolean, atEnd: (model: Model) => void): void 
     model.reset();
     atEnd(model);
   });
-  fc.assert(property, { numRuns: 1000 });
+  fc.assert(property, { numRuns: 1000, examples: hasQuota ? [RESERVATION_FREED_LATE] : [] });
 }
 
 describe.each([false, true])('claims under random load (quota: %s)', { timeout: 900_000 }, (hasQuota) => {
