@@ -37,7 +37,7 @@ const MAX_STEP_EVENTS = 64;
  * The calls that determine which offers the masters send. If a REVIVE overtook an ACCEPT that waits for its write, the
  * filter of that ACCEPT would withhold the rest of the agent for 5 s.
  */
-const ORDERED_CALLS: ReadonlySet<ShellEffect['kind']> = new Set(['accept', 'revive', 'suppress', 'roles']);
+export const ORDERED_CALLS: ReadonlySet<ShellEffect['kind']> = new Set(['accept', 'revive', 'suppress', 'roles']);
 
 export class EventLoop {
   readonly #options: EventLoopOptions;

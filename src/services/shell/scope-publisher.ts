@@ -14,6 +14,7 @@ import type * as mesos from '../../wire/gen/mesos.js';
 import { isOnAgentBridge, scopeIdsOf, scopeKey } from '../../wire/scopes.js';
 import { buildScope } from '../core/scopes/build-scope.js';
 import type { ServicesView } from '../core/view.js';
+import { ORDERED_CALLS } from './event-loop.js';
 import type { FrameworkEffect } from './framework.js';
 
 export interface ScopePublisherOptions {
@@ -44,6 +45,8 @@ export class ScopePublisher {
   readonly #delayedTasks = new Map<string, Promise<void>>();
   /** The keys of the scopes whose truncation has been logged. */
   readonly #truncated = new Set<string>();
+  /** The delay of the newest launch that waits. Delays end in the order in which they began. */
+  #lastDelay: Promise<void> | undefined;
   #wake = deferred<void>();
   #sequence = 0;
 
@@ -64,8 +67,7 @@ export class ScopePublisher {
 
   /** Calls `perform` at once, unless the effect launches a task whose scopes have changed or would overtake such a launch. */
   whenPublished(effect: FrameworkEffect, perform: () => void): void {
-    let delay = effect.kind === 'kill' ? this.#delayedTasks.get(effect.taskId) : undefined;
-    if (effect.kind === 'accept' && this.#hasChangesFor(effect.operations)) delay = this.#delay(effect.taskIds);
+    const delay = this.#delayFor(effect);
     if (delay === undefined) perform();
     else void delay.then(() => this.#options.signal.aborted || perform());
   }
@@ -94,6 +96,12 @@ export class ScopePublisher {
     for (const release of this.#waiting) release();
   }
 
+  #delayFor(effect: FrameworkEffect): Promise<void> | undefined {
+    if (effect.kind === 'kill') return this.#delayedTasks.get(effect.taskId);
+    if (effect.kind !== 'accept') return ORDERED_CALLS.has(effect.kind) ? this.#lastDelay : undefined;
+    return this.#hasChangesFor(effect.operations) ? this.#delay(effect.taskIds) : undefined;
+  }
+
   #hasChangesFor(operations: readonly mesos.Offer_Operation[]): boolean {
     if (this.#changed.size === 0) return false;
     const ids = operations.flatMap(bridgeTasksOf).flatMap(scopeIdsOf);
@@ -111,6 +119,10 @@ export class ScopePublisher {
     const timer = setTimeout(release, MAX_LAUNCH_DELAY_MS);
     this.#waiting.add(release);
     for (const id of taskIds) this.#delayedTasks.set(id, promise);
+    this.#lastDelay = promise;
+    void promise.then(() => {
+      if (this.#lastDelay === promise) this.#lastDelay = undefined;
+    });
     this.#wake.resolve();
     return promise;
   }

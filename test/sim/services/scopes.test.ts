@@ -193,7 +193,7 @@ describe('the publisher', () => {
     void publisher.run();
     await forward(0);
     expect(log.splice(0)).toEqual(['all db=0']);
-    return { callExtension, cluster, forward, log };
+    return { callExtension, cluster, forward, log, publisher };
   }
 
   it('combines the changes of 250 ms, and holds back only the launches and kills that must follow them', async () => {
@@ -206,6 +206,19 @@ describe('the publisher', () => {
     expect(log.splice(0)).toEqual(['accept']);
     await forward(1);
     expect(log).toEqual(['set db=1,web=0', 'accept', 'accept', 'kill']);
+  });
+
+  it('sends SUPPRESS and REVIVE behind a delayed launch, and otherwise at once', async () => {
+    const { cluster, forward, log, publisher } = await start();
+    const send = (kind: 'revive' | 'suppress') =>
+      publisher.whenPublished({ type: 'now', kind, roles: ['*'] }, () => log.push(kind));
+    await cluster.put('/db', { instances: 1 });
+    await forward(0);
+    send('suppress');
+    send('revive');
+    await forward(250);
+    send('suppress');
+    expect(log).toEqual(['set db=1', 'accept', 'suppress', 'revive', 'suppress']);
   });
 
   it('sends everything again after a failure, before the launch', async () => {
