@@ -125,6 +125,10 @@ describe('a list command with a limit', () => {
     expect(stderr).toContain('1 agent has not re-registered');
   });
 
+  it.each(['display_host=node-10', 'display_host:node-10'])('loads a snapshot for the filter %s', async (filter) => {
+    expect((await expectSameOutput(TASK_ENTITY_TYPE, { filter }, true)).stdout).toContain('node-10');
+  });
+
   it('shows the version column if only an omitted agent has another version', async () => {
     const { stdout } = await expectSameOutput(AGENT_ENTITY_TYPE, { limit: 1 });
     expect(stdout).toContain('VERSION');

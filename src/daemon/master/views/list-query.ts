@@ -62,6 +62,11 @@ function* select<Row extends { readonly key: string }, Message>(
   const fields = allFields.filter(({ alternateValue }) => alternateValue === undefined);
   const sortField = findField(fields, sort);
   if (sortField === undefined) return reject('invalid', `Invalid 'list.sort': unknown field ${quotedExcerpt(sort)}`);
+  // The parser would take `key:value` of an omitted field for a search word.
+  const omitted = allFields.find(
+    (field) => !fields.includes(field) && filterText.toLowerCase().includes(`${field.key}:`),
+  );
+  if (omitted !== undefined) return reject('invalid', `Invalid 'list.filter': unknown field "${omitted.key}"`);
   const filter = parseFilter(filterText, fields);
   const error = findIncompleteFilterTerm(filterText, fields) === undefined ? filter.error : 'a term has no value';
   if (error !== '') return reject('invalid', `Invalid 'list.filter': ${error}`);
