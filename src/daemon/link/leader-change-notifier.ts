@@ -26,6 +26,15 @@ export class LeaderChangeNotifier {
   }
 }
 
+/** 5 s by default. An agent also waits this long when a live leader closes its link, and must not become unreachable. */
+const MAX_WINDOW_FRACTION = 1 / 15;
+
+/** Returns how long it takes to notify this many agents, up to a fraction of the ping timeout. */
+export function noticeWindowMs(agents: number, totalPingTimeoutMs: number): number {
+  const { count, intervalMs } = NOTIFY_RATE_LIMIT;
+  return Math.min(Math.floor(agents / count) * intervalMs, Math.floor(totalPingTimeoutMs * MAX_WINDOW_FRACTION));
+}
+
 /** Time budget for accepting one agent without TLS, including headroom for other work. */
 const DIAL_SHARE_MS = 0.5;
 

@@ -22,7 +22,7 @@ import { decodeProtobuf } from '../../wire/codec.js';
 import * as link from '../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { ChannelSequenceTracker } from './channels.js';
-import { LeaderChangeNotifier, plaintextReconnectJitterMs } from './leader-change-notifier.js';
+import { LeaderChangeNotifier, noticeWindowMs, plaintextReconnectJitterMs } from './leader-change-notifier.js';
 import { decodeRecordOrCloseLink, LinkConnection, type LinkConnectionObserver } from './link-connection.js';
 import {
   DEFAULT_LINK_LIMITS,
@@ -60,6 +60,8 @@ export type LinkLeadership =
       readonly reregisterJitterMs: number;
       /** Reconnect jitter window for TLS agents. Defaults to 0. */
       readonly reconnectJitterMs?: number | undefined;
+      /** Number of registered and recovered agents. Defaults to 0. */
+      readonly agentCount?: number | undefined;
     }
   | {
       readonly leading: false;
@@ -332,6 +334,7 @@ export class LinkAcceptor {
         total_ping_timeout_seconds: this.#options.totalPingTimeoutMs / 1000,
         reregister_jitter_ms: Math.round(leadership.reregisterJitterMs),
         reconnect_jitter_ms: this.#reconnectJitterMs(accepted, leadership.reconnectJitterMs ?? 0),
+        notice_window_ms: noticeWindowMs(leadership.agentCount ?? 0, this.#options.totalPingTimeoutMs) || undefined,
         is_carried: accepted.isRelayed || undefined,
       },
     });

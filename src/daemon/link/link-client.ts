@@ -521,20 +521,21 @@ export class LinkClient {
     clearTimeout(this.#timer);
     clearTimeout(this.#leaveTimer);
     this.#live = undefined;
-    const wasUp = live.welcome !== undefined;
+    const { welcome } = live;
+    const wasUp = welcome !== undefined;
     if (wasUp) this.#endLink(live, reason, detail);
     else this.#attempts.note(live.address, detail);
     if (this.#closed) return;
     const redirect = this.#redirect;
     if (wasUp && redirect === undefined && this.#takeWatch()) return;
     if (redirect !== undefined) this.#followRedirect(redirect);
-    else if (wasUp && reason === 'peer-closed' && this.#watch.isListening) this.#awaitNotice();
+    else if (wasUp && reason === 'peer-closed' && this.#watch.isListening) this.#awaitNotice(welcome);
     else this.#retry();
   }
 
   /** Waits briefly for a leader notice. If the leader has just died, the other masters know no successor yet. */
-  #awaitNotice(): void {
-    const waitMs = (this.#noticeTimeoutMs * (1 + this.#options.random.next())) / 2;
+  #awaitNotice({ notice_window_ms: windowMs = 0 }: link.Welcome): void {
+    const waitMs = windowMs + (this.#noticeTimeoutMs * (1 + this.#options.random.next())) / 2;
     this.#timer = setTimeout(() => this.#retry(), waitMs);
   }
 

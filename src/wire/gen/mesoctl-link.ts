@@ -154,6 +154,8 @@ export interface Welcome {
   reconnect_jitter_ms?: number | undefined;
   /** a standby relays this link */
   is_carried?: boolean | undefined;
+  /** how long a standby may need to send a LeaderNotice to all agents */
+  notice_window_ms?: number | undefined;
 }
 export const Welcome: MessageType<Welcome> = messageType('mesoctl.link.v1.Welcome', () => [
   { no: 1, name: "version", label: 'required', kind: 'scalar', scalar: 'uint32' },
@@ -164,6 +166,7 @@ export const Welcome: MessageType<Welcome> = messageType('mesoctl.link.v1.Welcom
   { no: 6, name: "reregister_jitter_ms", label: 'required', kind: 'scalar', scalar: 'uint32' },
   { no: 7, name: "reconnect_jitter_ms", label: 'optional', kind: 'scalar', scalar: 'uint32' },
   { no: 8, name: "is_carried", label: 'optional', kind: 'scalar', scalar: 'bool' },
+  { no: 9, name: "notice_window_ms", label: 'optional', kind: 'scalar', scalar: 'uint32' },
 ]);
 
 export interface LeaderNotice {

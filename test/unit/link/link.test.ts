@@ -595,6 +595,20 @@ describe('leader notices', () => {
     expect([follower.hellos, next.hellos]).toEqual([1, 1]);
   });
 
+  test('an agent of a large cluster also waits for a notice of a late batch', async () => {
+    const [dying, dyingAt] = await startMaster({ totalPingTimeoutMs: 9_000_000 });
+    dying.leadership = { ...LEADING, term: 3, agentCount: 1_000_000 };
+    const [follower, followerAt] = await startFollower();
+    const [next] = await startLeader(4);
+    const agent = startAgent([dyingAt, followerAt], { noticeTimeoutMs: 1 });
+    await until('the link and the watch are open', () => agent.client.isUp && follower.hellos === 1);
+    const notice = { term: 4, address: { ip: '127.0.0.1', port: next.port } };
+    agent.onLost = () => setTimeout(() => follower.acceptor.announceLeader(notice), 200);
+    dying.acceptor.close();
+    await until('the agent moves to another master', () => agent.events.some((event) => event.startsWith('up 4 ')));
+    expect([follower.hellos, next.hellos]).toEqual([1, 1]);
+  });
+
   test('an agent reconnects to the same leader if no notice arrives', async () => {
     const [leader, leaderAt] = await startLeader(3);
     const [follower, followerAt] = await startFollower();

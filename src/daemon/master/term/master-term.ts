@@ -214,6 +214,7 @@ export class MasterTerm {
       masterInfo: this.#options.masterInfo,
       reregisterJitterMs: known * REREGISTER_COST_MS,
       reconnectJitterMs: known * HANDSHAKE_SHARE_MS,
+      agentCount: known,
     };
   }
 
