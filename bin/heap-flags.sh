@@ -1,5 +1,5 @@
 # Sourced by the launchers for `master start`, because a running Node process cannot change its heap limit.
-# src/daemon/emulator/spawned-masters.ts applies the same rule.
+# src/base/system/heap-flags.ts applies the same rule.
 
 # Prints the flags that give the heap half of the memory of the machine or cgroup. Settings in NODE_OPTIONS win.
 # $1 is the root directory, for tests.

@@ -99,3 +99,23 @@ it('a master gets the heap limit of its launcher unless NODE_OPTIONS sets one, a
   // The young generation consists of three semi-spaces.
   expect(run(launcher, args, '--max-old-space-size=300 --max-semi-space-size=2')[0]).toBe(306);
 });
+
+it('the npm package restarts a master with heap flags that its children do not inherit', () => {
+  const probe = join(home, 'restart.cjs');
+  // Node 20 has no execve, so a child process stands in for it there.
+  writeFileSync(
+    probe,
+    `process.constrainedMemory = () => 600 * 2 ** 20;
+    process.execve ??= (file, [, ...args], env) =>
+      process.reallyExit(require('child_process').spawnSync(file, args, { env, stdio: 'inherit' }).status);
+    const limitMib = require('v8').getHeapStatistics().heap_size_limit / 2 ** 20;
+    process.on('exit', () => console.error(limitMib, process.env.NODE_OPTIONS));`,
+  );
+  const entry = join(home, 'bin/mesoctl.js');
+  cpSync(join(projectRoot, 'packaging/npm-bin.js'), entry);
+  const env = { NODE_OPTIONS: `--require ${probe} --max-semi-space-size=2` };
+  expect(spawnSync(process.execPath, [entry, 'master', 'start', '--help'], { env, encoding: 'utf8' })).toMatchObject({
+    status: 0,
+    stderr: `306 ${env.NODE_OPTIONS}\n`,
+  });
+});

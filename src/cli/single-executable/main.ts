@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { getAsset, getRawAsset } from 'node:sea';
 import { gunzipSync } from 'node:zlib';
 import { CONFIG_ERROR_EXIT_STATUS, getErrorMessage } from '../../base/error.js';
+import { restartMasterWithHeapFlags } from '../../base/system/heap-flags.js';
 import { WORKER_ROOT_ENV } from '../../base/system/node-command.js';
 import {
   chooseUnpackRoot,
@@ -41,6 +42,7 @@ function run(directory: string, file: string): void {
 const programOfParent = process.env[WORKER_ROOT_ENV];
 delete process.env[WORKER_ROOT_ENV];
 if (programOfParent === undefined) {
+  restartMasterWithHeapFlags();
   const directory = unpackProgram();
   run(directory, join(directory, 'bin/run.js'));
 } else {

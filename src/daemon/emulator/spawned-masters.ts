@@ -4,11 +4,11 @@
  */
 import { once } from 'node:events';
 import { closeSync, existsSync, fstatSync, mkdtempSync, openSync, readSync, rmSync } from 'node:fs';
-import { totalmem } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../base/error.js';
 import { systemClock } from '../../base/system/clock.js';
+import { masterHeapFlags } from '../../base/system/heap-flags.js';
 import { systemRandom } from '../../base/system/random.js';
 import { OperatorClient } from '../../client/operator-client.js';
 import { isPortInUse } from '../../net/port-use.js';
@@ -220,7 +220,7 @@ export class SpawnedMasters implements TargetMasters {
     const child = startWorkerTiedToParent(import.meta.url, measuresHeap ? 'heap-worker' : '../../../bin/run', {
       args: ['master', 'start', ...flags, ...args],
       environment: { MESOS_SERVICES: 'false', ...environment },
-      flags: [...heapFlags(environment.NODE_OPTIONS), ...(measuresHeap ? ['--expose-gc'] : [])],
+      flags: [...masterHeapFlags(environment.NODE_OPTIONS), ...(measuresHeap ? ['--expose-gc'] : [])],
       niceness: 0,
       stderr,
     });
@@ -254,15 +254,6 @@ export class SpawnedMasters implements TargetMasters {
   #readyFile({ name }: Member): string {
     return join(this.#directory, `${name}.json`);
   }
-}
-
-/** Returns the flags of bin/heap-flags.sh, because these masters start without a launcher. */
-function heapFlags(nodeOptions = ''): string[] {
-  const mib = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY) / 2 ** 20;
-  const flags: string[] = [];
-  if (!/max.(old.space|heap).size/.test(nodeOptions)) flags.push(`--max-old-space-size=${Math.floor(mib / 2)}`);
-  if (!/max.semi.space.size/.test(nodeOptions) && mib >= 4096) flags.push('--max-semi-space-size=32');
-  return flags;
 }
 
 function addressOf({ port }: Member): string {
