@@ -13,9 +13,9 @@ import type { AppSpec } from '../../../../src/services/spec/app-spec.js';
 import { routesOf } from '../../../../src/services/spec/network/routes.js';
 import type { GroupSettings } from '../../../../src/services/spec/read-group.js';
 import type * as mesos from '../../../../src/wire/gen/mesos.js';
-import { ServicesSimulation } from '../../../sim/services/services-simulation.js';
-import { ResidentSimulation } from '../../../sim/services/resident-simulation.js';
 import { ROLE } from '../../../sim/services/reserving-cluster.js';
+import { ResidentSimulation } from '../../../sim/services/resident-simulation.js';
+import { ServicesSimulation } from '../../../sim/services/services-simulation.js';
 import { silentLogger } from '../../http/fixture.js';
 import { appSpec, demandOf, matchOffers, offerOf, passInput, schedulerAgentsOf } from '../placement/small-cluster.js';
 
@@ -116,7 +116,9 @@ async function readiness(spec: AppSpec) {
 /** Returns the labels that the core adds to a task for the master. */
 function labels(spec: AppSpec) {
   const launches: unknown[] = [];
-  const world = new ResidentSimulation({ onEffect: (effect) => effect.kind === 'accept' && launches.push(effect.operations) });
+  const world = new ResidentSimulation({
+    onEffect: (effect) => effect.kind === 'accept' && launches.push(effect.operations),
+  });
   world.addAgent('a');
   world.ask({ type: 'apps', apps: [{ id: spec.id, spec: { ...spec, role: ROLE }, basedOn: null }], force: true });
   world.advance(1_000);
