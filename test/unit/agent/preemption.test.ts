@@ -40,6 +40,22 @@ it('reports a victim as preempted that exited with 0 while the agent was down', 
   expect(agent.restart({ containerStates }).drain().at(-1)).toMatchObject(PREEMPTED);
 });
 
+it('keeps the cause of a kill that is under way, and limits its grace period', () => {
+  const agent = new CoreHarness();
+  const stopped = agent.start('stopped', graceOf(60_000));
+  agent.frame({ kill_task: { framework_id, task_id: { value: 'stopped' } } });
+  preempt(agent, 'stopped');
+  agent.advance(10_000);
+  expect(agent.take('destroy-container')).toHaveLength(1);
+  agent.terminate(stopped, { waitStatus: 9 });
+  expect(agent.drain().map(({ reason, state }) => [state, reason])).toEqual([['TASK_KILLED', undefined]]);
+  const late = agent.start('late', { max_completion_time: { nanoseconds: 1e9 } });
+  agent.advance(1000);
+  preempt(agent, 'late');
+  agent.terminate(late, { waitStatus: 9 });
+  expect(agent.drain().at(-1)?.reason).toBe('REASON_MAX_COMPLETION_TIME_REACHED');
+});
+
 it('reports victims and time limits to a new leader', () => {
   const agent = new CoreHarness();
   agent.start('unlimited');

@@ -42,7 +42,8 @@ export function stopTask(context: TaskContext, task: TaskRun, request: StopReque
 
 /**
  * Kills a task for a claim, together with its task group. A custom executor is shut down with all its tasks, because it
- * holds resources itself and may ignore a KILL.
+ * holds resources itself and may ignore a KILL. A task that is already being killed keeps that cause, so that its
+ * scheduler does not requeue it; only its grace period is limited.
  */
 export function preemptTask(context: TaskContext, task: TaskRun, { max_grace_ms, message }: link.Preemption): void {
   if (isTerminal(task.state) || task.preemption !== undefined) return;
@@ -51,6 +52,7 @@ export function preemptTask(context: TaskContext, task: TaskRun, { max_grace_ms,
   const victims = listLiveExecutorTasks(executor).filter(({ group }) => isCustom || group === task.group);
   // All are marked first, because stopping one can terminate the others.
   for (const victim of victims) {
+    if (victim.container.kill !== undefined || victim.killCall !== undefined) continue;
     victim.preemption = message;
     context.out.saveTask(victim, 'process');
   }
