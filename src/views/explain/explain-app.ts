@@ -36,26 +36,9 @@ export async function explainApp(
   if (ofVolumes !== undefined) return ofVolumes;
   if (wait === undefined || wait.delayLeftMs > 0 || report.spec.allAgents === true)
     return explainPlaced(report, client, signal);
-  const explanation =
-    (await explainClaim(report, client, signal)) ?? (await explainAppPlacement(client, report, signal));
+  const explanation = await explainAppPlacement(client, report, signal);
   const what = `${formatCountWithNoun(wait.count, 'instance')} of ${appDisplayName(id)} ${wait.count === 1 ? 'is' : 'are'} waiting for an agent`;
   return { ...explanation, summary: `${what}. ${maintenanceText(report)}${explanation.summary}` };
-}
-
-/** Returns undefined unless the master holds agents for the app. A master of an earlier release rejects the call. */
-async function explainClaim(
-  { id, spec }: AppReport,
-  client: ExplainClient,
-  signal: AbortSignal,
-): Promise<WhyExplanation | undefined> {
-  const response = await client.callExtension({ type: 'LIST_CLAIMS' }, { signal }).catch(() => undefined);
-  const own = response?.claims?.find(({ claim }) => claim.name === id && claim.role === spec.role);
-  if (own?.state !== 'HOLDING') return undefined;
-  return {
-    summary: `The master holds resources for it as other tasks finish or are preempted: ${own.message}.`,
-    first_step: 'Wait. If those tasks run for too long, request fewer resources or add agents.',
-    commands: ['mesoctl offer claims'],
-  };
 }
 
 async function explainPlaced(report: AppReport, client: ExplainClient, signal: AbortSignal): Promise<WhyExplanation> {

@@ -21,7 +21,8 @@ export async function requestPlacementExplanation(
     if (!(error instanceof MesoError) || error.code !== 'NOT_ALLOWED') throw error;
     return {
       summary: `${fromScheduler ?? 'No offer has matched so far.'} ${LIMITED}`,
-      first_step: 'Request fewer resources, loosen its constraints, or ask an administrator for the details.',
+      first_step:
+        'If the cluster is busy, wait. Otherwise check its resources and constraints, or ask an administrator.',
     };
   }
 }

@@ -6,23 +6,54 @@
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { OfferRejectionCount } from '../../services/core/view.js';
 import type { AppReport } from '../../services/http/reports.js';
+import { shortRunName } from '../../services/jobs/queue-messages.js';
 import { relevantRejections } from '../../services/jobs/why-waiting.js';
 import { describeDockerEngineRequirement, needsDockerSemantics } from '../../services/placement/docker-requirements.js';
 import type { AppSpec } from '../../services/spec/app-spec.js';
 import { persistentVolumesOf } from '../../services/spec/app-traits.js';
+import { priorityOf } from '../../services/spec/priority.js';
 import { usesSecretsOrFiles } from '../../services/spec/secrets/secret-references.js';
 import type * as extension from '../../wire/gen/mesoctl-api.js';
+import type { ClaimStatus } from '../../wire/gen/mesoctl-claims.js';
 import { offerRejectionText } from '../fields/services/app.js';
 import { requestPlacementExplanation } from './explain-unplaced.js';
 import { buildPlacementQuery } from './placement-query.js';
 
 export async function explainAppPlacement(
-  client: Pick<OperatorClient, 'why'>,
+  client: Pick<OperatorClient, 'callExtension' | 'why'>,
   { spec, wait }: AppReport,
   signal: AbortSignal,
 ): Promise<extension.Response_Why> {
   const explanation = await requestPlacementExplanation(client, whyCallOf(spec), offerRejectionText(wait), signal);
-  return withSchedulerReasons(explanation, { spec, wait });
+  // A master of an earlier release rejects this call.
+  const response = await client.callExtension({ type: 'LIST_CLAIMS' }, { signal }).catch(() => undefined);
+  return explainClaims(response?.claims ?? [], spec, explanation) ?? withSchedulerReasons(explanation, { spec, wait });
+}
+
+/** Returns undefined unless the master holds resources for the app, or for work that precedes it in its role. */
+function explainClaims(
+  claims: readonly ClaimStatus[],
+  spec: AppSpec,
+  { reasons, summary }: extension.Response_Why,
+): extension.Response_Why | undefined {
+  const holding = claims.filter(({ claim, state }) => claim.role === spec.role && state === 'HOLDING');
+  const commands = ['mesoctl offer claims'];
+  const own = holding.find(({ claim }) => claim.name === spec.id);
+  if (own !== undefined)
+    return {
+      summary: `The master holds resources for it as other tasks finish or are preempted: ${own.message}.`,
+      first_step: 'Wait. If those tasks run for too long, add agents.',
+      commands,
+    };
+  const ahead = holding.find(({ claim }) => (claim.priority ?? 0) > priorityOf(spec))?.claim;
+  // Waiting does not help an app that no agent could run. A role-bound account gets no reasons.
+  const couldFit = reasons?.some(({ code }) => code === 'IN_USE' || code === 'CLAIMED' || code === 'FILTERED') ?? true;
+  if (ahead === undefined || !couldFit) return undefined;
+  return {
+    summary: `The master holds resources for ${shortRunName(ahead.name ?? 'other work')}, which has a higher priority (${ahead.priority}). ${summary}`,
+    first_step: 'Wait, or raise the priority of the app.',
+    commands,
+  };
 }
 
 /** Suggested fixes for each reason why the scheduler declines an agent that has capacity. */

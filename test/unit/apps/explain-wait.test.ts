@@ -1,5 +1,5 @@
 /** Tests the explanation of a waiting app when the master knows only that the scheduler declined an offer. */
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import type { OfferRejectionCount } from '../../../src/services/core/view.js';
 import { explainAppPlacement, withSchedulerReasons } from '../../../src/views/explain/explain-wait.js';
@@ -33,7 +33,10 @@ test("keeps the master's summary if no agent has free capacity", () => {
 });
 
 test("an account that the master refuses gets the scheduler's count of declined offers", async () => {
-  const client = { why: () => Promise.reject(new MesoError('NOT_ALLOWED', 'refused WHY')) };
+  const client = {
+    callExtension: () => Promise.reject(new Error('501')),
+    why: () => Promise.reject(new MesoError('NOT_ALLOWED', 'refused WHY')),
+  };
   const offers = { processed: 3, unused: 3, rejects: [{ reason: 'InsufficientCpus', declined: 3, processed: 3 }] };
   const report = { spec: appSpec('/web'), wait: { count: 1, since: 0, delayLeftMs: 0, offers } };
   const { summary } = await explainAppPlacement(client, report as never, new AbortController().signal);
@@ -58,4 +61,20 @@ test('explains that a scope needs an agent that runs as root', () => {
   const wait = { count: 1, since: 0, delayLeftMs: 0, offers: { processed: 1, unused: 1, rejects } };
   const { first_step } = withSchedulerReasons({ summary: '' }, { spec: { ...appSpec('/db'), scope: 'shop' }, wait });
   expect(first_step).toContain('sudo mesoctl dev');
+});
+
+test.each([
+  [{ name: '/web' }, 'IN_USE', /^Wait\. /],
+  [{ priority: 80 }, 'IN_USE', /raise the priority/],
+  [{ priority: 80 }, undefined, /raise the priority/],
+  [{ priority: 80 }, 'TOO_SMALL', /of the master/],
+  [{ priority: 50 }, 'IN_USE', /of the master/],
+  [{ priority: 80, role: 'other' }, 'IN_USE', /of the master/],
+])('advises an app that waits during the claim %j, with agents that are %s', async (claim, code, step) => {
+  const spec = appSpec('/web');
+  const client = {
+    callExtension: vi.fn().mockResolvedValue({ claims: [{ state: 'HOLDING', claim: { role: spec.role, ...claim } }] }),
+    why: vi.fn().mockResolvedValue({ summary: '', first_step: 'of the master', reasons: code && [{ code }] }),
+  };
+  expect((await explainAppPlacement(client, { spec } as never, new AbortController().signal)).first_step).toMatch(step);
 });
