@@ -1,8 +1,8 @@
 /**
  * Gangs, backfill and preemption between the built-in scheduler and a real master, on four agents with 2 CPUs each. A
- * task runs until the test creates a file with the name of its job.
+ * task runs until the test creates a file with the name of its job, followed by its array index if it has one.
  *
- * @duration 50s
+ * @duration 75s
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
@@ -52,7 +52,7 @@ const waitFor = (what: string, check: () => boolean | Promise<boolean>) =>
 
 async function submit(id: string, run: Readonly<Record<string, unknown>>): Promise<void> {
   const line = '$MESOCTL_RANK $HOST $MESOCTL_SIZE $MESOCTL_HOSTS $MESOCTL_LEADER';
-  const cmd = `echo "${line}" >> ${pathOf(id)}; until [ -e ${pathOf(id)}.end ]; do sleep 0.3; done`;
+  const cmd = `echo "${line}" >> ${pathOf(id)}; until [ -e ${pathOf(id)}$MESOCTL_ARRAY_INDEX.end ]; do sleep 0.3; done`;
   await requestApi(api, `/mesoctl/v1/jobs/${id}`, { id, run: { cmd, mem: 64, user, ...run } }, 'PUT');
   submitted.push(id);
   await requestApi(api, `/v1/jobs/${id}/runs`, {});
@@ -140,6 +140,43 @@ test('preempts only the youngest runs for an app, and reruns them without using 
   const runs = await Promise.all(ids.map(runOf));
   expect(runs.map((run) => run?.preemptions ?? 0)).toEqual([0, 0, 1, 1]);
   expect(runs.map((run) => run?.attempt)).toEqual([1, 1, 1, 1]);
+});
+
+test('applies a new priority to the running indexes of a preemptible array', async () => {
+  const setPriority = (priority: number) => requestApi(api, '/mesoctl/v1/jobs/sweep/priority', { priority });
+  // The leader preempts on the second call of a claim, which is also the first to report that it holds agents.
+  const untilHolding = (id: string) => untilReason(id, { type: 'claim', state: 'holding' });
+  const countPreempted = async () =>
+    /^mesoctl_\w*tasks_preempted_total (\d+)/m.exec(await (await fetch(`${cluster.master.url}/metrics`)).text())?.[1];
+  const before = await countPreempted();
+  await submit('sweep', { array: '1-5', cpus: 2, preemptible: true });
+  await untilStarted('sweep', 4);
+  await setPriority(80);
+  await untilHolding('sweep');
+  expect(await countPreempted()).toBe(before);
+  // The array stops claiming once its last index has started.
+  finish('sweep1');
+  await untilStarted('sweep', 5);
+  await submit('normal', { cpus: 2 });
+  await untilHolding('normal');
+  expect(await countPreempted()).toBe(before);
+  await setPriority(20);
+  await untilStarted('normal');
+  expect(Number(await countPreempted()) - Number(before)).toBe(1);
+});
+
+test('starts a waiting gang before the run behind it after a restart of the master', async () => {
+  await submit('blocker', { cpus: 2 });
+  await untilStarted('blocker');
+  await submit('wide', { nodes: 4, cpus: 2 });
+  await untilReason('wide', { state: 'holding', held: 3 });
+  await submit('later', { cpus: 1 });
+  await cluster.master.restart();
+  await untilAgentsActive(cluster);
+  await untilReason('wide', { state: 'holding', held: 3 });
+  finish('blocker');
+  await untilStarted('wide', 4);
+  expect(startsOf('later')).toEqual([]);
 });
 
 test('explains that a gang cannot start with --no-claims, and starts single runs', async () => {

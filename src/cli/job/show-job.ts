@@ -41,7 +41,7 @@ export function showJob(name: string, flags: AppShowFlags): Promise<void> {
         }),
       );
     await console.print(describeJob(report, nowMs(), members));
-    if (run?.state === 'failed' && (hasLog(run) || members.length > 0))
+    if (run?.state === 'failed' && run.isAgentLost !== true && (hasLog(run) || members.length > 0))
       console.hint(`\nNext: ${sh`mesoctl job logs ${name}`}`);
   });
 }
@@ -110,8 +110,8 @@ export function describeJob(report: JobReport, nowMs: number, members: readonly 
 
 function memberSection(run: Run, members: readonly RunMember[]): DetailSection {
   const rows = members.map((member) => {
-    const { attempt, exitStatus = '', host = '', index, state } = member;
-    return [index, state, exitStatus, attempt, host, messageOf(member)].map(String);
+    const { attempt, exitStatus = '', host = '', index } = member;
+    return [index, runStateLabel(member), exitStatus, attempt, host, messageOf(member)].map(String);
   });
   return tableSection(
     'Tasks',

@@ -102,11 +102,11 @@ function concludeArray(run: Run, set: MemberSet, at: number): Run {
   if (succeeded === total) return finishRun({ ...run, exitStatus: 0 }, 'succeeded', at);
   const lowest = set.findLowestFailed();
   if (lowest === undefined) return finishRun(run, 'stopped', at);
-  const { cause, exitStatus, index, state } = lowest;
+  const { cause, exitStatus, index, isAgentLost, state } = lowest;
   const isCutShort = run.ending === undefined && failed + succeeded < total;
   const summary = `${failed} of ${total} indexes failed${isCutShort ? ', so the others were stopped' : ''}`;
   const message = `${summary}; index ${index}: ${lowest.message ?? state}`;
-  return finishRun({ ...run, failedIndex: index, exitStatus, cause, message }, run.ending ?? state, at);
+  return finishRun({ ...run, failedIndex: index, exitStatus, cause, message, isAgentLost }, run.ending ?? state, at);
 }
 
 /** Ends the attempt of a gang as if the run had had one task: that of the member that caused the end. */

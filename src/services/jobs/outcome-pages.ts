@@ -11,14 +11,14 @@ const MAX_MESSAGES = 50;
 const MAX_MESSAGE_CHARS = 200;
 
 type Agent = Pick<RunMember, 'agentId' | 'host'>;
-type Result = Pick<RunMember, 'state' | 'exitStatus' | 'cause' | 'message'>;
+type Result = Pick<RunMember, 'state' | 'exitStatus' | 'cause' | 'message' | 'isAgentLost'>;
 /** `agent` and `result` are positions in the page's lists of distinct values. */
 type Row = [index: number, agent: number, result: number, task: number, attempt: number, preemptions: number];
 
 export function toRunMember(member: Run): RunMember {
-  const { attempt, cause, exitStatus, index = 0, message, place, preemptions, state, taskId } = member;
+  const { attempt, cause, exitStatus, index = 0, isAgentLost, message, place, preemptions, state, taskId } = member;
   const { agentId, host } = place ?? {};
-  return { index, state, attempt, taskId, agentId, host, preemptions, exitStatus, cause, message };
+  return { index, state, attempt, taskId, agentId, host, preemptions, exitStatus, cause, message, isAgentLost };
 }
 
 export function outcomeOf(state: RunState): keyof OutcomeCounts {
@@ -31,10 +31,10 @@ export function encodeOutcomePage(runId: string, number: number, members: readon
   const results = new Map<string, number>();
   const counts = { succeeded: 0, failed: 0, stopped: 0 };
   const rows = members.map((member): Row => {
-    const { agentId, attempt, cause, exitStatus, host, index, preemptions = 0, state, taskId } = member;
+    const { agentId, attempt, cause, exitStatus, host, index, isAgentLost, preemptions = 0, state, taskId } = member;
     counts[outcomeOf(state)]++;
     const message = results.size < MAX_MESSAGES ? member.message?.slice(0, MAX_MESSAGE_CHARS) : undefined;
-    const result = intern(results, { state, exitStatus, cause, message });
+    const result = intern(results, { state, exitStatus, cause, message, isAgentLost });
     return [index, intern(agents, { agentId, host }), result, taskNumberOf(taskId), attempt, preemptions];
   });
   const text = `[[${[...agents.keys()].join()}],[${[...results.keys()].join()}],${JSON.stringify(rows)}]`;

@@ -83,6 +83,8 @@ export interface Run {
    * report.
    */
   readonly isDownloading?: boolean | undefined;
+  /** True while the task is unreachable, and if it ended because its agent was unreachable or gone. */
+  readonly isAgentLost?: true | undefined;
   /** The tasks of earlier attempts, newest first. */
   readonly earlierTasks?: readonly EndedTask[] | undefined;
   /** The task's placement. Stored before the task is launched. */
@@ -139,7 +141,10 @@ export interface OutcomeCounts {
 
 /** The state or outcome of an array index or gang rank. */
 export interface RunMember
-  extends Pick<Run, 'state' | 'attempt' | 'taskId' | 'preemptions' | 'exitStatus' | 'cause' | 'message'> {
+  extends Pick<
+    Run,
+    'state' | 'attempt' | 'taskId' | 'preemptions' | 'exitStatus' | 'cause' | 'message' | 'isAgentLost'
+  > {
   readonly index: number;
   readonly agentId?: string | undefined;
   readonly host?: string | undefined;

@@ -16,7 +16,7 @@ export interface QueuedRun {
   /** Undefined in a cluster without accounts. */
   readonly account?: string | undefined;
   readonly priority: number;
-  /** The resources of one task, and the number of tasks that may start now. Sizes are in MB. */
+  /** The resources of one task, and the number of waiting tasks. Sizes are in MB. */
   readonly needs: TaskSize & { readonly count: number; readonly isGang: boolean };
   readonly since: number;
   readonly reason: WaitReason;

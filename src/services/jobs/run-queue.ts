@@ -238,11 +238,11 @@ export class RunQueue implements QueueView, JobQueueHooks {
     const entry = this.#entries.get(runId);
     const reason = entry?.group === undefined ? entry?.hold : this.#reasonOf(entry, entry.group);
     if (entry === undefined || reason === undefined) return undefined;
-    const { account, dueAt: since, jobId, spec } = entry.run;
+    const { account, dueAt: since, jobId, members, spec } = entry.run;
     const { nodes, role } = spec.run;
     const needs = {
       ...buildTaskSize((name) => spec.run[name]),
-      count: nodes ?? entry.ready,
+      count: nodes ?? members?.waiting ?? 1,
       isGang: nodes !== undefined,
     };
     const position = this.#positionsIn(role).get(entry);

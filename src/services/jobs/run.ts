@@ -108,8 +108,10 @@ export function placeRun(run: Run, place: InstancePlacement | undefined): Run {
 }
 
 /** Applies a status update of the run's current task. */
-export function applyRunStatus(run: Run, status: mesos.TaskStatus, at: number): Run {
-  switch (classifyTaskStatus(status)) {
+export function applyRunStatus(before: Run, status: mesos.TaskStatus, at: number): Run {
+  const statusClass = classifyTaskStatus(status);
+  const run = withAgentLost(before, statusClass === 'unreachable');
+  switch (statusClass) {
     case 'unreachable':
       return run;
     case 'starting':
@@ -123,6 +125,10 @@ export function applyRunStatus(run: Run, status: mesos.TaskStatus, at: number): 
     case 'ended':
       return endTask(withoutDownload(run), status, at, resultOf(status));
   }
+}
+
+function withAgentLost(run: Run, isLost: boolean): Run {
+  return isLost === (run.isAgentLost === true) ? run : { ...run, isAgentLost: isLost || undefined };
 }
 
 function withoutDownload(run: Run): Run {
@@ -142,7 +148,8 @@ function resultOf(status: mesos.TaskStatus): TaskResult {
 export function endTask(run: Run, { reason, state }: TaskEnd, at: number, result: TaskResult = {}): Run {
   const taskEnd = { state, reason };
   const isGangMember = run.index !== undefined && isGang(run);
-  const ended = isGangMember ? { ...run, ...result, taskEnd } : { ...run, ...result };
+  const isLost = state === 'TASK_UNREACHABLE' || state === 'TASK_GONE_BY_OPERATOR';
+  const ended = withAgentLost(isGangMember ? { ...run, ...result, taskEnd } : { ...run, ...result }, isLost);
   const isPreempted = reason === 'REASON_CONTAINER_PREEMPTED';
   if (state === 'TASK_FINISHED' && !isPreempted) return finishRun(ended, 'succeeded', at);
   if (run.ending !== undefined) return finishRun(ended, run.ending, at);
@@ -209,6 +216,7 @@ function requeue(run: Run, notBefore: number, at: number): Run {
     startBy: run.index === undefined ? startBy : undefined,
     failedIndex: undefined,
     isSeen: undefined,
+    isAgentLost: undefined,
     isDownloading: undefined,
     place: undefined,
   };

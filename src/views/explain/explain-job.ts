@@ -47,7 +47,7 @@ async function explainActiveRun(
   return { ...explanation, summary: `${spec.id} is waiting for an agent. ${explanation.summary}` };
 }
 
-/** The scheduler reports an unreachable task as running, so this queries the master. An older one rejects the call. */
+/** A run's report does not count its unreachable members, so this queries the master. An older one rejects the call. */
 async function explainUnreachableTasks(
   { id, jobId }: RunReport,
   client: ExplainClient,
@@ -154,6 +154,12 @@ function explainLastRun(report: JobReport, nowMs: number): WhyExplanation {
     };
   const summary = `The last run of ${id} ${RUN_OUTCOME_PHRASES[run.state] ?? run.state} ${age} ago${because}. ${next}`;
   if (run.state === 'succeeded') return { summary, first_step: 'No action needed.', commands: [] };
+  if (run.isAgentLost === true)
+    return {
+      summary,
+      first_step: 'The agent of that task was lost, and its logs with it. Retry the run if it is still needed.',
+      commands: [sh`mesoctl job retry ${id}`],
+    };
   if (run.failedIndex !== undefined)
     return {
       summary,

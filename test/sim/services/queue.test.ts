@@ -413,3 +413,88 @@ it('kills a single run at once while hundreds of indexes ignore their kills', ()
   expect(kill.mock.calls.filter(([taskId]) => taskId.startsWith('single.'))).toHaveLength(1);
   expect(kill).toHaveBeenCalledTimes(101);
 });
+
+describe('the runs behind a gang after a restart', () => {
+  function restartWithHeldAgent(): QueueSimulation {
+    const sim = new QueueSimulation([2, 2]);
+    sim.submit('busy', { cpus: 2 });
+    sim.submit('train', { nodes: 2, cpus: 2 });
+    sim.marks.set('a2', 'backfill');
+    sim.submit('small');
+    sim.marks.clear();
+    sim.world.restart();
+    sim.advance(2_000);
+    expect(sim.names).toEqual(['busy']);
+    return sim;
+  }
+
+  it.each(['PENDING', 'TOO_LARGE'] as const)('wait while the claim is %s, so the gang starts first', (reason) => {
+    const sim = restartWithHeldAgent();
+    sim.respond = () => claimStatus({ state: 'WAITING', reason });
+    sim.postAgents();
+    sim.advance(5_000);
+    sim.respond = () => claimStatus({ state: 'HOLDING' });
+    sim.marks.set('a2', 'backfill');
+    sim.advance(MINUTE_MS);
+    sim.world.cluster.revive();
+    expect(sim.end('busy')).toEqual(['train', 'train']);
+  });
+
+  it.each([
+    ['the leader has no claims', { type: 'unsupported', message: '501' }, 300],
+    ['the claim is refused', claimStatus({ state: 'WAITING', reason: 'ABOVE_FAIR_SHARE' }), 300],
+    ['the calls have failed for 15 s', { type: 'failed', message: 'timeout' }, 13_300],
+  ] as const)('start once %s', (_, result, waitMs) => {
+    const sim = restartWithHeldAgent();
+    sim.respond = () => result;
+    sim.postAgents();
+    sim.advance(waitMs);
+    expect(sim.names).toEqual(['busy', 'small']);
+  });
+
+  it('do not wait for a gang that is larger than the cluster', () => {
+    const sim = new QueueSimulation([2]);
+    sim.submit('huge', { nodes: 2 });
+    sim.world.restart();
+    sim.postAgents();
+    sim.submit('small');
+    expect(sim.names).toEqual(['small']);
+  });
+});
+
+it('reports all waiting indexes of an array in the queue', () => {
+  const sim = new QueueSimulation([2]);
+  sim.submit('sweep', { array: '1-100000' });
+  expect(sim.world.core.jobs.queue.list()[0]?.needs.count).toBe(99_998);
+});
+
+describe.each([{}, { array: '1' }, { nodes: 1 }])('a run with %j', (shape) => {
+  const runOf = ({ world }: QueueSimulation) => world.core.jobs.runsOf('work')[0];
+
+  it.each(['stopped', 'timed-out'])('is not requeued if it is preempted after it was %s', (state) => {
+    const sim = new QueueSimulation([1]);
+    sim.submit('work', { ...shape, preemptible: true, timeoutSeconds: 10 });
+    sim.world.cluster.dying = new Set();
+    if (state === 'stopped') sim.world.answerTo({ type: 'stop-run', jobId: 'work', runId: runOf(sim)?.id ?? '' });
+    sim.advance(11_000);
+    expect(runOf(sim)?.state).toBe('running');
+    expect([sim.end('work', 1, PREEMPTED), runOf(sim)?.state]).toEqual([[], state]);
+  });
+
+  it('records that its agent is unreachable or gone', () => {
+    const sim = new QueueSimulation([1]);
+    const { cluster, core } = sim.world;
+    const isLost = () => {
+      sim.advance(300);
+      const [unit = runOf(sim)] = core.jobs.membersOf(runOf(sim)?.id ?? '');
+      return unit?.isAgentLost;
+    };
+    sim.submit('work', shape);
+    cluster.loseAgent('a1', 'unreachable');
+    expect(isLost()).toBe(true);
+    cluster.returnAgent('a1');
+    expect(isLost()).toBeUndefined();
+    sim.end('work', 1, { state: 'TASK_GONE_BY_OPERATOR' });
+    expect(runOf(sim)).toMatchObject({ state: 'failed', isAgentLost: true });
+  });
+});

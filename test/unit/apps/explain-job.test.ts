@@ -1,6 +1,7 @@
 import { expect, test, vi } from 'vitest';
+import { describeJob } from '../../../src/cli/job/show-job.js';
 import { describeWaitReason } from '../../../src/services/jobs/queue-messages.js';
-import { explainJob } from '../../../src/views/explain/explain-job.js';
+import { explainJob, explainJobState } from '../../../src/views/explain/explain-job.js';
 import { QUEUED_GANG } from '../../harness/batch-reports.js';
 import { jobOf } from '../../harness/fake-services.js';
 
@@ -11,7 +12,7 @@ test('why job reports unreachable tasks of a run, and works if the master cannot
     .fn()
     .mockResolvedValueOnce({ list: { total: 1 } })
     .mockRejectedValueOnce(new Error('501'));
-  const client = { accessToAgent: vi.fn(), callExtension, find: async () => ({}), why: vi.fn() };
+  const client = { accessToAgent: vi.fn(), callExtension, find: vi.fn().mockResolvedValue({}), why: vi.fn() };
   const explain = () => explainJob({ ...job, runs }, client, Date.now(), new AbortController().signal);
   expect((await explain()).summary).toContain('1 task whose agent is unreachable');
   expect((await explain()).summary).toContain('train has been running');
@@ -20,4 +21,12 @@ test('why job reports unreachable tasks of a run, and works if the master cannot
 test('a claim whose agents were used up is described as pending', () => {
   const reason = { type: 'claim', state: 'holding', held: 0, awaited: [] } as const;
   expect(describeWaitReason({ ...QUEUED_GANG, reason })).toMatch(/: the master is choosing agents$/);
+});
+
+test('job show marks an unreachable member, and why job suggests no logs on a lost agent', () => {
+  const job = jobOf('train', 'failed', 1);
+  const member = { index: 7, state: 'running', attempt: 1, taskId: 't', isAgentLost: true } as const;
+  expect(describeJob(job, Date.now(), [member])).toMatch(/7 +unreachable/);
+  const runs = job.runs.map((run) => ({ ...run, failedIndex: 7, isAgentLost: true as const }));
+  expect(explainJobState({ ...job, runs }, Date.now()).commands).toEqual(['mesoctl job retry train']);
 });

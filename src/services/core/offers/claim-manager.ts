@@ -27,6 +27,8 @@ const REVIEW_MS = 250;
 const SKIP_MS = { min: 30_000, max: 600_000 };
 /** A claim gives up agents whose free resources it has not used for this long. */
 const UNUSED_MS = 15_000;
+/** How long after a reconnection the runs behind a gang may be held back. It includes the time for agents to re-register. */
+const RECOVERY_MS = 15_000;
 
 interface Claim {
   candidate: ClaimCandidate;
@@ -67,6 +69,8 @@ export class ClaimManager implements ClaimHandler {
   #appsSince = new Map<string, number>();
   /** The leader's response if it has no claims. */
   #unsupported: string | undefined;
+  /** By role, the first waiting gang until the leader has decided on a claim. Undefined until the first step of a connection. */
+  #recovering: Map<string, ClaimCandidate> | undefined;
   #reviewAt = Number.POSITIVE_INFINITY;
   #notBefore = 0;
   /** True once the current leader has accepted a claim. */
@@ -77,6 +81,7 @@ export class ClaimManager implements ClaimHandler {
     this.#claims.clear();
     this.#skipped.clear();
     this.#unsupported = undefined;
+    this.#recovering = undefined;
     this.isSupported = false;
     this.requestReview();
   }
@@ -86,7 +91,10 @@ export class ClaimManager implements ClaimHandler {
   }
 
   forPlacement(context: ServicesContext): ReadonlyMap<string, RoleClaim> {
-    return new Map(Array.from(this.#claims, ([role, claim]) => [role, roleClaimOf(context, claim)]));
+    const byRole = new Map(Array.from(this.#claims, ([role, claim]) => [role, roleClaimOf(context, claim)]));
+    for (const [role, { key, priority }] of this.#recovering ?? [])
+      byRole.set(role, { key, priority, expectedAt: undefined, maxRunTasks: 0 });
+    return byRole;
   }
 
   launched({ now, offerManager }: ServicesContext, { spec, traits }: PlacementDemand): void {
@@ -118,9 +126,30 @@ export class ClaimManager implements ClaimHandler {
   /** Creates, repeats and releases claims if that is due. `appIds` are the apps that wait for offers. */
   run(context: ServicesContext, appIds: Iterable<string>): void {
     const { now, state } = context;
+    if (this.#recovering?.size !== 0) this.#updateRecovery(context);
     if (this.#reviewAt === Number.POSITIVE_INFINITY || !state.hasAgentList) return;
     if (Math.max(this.#reviewAt, this.#notBefore) <= now.monotonicMs) this.#review(context, appIds);
     if (this.#reviewAt < Number.POSITIVE_INFINITY) context.stepAt(Math.max(this.#reviewAt, this.#notBefore));
+  }
+
+  /** A reconnection discards all claims, so the runs behind a gang would take the resources that were held for it. */
+  #updateRecovery(context: ServicesContext): void {
+    const { connectedForMs, now, offerManager, options } = context;
+    const queue = options.jobs?.queue;
+    const isOver = connectedForMs >= RECOVERY_MS || this.#unsupported !== undefined;
+    const isWaitingGang = (one: ClaimCandidate) =>
+      !isOver && one.nodes !== undefined && (!context.capacity.isKnown || this.#couldFit(context, one));
+    const roles = this.#recovering?.keys() ?? queue?.roles ?? [];
+    this.#recovering ??= new Map();
+    for (const role of roles) {
+      const known = this.#recovering.get(role);
+      if (known !== undefined && queue?.isReady(known.id) === true && isWaitingGang(known)) continue;
+      const gang = queue?.findClaimCandidate(role, isWaitingGang);
+      if (gang === undefined) this.#recovering.delete(role);
+      else this.#recovering.set(role, gang);
+      if (known !== undefined) offerManager.reconsiderOffers([role]);
+    }
+    if (this.#recovering.size > 0) context.stepAt(now.monotonicMs + RECOVERY_MS - connectedForMs);
   }
 
   #review(context: ServicesContext, appIds: Iterable<string>): void {
@@ -252,6 +281,7 @@ export class ClaimManager implements ClaimHandler {
 
   #handleStatus(context: ServicesContext, claim: Claim, status: claims.ClaimStatus): void {
     const { now, offerManager } = context;
+    const { role } = claim.candidate.spec;
     const before = roleClaimOf(context, claim);
     claim.status = status;
     claim.error = undefined;
@@ -259,9 +289,12 @@ export class ClaimManager implements ClaimHandler {
     const after = roleClaimOf(context, claim);
     if (!this.isSupported) offerManager.reconsiderOffers();
     else if ((after.expectedAt ?? 0) > (before.expectedAt ?? 0) || after.maxRunTasks !== before.maxRunTasks)
-      offerManager.reconsiderOffers([claim.candidate.spec.role]);
+      offerManager.reconsiderOffers([role]);
     this.isSupported = true;
-    const state = claimStateOf(status);
+    // A new leader's decision is provisional while agents are missing. The scheduler's list of them may be out of date.
+    const lacksAgents = !context.capacity.isKnown || status.reason === 'TOO_LARGE';
+    const state = lacksAgents && this.#recovering?.has(role) ? 'pending' : claimStateOf(status);
+    if (state !== 'pending' && this.#recovering?.delete(role)) offerManager.reconsiderOffers([role]);
     if (state === 'pending') claim.repeatAt = Math.min(claim.repeatAt, now.monotonicMs + CONFIRM_MS);
     else this.#skipped.delete(claim.candidate.key);
     if (claim.throttle?.state === 'failed') this.#skip(context, claim, status);

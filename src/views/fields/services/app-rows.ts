@@ -185,12 +185,12 @@ export function runRow(run: Run, frameworkId: string | undefined): RunRow {
 }
 
 export function memberRow(run: Run, member: RunMember, frameworkId: string | undefined): RunRow {
-  const { agentId, host = '', index, state, taskId } = member;
+  const { agentId, host = '', index, taskId } = member;
   return {
     key: formatMemberId(run.id, index),
     member: `${memberNoun(run)} ${index}`,
     severity: severityOfRun(member),
-    state,
+    state: runStateLabel(member),
     note: outcomeText(member),
     at: run.dueAt / 1000,
     startedAt: null,

@@ -20,8 +20,13 @@ export function isRunActive({ state }: Pick<Run, 'state'>): boolean {
   return LIVE.has(state);
 }
 
-/** Returns the state for display. A run that waits for other runs is stored as `waiting`. */
-export function runStateLabel({ blockedBy, state }: Run): string {
+/** Returns the state of a run or member for display. `blocked` and `unreachable` are not stored as states. */
+export function runStateLabel({
+  blockedBy,
+  isAgentLost,
+  state,
+}: Pick<Run, 'blockedBy' | 'isAgentLost' | 'state'>): string {
+  if (isAgentLost === true && LIVE.has(state)) return 'unreachable';
   return state === 'waiting' && blockedBy !== undefined ? 'blocked' : state;
 }
 
