@@ -3,10 +3,12 @@
  * supervisor's exit marks its termination. Invariants: a container is in exactly one of `#launching` and `#running`; a
  * failed launch leaves nothing; `onTerminated` is called once, after the cgroup is removed and before the record is.
  */
+
 import { cpus, totalmem } from 'node:os';
 import { Duplex } from 'node:stream';
 import { setTimeout as delay } from 'node:timers/promises';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { withoutUndefined } from '../../base/json-object.js';
 import { deferred } from '../../base/system/deferred.js';
 import type { Address } from '../../net/address.js';
 import type { LabelledCause } from '../../wire/failure-cause.js';
@@ -592,8 +594,4 @@ function cancelled(containerId: string): MesoError {
   return new MesoError('LAUNCH_FAILED', 'the container was destroyed while it was being started', {
     details: { containerId },
   });
-}
-
-function withoutUndefined(part: object): object {
-  return Object.fromEntries(Object.entries(part).filter(([, value]) => value !== undefined));
 }

@@ -3,6 +3,7 @@
  * Using both a short form and its long form is an error, because one would be lost. Expansion is idempotent. Pure.
  */
 
+import { withoutUndefined } from '../../base/json-object.js';
 import type { DockerImage } from './app-spec.js';
 import { PORT_VARIABLES_LABEL } from './app-traits.js';
 import type { AppInFile, HealthInFile, PodInFile, RolloutInFile } from './file-schemas.js';
@@ -219,8 +220,4 @@ function expandRollout(rollout: RolloutInFile): Json {
     drainSeconds: rollout.drain ?? rollout.drainSeconds,
     onSecretChange: rollout.on_secret_change ?? rollout.onSecretChange,
   });
-}
-
-function withoutUndefined(fields: Json): Json {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined));
 }

@@ -1,5 +1,7 @@
 /** Reads and writes the batch keys, which the `run` of a job and the request for a single run share. Pure. */
+
 import { z } from 'zod';
+import { withoutUndefined } from '../../../base/json-object.js';
 import { type BatchSettings, MAX_PARENTS, type RunSettings, UNLIMITED_WAIT_SECONDS } from '../../jobs/job-spec.js';
 import type { RequestedRunCondition } from '../../jobs/protocol.js';
 import { appFileSchemas } from '../app-schema.js';
@@ -63,8 +65,4 @@ export function writeBatchSettings({
   priority,
 }: BatchSettings = {}): BatchJson {
   return withoutUndefined({ array, max_failures: maxFailures, nodes, priority, preemptible });
-}
-
-function withoutUndefined<Fields extends object>(fields: Fields): Partial<Fields> {
-  return Object.fromEntries(Object.entries(fields).filter(([, value]) => value !== undefined)) as Partial<Fields>;
 }
