@@ -23,7 +23,7 @@ export function rankClaim(ledger: Ledger, claim: Claim): ClaimRank {
   const yielded = yieldedUse(claim);
   const shares = pathOf(client.role).map((role) => usedShare(ledger, role, yielded) / role.weight);
   return {
-    isGuaranteed: isWithinGuarantee(ledger, client.role, (index) => piece(index) * remaining, yielded),
+    isGuaranteed: countGuaranteed(ledger, client.role, (index) => piece(index) * remaining, yielded) > 0,
     shares: [...shares, frameworkShare(ledger, client, yielded)],
   };
 }
@@ -44,11 +44,25 @@ export function findAdmissionBlocker(
     const others = [...claims].filter((other) => other !== claim && other.holds.size > 0);
     const demand = amountsOf(ledger, quotaDemand(claim, placement));
     const byLimit = findLimitBlocker(ledger, client.role, demand, yielded, others);
-    if (byLimit !== undefined || isWithinGuarantee(ledger, client.role, demand, yielded)) return byLimit;
+    if (byLimit !== undefined || countGuaranteed(ledger, client.role, demand, yielded) > 0) return byLimit;
     const byHeadroom = findHeadroomBlocker(ledger, claim, demand, others);
     if (byHeadroom !== undefined) return byHeadroom;
   }
-  return isAboveFairShare(ledger, client, yielded) ? 'FAIR_SHARE' : undefined;
+  return spareShare(ledger, client, fairShareOf(ledger, client.role), yielded) < -EPSILON ? 'FAIR_SHARE' : undefined;
+}
+
+/**
+ * Returns how many separate pieces bring the claimant up to its fair share or its guarantee. Holds precede all offers, so
+ * a long queue of small tasks would otherwise take the shares of the other roles.
+ */
+export function countFairPieces(ledger: Ledger, { client, request }: Claim): number {
+  const piece = amountsOf(ledger, request.piece);
+  const pieceShare = ledger.dominantShare(piece);
+  const fair = pathOf(client.role).reduce((share, at) => share * weightFraction(at), 1);
+  const isUncontested = fair === 1 && countFrameworks(client) === 1;
+  if (request.together || isUncontested || pieceShare === 0) return Number.POSITIVE_INFINITY;
+  const withinShare = Math.ceil((spareShare(ledger, client, fair) - EPSILON) / pieceShare);
+  return Math.max(withinShare, countGuaranteed(ledger, client.role, piece, Resources.empty));
 }
 
 /** Whether limits and the guarantees of other roles allow the placement once the role-tagged `victims` have been released. */
@@ -167,33 +181,54 @@ function findLimitBlocker(
   return blocker;
 }
 
-/** Whether the role or an ancestor has a guarantee for some of the demand, and stays within it. */
-function isWithinGuarantee(ledger: Ledger, role: RoleNode, demand: AmountOf, released: Resources): boolean {
-  return pathOf(role).some((at) => {
+/** Returns how many times the demand fits in the unused guarantee of the role or of an ancestor. */
+function countGuaranteed(ledger: Ledger, role: RoleNode, demand: AmountOf, released: Resources): number {
+  const counts = pathOf(role).map((at) => {
     const consumed = consumedBy(ledger, at, released);
     const relevant = [...(at.quota?.guarantees ?? [])].filter(([index]) => demand(index) > 0);
-    return relevant.length > 0 && relevant.every(([index, milli]) => consumed(index) + demand(index) <= milli);
+    const byName = relevant.map(([index, milli]) => Math.floor((milli - consumed(index)) / demand(index)));
+    return byName.length === 0 ? 0 : Math.min(...byName);
   });
+  return Math.max(0, ...counts);
+}
+
+/** Returns how far the role is below `fair` and the framework below its part of it. It is negative if either is above. */
+function spareShare(ledger: Ledger, client: FrameworkRoleClient, fair: number, yielded = Resources.empty): number {
+  return Math.min(
+    fair - usedShare(ledger, client.role, yielded),
+    fair / countFrameworks(client) - frameworkShare(ledger, client, yielded),
+  );
+}
+
+/** Counts the claimant and the other frameworks that want offers in its role. */
+function countFrameworks({ active, role }: FrameworkRoleClient): number {
+  return role.activeClients + (active ? 0 : 1);
 }
 
 /**
- * Whether the role or the framework uses more than its weight entitles it to among those that want offers. Roles with
- * different dominant resources can all exceed that fraction, so the lowest share of a top-level role is always fair.
+ * Returns the share to which the role's weight entitles it among those that want offers. Roles with different dominant
+ * resources can all exceed that fraction, so the lowest share of a top-level role is always fair.
  */
-function isAboveFairShare(ledger: Ledger, client: FrameworkRoleClient, yielded: Resources): boolean {
-  const { role } = client;
+function fairShareOf(ledger: Ledger, role: RoleNode): number {
   let fair = 1;
   for (const at of pathOf(role)) {
-    const rivals = siblingsOf(at).filter((sibling) => sibling.isActive);
-    const parentWeight = (at.parent?.activeClients ?? 0) > 0 ? DEFAULT_WEIGHT : 0;
-    fair *= at.weight / rivals.reduce((sum, { weight }) => sum + weight, at.weight + parentWeight);
+    const rivals = rivalsOf(at);
+    fair *= weightFraction(at);
     if (at.parent?.parent !== undefined || rivals.length === 0) continue;
     const lowest = rivals.reduce((min, rival) => Math.min(min, usedShare(ledger, rival) / rival.weight), Infinity);
     fair = Math.max(fair, lowest * at.weight);
   }
-  if (usedShare(ledger, role, yielded) > fair + EPSILON) return true;
-  const frameworks = role.activeClients + (client.active ? 0 : 1);
-  return frameworkShare(ledger, client, yielded) > fair / frameworks + EPSILON;
+  return fair;
+}
+
+/** Returns the role's part of its parent's share. */
+function weightFraction(role: RoleNode): number {
+  const parentWeight = (role.parent?.activeClients ?? 0) > 0 ? DEFAULT_WEIGHT : 0;
+  return role.weight / rivalsOf(role).reduce((sum, { weight }) => sum + weight, role.weight + parentWeight);
+}
+
+function rivalsOf(role: RoleNode): RoleNode[] {
+  return siblingsOf(role).filter((sibling) => sibling.isActive);
 }
 
 function usedShare(ledger: Ledger, role: RoleNode, yielded = Resources.empty): number {

@@ -55,11 +55,14 @@ export class AgentSearch {
   /** The number of pieces that fit on empty agents, and next to long-running tasks. Exact only if the search fails. */
   #fitEmpty = 0;
   #fitEventually = 0;
+  readonly #pieces: number;
 
   constructor(
     private readonly claim: Claim,
     private readonly context: SearchContext,
-  ) {}
+  ) {
+    this.#pieces = claim.piecesToPlace;
+  }
 
   consider(agent: AgentState): void {
     const { claim } = this;
@@ -77,16 +80,15 @@ export class AgentSearch {
       const position = this.#position(agent, hold, unused, nth);
       if (!this.#improves(position)) return;
       this.#best.push(position);
-      if (this.#best.size > claim.remaining) this.#best.pop();
+      if (this.#best.size > this.#pieces) this.#best.pop();
     }
   }
 
-  /** Ends the search. Returns agents for all remaining pieces, or the reason why there are too few. */
+  /** Ends the search. Returns agents for all pieces, or the reason why there are too few. */
   finish(): ClaimPlacement | ClaimBlocker {
-    const { remaining } = this.claim;
-    if (this.#best.size < remaining) {
-      if (this.#fitEmpty < remaining) return 'TOO_LARGE';
-      return this.#fitEventually < remaining ? 'LONG_RUNNING' : 'OTHER_CLAIMS';
+    if (this.#best.size < this.#pieces) {
+      if (this.#fitEmpty < this.#pieces) return 'TOO_LARGE';
+      return this.#fitEventually < this.#pieces ? 'LONG_RUNNING' : 'OTHER_CLAIMS';
     }
     const placement = new Map<AgentState, number>();
     for (let next = this.#best.pop(); next !== undefined; next = this.#best.pop())
@@ -96,7 +98,7 @@ export class AgentSearch {
 
   #improves(position: Position): boolean {
     const worst = this.#best.first;
-    return worst === undefined || this.#best.size < this.claim.remaining || isWorse(worst, position);
+    return worst === undefined || this.#best.size < this.#pieces || isWorse(worst, position);
   }
 
   /** Rates the agent for its `nth` piece. */

@@ -12,6 +12,7 @@ import type { MinAllocatable } from '../allocator/min-allocatable.js';
 import { compileConstraintGroups } from '../allocator/offer-constraints.js';
 import { Resources } from '../resources/resources.js';
 import {
+  countFairPieces,
   findAdmissionBlocker,
   fitsQuota,
   headroomOfOthers,
@@ -217,6 +218,7 @@ export class ClaimTable implements AllocatorClaims {
     if (claim.isBackfilled) return;
     const pieces = Math.min(hold.acceptedPieces, hold.pieces, claim.remaining);
     claim.launched += pieces;
+    claim.fairPieces -= pieces;
     claim.launchedAtMs = this.#nowMs;
     hold.acceptedPieces = undefined;
     hold.readyOffers = 0;
@@ -294,6 +296,7 @@ export class ClaimTable implements AllocatorClaims {
   *#review(claim: Claim): Work {
     if (!headroomOfOthers(claim.client.role).isEmpty) yield* sumLongRunning(this.ledger, claim);
     if (!this.#toReview.delete(claim) || !this.#isMovable(claim)) return;
+    claim.fairPieces = countFairPieces(this.ledger, claim);
     const result = yield* this.#search(claim, this.ledger.agents);
     if (result === undefined) return;
     claim.reviewedAtMs = this.#nowMs;

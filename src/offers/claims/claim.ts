@@ -29,6 +29,8 @@ export class Claim {
   /** The number of pieces that were launched and that `request.count` still includes. */
   launched = 0;
   launchedAtMs = 0;
+  /** The number of pieces that fair sharing allowed at the last review, less those that were launched since. */
+  fairPieces = Number.POSITIVE_INFINITY;
   /** Whether the framework has launched on a backfill offer while it waited for the next pieces. */
   isBackfilled = false;
   /** The time of the last search for agents. Undefined if the claim is new or has lost an agent. */
@@ -49,16 +51,21 @@ export class Claim {
     return this.request.count - this.launched;
   }
 
+  /** The number of remaining pieces that get agents now. Admission decides whether the first one does. */
+  get piecesToPlace(): number {
+    return Math.min(this.remaining, Math.max(1, this.fairPieces, this.pinned));
+  }
+
   /** Whether the claim has nothing more to be offered. A gang is launched with one ACCEPT for each agent. */
   get isLaunched(): boolean {
     return this.request.together ? this.launched > 0 : this.remaining <= 0;
   }
 
-  /** Whether every remaining piece has an agent. */
+  /** Whether each of `piecesToPlace` has an agent. */
   get isPlaced(): boolean {
     let pieces = 0;
     for (const hold of this.holds.values()) pieces += hold.pieces;
-    return pieces === this.remaining;
+    return pieces === this.piecesToPlace;
   }
 
   /** The number of pieces that a preemption plan has fixed. */

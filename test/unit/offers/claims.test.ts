@@ -74,6 +74,30 @@ describe('choosing agents for a claim', () => {
     expect(cluster.outcome()).toBe('holding a0');
   });
 
+  it.each<[string, number, (cluster: Cluster) => void]>([
+    ['its fair share', 4, () => {}],
+    ['the rest of its fair share', 2, (cluster) => cluster.start(BIG, 'a3', 'cpus:2')],
+    ['one piece at its fair share', 1, (cluster) => cluster.start(BIG, 'a3', 'cpus:4')],
+    ['its guarantee', 7, (cluster) => cluster.quota('ml', 'guarantees', 7)],
+    ['all without rivals', 12, ({ allocator }) => ['small', 'rival'].map((id) => allocator.suppressRoles(id, []))],
+  ])('limits a claim for 12 separate pieces to %s', (_limit, expected, arrange) => {
+    const cluster = new Cluster([4, 4, 0, 0]);
+    arrange(cluster);
+    for (let repeat = 0; repeat < 3; repeat++) {
+      cluster.claim(BIG, 'cpus:1', { count: 12, together: false, onePerAgent: false });
+      cluster.run();
+      expect(cluster.allocator.claims.status(BIG)?.agents.reduce((sum, { pieces }) => sum + pieces, 0)).toBe(expected);
+    }
+  });
+
+  it('takes only half of a cluster that one other role has filled', () => {
+    const cluster = new Cluster([4, 4, 4, 4]);
+    cluster.allocator.suppressRoles('rival', []);
+    cluster.claim(BIG, 'cpus:4', { count: 4, together: false });
+    cluster.run();
+    expect(cluster.allocator.claims.status(BIG)?.agents).toHaveLength(2);
+  });
+
   it.each<[string, (cluster: Cluster) => void]>([
     ['TOO_LARGE', (cluster) => cluster.allocator.removeAgent('a1')],
     ['LONG_RUNNING', (cluster) => cluster.start(SMALL, 'a0', 'cpus:2', true)],
@@ -202,6 +226,7 @@ describe('held resources', () => {
 
   it('are offered piece by piece without `together`, and are not held again for launched pieces', () => {
     const cluster = new Cluster([4]);
+    cluster.allocator.suppressRoles('rival', []);
     const repeat = () => cluster.claim(BIG, 'cpus:1', { count: 2, together: false, onePerAgent: false });
     for (const expected of ['holding a0', 'launched']) {
       repeat();
