@@ -62,6 +62,8 @@ function override({ zodSchema, jsonSchema }) {
     if (required.length > 0) jsonSchema.required = required;
   }
   if (jsonSchema.maximum === Number.MAX_SAFE_INTEGER) delete jsonSchema.maximum;
+  // Strict validators reject a format for which they have no plugin, and the pattern checks the same.
+  if (jsonSchema.pattern !== undefined) delete jsonSchema.format;
   // In a file, an unquoted value such as `PORT: 8080` or `user: 1000` is read as text.
   if (jsonSchema.type === 'string' && !(jsonSchema.enum ?? jsonSchema.const))
     jsonSchema.type = ['string', 'number', 'boolean'];
