@@ -53,7 +53,8 @@ export function declareNpmTests(
     );
     assert.deepEqual(
       names.filter((name) => /\.(map|c|h|code|tsbuildinfo)$|^dist\/test|^src\/.*\.tsx?$/.test(name)),
-      [],
+      // Users compile this example themselves.
+      ['examples/mpi/allreduce.c'],
     );
     assert.deepEqual(readdirSync(join(installed, 'dist/supervisor')), [...architectures].sort());
     const pages = names.filter((name) => name.endsWith('.md'));

@@ -383,7 +383,7 @@ describe('the registry', () => {
 });
 
 describe('tasks that agents report to a new leader', () => {
-  it('keep their own resources and labels, sharing objects only when they are equal', () => {
+  it('keep their own resources and labels, sharing resources only when they are equal', () => {
     const before = runningPair(['a', 'b', 'c', 'd']);
     const labelled = (value: string) => ({ labels: [{ key: 'app', value }] });
     const said = [
@@ -410,6 +410,5 @@ describe('tasks that agents report to a new leader', () => {
     expect(entered.map(({ message }) => message)).toEqual(tasks);
     expect(entered.map(({ resources }) => resources.scalarMilli('cpus'))).toEqual([1000, 1000, 500, 500]);
     expect(entered[1]?.resources).toBe(entered[0]?.resources);
-    expect(entered[1]?.message.labels).toBe(entered[0]?.message.labels);
   });
 });

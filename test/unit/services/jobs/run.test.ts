@@ -34,8 +34,8 @@ describe('a run without retries', () => {
     ]);
   });
 
-  it('ignores TASK_STAGING and TASK_UNREACHABLE before the agent confirms the task', () => {
+  it("does not take TASK_STAGING or TASK_UNREACHABLE as the agent's confirmation of the task", () => {
     expect(applyRunStatus(placed, status('TASK_STAGING'), 20)).toBe(placed);
-    expect(applyRunStatus(placed, status('TASK_UNREACHABLE'), 20)).toBe(placed);
+    expect(applyRunStatus(placed, status('TASK_UNREACHABLE'), 20)).toEqual({ ...placed, isAgentLost: true });
   });
 });
