@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { taskIdOf } from '../../../src/services/core/model.js';
+import { assignServicePorts } from '../../../src/services/placement/service-ports.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
 import { ServicesSimulation } from './services-simulation.js';
 import { appSpec } from './specs.js';
@@ -35,5 +36,23 @@ describe('an app that is scaled repeatedly while its canary awaits promotion', (
     world.ask({ type: 'rollout', appId: '/w', action: 'abort' });
     world.settle();
     expect([...world.answers.values()].at(-1)).toEqual({ type: 'done' });
+  });
+});
+
+describe('an app whose assigned service port another app has requested since', () => {
+  it('gets no new version from a request that repeats its definition', () => {
+    const world = new ServicesSimulation({ core: { assignServicePorts } });
+    const put = (id: string, port = 0) => {
+      const spec: AppSpec = { ...appSpec(id), instances: 0, portDefinitions: [{ port, protocol: 'tcp' }] };
+      const basedOn = world.core.view.apps.get(id)?.version ?? null;
+      world.ask({ type: 'apps', apps: [{ id, spec, basedOn }], force: false });
+      world.advance(60_000);
+      return world.core.view.apps.get(id);
+    };
+    const before = put('/w');
+    const port = before?.spec.portDefinitions[0]?.port;
+    expect(port).toBeGreaterThan(0);
+    put('/other', port);
+    expect(put('/w')).toEqual(before);
   });
 });

@@ -270,9 +270,10 @@ function depthsOf(
 
 /** Returns each app's spec with service ports assigned. On failure, allocates no port and returns an error message. */
 function allocateServicePorts(
-  { state, options }: ServicesContext,
+  context: ServicesContext,
   { apps }: AppsChange,
 ): ReadonlyMap<string, AppSpec | null> | string {
+  const { state, options } = context;
   const specs = new Map<string, AppSpec | null>();
   const { servicePorts } = state;
   // The ports of an app that is being deleted have already been released.
@@ -287,7 +288,10 @@ function allocateServicePorts(
   for (const app of apps) {
     const { id, spec } = app;
     for (const claim of claimsOf(app)) claimed.remove(claim);
-    const given = spec && options.assignServicePorts(spec, state.apps.get(id)?.spec, taken, options.random);
+    const before = state.apps.get(id)?.spec;
+    // An unchanged app keeps a port that another app has requested since, because a new number would restart its tasks.
+    const retained = isUnchanged(context, app) ? before : undefined;
+    const given = spec && (retained ?? options.assignServicePorts(spec, before, taken, options.random));
     if (isRejection(given)) {
       problem = given.message;
       break;
