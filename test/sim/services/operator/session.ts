@@ -413,7 +413,10 @@ export class Session {
     const from = this.#view.rolloutOf(idOf(app))?.from ?? '';
     if (state === 'cancelled' || this.#resized.has(app) || configurations.add(from).size > 2) return undefined;
     const { ready } = this.#api.reports(idOf(app)).app;
-    const minimum = minimumReady(policy, definition);
+    // An app that ignores changes of its secret keeps the tasks that started with a bad value until it is restarted.
+    const isStale = (task: Task) =>
+      policy.onSecretChange === 'none' && task.configuration === from && task.hasBadSecret;
+    const minimum = minimumReady(policy, definition) - this.#cluster.tasksOf(idOf(app)).filter(isStale).length;
     return ready < minimum
       ? `${app} stays at ${ready} of at least ${minimum} ready; its rollout is ${state}`
       : undefined;
