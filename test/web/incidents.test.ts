@@ -66,7 +66,12 @@ test("an app's page has its usage, logs, configuration and versions, and preview
   await checkAppearance(page, 'app-logs');
   expect(await countLines('stdout | listening in blue')).toBe(3);
   await press('stderr');
-  await expect.poll(async () => [await countLines('stdout'), await countLines('cache is cold')], POLL).toEqual([0, 2]);
+  const countStreams = async () => {
+    // The page may have opened the log before it learned that the last old task had ended.
+    if ((await countLines('cache is cold')) > 2) for (const stream of ['stdout', 'stderr']) await press(stream);
+    return [await countLines('stdout'), await countLines('cache is cold')];
+  };
+  await expect.poll(countStreams, POLL).toEqual([0, 2]);
 
   await press('Versions');
   await expectText('Changes in v2', /-mem: 256 \+mem: 512/);
