@@ -6,7 +6,7 @@ import { isJsonObject } from '../../base/json-object.js';
 import { parseImageReference } from '../../runtime/provision/reference.js';
 import { PORT_VARIABLES_LABEL } from '../../services/spec/app-traits.js';
 import type { FieldPath } from '../../services/spec/spec-errors.js';
-import { isEmpty } from '../../services/spec/warnings.js';
+import { withoutEmpty } from '../../services/spec/warnings.js';
 import { EXTENSION_KEY, type Json } from './compose-schema.js';
 import { convertPlacement, convertResources, convertUpdates } from './convert-deploy.js';
 import { convertMounts, readSecretValue } from './convert-mounts.js';
@@ -243,10 +243,6 @@ function merge(base: unknown, patch: unknown): unknown {
   const result = new Map(Object.entries(isJsonObject(base) ? base : {}));
   for (const [key, value] of Object.entries(patch)) result.set(key, merge(result.get(key), value));
   return Object.fromEntries([...result].filter(([, value]) => value !== null && value !== undefined));
-}
-
-function withoutEmpty(json: Json): Json {
-  return Object.fromEntries(Object.entries(json).filter(([, value]) => !isEmpty(value)));
 }
 
 function sorted(value: unknown): unknown {

@@ -1,5 +1,7 @@
 /** Counts how many tasks of a resource profile fit the offers of a pass, or the agents if they were empty. */
+
 import { groupBy } from '../../base/group-by.js';
+import { toMilli } from '../../offers/resources/resource-value.js';
 import type { SchedulerAgent } from '../core/protocol.js';
 import type { TaskSize } from '../jobs/queue-view.js';
 import { isAgentLeaving, type OpenOffer, openOffer } from './open-offer.js';
@@ -7,7 +9,6 @@ import type { PlacementInput } from './placement.js';
 import { agentSuitsProfile, fitsOffer, type ResourceProfile } from './resource-profile.js';
 
 export const SCALAR_NAMES = ['cpus', 'mem', 'disk', 'gpus'] as const;
-const MILLI = 1000;
 const MAX_CACHED_PROFILES = 20_000;
 
 export function buildTaskSize(amountOf: (name: keyof TaskSize) => number): TaskSize {
@@ -125,6 +126,6 @@ export class ClusterCapacity {
 function countOnAgent(profile: ResourceProfile, { total }: SchedulerAgent): number {
   return countTasks(
     profile,
-    buildTaskSize((name) => Math.round((total?.[name] ?? 0) * MILLI)),
+    buildTaskSize((name) => toMilli(total?.[name] ?? 0)),
   );
 }

@@ -2,13 +2,14 @@
  * Tracks an offer's remaining disk space as new volumes are allocated. Each volume is on one disk, and a MOUNT disk is
  * always taken whole.
  */
+
 import { assertPresent } from '../../base/assert.js';
 import { isReservedResource, type RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
+import { fromMilli, toMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { PersistentVolume } from '../spec/common-spec.js';
 import { valueMeetsConstraint } from './fixed-constraints.js';
 
-const MILLI = 1000;
 const UNRESERVED = { reserved: false, unreserved: true };
 
 /** A PATH or MOUNT disk. The root disk is tracked by `RemainingOffer`. */
@@ -41,7 +42,7 @@ export class OfferDisks {
 
   /** Whether all volumes fit. `sandbox` is the task's other root disk requirement, in thousandths of a MB. */
   holds(volumes: readonly PersistentVolume[], sandbox: number): boolean {
-    const ofRoot = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size * MILLI : 0), sandbox);
+    const ofRoot = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? toMilli(size) : 0), sandbox);
     return ofRoot <= this.#remaining.free(UNRESERVED).disk && this.#choose(volumes) !== undefined;
   }
 
@@ -52,11 +53,11 @@ export class OfferDisks {
       const part = parts.get(i);
       if (part === undefined)
         return assertPresent(
-          this.#remaining.takeScalars({ disk: size * MILLI }, UNRESERVED)?.[0],
+          this.#remaining.takeScalars({ disk: toMilli(size) }, UNRESERVED)?.[0],
           'the root disk must have enough space for the volume',
         );
       part.disk.milli -= part.milli;
-      return { ...part.disk.resource, scalar: { value: part.milli / MILLI } };
+      return { ...part.disk.resource, scalar: { value: fromMilli(part.milli) } };
     });
   }
 
@@ -74,7 +75,7 @@ export class OfferDisks {
       const found = [...left].find(([{ source }, milli]) => suits(volume, source, milli));
       if (found === undefined) return undefined;
       const [disk, free] = found;
-      const milli = volume.type === 'mount' ? free : volume.size * MILLI;
+      const milli = volume.type === 'mount' ? free : toMilli(volume.size);
       left.set(disk, free - milli);
       parts.set(i, { disk, milli });
     }
@@ -85,6 +86,6 @@ export class OfferDisks {
 function suits(volume: PersistentVolume, source: mesos.Resource_DiskInfo_Source, milli: number): boolean {
   const { constraints, maxSize = Number.POSITIVE_INFINITY, profileName, size, type } = volume;
   if (source.type !== type.toUpperCase() || source.profile !== profileName) return false;
-  if (milli < size * MILLI || milli > maxSize * MILLI) return false;
+  if (milli < toMilli(size) || milli > toMilli(maxSize)) return false;
   return constraints.every((constraint) => valueMeetsConstraint(constraint, (source.mount ?? source.path)?.root));
 }

@@ -1,5 +1,7 @@
 /** Compares the contents of a reservation with the requirements of app definitions. Pure. */
+
 import { RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
+import { toMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { InstancePlacement } from '../core/model.js';
 import type { ReservedVolume } from '../core/view.js';
@@ -9,7 +11,6 @@ import { type HostPortRequirement, hostPortRequirements } from './host-ports.js'
 import { isVolume } from './reserved-resources.js';
 import { resourceProfileOf } from './resource-profile.js';
 
-const MILLI = 1000;
 const ROOT_DISK = 'disk';
 
 /** Positive amounts in thousandths, keyed by `scalarKeyOf`. */
@@ -100,7 +101,7 @@ export function volumeGrowthOf(spec: AppSpec, { volumes }: ReservationContents):
   return persistentVolumesOf(spec).flatMap(({ containerPath, persistent }) => {
     const volume = volumes.get(containerPath);
     if (volume === undefined) return [];
-    const milli = Math.round(persistent.size * MILLI) - scalarToMilli(volume);
+    const milli = toMilli(persistent.size) - scalarToMilli(volume);
     return milli > 0 ? [{ containerPath, volume, milli }] : [];
   });
 }

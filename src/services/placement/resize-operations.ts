@@ -1,6 +1,8 @@
 /** Builds the operations that enlarge and trim a reservation from the resources of one offer. Pure. */
+
 import type { Random } from '../../base/random.js';
 import { isReservedResource, RemainingOffer, scalarToMilli } from '../../client/remaining-offer.js';
+import { fromMilli } from '../../offers/resources/resource-value.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import type { ResourceShortage } from '../core/view.js';
 import type { AppSpec } from '../spec/app-spec.js';
@@ -14,8 +16,6 @@ import {
   volumeGrowthOf,
 } from './reservation-sizing.js';
 import { buildUnreserveOperations, isVolume, toVolumeResources, withoutVolume } from './reserved-resources.js';
-
-const MILLI = 1000;
 
 /**
  * Takes the whole shortfall from the offer's unreserved resources, or returns what the offer lacks. Reserving only a
@@ -56,7 +56,7 @@ export function toResourceShortage({ newVolumes, ports, scalars }: Shortfall): R
     disk: newVolumes.reduce((sum, { persistent }) => sum + persistent.size, 0),
   };
   for (const [key, milli] of scalars)
-    amounts[key === 'cpus' || key === 'mem' || key === 'gpus' ? key : 'disk'] += milli / MILLI;
+    amounts[key === 'cpus' || key === 'mem' || key === 'gpus' ? key : 'disk'] += fromMilli(milli);
   return { ...amounts, ports: ports.map((port) => port ?? 0) };
 }
 
@@ -115,5 +115,5 @@ function takeAmounts(resources: readonly mesos.Resource[], amounts: ScalarAmount
 }
 
 function withMilli(resource: mesos.Resource, milli: number): mesos.Resource {
-  return { ...resource, scalar: { value: milli / MILLI } };
+  return { ...resource, scalar: { value: fromMilli(milli) } };
 }

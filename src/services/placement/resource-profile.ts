@@ -4,6 +4,7 @@
  */
 
 import type { AcceptedReservationKinds } from '../../client/remaining-offer.js';
+import { toMilli } from '../../offers/resources/resource-value.js';
 import type { OfferRejectionReason } from '../core/view.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { persistentVolumesOf, withMinimumCpus } from '../spec/app-traits.js';
@@ -50,7 +51,6 @@ export interface ResourceProfile {
   readonly olderAgentNeeds: 'engine' | 'upgrade' | undefined;
 }
 
-const MILLI = 1000;
 const GPU_LABEL = 'GPU_SCHEDULING_BEHAVIOR';
 const profiles = new WeakMap<AppSpec, ResourceProfile>();
 
@@ -74,10 +74,10 @@ function buildProfile(spec: AppSpec): ResourceProfile {
       unreserved: roles?.includes('*') ?? true,
     },
     amounts: {
-      cpus: Math.round(withMinimumCpus(spec).cpus * MILLI),
-      mem: Math.round(spec.mem * MILLI),
-      disk: Math.round(spec.disk * MILLI),
-      gpus: Math.round(spec.gpus * MILLI),
+      cpus: toMilli(withMinimumCpus(spec).cpus),
+      mem: toMilli(spec.mem),
+      disk: toMilli(spec.disk),
+      gpus: toMilli(spec.gpus),
     },
     volumes,
     anyPorts: ports.filter((port) => port === undefined).length,

@@ -33,6 +33,10 @@ export function isEmpty(value: unknown): boolean {
   return isContainer(value) ? Object.keys(value).length === 0 : (value ?? '') === '';
 }
 
+export function withoutEmpty(object: object): Record<string, unknown> {
+  return Object.fromEntries(Object.entries(object).filter(([, value]) => !isEmpty(value)));
+}
+
 function isContainer(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null;
 }

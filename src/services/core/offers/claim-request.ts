@@ -1,4 +1,5 @@
 /** Translates waiting work into a claim, and the leader's response into a reason for waiting. Pure. */
+import { fromMilli } from '../../../offers/resources/resource-value.js';
 import { CLAIM_LIMITS } from '../../../wire/claims.js';
 import type * as claims from '../../../wire/gen/mesoctl-claims.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
@@ -15,7 +16,6 @@ import type { Constraint } from '../../spec/common-spec.js';
 import type { ClaimCandidate } from '../job-hooks.js';
 import type { ClaimRequest, SchedulerAgent } from '../protocol.js';
 
-const MILLI = 1000;
 const PSEUDOATTRIBUTES = new Map<string, scheduler.AttributeConstraint_Selector_PseudoattributeType>([
   ['hostname', 'HOSTNAME'],
   ['@hostname', 'HOSTNAME'],
@@ -88,7 +88,7 @@ function pieceOf({ amounts, anyPorts, namedPorts, volumes }: ResourceProfile): m
   const volumeMb = volumes.reduce((sum, { size, type }) => sum + (type === 'root' ? size : 0), 0);
   const range = namedPorts.map((port) => ({ begin: port, end: port }));
   return [
-    ...SCALAR_NAMES.flatMap((name) => scalar(name, amounts[name] / MILLI + (name === 'disk' ? volumeMb : 0))),
+    ...SCALAR_NAMES.flatMap((name) => scalar(name, fromMilli(amounts[name]) + (name === 'disk' ? volumeMb : 0))),
     ...(range.length === 0
       ? scalar('ports', anyPorts)
       : [{ name: 'ports', type: 'RANGES', ranges: { range } } as const]),

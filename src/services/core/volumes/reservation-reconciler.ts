@@ -7,6 +7,7 @@
  */
 
 import type { TimerHandle } from '../../../base/timers.js';
+import { toMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
 import {
@@ -33,7 +34,6 @@ const RETRY_MS = 60_000;
 const RECONCILE_SOON_MS = 5_000;
 const RECONCILE_INTERVAL_MS = 60_000;
 const OPERATIONS_PER_CALL = 1_000;
-const MILLI = 1000;
 
 export class ReservationReconciler implements ReservationHandler {
   readonly resizer = new ReservationResizer();
@@ -244,7 +244,7 @@ function isFreed({ state }: ServicesContext, reservation: Reservation): boolean 
 function isPartlyOffered({ cpus = 0, mayBeSplit }: Reservation, resources: readonly mesos.Resource[]): boolean {
   if (mayBeSplit === true) return false;
   const offered = resources.reduce((sum, { name, scalar }) => sum + (name === 'cpus' ? (scalar?.value ?? 0) : 0), 0);
-  return offered > 0 && Math.round(offered * MILLI) < Math.round(cpus * MILLI);
+  return offered > 0 && toMilli(offered) < toMilli(cpus);
 }
 
 /**

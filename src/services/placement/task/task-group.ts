@@ -2,8 +2,10 @@
  * Builds a pod instance's task group: one task per container, under the default executor. The executor owns the shared
  * network, ports, persistent volumes and sandbox. Each task is built like an app's task and then adjusted for the pod.
  */
+
 import { assertPresent } from '../../../base/assert.js';
 import { RemainingOffer } from '../../../client/remaining-offer.js';
+import { toMilli } from '../../../offers/resources/resource-value.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import {
   formatContainerTaskId,
@@ -22,8 +24,6 @@ import { buildContainerInfo, toMesosLabels } from './task-container.js';
 import { buildEnvVariables, formatAsDouble, labelsToEnvVariables } from './task-environment.js';
 import { buildTaskInfo, type TaskBuildInput } from './task-info.js';
 import { resolveTaskPorts, type TaskPort } from './task-ports.js';
-
-const MILLI = 1000;
 
 interface Group {
   readonly order: TaskBuildInput;
@@ -107,8 +107,7 @@ function withEndpointProtocols(discovery: mesos.DiscoveryInfo, { endpoints }: Po
 }
 
 function take(remaining: RemainingOffer, { cpus, disk, gpus, mem }: PodResources): mesos.Resource[] {
-  const milli = (amount: number) => Math.round(amount * MILLI);
-  const amounts = { cpus: milli(cpus), mem: milli(mem), disk: milli(disk), gpus: milli(gpus) };
+  const amounts = { cpus: toMilli(cpus), mem: toMilli(mem), disk: toMilli(disk), gpus: toMilli(gpus) };
   return assertPresent(remaining.takeScalars(amounts), "a pod's resources must cover its executor and containers");
 }
 

@@ -12,7 +12,7 @@ import {
   text,
 } from '../schema.js';
 import { type FieldPath, SpecErrors } from '../spec-errors.js';
-import { isEmpty, type SpecWarning, unknownKeyWarnings } from '../warnings.js';
+import { type SpecWarning, unknownKeyWarnings, withoutEmpty } from '../warnings.js';
 import { convertChronosSchedule, parseIsoDuration } from './chronos-schedule.js';
 
 const { fields } = lenientSchemaFactory;
@@ -236,8 +236,4 @@ function convertConstraint([attribute, operator, value]: ChronosJob['constraints
 function scalarAt(root: unknown, path: FieldPath): string | undefined {
   const value = path.reduce<unknown>((parent, step) => (parent as Json | undefined)?.[step], root);
   return value === undefined || typeof value === 'object' ? undefined : String(value);
-}
-
-function withoutEmpty(object: object): Json {
-  return Object.fromEntries(Object.entries(object).filter(([, value]) => !isEmpty(value)));
 }

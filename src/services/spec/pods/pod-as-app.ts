@@ -3,19 +3,17 @@
  * the summed resources, the endpoints as ports, the health checks in container order, and the persistent volumes by
  * name. A single container can also be viewed as an app. Pure.
  */
+import { fromMilli, toMilli } from '../../../offers/resources/resource-value.js';
 import type { AppCheck, AppContainer, AppSpec, HealthCheck, PortDefinition } from '../app-spec.js';
 import { effectiveKillGraceSeconds, isOnHostNetwork, persistentVolumesOf, withMinimumCpus } from '../app-traits.js';
 import type { PodCheck, PodContainer, PodEndpoint, PodHealthCheck, PodResources, PodSpec } from './pod-spec.js';
-
-const MILLI = 1000;
 
 /** Returns the app that represents a pod. `app` holds the pod-level settings, such as placement and instance count. */
 export function podAsApp(app: AppSpec, pod: PodSpec): AppSpec {
   const { containers, executorResources } = pod;
   const parts = [{ ...executorResources, gpus: 0 }, ...containers.map(({ resources }) => withMinimumCpus(resources))];
   // Round each part to thousandths first, because each is allocated from the offer separately.
-  const sum = (name: keyof PodResources) =>
-    parts.reduce((all, part) => all + Math.round(part[name] * MILLI), 0) / MILLI;
+  const sum = (name: keyof PodResources) => fromMilli(parts.reduce((all, part) => all + toMilli(part[name]), 0));
   const endpoints = containers.flatMap((container) => container.endpoints);
   const graces = containers.flatMap(({ lifecycle }) => lifecycle?.killGracePeriodSeconds ?? []);
   const { container, ...ports } = portsOf(app, endpoints);
