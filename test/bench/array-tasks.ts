@@ -1,7 +1,7 @@
 /**
  * Runs one array of empty tasks on one real agent of mesoctl, Slurm and Nomad, with the same number of slots.
  *
- *   node --import tsx test/bench/array-tasks.ts [--systems mesoctl,slurm,nomad] [--tasks 10000] [--slots 100]
+ *   node --import tsx test/bench/array-tasks.ts [--systems mesoctl,unisolated,slurm,nomad] [--tasks 10000] [--slots 100]
  *     [--limit-seconds 180] [--runs 1]
  *
  * Each task is a shell that appends its index to a file instead of running `true`, which shows how often it ran. The time
@@ -9,6 +9,7 @@
  * status is 1 unless mesoctl ran every index exactly once.
  *
  * The work differs: mesoctl's agent runs as root with its default isolation, and the others run unprivileged without any.
+ * `unisolated` is mesoctl with `--isolation process`, which creates no namespaces.
  * Slurm keeps no output and no accounting records. Nomad has no arrays, so it gets a batch job with a count.
  *
  * Requires root, Debian's slurmctld, slurmd, slurm-client and munge, and a `nomad` in PATH that every user can run.
@@ -30,7 +31,7 @@ import { startMesoctl } from './small-cluster/systems.js';
 
 const { values } = parseArgs({
   options: {
-    systems: { type: 'string', default: 'mesoctl,slurm,nomad' },
+    systems: { type: 'string', default: 'mesoctl,unisolated,slurm,nomad' },
     tasks: { type: 'string', default: '10000' },
     slots: { type: 'string', default: '100' },
     'limit-seconds': { type: 'string', default: '180' },
@@ -51,7 +52,7 @@ interface BatchSystem {
   isFinished(): Promise<boolean>;
 }
 
-function mesoctl(directory: string): BatchSystem {
+function mesoctl(directory: string, agentFlags: readonly string[] = []): BatchSystem {
   const url = 'http://127.0.0.1:8080/mesoctl/v1/jobs';
   const agentResources = async () => {
     type Agents = { slaves: { resources: { cpus: number; mem: number } }[] };
@@ -60,7 +61,7 @@ function mesoctl(directory: string): BatchSystem {
   const isReady = () => callJson('GET', url).then(agentResources);
   const perSlot = (amount = 0) => Math.floor((amount / slots) * 1000) / 1000;
   return {
-    cluster: startMesoctl(directory, mesoctlPath),
+    cluster: startMesoctl(directory, mesoctlPath, agentFlags),
     indexVariable: 'MESOCTL_ARRAY_INDEX',
     untilReady: () =>
       until('the scheduler and the agent are ready', () => isReady().catch(() => false), { pollMs: POLL_MS }),
@@ -73,6 +74,10 @@ function mesoctl(directory: string): BatchSystem {
     },
     isFinished: async () => (await callJson<JobReport>('GET', `${url}/array`)).runs[0]?.state === 'succeeded',
   };
+}
+
+function unisolated(directory: string): BatchSystem {
+  return mesoctl(directory, ['--isolation=process']);
 }
 
 function slurm(directory: string): BatchSystem {
@@ -121,7 +126,8 @@ async function measure(create: (directory: string) => BatchSystem): Promise<Figu
     const { indexes, isFinished, seconds } = await runArray(system, join(directory, 'indexes'));
     const distinct = new Set(indexes.filter((index) => /^\d+$/.test(index) && Number(index) < tasks)).size;
     if (distinct === 0) throw new Error('No task ran within the time limit');
-    if (create === mesoctl && !(isFinished && distinct === tasks && indexes.length === tasks)) process.exitCode = 1;
+    const ranExactlyOnce = isFinished && distinct === tasks && indexes.length === tasks;
+    if ((create === mesoctl || create === unisolated) && !ranExactlyOnce) process.exitCode = 1;
     return {
       'Tasks per second': distinct / seconds,
       'Time, s': seconds,
@@ -136,7 +142,7 @@ async function measure(create: (directory: string) => BatchSystem): Promise<Figu
   }
 }
 
-const known = new Map(Object.entries({ mesoctl, slurm, nomad }));
+const known = new Map(Object.entries({ mesoctl, unisolated, slurm, nomad }));
 const systems = new Map<string, () => Promise<Figures>>();
 for (const name of values.systems.split(',')) {
   const create = known.get(name);

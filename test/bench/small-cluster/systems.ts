@@ -23,7 +23,7 @@ export function environmentOf(directory: string): NodeJS.ProcessEnv {
 }
 
 /** Runs `binPath` as an executable, as a user's shell does. */
-export function startMesoctl(directory: string, binPath: string): SmallCluster {
+export function startMesoctl(directory: string, binPath: string, agentFlags: readonly string[] = []): SmallCluster {
   const start = (name: string, ...args: readonly string[]) =>
     new StartedProcess({
       name,
@@ -34,7 +34,14 @@ export function startMesoctl(directory: string, binPath: string): SmallCluster {
     });
   const master = start('master', 'start');
   const resources = `--resources=cpus:${CAPACITY.cpus};mem:${CAPACITY.memoryMb}`;
-  const agent = start('agent', 'join', '127.0.0.1:5050', resources, `--cgroups-root=${basename(directory)}-agent`);
+  const agent = start(
+    'agent',
+    'join',
+    '127.0.0.1:5050',
+    resources,
+    `--cgroups-root=${basename(directory)}-agent`,
+    ...agentFlags,
+  );
   const call = (method: string, route: string, body?: object) =>
     callJson(method, `http://127.0.0.1:8080${route}`, body);
   const size = { cpus: TASK.cpus, mem: TASK.memoryMb, disk: 0 };
