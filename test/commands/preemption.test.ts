@@ -114,4 +114,8 @@ it('reports a victim that exits with 0 and one that ignores SIGTERM as preempted
   await until('the audit record', () =>
     /"preemption".*"stubborn".*"shop of framework web/.test(readFileSync(auditLog, 'utf8')),
   );
+  const shop = { name: 'shop', task_id: { value: 'shop' }, resources: claim.resources, command: { value: 'true' } };
+  await web.launch(web.offers().slice(-1), [shop]);
+  await web.runToEnd('shop');
+  expect(await mesoctl('offer claims')).toContain('the claimed tasks have been launched');
 }, 120_000);

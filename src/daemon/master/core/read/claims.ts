@@ -45,11 +45,12 @@ export function* describeClaim(
   }
   const busy = agents.filter(({ shortfall }) => shortfall?.length).length;
   const awaited = busy > 0 ? `tasks on ${busy} of ${agents.length} chosen agents` : 'tasks to release quota';
+  const readyMessage = status.state === 'launched' ? 'the claimed tasks have been launched' : 'the resources are free';
   const isHolding = status.state === 'holding';
   return {
     ...common,
     state: isHolding ? 'HOLDING' : 'READY',
-    message: isHolding ? `waiting for ${awaited}` : 'the resources are free',
+    message: isHolding ? `waiting for ${awaited}` : readyMessage,
     agents,
     expected_at: finite(Math.max(...agents.map(({ expected_at = NEVER }) => expected_at))),
   };
