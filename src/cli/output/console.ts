@@ -58,10 +58,11 @@ export function openConsole(
   const forTerminal = (text: string) => (color ? mapTextKeepingColorCodes(text, escapeControls) : escapeControls(text));
   return {
     get columns() {
-      return isTerminal ? stdout.columns : undefined;
+      // A terminal whose size was never set, such as a serial console, reports 0.
+      return isTerminal ? stdout.columns || DEFAULT_COLUMNS : undefined;
     },
     get rows() {
-      return stdout.rows ?? DEFAULT_ROWS;
+      return stdout.rows || DEFAULT_ROWS;
     },
     color,
     canPrompt: stdin.isTTY === true && stderr.isTTY === true,
@@ -80,6 +81,7 @@ export function openConsole(
   };
 }
 
+const DEFAULT_COLUMNS = 80;
 const DEFAULT_ROWS = 24;
 
 /** Whether animation is disabled, as it is for CI logs and screen readers. */

@@ -18,7 +18,7 @@ function consoleOn(isTTY: boolean) {
     written.push(data);
     done?.();
   };
-  const stream = { isTTY, write };
+  const stream = { isTTY, write, columns: 0, rows: 0 };
   const streams = { stdin: stream, stdout: stream, stderr: stream } as unknown as NodeJS.Process;
   return { console: openConsole({}, streams), written };
 }
@@ -48,4 +48,8 @@ test('data for a pipe, and the colours of mesoctl itself, stay as they are', asy
   expect(mapTextKeepingColorCodes(colorText('a', 'bad', true), (part) => part.toUpperCase())).toBe(
     colorText('A', 'bad', true),
   );
+});
+
+test('a terminal that reports no size gets the default size', () => {
+  expect(consoleOn(true).console).toMatchObject({ columns: 80, rows: 24 });
 });
