@@ -4,7 +4,7 @@
  */
 import { setImmediate } from 'node:timers/promises';
 import { expandAliases } from './args/aliases.js';
-import { joinSortFlagWithValue, moveLeadingFlags, normalizeDashes, wantsDebug, wantsJson } from './args/arguments.js';
+import { escapeSortValue, moveLeadingFlags, normalizeDashes, wantsDebug, wantsJson } from './args/arguments.js';
 import { formatFailure, formatFailureJson, isOclifError, toFailureReport } from './errors/failure.js';
 import { stdoutWriteError } from './errors/lost-output.js';
 import { type Interfaces, run, settings } from './oclif.js';
@@ -19,7 +19,7 @@ const SIGPIPE_STATUS = 141;
  * file in bin/ from which oclif discovers it.
  */
 export async function main(options: Interfaces.LoadOptions): Promise<never> {
-  const argv = joinSortFlagWithValue(expandAliases(moveLeadingFlags(normalizeDashes(process.argv.slice(2)))));
+  const argv = escapeSortValue(expandAliases(moveLeadingFlags(normalizeDashes(process.argv.slice(2)))));
   exitOnStdoutError(argv);
   // Keep oclif from loading TypeScript sources because of NODE_ENV. Only bin/dev.js runs the sources.
   if (!import.meta.url.endsWith('.ts')) settings.enableAutoTranspile = false;

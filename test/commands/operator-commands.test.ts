@@ -92,6 +92,10 @@ describe('list commands', () => {
     expect((await lab.run('task', 'list', '--filter', 'no-such-thing', '--json')).stdout).toBe('[]\n');
   });
 
+  it.each(['--sort -cpu', '--sort=-launched'])('accept %s, whose value starts like a short flag', async (sort) => {
+    expect((await lab.run('task', 'list', '-o', 'name', ...sort.split(' '))).stdout).toContain('web.1\n');
+  });
+
   it('have aliases that help does not list', async () => {
     const { stdout } = await lab.run('task', 'list', '-o', 'name');
     for (const words of [['ps'], ['ls'], ['tasks'], ['tasks', 'list'], ['task', 'ls'], ['tasks', 'ls']])

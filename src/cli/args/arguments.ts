@@ -64,17 +64,16 @@ export function moveLeadingFlags(argv: readonly string[]): readonly string[] {
   return [...rest, ...before.slice(0, at), ...(after === undefined ? [] : ['--', ...after])];
 }
 
-/** Rewrites `--sort -mem` as `--sort=-mem`, because the parser would otherwise read `-mem` as flags. */
-export function joinSortFlagWithValue(argv: readonly string[]): readonly string[] {
+/**
+ * Puts a space before the value of `--sort -cpu`, which the flag trims again. The parser would otherwise read the value
+ * as the flag `-c`, even in `--sort=-cpu`.
+ */
+export function escapeSortValue(argv: readonly string[]): readonly string[] {
   const { before, after } = splitAtDoubleDash(argv);
-  const joined: string[] = [];
-  for (let i = 0; i < before.length; i++) {
-    const [word = '', value] = before.slice(i, i + 2);
-    const isJoined = word === '--sort' && value !== undefined && /^-[a-z]/i.test(value);
-    joined.push(isJoined ? `${word}=${value}` : word);
-    if (isJoined) i++;
-  }
-  return after === undefined ? joined : [...joined, '--', ...after];
+  const escaped = before.map((word, i) =>
+    before[i - 1] === '--sort' ? word.replace(/^-[a-z]{2}/i, ' $&') : word.replace(/^--sort=-/, '--sort= -'),
+  );
+  return after === undefined ? escaped : [...escaped, '--', ...after];
 }
 
 /**

@@ -88,7 +88,12 @@ export const listFlags = {
     summary: outputSummary,
   })(),
   columns: Flags.string({ summary: 'columns to print, in order', helpValue: 'COLUMN,...' }),
-  sort: Flags.string({ summary: 'field to sort by; prefix with - to reverse', helpValue: '[-]FIELD' }),
+  sort: Flags.string({
+    summary: 'field to sort by; prefix with - to reverse',
+    helpValue: '[-]FIELD',
+    // This removes the space that `escapeSortValue` adds.
+    parse: async (value) => value.trimStart(),
+  }),
   filter: Flags.string({
     summary: 'filter by words, field=value or !not; see "mesoctl help filters"',
     helpValue: 'FILTER',
