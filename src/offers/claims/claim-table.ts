@@ -219,6 +219,7 @@ export class ClaimTable implements AllocatorClaims {
     const pieces = Math.min(hold.acceptedPieces, hold.pieces, claim.remaining);
     claim.launched += pieces;
     claim.fairPieces -= pieces;
+    if (claim.fairPieces <= 0) claim.blocker = 'FAIR_SHARE';
     claim.launchedAtMs = this.#nowMs;
     hold.acceptedPieces = undefined;
     hold.readyOffers = 0;

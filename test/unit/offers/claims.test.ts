@@ -90,6 +90,13 @@ describe('choosing agents for a claim', () => {
     }
   });
 
+  it('reports FAIR_SHARE once the pieces within the fair share have been launched', () => {
+    const cluster = new Cluster([2]);
+    cluster.claim(BIG, 'cpus:2', { count: 2, together: false, onePerAgent: false });
+    for (const offer of cluster.run()) cluster.answer(offer, res('cpus:2'));
+    expect(cluster.outcome()).toBe('FAIR_SHARE');
+  });
+
   it('takes only half of a cluster that one other role has filled', () => {
     const cluster = new Cluster([4, 4, 4, 4]);
     cluster.allocator.suppressRoles('rival', []);
