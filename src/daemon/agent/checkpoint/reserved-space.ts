@@ -33,6 +33,8 @@ const DISK_SIZE_DIVISOR = 32;
 /** The WAL and the free pages each take at most this fraction of the free space. */
 const MAX_SHARE_OF_FREE = 1 / 8;
 const SLICE_BYTES = 256 * 1024;
+/** The size of the page cache while free pages are created. They would otherwise stay in memory. */
+const FILLING_CACHE_PAGES = 100;
 const AUTOCHECKPOINT_PAGES = 1_000;
 const WAL_HEADER_BYTES = 32;
 
@@ -89,7 +91,14 @@ export function* reserveCheckpointSpace(
   yield* extendJournal(journalOf(file), Math.min(journalBytes, limit));
   const free = (database.pragma('freelist_count', { simple: true }) as number) * pageBytes;
   const wanted = Math.min(freeBytes, limit);
-  if (free < wanted / 2) yield* freePages(database, wanted);
+  if (free >= wanted / 2) return;
+  const cacheSize = database.pragma('cache_size', { simple: true }) as number;
+  database.pragma(`cache_size = ${FILLING_CACHE_PAGES}`);
+  try {
+    yield* freePages(database, wanted);
+  } finally {
+    database.pragma(`cache_size = ${cacheSize}`);
+  }
 }
 
 /** Checkpoints the WAL, so that the next commit overwrites it instead of extending it. Returns false on failure. */
