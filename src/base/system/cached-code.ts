@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
-import { dirname, resolve } from 'node:path';
+import { dirname, resolve, sep } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Script } from 'node:vm';
 
@@ -25,10 +25,15 @@ export function loadFile(path: string): unknown {
   // A script cannot import an ES module itself, so the bundle calls `module.import` (tools/bundle.mjs).
   const module = { exports: {}, import: (name: string) => import(pathToFileURL(resolve(directory, name)).href) };
   loaded.set(path, module);
-  const load = (name: string) => (name.endsWith('.cjs') ? loadFile(resolve(directory, name)) : requireOther(name));
+  const load = (name: string) => (name.endsWith('.cjs') ? loadFile(resolveChunk(directory, name)) : requireOther(name));
   const run = compile(path).runInThisContext() as Wrapped;
   run(module.exports, Object.assign(load, { resolve: requireOther.resolve }), module, path, directory);
   return module.exports;
+}
+
+/** A command makes hundreds of imports within one directory, for which `resolve` would take several milliseconds. */
+function resolveChunk(directory: string, name: string): string {
+  return name.startsWith('./chunk-') ? `${directory}${sep}${name.slice(2)}` : resolve(directory, name);
 }
 
 /** Compiles a file without running it. */
