@@ -24,9 +24,10 @@ const WITH_MASTER = [
   'job list --timeout 200ms',
   'task launch --timeout 1s true',
 ];
+const SERVICES_WORKER = 'services/services-worker';
 /** V8 accepts a code cache only under the flags that wrote it. These workers are processes with flags; the value is the default. */
 const WORKER_FLAGS = {
-  'services/services-worker': ['--max-old-space-size=1024'],
+  [SERVICES_WORKER]: ['--max-old-space-size=1024'],
   'runtime/fetcher/fetch-worker': ['--expose-gc'],
 };
 const CACHE_WORKER = '--cache-worker';
@@ -64,12 +65,18 @@ async function cacheWorkers(workers) {
 
 /** A worker cannot run without its daemon, so all its functions are compiled instead of those that a run would use. */
 async function cacheWorker(name) {
-  const { compile } = await import('../dist/cli/start.js');
+  const { compile, loadFile, scripts } = await import('../dist/cli/start.js');
   const path = join(import.meta.dirname, `../dist/${name}.cjs`);
-  setFlagsFromString('--no-lazy');
-  const script = compile(path);
-  setFlagsFromString('--lazy');
-  writeFileSync(`${path}.code`, script.createCachedData());
+  if (name === SERVICES_WORKER) {
+    // All its functions would take 8 MB in every master, so it is loaded up to its first message instead.
+    process.send = () => true;
+    loadFile(path);
+  } else {
+    setFlagsFromString('--no-lazy');
+    compile(path);
+    setFlagsFromString('--lazy');
+  }
+  writeFileSync(`${path}.code`, scripts.get(path).createCachedData());
 }
 
 /** The commands run sequentially, because each adds to the cache that the earlier ones wrote. */

@@ -9,7 +9,7 @@ import { redactProcessTitle } from './daemon/hide-token.js';
 import type * as program from './main.js';
 
 // The build writes the code cache with these (tools/code-cache.mjs).
-export { compile, scripts } from '../base/system/cached-code.js';
+export { compile, loadFile, scripts } from '../base/system/cached-code.js';
 // The entry point of the npm package calls this (packaging/npm-bin.js).
 export { restartMasterWithHeapFlags } from '../base/system/heap-flags.js';
 
