@@ -1,6 +1,7 @@
 /** Base class of all commands. It provides the global flags and leaves error printing to `main`. */
 
 import { normalizeFlagSpelling, splitAtDoubleDash } from './args/arguments.js';
+import { wrapArgumentParser } from './args/positional-errors.js';
 import type { MutatesCluster } from './context/guard-context.js';
 import { Command, Errors, Flags, type Interfaces } from './oclif.js';
 import { applyColorFlagToEnv } from './output/color.js';
@@ -39,6 +40,7 @@ export abstract class BaseCommand extends Command {
     // By default oclif reads a missing argument from stdin. In a shell loop over machines, that would consume the next
     // machine.
     for (const arg of Object.values(this.ctor.args)) arg.ignoreStdin = true;
+    for (const [name, arg] of Object.entries(this.ctor.args)) wrapArgumentParser(name, arg);
     const booleans = Object.entries({ ...this.ctor.baseFlags, ...this.ctor.flags }).flatMap(([name, flag]) =>
       flag.type === 'boolean' && flag.allowNo !== true ? [name] : [],
     );

@@ -1,7 +1,10 @@
 /** Errors of the parser as users see them. */
 import { Args, Errors, Flags, Parser } from '@oclif/core';
 import { describe, expect, it } from 'vitest';
+import { toFailureReport } from '../../../src/cli/errors/failure.js';
 import { rewriteUsageError } from '../../../src/cli/errors/usage-error.js';
+import JobPriority from '../../../src/commands/job/priority.js';
+import SecretRollback from '../../../src/commands/secret/rollback.js';
 
 const FLAGS = {
   output: Flags.string({ options: ['table', 'json'] }),
@@ -51,4 +54,20 @@ describe('rewriteUsageError', () => {
     const used = { id: 'task:launch', flagNames: [], needsCommand: true };
     expect(rewriteUsageError(error as Errors.CLIError, used).suggestions).toEqual(['mesoctl task launch -- date +%s']);
   });
+});
+
+it.each([
+  ['0', JobPriority, 'invalid PRIORITY: Expected an integer greater than or equal to 1 but received: 0'],
+  ['101', JobPriority, 'invalid PRIORITY: Expected an integer less than or equal to 100 but received: 101'],
+  ['high', JobPriority, 'invalid PRIORITY: Expected an integer but received: high'],
+  ['0', SecretRollback, 'invalid VERSION: Expected an integer greater than or equal to 1 but received: 0'],
+])('reports the invalid positional argument %s as a usage error', async (value, Command, message) => {
+  const config = { bin: 'mesoctl', runHook: async () => ({ successes: [], failures: [] }) };
+  const command = new Command(['name', value], config as unknown as ConstructorParameters<typeof Command>[1]);
+  await command.init();
+  const thrown = await command
+    .run()
+    .catch((error: Error) => command.catch(error))
+    .catch((error: unknown) => error);
+  expect(toFailureReport(thrown)).toMatchObject({ code: 'USAGE', exitStatus: 2, message });
 });
