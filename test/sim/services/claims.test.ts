@@ -1,0 +1,87 @@
+/** Claims of the built-in scheduler against the real master core, and what `why` says about them. */
+import { describe, expect, it } from 'vitest';
+import { Resources } from '../../../src/offers/resources/resources.js';
+import { taskInfo } from '../../unit/master/support/fake-scheduler.js';
+import { cpusMem } from '../../unit/master/support/harness.js';
+import { MasterSimulation } from './master-simulation.js';
+
+it('starts a run that needs a whole agent although another framework keeps launching small tasks', async () => {
+  const sim = new MasterSimulation([4, 4]);
+  const other = sim.master.scheduler('b');
+  let launched = 0;
+  /** Lets the other framework use every CPU that it is offered, for this many seconds. */
+  const compete = (seconds: number) => {
+    for (let i = 0; i < seconds; i++) {
+      for (const offer of other.takeOffers()) {
+        const length = Math.floor(Resources.of(offer.resources ?? []).scalar('cpus'));
+        if (length === 0) other.decline([offer], 1);
+        else other.launch(offer, ...Array.from({ length }, () => taskInfo(offer, `small.${launched++}`)));
+      }
+      sim.advance(1_000);
+    }
+  };
+  sim.advance(1_000);
+  other.call({ type: 'REVIVE' });
+  compete(5);
+  expect(sim.tasksOf('small')).toHaveLength(8);
+  sim.submit('whole', { cpus: 4 });
+  compete(8);
+  // The tasks finish one at a time, alternating between the agents. Without a claim, each would be replaced at once.
+  const [first = [], second = []] = sim.master.harness.agents.map(({ tasks }) => [...tasks.keys()]);
+  for (const [at, id] of first.entries()) {
+    expect(sim.tasksOf('whole')).toEqual([]);
+    for (const one of [id, second[at] ?? '']) {
+      sim.finish(one);
+      compete(3);
+    }
+    if (at > 0) continue;
+    const why = { framework_id: { value: other.id }, role: 'b', resources: cpusMem(1, 128) };
+    expect((await sim.why(why)).reasons?.map(({ code }) => code)).toContain('CLAIMED');
+  }
+  expect([sim.tasksOf('whole').length, sim.tasksOf('small').length, launched]).toEqual([1, 4, 12]);
+  expect(sim.master.victims).toEqual([]);
+});
+
+it('preempts only the youngest runs for an app that is scaled up, and reruns them without using a retry', () => {
+  const sim = new MasterSimulation([3, 3]);
+  sim.deploy('/web', { cpus: 1, instances: 1 });
+  const jobs = ['r1', 'r2', 'r3', 'r4', 'r5'];
+  for (const id of jobs) sim.submit(id, { preemptible: true });
+  const [original] = sim.tasksOf('web');
+  const youngest = [...sim.tasksOf('r4'), ...sim.tasksOf('r5')];
+  sim.deploy('/web', { cpus: 1, instances: 3 });
+  sim.advance(20_000);
+  expect(sim.master.victims.toSorted()).toEqual(youngest);
+  expect(sim.tasksOf('web')).toEqual([original, expect.any(String), expect.any(String)]);
+  sim.deploy('/web', { cpus: 1, instances: 1 });
+  sim.advance(10_000);
+  const runs = jobs.flatMap((id) => sim.world.core.jobs.runsOf(id));
+  expect(runs.map(({ attempt, preemptions = 0, state }) => [state, attempt, preemptions])).toEqual(
+    [0, 0, 0, 1, 1].map((preemptions) => ['running', 1, preemptions]),
+  );
+});
+
+describe('a gang that can never start', () => {
+  it.each([
+    [
+      'the cluster',
+      4,
+      'train needs 4 agents with 1 cpus, 128M mem, but only 3 agents could run it.',
+      'Add agents, or stop the run and submit one that requests less.',
+    ],
+    [
+      'its limit',
+      3,
+      "train would exceed a quota limit of role a: the claim is larger than the role's quota limit.",
+      'Request less, or ask for a higher limit.',
+    ],
+  ])('holds nothing, and why job says that it is larger than %s', async (_, nodes, summary, first_step) => {
+    const sim = new MasterSimulation([2, 2, 2]);
+    sim.master.quota('a', { limit: 2 });
+    sim.submit('train', { nodes });
+    sim.submit('next');
+    sim.advance(8_000);
+    expect(await sim.whyJob('train')).toMatchObject({ summary, first_step });
+    expect([sim.master.list(), sim.tasksOf('next').length]).toEqual([[], 1]);
+  });
+});

@@ -1,0 +1,176 @@
+/** Runs the services core against a real master core and allocator, in virtual time. It uses role `a` of `ClaimCluster`. */
+import { assertPresent } from '../../../src/base/assert.js';
+import { isRejection } from '../../../src/base/rejection.js';
+import { createWhyHandler, type WhyContext } from '../../../src/daemon/master/http/extension/why.js';
+import type { ServicesEffect } from '../../../src/services/core/protocol.js';
+import type { JobReport } from '../../../src/services/http/reports.js';
+import type { RunSpec } from '../../../src/services/jobs/job-spec.js';
+import { measureOffers } from '../../../src/services/placement/capacity.js';
+import { matchOffersInTimeSlices } from '../../../src/services/placement/match-offers.js';
+import type { AppSpec } from '../../../src/services/spec/app-spec.js';
+import { type ExplainClient, explainApp } from '../../../src/views/explain/explain-app.js';
+import { explainJob } from '../../../src/views/explain/explain-job.js';
+import type { WhyExplanation } from '../../../src/views/fields/health/problems.js';
+import type * as api from '../../../src/wire/gen/mesoctl-api.js';
+import type * as mesos from '../../../src/wire/gen/mesos.js';
+import { isTerminal } from '../../../src/wire/task-state.js';
+import { ClaimCluster } from '../../unit/master/support/claim-cluster.js';
+import { cpusMem } from '../../unit/master/support/harness.js';
+import { FakeCluster } from './cluster.js';
+import { JobSimulation, jobSpec } from './job-simulation.js';
+import { appSpec } from './specs.js';
+
+const ROLE = 'a';
+const MEM = 4096;
+const STEP_MS = 250;
+const PORTS: mesos.Resource = { name: 'ports', type: 'RANGES', ranges: { range: [{ begin: 31_000, end: 32_000 }] } };
+
+/** Ignores the scheduler's calls, which go to the real master instead. */
+class UnusedCluster extends FakeCluster {
+  override offer(): void {}
+  override accept(): void {}
+  override reconcile(): void {}
+}
+
+export class MasterSimulation {
+  readonly master = new ClaimCluster(0);
+  readonly world = new JobSimulation({
+    cluster: new UnusedCluster(),
+    core: { measureOffers, match: matchOffersInTimeSlices },
+    onEffect: (effect) => this.#perform(effect),
+  });
+  /** The ids of the tasks that have started on any agent, oldest first. */
+  readonly started: string[] = [];
+  readonly #scheduler = this.master.harness.scheduler({ roles: [ROLE], capabilities: [{ type: 'MULTI_ROLE' }] });
+
+  /** Creates the agents n0, n1 and so on with these numbers of CPUs. */
+  constructor(cpus: readonly number[]) {
+    const changed = cpus.map((count, at) => {
+      const host = `n${at}`;
+      const { id } = this.master.harness
+        .agent({ hostname: host, resources: [...cpusMem(count, MEM), PORTS] })
+        .register();
+      return { id, host, isDraining: false, attributes: [], total: { cpus: count, mem: MEM, disk: 0, gpus: 0 } };
+    });
+    this.world.post({ kind: 'agents', changed, gone: [], isWhole: true });
+    this.#scheduler.subscribe();
+  }
+
+  submit(id: string, run: Partial<RunSpec> = {}): void {
+    this.world.submitJobChange({ type: 'put-job', spec: { ...jobSpec([], { role: ROLE, ...run }), id } });
+    this.world.submitJobChange({ type: 'run-job', jobId: id });
+    this.advance(2_000);
+  }
+
+  /** Creates or changes an app. */
+  deploy(id: string, spec: Partial<AppSpec>): void {
+    const basedOn = this.world.core.view.apps.get(id)?.version ?? null;
+    const apps = [{ id, spec: appSpec(id, { role: ROLE, ...spec }), basedOn }];
+    this.world.ask({ type: 'apps', apps, force: true });
+    this.advance(2_000);
+  }
+
+  advance(ms: number): void {
+    for (let elapsed = 0; elapsed < ms; elapsed += STEP_MS) {
+      this.master.harness.advance(STEP_MS);
+      this.#runAgents();
+      for (const { offers, rescind, update } of this.#scheduler.events.splice(0)) {
+        if (offers?.offers !== undefined) this.world.post({ kind: 'offers', offers: offers.offers });
+        if (rescind !== undefined) this.world.post({ kind: 'rescinded', offerId: rescind.offer_id.value });
+        if (update !== undefined) this.world.post({ kind: 'status', status: update.status });
+      }
+      this.world.advance(STEP_MS);
+    }
+  }
+
+  /** Returns the ids of the live tasks of a job or app, oldest first. */
+  tasksOf(name: string): readonly string[] {
+    const isLive = (id: string) =>
+      this.master.harness.agents.some(({ tasks }) => !isTerminal(tasks.get(id)?.state ?? 'TASK_GONE'));
+    return this.started.filter((id) => id.startsWith(`${name}.`) && isLive(id));
+  }
+
+  finish(taskId: string): void {
+    this.master.harness.agents.find(({ tasks }) => tasks.has(taskId))?.update(taskId, 'TASK_FINISHED');
+  }
+
+  whyJob(id: string): Promise<WhyExplanation> {
+    const { jobs } = this.world.core;
+    const runs = jobs.runsOf(id).map((run) => ({ ...run, queued: jobs.queue.find(run.id) }));
+    const report = { spec: { id, run: runs[0]?.spec.run, schedules: [] }, runs } as unknown as JobReport;
+    return explainJob(report, this.#client, this.world.unixMs, new AbortController().signal);
+  }
+
+  /** Explains an app that has one waiting instance. */
+  whyApp(id: string): Promise<WhyExplanation> {
+    const { spec } = assertPresent(this.world.core.view.apps.get(id), 'the app exists');
+    const report = { id, spec, wait: { count: 1, delayLeftMs: 0, offers: { rejects: [] } } };
+    return explainApp(
+      report as unknown as Parameters<typeof explainApp>[0],
+      this.#client,
+      new AbortController().signal,
+    );
+  }
+
+  async why(call: api.Call_Why): Promise<api.Response_Why> {
+    const { harness } = this.master;
+    const context = {
+      clock: { now: () => harness.now() },
+      leader: () => ({ kind: 'leading' }),
+      view: () => harness.core.view,
+      explainInSlices: harness.allocator.explainInSlices.bind(harness.allocator),
+    };
+    const result = await createWhyHandler()(context as WhyContext, call, () => false);
+    if (isRejection(result)) throw new Error(`WHY failed: ${result.message}`);
+    return result;
+  }
+
+  get #client(): ExplainClient {
+    const client: Pick<ExplainClient, 'callExtension' | 'why'> = {
+      callExtension: async (call) => this.master.send(call),
+      why: (call) => this.why(call),
+    };
+    return client as ExplainClient;
+  }
+
+  /** Starts the launched tasks, and terminates the killed ones. */
+  #runAgents(): void {
+    for (const agent of this.master.harness.agents) {
+      for (const [id, { state }] of agent.tasks) {
+        if (state !== 'TASK_STAGING') continue;
+        this.started.push(id);
+        agent.update(id, 'TASK_RUNNING');
+      }
+      for (const { kill_task } of agent.messages.splice(0)) {
+        if (kill_task === undefined || agent.tasks.get(kill_task.task_id.value)?.state !== 'TASK_RUNNING') continue;
+        const reason = kill_task.preemption && 'REASON_CONTAINER_PREEMPTED';
+        agent.update(kill_task.task_id.value, 'TASK_KILLED', { reason });
+      }
+    }
+  }
+
+  #perform(effect: ServicesEffect): void {
+    const scheduler = this.#scheduler;
+    if (effect.kind === 'accept') {
+      const offer_ids = effect.offerIds.map((value) => ({ value }));
+      const accept = { offer_ids, operations: [...effect.operations], filters: { refuse_seconds: 0 } };
+      scheduler.call({ type: 'ACCEPT', accept });
+    } else if (effect.kind === 'decline') {
+      const offer_ids = effect.offerIds.map((value) => ({ value }));
+      scheduler.call({ type: 'DECLINE', decline: { offer_ids, filters: { refuse_seconds: effect.refuseSeconds } } });
+    } else if (effect.kind === 'revive' || effect.kind === 'suppress') {
+      if (effect.roles.length === 0 || effect.roles.includes(ROLE))
+        scheduler.call({ type: effect.kind === 'revive' ? 'REVIVE' : 'SUPPRESS' });
+    } else if (effect.kind === 'kill') scheduler.kill(effect.taskId, effect.agentId);
+    else if (effect.kind === 'acknowledge') scheduler.acknowledge(effect.status);
+    else if (effect.kind === 'claim') this.#claim(effect);
+  }
+
+  #claim({ request, role }: Extract<ServicesEffect, { readonly kind: 'claim' }>): void {
+    const key = { framework_id: { value: this.#scheduler.id }, role };
+    const { claim: status } = this.master.send(
+      request ? { type: 'CLAIM', claim: { ...request, ...key } } : { type: 'RELEASE_CLAIM', release_claim: key },
+    );
+    this.world.post({ kind: 'claim-result', role, result: status ? { type: 'status', status } : { type: 'released' } });
+  }
+}
