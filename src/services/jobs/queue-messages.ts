@@ -24,7 +24,7 @@ const PRECEDENCE = {
 const CLAIM_OBSTACLES = {
   pending: 'the master is choosing agents',
   'over-share': 'its role is above its fair share, so no agent is held for it',
-  'no-agents': 'too few agents can become free, because apps run there or they are held for other work',
+  'no-agents': 'the master cannot hold agents for it',
 } as const;
 
 /** Whether the run needs a change of its definition or of the cluster, however much other work finishes. */
@@ -89,7 +89,9 @@ function describeShortage({ agents, largest, suitable }: WaitReason & { type: 't
   return `no agent has ${lacking.length === 0 ? 'all of that' : `more than ${formatTaskSize(largest, lacking)}`}`;
 }
 
-function describeClaim({ awaited, held, state }: ClaimProgress, since: number): string {
+function describeClaim({ awaited, cause, held, message, state }: ClaimProgress, since: number): string {
+  if (state === 'no-agents' && message) return message;
+  if (state === 'pending' && cause === undefined && message) return `the request to hold agents failed: ${message}`;
   if (state !== 'holding') return CLAIM_OBSTACLES[state];
   if (held === 0 && awaited.length === 0) return CLAIM_OBSTACLES.pending;
   const busy = awaited.map(({ expectedAt, host, taskIds }) => {

@@ -1,4 +1,5 @@
 /** Read-only view of the runs that wait, for `job queue` and `why job`. All values are plain JSON; times are Unix ms. */
+import type { ClaimStatus_Reason } from '../../wire/gen/mesoctl-claims.js';
 
 export interface QueueView {
   /** Returns the waiting runs by role. Those with a position come first, in that order. */
@@ -56,10 +57,13 @@ export type WaitReason =
 
 export interface ClaimProgress {
   /**
-   * `holding`: agents are chosen. `over-share`: the role is above its fair share. `no-agents`: too few agents can become
-   * free, because of long-running tasks or other claims. `pending`: the leader has not decided yet.
+   * `holding`: agents are chosen. `over-share`: the role is above its fair share. `no-agents`: the leader cannot serve
+   * the claim for another reason. `pending`: the leader has not decided yet.
    */
   readonly state: 'pending' | 'holding' | 'over-share' | 'no-agents';
+  /** The leader's reason, if it gave one. */
+  readonly cause?: ClaimStatus_Reason | undefined;
+  /** The leader's description of the state, or the error if the call failed. */
   readonly message?: string | undefined;
   /** Number of chosen agents on which the resources are free and held. */
   readonly held: number;

@@ -85,3 +85,31 @@ describe('a gang that can never start', () => {
     expect([sim.master.list(), sim.tasksOf('next').length]).toEqual([[], 1]);
   });
 });
+
+describe('with the unused guarantee of another role', () => {
+  function guaranteedCluster(): MasterSimulation {
+    const sim = new MasterSimulation([2, 2, 2]);
+    sim.master.quota('b', { guarantee: 2 });
+    return sim;
+  }
+
+  it('why job names the guarantee for a gang that needs the whole cluster', async () => {
+    const sim = guaranteedCluster();
+    sim.submit('all', { nodes: 3, cpus: 2 });
+    sim.advance(8_000);
+    expect(await sim.whyJob('all')).toEqual({
+      summary:
+        'all needs 3 agents with 2 cpus, 128M mem: the resources are set aside for the guarantees of other roles.',
+      first_step: 'Add agents, request less, or ask for lower guarantees of the other roles.',
+      commands: ['mesoctl role list'],
+    });
+  });
+
+  it('why app names the guarantee for an app that needs the whole cluster', async () => {
+    const sim = guaranteedCluster();
+    sim.deploy('/web', { cpus: 2, instances: 3 });
+    sim.advance(8_000);
+    const { first_step, summary } = await sim.whyApp('/web');
+    expect([summary, first_step]).toEqual([expect.stringContaining('guarantee'), expect.stringContaining('guarantee')]);
+  });
+});

@@ -30,3 +30,12 @@ test('job show marks an unreachable member, and why job suggests no logs on a lo
   const runs = job.runs.map((run) => ({ ...run, failedIndex: 7, isAgentLost: true as const }));
   expect(explainJobState({ ...job, runs }, Date.now()).commands).toEqual(['mesoctl job retry train']);
 });
+
+test.each([
+  ['no-agents', 'AGENTS_CLAIMED', 'other claims hold the matching agents', 'other claims hold the matching agents'],
+  ['pending', 'PENDING', 'the master has not chosen agents yet', 'the master is choosing agents'],
+  ['pending', undefined, 'timeout', 'the request to hold agents failed: timeout'],
+] as const)('a claim in the state %s with the cause %s is described by that cause', (state, cause, message, text) => {
+  const reason = { type: 'claim', state, cause, message, held: 0, awaited: [] } as const;
+  expect(describeWaitReason({ ...QUEUED_GANG, reason })).toContain(`mem: ${text}`);
+});

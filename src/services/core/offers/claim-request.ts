@@ -136,7 +136,8 @@ export function waitReasonOf(status: claims.ClaimStatus): WaitReason {
       expectedAt: toUnixMs(agent.expected_at),
     }));
   const held = agents.length - awaited.length;
-  return { type: 'claim', state: claimStateOf(status), message, held, awaited, expectedAt: toUnixMs(expected_at) };
+  const expectedAt = toUnixMs(expected_at);
+  return { type: 'claim', state: claimStateOf(status), cause: reason, message, held, awaited, expectedAt };
 }
 
 export function claimStateOf({ reason, state }: claims.ClaimStatus): ClaimProgress['state'] {
