@@ -102,7 +102,10 @@ export class ClaimTable implements AllocatorClaims {
   }
 
   status(key: ClaimKey): ClaimStatus | undefined {
-    return this.#find(key)?.status();
+    const claim = this.#find(key);
+    const status = claim?.status();
+    if (claim === undefined || status?.state !== 'holding') return status;
+    return { ...status, quotaBlocker: this.#holding.findQuotaBlocker(claim) };
   }
 
   heldOn(agentId: string): (ClaimKey & { readonly resources: Resources }) | undefined {

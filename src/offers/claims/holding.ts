@@ -14,7 +14,7 @@ import { shrinkQuotaResources } from '../allocator/shrink.js';
 import { Resources } from '../resources/resources.js';
 import type { Claim, Hold } from './claim.js';
 import { isClaimable } from './piece.js';
-import type { ClaimRescind } from './types.js';
+import type { ClaimRescind, ClaimStatus } from './types.js';
 
 /** The exponential backoff between ready offers that the claimant does not use. */
 const READY_RETRY = { firstMs: 1000, maxMs: 30_000 };
@@ -55,6 +55,17 @@ export class Holding {
     this.ledger.charge(agent, claim.client, allowed);
     this.#setHeld(hold, hold.held.add(allowed));
     return allowed === wanted;
+  }
+
+  /** Returns which kind of quota restricted the last `fill` of the claim's holds, if any did. Read-only. */
+  findQuotaBlocker(claim: Claim): ClaimStatus['quotaBlocker'] {
+    const restricted = [...claim.holds.values()].filter(({ lacksQuota }) => lacksQuota);
+    if (restricted.length === 0) return undefined;
+    const wanted = Resources.sum(
+      restricted.map(({ agent, pieces, secured }) => claim.piece.take(agent.available, pieces, secured)),
+    );
+    const limits = new AllocationRunQuotaState(this.ledger).remainingLimits(claim.client.role);
+    return shrinkQuotaResources(wanted, limits, this.ledger.names) === wanted ? 'HEADROOM' : 'QUOTA_LIMIT';
   }
 
   /** Returns the held resources to the agent's free resources. */

@@ -67,6 +67,8 @@ export interface ClaimStatus extends ClaimKey {
    */
   readonly state: 'pending' | 'blocked' | 'holding' | 'ready' | 'launched';
   readonly blocker: ClaimBlocker | undefined;
+  /** Why quota keeps a `holding` claim from holding resources that are free on its agents. */
+  readonly quotaBlocker?: 'QUOTA_LIMIT' | 'HEADROOM' | undefined;
   /** The requested count minus the pieces that were just launched. */
   readonly remaining: number;
   readonly agents: readonly ClaimedAgent[];

@@ -12,7 +12,7 @@ import { hasLog, remedyForRun } from '../fields/services/run-remedy.js';
 import { explainUnavailableSecret, firstUnavailableSecret } from '../fields/services/secret-explanations.js';
 import type { ExplainClient } from './explain-app.js';
 import { requestPlacementExplanation } from './explain-unplaced.js';
-import { GUARANTEE_STEP } from './guarantee-step.js';
+import { suggestGuaranteeStep } from './guarantee-step.js';
 import { explainImpairedTasks } from './impaired-tasks.js';
 import { buildPlacementQuery } from './placement-query.js';
 
@@ -109,7 +109,7 @@ function nextStepFor({ jobId, reason, role }: QueuedRun): readonly [step: string
     case 'no-claims':
       return ['Upgrade the masters, and start them without --no-claims.', 'mesoctl upgrade check'];
     case 'claim':
-      if (reason.cause === 'QUOTA_HEADROOM') return [GUARANTEE_STEP.first_step, GUARANTEE_STEP.command];
+      if (reason.cause === 'QUOTA_HEADROOM') return suggestGuaranteeStep(reason.state === 'holding');
       return [reason.state === 'no-agents' ? 'Wait, add agents, or request less.' : 'Wait.', queue];
     default:
       return ['Wait.', queue];

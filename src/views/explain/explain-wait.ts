@@ -3,6 +3,7 @@
  * declined offers cover the app's own rules, such as one instance per agent.
  */
 
+import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { OfferRejectionCount } from '../../services/core/view.js';
 import type { AppReport } from '../../services/http/reports.js';
@@ -17,6 +18,7 @@ import type * as extension from '../../wire/gen/mesoctl-api.js';
 import type { ClaimStatus } from '../../wire/gen/mesoctl-claims.js';
 import { offerRejectionText } from '../fields/services/app.js';
 import { requestPlacementExplanation } from './explain-unplaced.js';
+import { suggestGuaranteeStep } from './guarantee-step.js';
 import { buildPlacementQuery } from './placement-query.js';
 
 export async function explainAppPlacement(
@@ -39,6 +41,13 @@ function explainClaims(
   const holding = claims.filter(({ claim, state }) => claim.role === spec.role && state === 'HOLDING');
   const commands = ['mesoctl offer claims'];
   const own = holding.find(({ claim }) => claim.name === spec.id);
+  if (own?.reason !== undefined) {
+    const [first_step, command] =
+      own.reason === 'QUOTA_HEADROOM'
+        ? suggestGuaranteeStep(true)
+        : ['Wait for other work of the role to finish, or ask for a higher limit.', sh`mesoctl role show ${spec.role}`];
+    return { summary: `Quota delays it: ${own.message}.`, first_step, commands: [command] };
+  }
   if (own !== undefined)
     return {
       summary: `The master holds resources for it as other tasks finish or are preempted: ${own.message}.`,

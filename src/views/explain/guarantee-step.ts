@@ -1,5 +1,7 @@
-/** The next step for work that waits because of the unused quota guarantees of other roles. */
-export const GUARANTEE_STEP = {
-  first_step: 'Add agents, request less, or ask for lower guarantees of the other roles.',
-  command: 'mesoctl role list',
-} as const;
+/** Suggests the next step for work that waits because of the unused quota guarantees of other roles. Pure. */
+
+/** `isHolding` means that the master serves the claim, so the work starts once enough other tasks have finished. */
+export function suggestGuaranteeStep(isHolding: boolean): readonly [step: string, command: string] {
+  const options = isHolding ? 'Wait for other tasks to finish, add agents' : 'Add agents, request less';
+  return [`${options}, or ask for lower guarantees of the other roles.`, 'mesoctl role list'];
+}

@@ -71,7 +71,7 @@ export interface ClaimStatus {
   /** without `constraints`, `excluded_agents`, `epoch` and `task_priorities` */
   claim: Claim;
   state: ClaimStatus_State;
-  /** set if WAITING */
+  /** set if WAITING, and if HOLDING waits only for quota */
   reason?: ClaimStatus_Reason | undefined;
   /** the state and reason as text */
   message?: string | undefined;

@@ -112,4 +112,35 @@ describe('with the unused guarantee of another role', () => {
     const { first_step, summary } = await sim.whyApp('/web');
     expect([summary, first_step]).toEqual([expect.stringContaining('guarantee'), expect.stringContaining('guarantee')]);
   });
+
+  const FREE_BUT_GUARANTEED =
+    'the chosen agents are free, but the resources are set aside for the guarantees of other roles';
+  const WAIT_STEP = 'Wait for other tasks to finish, add agents, or ask for lower guarantees of the other roles.';
+
+  it('the claim and why job name the guarantee for a run whose chosen agent is free', async () => {
+    const sim = guaranteedCluster();
+    sim.submit('fill', { array: '1-2', cpus: 2 });
+    sim.submit('three', { cpus: 2 });
+    sim.advance(12_000);
+    const claims = sim.master
+      .list()
+      .map(({ state, reason, message, expected_at }) => [state, reason, message, expected_at]);
+    expect(claims).toEqual([['HOLDING', 'QUOTA_HEADROOM', FREE_BUT_GUARANTEED, undefined]]);
+    expect(await sim.whyJob('three')).toMatchObject({
+      summary: `three needs an agent with 2 cpus, 128M mem: ${FREE_BUT_GUARANTEED}.`,
+      first_step: WAIT_STEP,
+    });
+    sim.finish(sim.tasksOf('fill')[0] ?? '');
+    sim.advance(5_000);
+    expect(sim.tasksOf('three')).toHaveLength(1);
+  });
+
+  it('why app names the guarantee for an instance whose chosen agent is free', async () => {
+    const sim = guaranteedCluster();
+    sim.submit('fill', { array: '1-2', cpus: 2 });
+    sim.deploy('/web', { cpus: 2, instances: 1 });
+    sim.advance(12_000);
+    const { first_step, summary } = await sim.whyApp('/web');
+    expect([summary, first_step]).toEqual([expect.stringContaining(FREE_BUT_GUARANTEED), WAIT_STEP]);
+  });
 });

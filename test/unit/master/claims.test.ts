@@ -53,6 +53,17 @@ it.each<[string, (cluster: ClaimCluster) => unknown]>([
   expect(cluster.harness.core.view.agents.get(cluster.agent(0).id)?.held.isEmpty).toBe(true);
 });
 
+it("names the role's limit if that keeps a claim from holding a free agent", () => {
+  const cluster = new ClaimCluster(2);
+  cluster.run('a', 0, 'a1 a2');
+  cluster.run('b', 1, 'b1 b2 b3 b4');
+  cluster.quota('a', { limit: 6 });
+  expect(cluster.claim('a', 4, { excluded_agents: [{ value: cluster.agent(0).id }] }).state).toBe('HOLDING');
+  // The role's unanswered offer of the first agent counts against its limit.
+  cluster.terminate('b1', 'b2', 'b3', 'b4');
+  expect(cluster.list()).toMatchObject([{ state: 'HOLDING', reason: 'QUOTA_LIMIT' }]);
+});
+
 it('keeps a claim that is repeated', () => {
   const cluster = holdHalf();
   cluster.harness.advance(27_000);

@@ -38,8 +38,9 @@ export function nextThrottle(
 ): RunThrottle | undefined {
   const { candidate, progressAt, throttle } = claim;
   const nowMs = context.now.monotonicMs;
-  const mustDrain =
-    status.reason === 'QUOTA_LIMIT' || (status.reason === 'ABOVE_FAIR_SHARE' && nowMs - progressAt >= OVERTAKE_MS);
+  // A claim that holds agents already receives the quota that tasks release.
+  const refusal = status.state === 'WAITING' ? status.reason : undefined;
+  const mustDrain = refusal === 'QUOTA_LIMIT' || (refusal === 'ABOVE_FAIR_SHARE' && nowMs - progressAt >= OVERTAKE_MS);
   const live = { tasks: countLive(context, candidate), since: nowMs };
   if (throttle === undefined)
     return mustDrain && mayHelp(context, candidate) ? { state: 'draining', ...live } : undefined;

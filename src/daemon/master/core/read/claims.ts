@@ -43,17 +43,20 @@ export function* describeClaim(
     const agent = context.state.agents.get(chosen.agentId);
     if (agent !== undefined) agents.push(yield* describeAgent(context, record, agent, chosen, viewer));
   }
+  const expected_at = finite(Math.max(...agents.map(({ expected_at = NEVER }) => expected_at)));
+  if (status.state !== 'holding') {
+    const message = status.state === 'launched' ? 'the claimed tasks have been launched' : 'the resources are free';
+    return { ...common, state: 'READY', message, agents, expected_at };
+  }
+  const holding = { ...common, state: 'HOLDING', agents } as const;
   const busy = agents.filter(({ shortfall }) => shortfall?.length).length;
-  const awaited = busy > 0 ? `tasks on ${busy} of ${agents.length} chosen agents` : 'tasks to release quota';
-  const readyMessage = status.state === 'launched' ? 'the claimed tasks have been launched' : 'the resources are free';
-  const isHolding = status.state === 'holding';
-  return {
-    ...common,
-    state: isHolding ? 'HOLDING' : 'READY',
-    message: isHolding ? `waiting for ${awaited}` : readyMessage,
-    agents,
-    expected_at: finite(Math.max(...agents.map(({ expected_at = NEVER }) => expected_at))),
-  };
+  if (busy > 0)
+    return { ...holding, message: `waiting for tasks on ${busy} of ${agents.length} chosen agents`, expected_at };
+  // The claim waits for tasks on other agents, so its chosen agents do not predict a time.
+  if (status.quotaBlocker === undefined) return { ...holding, message: 'waiting for agents for the remaining pieces' };
+  const [reason, text] = REASONS[status.quotaBlocker];
+  const cause = reason === 'QUOTA_LIMIT' ? "the role's tasks and offers use too much of its quota limit" : text;
+  return { ...holding, reason, message: `the chosen agents are free, but ${cause}` };
 }
 
 function* describeAgent(
