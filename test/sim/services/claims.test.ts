@@ -143,4 +143,22 @@ describe('with the unused guarantee of another role', () => {
     const { first_step, summary } = await sim.whyApp('/web');
     expect([summary, first_step]).toEqual([expect.stringContaining(FREE_BUT_GUARANTEED), WAIT_STEP]);
   });
+
+  it('a new run claims although an earlier run of the same size was refused', async () => {
+    const sim = guaranteedCluster();
+    sim.deploy('/w', { cpus: 1.5, instances: 2 });
+    sim.submit('two', { cpus: 2 });
+    sim.advance(8_000);
+    expect([sim.world.core.jobs.queue.list()[0]?.reason, sim.master.list()]).toMatchObject([
+      { state: 'no-agents' },
+      [],
+    ]);
+    sim.world.answerTo({ type: 'stop-run', jobId: 'two', runId: sim.world.core.jobs.runsOf('two')[0]?.id ?? '' });
+    sim.deploy('/w', { cpus: 1.5, instances: 0 });
+    sim.submit('fill', { array: '1-2', cpus: 2 });
+    sim.submit('three', { cpus: 2 });
+    sim.advance(8_000);
+    expect(sim.master.list()).toMatchObject([{ state: 'HOLDING', claim: { name: expect.stringMatching(/^three\./) } }]);
+    expect((await sim.whyJob('three')).summary).toContain(FREE_BUT_GUARANTEED);
+  });
 });

@@ -49,6 +49,8 @@ interface Claim {
 }
 
 interface Skipped {
+  /** Later work can have the same key, and must not inherit the refusal once this work has stopped waiting. */
+  readonly candidate: ClaimCandidate;
   readonly at: number;
   /** How long the work had waited by then. */
   readonly waitedMs: number;
@@ -156,8 +158,9 @@ export class ClaimManager implements ClaimHandler {
     const { now, options } = context;
     this.#reviewAt = Number.POSITIVE_INFINITY;
     this.#first.clear();
-    for (const [key, { at, waitedMs }] of this.#skipped)
-      if (now.monotonicMs - at > 2 * Math.max(SKIP_MS.max, waitedMs)) this.#skipped.delete(key);
+    for (const [key, { at, candidate, waitedMs }] of this.#skipped)
+      if (candidate.countWaiting() === 0 || now.monotonicMs - at > 2 * Math.max(SKIP_MS.max, waitedMs))
+        this.#skipped.delete(key);
     const apps = groupBy(this.#listApps(context, appIds), ({ spec }) => spec.role);
     for (const role of new Set([...this.#claims.keys(), ...apps.keys(), ...(options.jobs?.queue.roles ?? [])])) {
       this.#notBefore = now.monotonicMs + REVIEW_MS;
@@ -255,6 +258,7 @@ export class ClaimManager implements ClaimHandler {
   #skip({ now }: ServicesContext, claim: Claim, status: claims.ClaimStatus | undefined): void {
     const wasCostly = claim.unusableAgents.size > 0 || claim.throttle !== undefined;
     this.#skipped.set(claim.candidate.key, {
+      candidate: claim.candidate,
       at: now.monotonicMs,
       waitedMs: now.unixMs - claim.candidate.since,
       wasCostly,
