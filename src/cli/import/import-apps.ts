@@ -60,9 +60,7 @@ export async function importApps(from: string, flags: ImportFlags): Promise<numb
     const defaultUser = present.defaults.user ?? present.defaultUser;
     // By default, Marathon runs tasks as the user that started Marathon.
     if (defaultUser !== 'root' && due.some(namesNoUser))
-      console.printMessage(
-        `Definitions without a user run as ${defaultUser} here, but may have run as root in the old cluster. Try: mesoctl app set APP --user root`,
-      );
+      console.printMessage(describeDefaultUser(defaultUser, due.filter(namesNoUser)));
     return items.some((item) => item.fate !== 'same' && !due.includes(item)) ? INCOMPLETE : 0;
   });
 }
@@ -135,6 +133,19 @@ function namesNoUser({ json, kind }: ImportItem): boolean {
   return kind !== 'group' && typeof user !== 'string';
 }
 
+/** `app set` changes neither pods nor jobs, so their user must be set in the source. */
+function describeDefaultUser(defaultUser: string, items: readonly ImportItem[]): string {
+  const has = (kind: ImportItem['kind']) => items.some((item) => item.kind === kind);
+  const reimport = 'to root in the source, and import it again with --force.';
+  const sentences = [
+    `Definitions without a user run as ${defaultUser} here, but may have run as root in the old cluster.`,
+    has('job') && `For a job, set "run.user" ("runAsUser" in Chronos) ${reimport}`,
+    has('pod') && `For a pod, set "user" ${reimport}`,
+    has('app') && 'Try: mesoctl app set APP --user root',
+  ];
+  return sentences.filter(Boolean).join(' ');
+}
+
 function lineOf({ fate, id, kind, notes, text }: ImportItem, { force }: ImportFlags): string {
   const what =
     fate === 'impossible'
@@ -159,9 +170,13 @@ function sumOf(
   if (count('same') > 0) parts.push(`${count('same')} unchanged`);
   if (count('differs') > 0 && !force) parts.push(`${count('differs')} conflicting (--force overwrites them)`);
   if (count('impossible') > 0) parts.push(`${count('impossible')} cannot run here`);
+  const lists = [
+    ...(due.some(({ kind }) => kind !== 'job') ? ['mesoctl app list'] : []),
+    ...(due.some(({ kind }) => kind === 'job') ? ['mesoctl job list'] : []),
+  ];
   const next =
     isDry || due.length === 0
       ? ''
-      : ' See: mesoctl app list. The old scheduler is still running its copies: stop them there.';
+      : ` See: ${lists.join('. For jobs: ')}. The old scheduler is still running its copies: stop them there.`;
   return `${parts.join(', ')}.${next}`;
 }
