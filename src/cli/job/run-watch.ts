@@ -200,7 +200,9 @@ export class RunWatch {
     if (spec.run.array !== undefined) this.#session.console.printMessage(`${jobId}: ${memberCountsText(run)}.`);
     if (failedIndex !== undefined && state !== 'succeeded') {
       const member = `${memberNoun(run)} ${failedIndex}`;
-      this.#target.printMessage(`${member} failed. See: ${sh`mesoctl job logs ${jobId}`} --${member}`);
+      const logs = `See: ${sh`mesoctl job logs ${jobId}`} --${member}`;
+      const next = run.isAgentLost === true ? 'Its agent was lost, and its logs with it.' : logs;
+      this.#target.printMessage(`${member} failed. ${next}`);
     }
     if (state === 'succeeded' && this.#hasLostOutput) throw incompleteTaskOutputError();
     if (state === 'succeeded') return 0;

@@ -127,6 +127,12 @@ export function applyRunStatus(before: Run, status: mesos.TaskStatus, at: number
   }
 }
 
+/** Whether the task ended because its agent is unreachable, has left the cluster or is unknown to the master. */
+function hasLostAgent({ reason, state }: TaskEnd): boolean {
+  if (state === 'TASK_LOST') return reason === 'REASON_AGENT_REMOVED';
+  return state === 'TASK_UNREACHABLE' || state === 'TASK_GONE_BY_OPERATOR' || state === 'TASK_UNKNOWN';
+}
+
 function withAgentLost(run: Run, isLost: boolean): Run {
   return isLost === (run.isAgentLost === true) ? run : { ...run, isAgentLost: isLost || undefined };
 }
@@ -148,7 +154,7 @@ function resultOf(status: mesos.TaskStatus): TaskResult {
 export function endTask(run: Run, { reason, state }: TaskEnd, at: number, result: TaskResult = {}): Run {
   const taskEnd = { state, reason };
   const isGangMember = run.index !== undefined && isGang(run);
-  const isLost = state === 'TASK_UNREACHABLE' || state === 'TASK_GONE_BY_OPERATOR';
+  const isLost = hasLostAgent(taskEnd);
   const ended = withAgentLost(isGangMember ? { ...run, ...result, taskEnd } : { ...run, ...result }, isLost);
   const isPreempted = reason === 'REASON_CONTAINER_PREEMPTED';
   if (state === 'TASK_FINISHED' && !isPreempted) return finishRun(ended, 'succeeded', at);

@@ -497,4 +497,15 @@ describe.each([{}, { array: '1' }, { nodes: 1 }])('a run with %j', (shape) => {
     sim.end('work', 1, { state: 'TASK_GONE_BY_OPERATOR' });
     expect(runOf(sim)).toMatchObject({ state: 'failed', isAgentLost: true });
   });
+
+  it.each([
+    [{ state: 'TASK_LOST', reason: 'REASON_AGENT_REMOVED' }, true],
+    [{ state: 'TASK_UNKNOWN', reason: 'REASON_RECONCILIATION' }, true],
+    [{ state: 'TASK_LOST', reason: 'REASON_AGENT_RESTARTED' }, undefined],
+  ] as const)('records whether its agent has left after %j', (status, isAgentLost) => {
+    const sim = new QueueSimulation([1]);
+    sim.submit('work', shape);
+    sim.end('work', 1, status);
+    expect([runOf(sim)?.state, runOf(sim)?.isAgentLost]).toEqual(['failed', isAgentLost]);
+  });
 });
