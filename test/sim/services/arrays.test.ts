@@ -1,5 +1,6 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
+import { ArrayIndexes } from '../../../src/services/jobs/array-indexes.js';
 import { newMember } from '../../../src/services/jobs/member-rules.js';
 import type { JobChange } from '../../../src/services/jobs/protocol.js';
 import { isRunFinished, placeRun } from '../../../src/services/jobs/run.js';
@@ -143,6 +144,27 @@ describe('an array', () => {
     expect(JSON.stringify(world.newest).length).toBeLessThan(1_000);
     world.cluster.addAgent('large', 1_000_000);
     expect(world.wait(1).wait(1).wait(1).active).toEqual(range(1_000));
+  });
+
+  it('of 100,000 waiting indexes costs a takeover no more records or members than one of 10', () => {
+    const measureTakeover = (array: string) => {
+      let effects = 0;
+      const core = { match: matchOffersInTimeSlices, measureOffers };
+      const world = new MemberSimulation({ core, onEffect: () => effects++ }).start({ array, cpus: 50 }).wait(2);
+      const records = [...world.stored.values()];
+      effects = 0;
+      // Building a waiting member looks up its index.
+      const lookups = vi.spyOn(ArrayIndexes.prototype, 'at');
+      world.takeOver().wait(2);
+      const built = lookups.mock.calls.length;
+      lookups.mockRestore();
+      expect(world.active).toEqual([0, 1]);
+      return { counts: { records: records.length, built, effects }, bytes: JSON.stringify(records).length };
+    };
+    const [small, large] = [measureTakeover('0-9'), measureTakeover('0-99999')];
+    expect(large.counts).toEqual(small.counts);
+    // Only the numbers in the records are longer.
+    expect(large.bytes - small.bytes).toBeLessThan(50);
   });
 
   it('waits while its account has too many member records, which does not block other accounts', () => {
