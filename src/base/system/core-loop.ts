@@ -26,6 +26,11 @@ export interface CoreLoopOptions<Event, Effect> {
    * Called once per tick. While it returns true, the loop yields for some ticks after each step (`STEP_YIELD_DELAY`).
    */
   readonly isUnderLoad?: (() => boolean) | undefined;
+  /**
+   * Returns how long to collect events after a step before the next one runs, in ms. Less than 1 means no delay, which
+   * is the default.
+   */
+  readonly batchWindowMs?: (() => number) | undefined;
   /** Returns the events to post when the core's deadline is reached. */
   ticks(): readonly Event[];
   /** Performs all effects of one step synchronously. */
@@ -48,6 +53,8 @@ export class CoreLoop<Event, Effect> {
   #burst: readonly Event[] = [];
   #at = 0;
   #scheduled: NodeJS.Immediate | undefined;
+  /** Set while a batch window is open. */
+  #batchTimer: NodeJS.Timeout | undefined;
   #yieldUntilMs = 0;
   #isStopped = false;
 
@@ -87,6 +94,7 @@ export class CoreLoop<Event, Effect> {
   stop(): void {
     this.#isStopped = true;
     clearImmediate(this.#scheduled);
+    clearTimeout(this.#batchTimer);
     this.#timer.stop();
     this.#queue = [];
     this.#burst = [];
@@ -100,7 +108,19 @@ export class CoreLoop<Event, Effect> {
   }
 
   #schedule(): void {
-    this.#scheduled ??= setImmediate(() => this.#runSteps());
+    if (this.#batchTimer === undefined) this.#scheduled ??= setImmediate(() => this.#runSteps());
+  }
+
+  #openBatchWindow(): void {
+    const windowMs = this.#options.batchWindowMs?.() ?? 0;
+    if (windowMs < 1) return;
+    // The step's own effects may have posted events.
+    clearImmediate(this.#scheduled);
+    this.#scheduled = undefined;
+    this.#batchTimer = setTimeout(() => {
+      this.#batchTimer = undefined;
+      if (this.queueLength > 0) this.#schedule();
+    }, windowMs);
   }
 
   #runSteps(): void {
@@ -119,6 +139,7 @@ export class CoreLoop<Event, Effect> {
         now = clock.now();
       } while (this.#at < this.#burst.length && !isUnderLoad && now.monotonicMs - fromMs < burstMs);
       if (this.#isStopped) return;
+      this.#openBatchWindow();
       if (this.queueLength > 0) this.#schedule();
       this.#timer.follow(core.nextDeadlineMs());
       this.#yieldUntilMs =

@@ -359,6 +359,7 @@ export class AgentSimulation {
     const live = [...this.containers.values()].filter(({ state }) => state !== 'ended' && state !== 'never-began');
     expect(live).toEqual([]);
     expect(this.#store.read()).toMatchObject({ frameworks: [], tasks: [], updates: [], containers: [] });
+    expect(this.#core?.view.pendingUpdates).toBe(0);
     expect(this.#core?.nextDeadlineMs()).toBeGreaterThan(0);
   }
 

@@ -1,7 +1,7 @@
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import type { AgentCore } from '../../../src/daemon/agent/core/agent-core.js';
 import type { AgentEffect, AgentEvent, CheckpointChange, Durability } from '../../../src/daemon/agent/core/protocol.js';
-import { CoreDriver } from '../../../src/daemon/agent/shell/core-driver.js';
+import { batchWindowMs, CoreDriver } from '../../../src/daemon/agent/shell/core-driver.js';
 import { until } from '../http/fixture.js';
 
 const TICK: AgentEvent = { kind: 'tick' };
@@ -49,7 +49,7 @@ function atOnce(containerId: string): AgentEffect {
   return { type: 'now', kind: 'abort-launch', containerId };
 }
 
-function create() {
+function create(countBacklog?: () => number) {
   const core = new ScriptedCore();
   const store = new HeldStore();
   const performed: string[] = [];
@@ -58,6 +58,7 @@ function create() {
     core: core as unknown as AgentCore,
     clock: { now: () => ({ monotonicMs: performance.now(), unixMs: 0 }) },
     store,
+    countBacklog,
     perform: (effect) => performed.push('containerId' in effect ? effect.containerId : effect.kind),
     onFatal: (error) => fatal.push(error),
   });
@@ -157,5 +158,46 @@ describe('the agent core driver', () => {
     await until('the deadline', () => core.batches.length >= 2);
     core.deadlineMs = undefined;
     await driver.stop();
+  });
+});
+
+describe('the batch window', () => {
+  const LARGE_BACKLOG = 1_000_000;
+
+  test('grows with the backlog per core, up to a maximum', () => {
+    expect(batchWindowMs(4, 2)).toBeLessThan(1);
+    expect(batchWindowMs(100, 2)).toBeCloseTo(15);
+    expect(batchWindowMs(100, 20)).toBeCloseTo(1.5);
+    expect(batchWindowMs(LARGE_BACKLOG, 2)).toBe(30);
+  });
+
+  test('delays no step without a backlog, and collects the events of several ticks with one', async ({
+    onTestFinished,
+  }) => {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+    onTestFinished(() => void vi.useRealTimers());
+    let backlog = 0;
+    const { core, driver } = create(() => backlog);
+    const postInSeparateTicks = async (count: number) => {
+      for (let i = 0; i < count; i++) {
+        driver.post(TICK);
+        await turns();
+      }
+    };
+    const batchSizes = () => core.batches.map(({ length }) => length);
+    await postInSeparateTicks(2);
+    expect(batchSizes()).toEqual([1, 1]);
+    backlog = LARGE_BACKLOG;
+    await postInSeparateTicks(4);
+    expect(batchSizes()).toEqual([1, 1, 1]);
+    vi.runOnlyPendingTimers();
+    await turns();
+    expect(batchSizes()).toEqual([1, 1, 1, 3]);
+    // A window in which nothing arrives causes no step, and the next event does not wait.
+    vi.runOnlyPendingTimers();
+    await postInSeparateTicks(1);
+    expect(batchSizes()).toEqual([1, 1, 1, 3, 1]);
+    await driver.stop();
+    expect(vi.getTimerCount()).toBe(0);
   });
 });

@@ -88,6 +88,15 @@ describe('status updates', () => {
     expect(agent.core.view.pendingUpdates).toBe(1);
   });
 
+  test('are counted until they are acknowledged', () => {
+    const agent = new CoreHarness();
+    agent.start('t1');
+    agent.start('t2');
+    expect(agent.core.view.pendingUpdates).toBe(4);
+    for (const status of agent.takeUpdates()) agent.acknowledge(status);
+    expect(agent.core.view.pendingUpdates).toBe(2);
+  });
+
   test('pause while the agent is disconnected and resume on reregistration', () => {
     const agent = new CoreHarness();
     const containerId = agent.start('t1');

@@ -78,8 +78,8 @@ import { requireUriOutputsNotShadowed, TaskVolumes } from './task-volumes.js';
 /** The agent's link channel. It is the only channel on the connection. */
 const CHANNEL = 1;
 const SIGTERM = 15;
-/** Container creation mostly waits for the kernel, so higher concurrency only slows each launch. */
-const MAX_CONCURRENT_LAUNCHES = 16;
+/** A launch can wait in its slot for a whole batch window (core-driver.ts). More slots would only slow each launch. */
+const MAX_CONCURRENT_LAUNCHES = 32;
 /** Interval of host resource checks. A disk can fill in seconds, and a check takes microseconds. */
 const HOST_CHECK_INTERVAL_MS = 5_000;
 /** How long shutdown waits for sent signals to be checkpointed, so that a full disk cannot block it. */
@@ -149,6 +149,7 @@ export class AgentShell {
       core,
       clock,
       store,
+      countBacklog: () => this.#launches.size + core.view.pendingUpdates,
       perform: (effect) => this.#perform(effect),
       onFatal: options.onFatal,
     });

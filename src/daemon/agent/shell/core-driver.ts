@@ -4,6 +4,7 @@
  * Invariants: a step's `afterPersist` effects run after its commit and after those of all earlier steps; a checkpoint
  * failure is fatal, like an exception in the core.
  */
+import { availableParallelism } from 'node:os';
 import type { Clock } from '../../../base/clock.js';
 import { MesoError } from '../../../base/error.js';
 import { CoreLoop } from '../../../base/system/core-loop.js';
@@ -19,10 +20,23 @@ export interface CoreDriverOptions {
   readonly core: AgentCore;
   readonly clock: Clock;
   readonly store: Pick<CheckpointStore, 'commit'>;
+  /** Returns the number of launches and status updates in progress. Without it, no step is delayed. */
+  readonly countBacklog?: (() => number) | undefined;
   /** Performs one effect synchronously. Effects of the same kind arrive in order. */
   perform(effect: ShellEffect): void;
   /** Called once, on an unrecoverable error. */
   onFatal(error: unknown): void;
+}
+
+/** The batch window for each launch or update in progress per CPU core, and its maximum, in ms. */
+const BATCH_WINDOW = { perItemMs: 0.3, maxMs: 30 };
+
+/**
+ * Returns how long to collect events between two steps. The window grows with the backlog, so that a lone task never
+ * waits, and shrinks with the number of cores, because batching only saves CPU time.
+ */
+export function batchWindowMs(backlog: number, cores: number): number {
+  return Math.min((BATCH_WINDOW.perItemMs * backlog) / cores, BATCH_WINDOW.maxMs);
 }
 
 export class CoreDriver {
@@ -36,10 +50,13 @@ export class CoreDriver {
   #outstanding = 0;
 
   constructor(options: CoreDriverOptions) {
+    const { countBacklog } = options;
+    const cores = availableParallelism();
     this.#options = options;
     this.#loop = new CoreLoop({
       core: options.core,
       clock: options.clock,
+      batchWindowMs: countBacklog && (() => batchWindowMs(countBacklog(), cores)),
       ticks: () => [{ kind: 'tick' }],
       perform: (effects) => this.#runEffects(effects),
       onFatal: (error) => {

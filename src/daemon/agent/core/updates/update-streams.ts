@@ -45,6 +45,7 @@ export interface NewUpdate {
 export class UpdateStreams {
   readonly #context: AgentStepContext;
   readonly #streams = new Map<string, Stream>();
+  #pendingCount = 0;
 
   constructor(context: AgentStepContext) {
     this.#context = context;
@@ -52,9 +53,7 @@ export class UpdateStreams {
 
   /** Number of unacknowledged updates across all tasks. */
   get pendingCount(): number {
-    let count = 0;
-    for (const stream of this.#streams.values()) count += stream.pending.length;
-    return count;
+    return this.#pendingCount;
   }
 
   has(frameworkId: string, taskId: string): boolean {
@@ -77,6 +76,7 @@ export class UpdateStreams {
     const update: PendingUpdate = { position: stream.nextPosition++, status };
     stream.latestState = status.state;
     stream.pending.push(update);
+    this.#pendingCount += 1;
     if (stream.durable)
       this.#context.out.persist(
         {
@@ -95,6 +95,7 @@ export class UpdateStreams {
     stream.nextPosition = position + 1;
     stream.latestState = latestState;
     stream.pending.push({ position, status: update.status });
+    this.#pendingCount += 1;
   }
 
   acknowledge(frameworkId: string, taskId: string, uuid: Uint8Array): AckOutcome {
@@ -106,6 +107,7 @@ export class UpdateStreams {
       return 'finished';
     }
     stream.pending.shift();
+    this.#pendingCount -= 1;
     if (stream.durable)
       this.#context.out.persist({ kind: 'remove-update', frameworkId, taskId, position: head.position }, 'process');
     stream.intervalMs = UPDATE_RETRY_MIN_BACKOFF_MS;
@@ -138,7 +140,10 @@ export class UpdateStreams {
   /** Removes a stream from memory. Its rows are deleted with the task's row. */
   close(frameworkId: string, taskId: string): void {
     const key = keyOf(frameworkId, taskId);
-    this.#context.timers.cancel(this.#streams.get(key)?.retryTimer);
+    const stream = this.#streams.get(key);
+    if (stream === undefined) return;
+    this.#context.timers.cancel(stream.retryTimer);
+    this.#pendingCount -= stream.pending.length;
     this.#streams.delete(key);
   }
 
