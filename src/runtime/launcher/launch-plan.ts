@@ -228,25 +228,40 @@ const PRIVILEGES_EXEC_ONLY = 8;
 const STREAMS_TERMINAL = 1;
 const STREAMS_DETACHABLE = 2;
 
+/** Each field is its number (u8), its length (u32) and its value. */
+const FIELD_HEADER_BYTES = 5;
+/** Holds a typical plan, and is small enough to come from Node's buffer pool. */
+const INITIAL_PLAN_BYTES = 4000;
+
 class PlanWriter {
-  readonly #parts: Buffer[] = [];
+  #buffer = Buffer.allocUnsafe(INITIAL_PLAN_BYTES);
+  #length = 0;
 
   bytes(field: number, value: Buffer): void {
-    const header = Buffer.allocUnsafe(5);
-    header.writeUInt8(field, 0);
-    header.writeUInt32LE(value.length, 1);
-    this.#parts.push(header, value);
+    const offset = this.#addField(field, value.length);
+    this.#buffer.set(value, offset);
   }
 
   strings(field: number, ...values: readonly string[]): void {
     for (const value of values)
       if (value.includes('\0'))
         throw new MesoError('LAUNCH_FAILED', `a NUL character cannot be passed to a program: ${JSON.stringify(value)}`);
-    this.bytes(field, Buffer.from(`${values.join('\0')}\0`));
+    const text = `${values.join('\0')}\0`;
+    const offset = this.#addField(field, Buffer.byteLength(text));
+    this.#buffer.write(text, offset);
   }
 
   finish(): Buffer {
-    return Buffer.concat(this.#parts);
+    return this.#buffer.subarray(0, this.#length);
+  }
+
+  /** Writes a field's header, and returns the offset of its value. It may replace the buffer. */
+  #addField(field: number, valueBytes: number): number {
+    const start = this.#length;
+    this.#length += FIELD_HEADER_BYTES + valueBytes;
+    if (this.#length > this.#buffer.length) this.#buffer = Buffer.concat([this.#buffer], 2 * this.#length);
+    this.#buffer.writeUInt8(field, start);
+    return this.#buffer.writeUInt32LE(valueBytes, start + 1);
   }
 }
 

@@ -167,9 +167,18 @@ export class Launcher {
     return token;
   }
 
+  /** Frames of one tick share a write, because each write wakes the launcher. */
   #send(frame: Buffer): void {
-    if (this.#socket === undefined) this.#outbox.push(frame);
-    else this.#socket.write(frame);
+    const socket = this.#socket;
+    if (socket === undefined) {
+      this.#outbox.push(frame);
+      return;
+    }
+    if (socket.writableCorked === 0) {
+      socket.cork();
+      process.nextTick(() => socket.uncork());
+    }
+    socket.write(frame);
   }
 
   async #connect(): Promise<void> {

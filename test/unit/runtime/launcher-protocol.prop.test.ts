@@ -101,6 +101,12 @@ describe('a launch plan', () => {
     );
   });
 
+  it('keeps all fields when it outgrows its initial buffer', () => {
+    const argv = ['first', 'é'.repeat(5_000), 'x'.repeat(100_000), 'last'];
+    const args = fieldsOf(encodeLaunchPlan({ ...plan, argv })).filter(([number]) => number === 5);
+    expect(args.map(([, bytes]) => bytes.toString())).toEqual(argv.map((arg) => `${arg}\0`));
+  });
+
   it('rejects NUL bytes, invalid variable names and oversized arguments', () => {
     expect(() => encodeLaunchPlan({ ...plan, environment: { A: 'x\0y' } })).toThrow(/NUL/);
     for (const name of ['', '=', 'A=B'])
