@@ -27,21 +27,26 @@ async function run(
   let started = 0;
   let ended = 0;
   const began = performance.now();
-  const launchGroup = (offer: Json, infos: Json[]) => {
+  const held: Json[] = [];
+  const launchGroup = (offers: Json[], infos: Json[]) => {
     const resources = scalars({ cpus: 0.1, mem: 32, disk: 1 });
     const executor = { type: 'DEFAULT', executor_id: infos[0]?.task_id, resources };
-    const tasks = infos.map((info) => ({ agent_id: offer.agent_id, ...info }));
+    const tasks = infos.map((info) => ({ agent_id: offers[0].agent_id, ...info }));
     const operations = [{ type: 'LAUNCH_GROUP', launch_group: { executor, task_group: { tasks } } }];
-    const accept = { offer_ids: [offer.id], operations, filters: { refuse_seconds: 0 } };
+    const accept = { offer_ids: offers.map(({ id }) => id), operations, filters: { refuse_seconds: 0 } };
     return scheduler.call({ type: 'ACCEPT', accept });
   };
-  const launch = (offer: Json) => {
-    const cpus = offer.resources.find((one: Json) => one.name === 'cpus')?.scalar.value ?? 0;
+  const cpusOf = (offer: Json) => offer.resources.find((one: Json) => one.name === 'cpus')?.scalar.value ?? 0;
+  const launch = async () => {
+    const cpus = held.reduce((sum, offer) => sum + cpusOf(offer), 0);
     // A group's executor needs as much CPU as one task.
     const fitting = Math.floor(cpus / 0.1 + 1e-6) - (options.inGroups === true ? 1 : 0);
     const room = Math.min(fitting, options.width - (started - ended), options.count - started);
     // Launch a group only after every task of the previous group is terminal.
     const length = options.inGroups === true && room < options.width ? 0 : room;
+    // An offer can precede the terminal update that makes room. If it were declined, it would return a second later.
+    if (length <= 0) return;
+    const offers = held.splice(0);
     const infos = Array.from({ length }, () => {
       const taskId = `${options.name}-${started++}`;
       launchedAt.set(taskId, performance.now());
@@ -52,21 +57,27 @@ async function run(
         command: { shell: false, value: '/bin/true', arguments: ['true'] },
       };
     });
-    return options.inGroups === true && length > 0
-      ? launchGroup(offer, infos)
-      : scheduler.launch(offer, infos, { refuse_seconds: 0 });
+    await (options.inGroups === true
+      ? launchGroup(offers, infos)
+      : scheduler.launch(offers, infos, { refuse_seconds: 0 }));
   };
   await new Promise<void>((resolve, reject) => {
     const limit = setTimeout(() => reject(new Error(`${ended} of ${options.count} tasks in time`)), 600_000);
     scheduler.onEvent = (event) => {
-      if (event.type === 'OFFERS') for (const offer of event.offers.offers) void launch(offer).catch(reject);
+      if (event.type === 'OFFERS') {
+        held.push(...event.offers.offers);
+        launch().catch(reject);
+      }
       if (event.type !== 'UPDATE') return;
       const { status } = event.update;
       onStatus(status, launchedAt.get(status.task_id.value) ?? Number.NaN);
       void scheduler.acknowledge(status)?.catch(reject);
       if (!TERMINAL_STATES.has(status.state)) return;
       launchedAt.delete(status.task_id.value);
-      if (++ended < options.count) return;
+      if (++ended < options.count) {
+        launch().catch(reject);
+        return;
+      }
       clearTimeout(limit);
       resolve();
     };
