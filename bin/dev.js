@@ -2,4 +2,4 @@
 process.env.NODE_ENV = 'development';
 const { main } = await import('../src/cli/main.ts');
 
-await main(import.meta.url);
+await main(() => import.meta.url);

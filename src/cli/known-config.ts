@@ -1,5 +1,5 @@
 /** Gives oclif the plugins and commands that are known at build time, so that it skips discovery at startup. */
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { commands as helpCommands } from '@oclif/plugin-help';
 import { readProductVersion } from '../daemon/http/version.js';
@@ -8,6 +8,8 @@ import { type Command, type Interfaces, Plugin } from './oclif.js';
 /** Loads a compiled module by its path relative to dist/ and returns its exports. */
 export type CompiledModuleLoader = (path: string) => unknown;
 type Find = (id: string) => Command.Class;
+
+const MAX_COMMAND_WORDS = 3;
 
 class KnownPlugin extends Plugin {
   readonly #find: Find;
@@ -31,16 +33,20 @@ class KnownPlugin extends Plugin {
   }
 }
 
-/** Returns oclif's load options. `root` is the directory of package.json. */
-export function buildOclifLoadOptions(root: string, load: CompiledModuleLoader): Interfaces.LoadOptions {
+/** Returns oclif's load options for running `argv`. `root` is the directory of package.json. */
+export function buildOclifLoadOptions(
+  root: string,
+  load: CompiledModuleLoader,
+  argv: readonly string[],
+): Interfaces.LoadOptions {
   const read = (name: string) => JSON.parse(readFileSync(join(root, name), 'utf8'));
   const pjson: Interfaces.PJSON = read('package.json');
-  const { commands }: Interfaces.Manifest = read('oclif.manifest.json');
-  const own = new KnownPlugin(root, pjson, commands, (id) => {
-    const module = load(`commands/${id.replaceAll(':', '/')}.cjs`) as { readonly default: Command.Class };
-    return module.default;
-  });
-  const plugins = [own, helpPlugin(root)];
+  const find: Find = (id) => (load(fileOf(id)) as { readonly default: Command.Class }).default;
+  // Only help and suggestions need all commands, and loading the manifest takes a tenth of a short command's time.
+  const id = argv.includes('--help') || argv.includes('-h') ? undefined : findCommandId(root, argv);
+  const commands =
+    id === undefined ? (read('oclif.manifest.json') as Interfaces.Manifest).commands : describeCommand(id, find(id));
+  const plugins = [new KnownPlugin(root, pjson, commands, find), helpPlugin(root)];
   return {
     root,
     pjson,
@@ -49,12 +55,34 @@ export function buildOclifLoadOptions(root: string, load: CompiledModuleLoader):
   };
 }
 
+function fileOf(id: string): string {
+  return `commands/${id.replaceAll(':', '/')}.cjs`;
+}
+
+/** Returns the id of the command that the first words of `argv` name, if any. No command is a prefix of another. */
+export function findCommandId(root: string, argv: readonly string[]): string | undefined {
+  const words: string[] = [];
+  for (const word of argv.slice(0, MAX_COMMAND_WORDS)) {
+    if (!/^[a-z]+$/.test(word)) return undefined;
+    words.push(word);
+    const id = words.join(':');
+    if (existsSync(join(root, 'dist', fileOf(id)))) return id;
+  }
+  return undefined;
+}
+
+/** Returns a manifest's `commands` with only this command. */
+function describeCommand(id: string, command: Command.Class): Record<string, Command.Cached> {
+  const { args, description, strict, usage } = command;
+  const flags = Object.fromEntries(
+    Object.entries(command.flags ?? {}).map(([name, flag]) => [name, { ...flag, name }]),
+  );
+  const names = { id, aliases: [], hiddenAliases: [], hidden: false };
+  return { [id]: { ...names, args, description, flags, strict, usage } as Command.Cached };
+}
+
 function helpPlugin(root: string): KnownPlugin {
   const { help } = helpCommands;
-  const flags = Object.fromEntries(Object.entries(help.flags).map(([name, flag]) => [name, { ...flag, name }]));
-  const { args, description, strict } = help;
-  const names = { id: 'help', aliases: [], hiddenAliases: [], hidden: false };
-  const cached = { ...names, args, description, flags, strict } as Command.Cached;
   const pjson = { name: '@oclif/plugin-help', version: '', oclif: {} } as Interfaces.PJSON;
-  return new KnownPlugin(root, pjson, { help: cached }, () => help);
+  return new KnownPlugin(root, pjson, describeCommand('help', help), () => help);
 }

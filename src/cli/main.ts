@@ -15,16 +15,16 @@ export { buildOclifLoadOptions } from './known-config.js';
 const SIGPIPE_STATUS = 141;
 
 /**
- * Runs the command and exits the process. `options` is oclif's configuration (see known-config.ts), or the URL of a
- * file in bin/ from which oclif discovers it.
+ * Runs the command and exits the process. `configure` returns oclif's configuration (see known-config.ts), or the URL of
+ * a file in bin/ from which oclif discovers it.
  */
-export async function main(options: Interfaces.LoadOptions): Promise<never> {
+export async function main(configure: (argv: readonly string[]) => Interfaces.LoadOptions): Promise<never> {
   const argv = escapeSortValue(expandAliases(moveLeadingFlags(normalizeDashes(process.argv.slice(2)))));
   exitOnStdoutError(argv);
   // Keep oclif from loading TypeScript sources because of NODE_ENV. Only bin/dev.js runs the sources.
   if (!import.meta.url.endsWith('.ts')) settings.enableAutoTranspile = false;
   try {
-    await run([...argv], options);
+    await run([...argv], configure(argv));
   } catch (error) {
     process.exitCode = report(error, argv);
   }

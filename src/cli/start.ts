@@ -27,5 +27,5 @@ export async function start(): Promise<never> {
     return completeMain(process.argv.slice(3));
   }
   const { buildOclifLoadOptions, main } = load('cli/main.cjs') as typeof program;
-  return main(buildOclifLoadOptions(ROOT, load));
+  return main((argv) => buildOclifLoadOptions(ROOT, load, argv));
 }

@@ -1,9 +1,19 @@
 /** Tests that the program uses its V8 code cache to start quickly, and also starts without the cache. */
 import { spawnSync } from 'node:child_process';
-import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
+import { findCommandId } from '../../src/cli/known-config.js';
 import { freePorts } from '../harness/cluster.mjs';
 import { projectRoot } from '../harness/process.mjs';
 
@@ -70,6 +80,23 @@ it('app list has a code cache for every file, and contacts a master without load
   expect(builtins).toContain('NativeModule http');
   expect(builtins).not.toContain('NativeModule tls');
   expect(builtins).not.toContain('NativeModule readline');
+});
+
+it('every command of the manifest is found by its file, and other words are not', () => {
+  const ids = Object.keys(JSON.parse(readFileSync(join(projectRoot, 'oclif.manifest.json'), 'utf8')).commands);
+  expect(ids.map((id) => findCommandId(projectRoot, [...id.split(':'), 'list']))).toEqual(ids);
+  for (const argv of [[], ['app'], ['app', 'lits'], ['help', 'app', 'list'], ['app/list'], ['..', 'cli', 'main']])
+    expect(findCommandId(projectRoot, argv)).toBeUndefined();
+});
+
+it('a command runs without reading the manifest', () => {
+  const manifest = join(home, 'oclif.manifest.json');
+  renameSync(manifest, `${manifest}.away`);
+  onTestFinished(() => renameSync(`${manifest}.away`, manifest));
+  const options = { encoding: 'utf8', env: { HOME: home } } as const;
+  const { status, stderr } = spawnSync(process.execPath, [join(home, 'bin/run.js'), 'app', 'list', 'extra'], options);
+  expect(stderr).toContain('unexpected argument: extra');
+  expect(status).toBe(2);
 });
 
 it('the services bundle is ASCII, and has only the English messages of zod', () => {

@@ -55,6 +55,8 @@ const TAKEOVER_POLL_MS = 2_000;
 const LATE_STREAM_MS = 6_000;
 const DEAD_STREAM_MS = 20_000;
 const TAKEN_OVER = 'another scheduler has taken over';
+/** A read carries a key only to learn whether the scheduler supports keys. A random one would load `node:crypto`. */
+const READ_KEY = 'read';
 const STATUS_HEADER = IDEMPOTENCY_STATUS_HEADER.toLowerCase();
 
 export class SchedulerConnection {
@@ -80,7 +82,8 @@ export class SchedulerConnection {
    * have been applied.
    */
   request(request: SchedulerRequest, signal: AbortSignal): Promise<unknown> {
-    const keyed = { ...request, headers: { ...request.headers, [IDEMPOTENCY_KEY_HEADER]: randomUuid() } };
+    const key = isChange(request) ? randomUuid() : READ_KEY;
+    const keyed = { ...request, headers: { ...request.headers, [IDEMPOTENCY_KEY_HEADER]: key } };
     const honoursKeys = isChange(request) ? () => this.#probe(signal) : undefined;
     return this.#withRetries({ send: () => this.#requestOnce(keyed, signal), honoursKeys, signal });
   }
@@ -194,7 +197,7 @@ export class SchedulerConnection {
    */
   async #probe(signal: AbortSignal): Promise<boolean> {
     if (this.#honoursKeys !== undefined) return this.#honoursKeys;
-    const request = { path: '/v2/leader', headers: { [IDEMPOTENCY_KEY_HEADER]: randomUuid() } };
+    const request = { path: '/v2/leader', headers: { [IDEMPOTENCY_KEY_HEADER]: READ_KEY } };
     const response = await this.#send(request, signal);
     this.#recordResponse(response);
     if (response.status >= 500) throw await this.#responseErrorOf(response, request);
