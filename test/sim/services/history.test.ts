@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { assertPresent } from '../../../src/base/assert.js';
 import { taskIdOf } from '../../../src/services/core/model.js';
 import { assignServicePorts } from '../../../src/services/placement/service-ports.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
@@ -40,19 +41,40 @@ describe('an app that is scaled repeatedly while its canary awaits promotion', (
 });
 
 describe('an app whose assigned service port another app has requested since', () => {
-  it('gets no new version from a request that repeats its definition', () => {
+  function sharePort() {
     const world = new ServicesSimulation({ core: { assignServicePorts } });
-    const put = (id: string, port = 0) => {
-      const spec: AppSpec = { ...appSpec(id), instances: 0, portDefinitions: [{ port, protocol: 'tcp' }] };
+    const put = (id: string, changes: Partial<AppSpec> = {}) => {
+      const spec: AppSpec = {
+        ...appSpec(id),
+        instances: 0,
+        portDefinitions: [{ port: 0, protocol: 'tcp' }],
+        ...changes,
+      };
       const basedOn = world.core.view.apps.get(id)?.version ?? null;
-      world.ask({ type: 'apps', apps: [{ id, spec, basedOn }], force: false });
+      world.ask({ type: 'apps', apps: [{ id, spec, basedOn }], force: true });
       world.advance(60_000);
-      return world.core.view.apps.get(id);
+      return assertPresent(world.core.view.apps.get(id), id);
     };
     const before = put('/w');
-    const port = before?.spec.portDefinitions[0]?.port;
-    expect(port).toBeGreaterThan(0);
-    put('/other', port);
+    const { portDefinitions } = before.spec;
+    expect(portDefinitions[0]?.port).toBeGreaterThan(0);
+    put('/other', { portDefinitions });
+    return { before, portDefinitions, put };
+  }
+
+  it('gets no new version from a request that repeats its definition', () => {
+    const { before, put } = sharePort();
     expect(put('/w')).toEqual(before);
+  });
+
+  it('keeps the port and its configuration when it is scaled', () => {
+    const { before, portDefinitions, put } = sharePort();
+    const { lastConfigChangeAt } = before;
+    expect(put('/w', { instances: 1 })).toMatchObject({ lastConfigChangeAt, spec: { instances: 1, portDefinitions } });
+  });
+
+  it('keeps the port when its command changes', () => {
+    const { portDefinitions, put } = sharePort();
+    expect(put('/w', { cmd: 'other' }).spec).toMatchObject({ cmd: 'other', portDefinitions });
   });
 });

@@ -270,10 +270,9 @@ function depthsOf(
 
 /** Returns each app's spec with service ports assigned. On failure, allocates no port and returns an error message. */
 function allocateServicePorts(
-  context: ServicesContext,
+  { state, options }: ServicesContext,
   { apps }: AppsChange,
 ): ReadonlyMap<string, AppSpec | null> | string {
-  const { state, options } = context;
   const specs = new Map<string, AppSpec | null>();
   const { servicePorts } = state;
   // The ports of an app that is being deleted have already been released.
@@ -283,15 +282,17 @@ function allocateServicePorts(
   const claimsOf = ({ id, spec }: AppChange) => (spec === null ? [] : [spec, state.apps.get(id)?.spec ?? []].flat());
   const claimed = new ServicePorts();
   for (const claim of apps.flatMap(claimsOf)) claimed.add(claim);
-  const taken = { has: (port: number) => servicePorts.taken.has(port) || claimed.taken.has(port) };
+  const isUsed = (port: number) => servicePorts.taken.has(port) || claimed.taken.has(port);
   let problem: string | undefined;
   for (const app of apps) {
     const { id, spec } = app;
     for (const claim of claimsOf(app)) claimed.remove(claim);
-    const before = state.apps.get(id)?.spec;
-    // An unchanged app keeps a port that another app has requested since, because a new number would restart its tasks.
-    const retained = isUnchanged(context, app) ? before : undefined;
-    const given = spec && (retained ?? options.assignServicePorts(spec, before, taken, options.random));
+    const before = state.apps.get(id);
+    // An app keeps its ports even if another app uses them too, because a new number would restart its tasks.
+    const own = new ServicePorts();
+    if (before?.isDeleting === false) own.add(before.spec);
+    const taken = { has: (port: number) => isUsed(port) && !own.taken.has(port) };
+    const given = spec && options.assignServicePorts(spec, before?.spec, taken, options.random);
     if (isRejection(given)) {
       problem = given.message;
       break;

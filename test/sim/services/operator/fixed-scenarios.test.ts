@@ -239,6 +239,29 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
       { do: 'deploy', app: 'a', program: 'good', force: true, thenSeconds: 8 },
     ],
   },
+  'rolls back to another release after the restored release of a recreated app was scaled': {
+    policy: {
+      ...TWO_PER_RACK,
+      placement: 'anywhere',
+      minimumHealthCapacity: 0.5,
+      maximumOverCapacity: 0.5,
+      stopSeconds: 70,
+      waitsForUnreachable: false,
+    },
+    instances: 3,
+    checks: 'http',
+    steps: [
+      { do: 'deploy', app: 'a', program: 'good', force: false, thenSeconds: 30 },
+      { do: 'takeover', thenSeconds: 20 },
+      { do: 'put-group', edits: { a: 'remove', b: 'keep', c: 'good' }, force: true, thenSeconds: 1 },
+      { do: 'deploy', app: 'a', program: 'good', force: true, thenSeconds: 60 },
+      { do: 'rollback', app: 'a', force: false, thenSeconds: 60 },
+      { do: 'rollback', app: 'a', force: false, thenSeconds: 0 },
+      { do: 'settle', thenSeconds: 0 },
+      { do: 'scale', app: 'a', instances: 4, force: false, thenSeconds: 8 },
+      { do: 'rollback', app: 'a', force: true, thenSeconds: 20 },
+    ],
+  },
 };
 
 it.each(Object.entries(SCENARIOS))('%s', async (_, scenario) => {
