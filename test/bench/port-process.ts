@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 /** Forks the program and waits for the { port } message that it sends once it listens. */
 export async function startServer(
   path: string,
-  words: readonly number[],
+  words: readonly (number | string)[],
   execArgv: readonly string[] = [],
 ): Promise<readonly [ChildProcess, number]> {
   const child = fork(path, words.map(String), { execArgv: [...execArgv] });

@@ -13,11 +13,14 @@ import { chmodSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { sweep, until } from '../harness/process.mjs';
 import { binPathOf, compare, type Figures, medianOf, parseCount, timed } from './compare.js';
+import { callJson } from './peers/call-json.js';
 import { versionOf } from './peers/launches/systems.js';
 import { enterNetworkNamespace, networkNamespaceOf } from './peers/network-namespace.js';
+import { startServer } from './port-process.js';
 import { printHeader } from './report.js';
 import { environmentOf, type SmallCluster, startMesoctl, startNomad } from './small-cluster/systems.js';
 import { timeTasks } from './small-cluster/task-markers.js';
@@ -41,6 +44,7 @@ const IDLE_MEMORY = 'Idle memory (PSS), MiB';
 const LIST = 'List command, ms';
 const SUBMIT = 'Submit to process, ms';
 const INSTANCES = `${tasks} instances running, ms`;
+const JOBS = `${tasks} jobs, ms`;
 /** The pause between single submissions, in which the system stops the previous task and becomes idle. */
 const SUBMIT_PAUSE_MS = 700;
 /** The worker threads of mesoctl's master, agent and services process. */
@@ -98,7 +102,7 @@ async function measureCluster(directory: string, start: () => SmallCluster): Pro
     figures['Memory with those instances (PSS), MiB'] = await idleMemory();
     await cluster.removeService('many');
     await pause(1.5 * idleMs);
-    figures[`${tasks} jobs, ms`] = await timeTasks(directory, 'jobs', tasks, async (command) => {
+    figures[JOBS] = await timeTasks(directory, 'jobs', tasks, async (command) => {
       for (let at = 0; at < tasks; at++) await cluster.runJob(`job${at}`, command);
     });
     return figures;
@@ -141,7 +145,22 @@ async function measureFloor(directory: string): Promise<Figures> {
     [LIST]: await timeCommand(directory, ['node', empty]),
     [SUBMIT]: await medianOf(samples, (at) => timeShells(`one${at}`, 1)),
     [INSTANCES]: await timeShells('many', tasks),
+    [JOBS]: await timeBareJobs(directory),
   };
+}
+
+/** Each job takes two durable requests, as in mesoctl. */
+async function timeBareJobs(directory: string): Promise<number> {
+  const path = fileURLToPath(new URL('bare-job-process.ts', import.meta.url));
+  const [server, port] = await startServer(path, [join(directory, 'jobs.log')], process.execArgv);
+  try {
+    return await timeTasks(directory, 'jobs', tasks, async (command) => {
+      for (let id = 0; id < tasks; id++)
+        for (const body of [{ id }, { command }]) await callJson('POST', `http://127.0.0.1:${port}`, body);
+    });
+  } finally {
+    server.kill();
+  }
 }
 
 async function measurementOf(system: string): Promise<(directory: string) => Promise<Figures>> {

@@ -1,13 +1,16 @@
 /** Measures what a lone scheduler driver waits for, on a new master with one emulated agent. */
 import { EventEmitter, once } from 'node:events';
 import { setTimeout as pause } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
 import * as internal from '../../../src/wire/gen/internal.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import { type Daemon, startMaster } from '../../harness/cluster.mjs';
 import { sweep, until } from '../../harness/process.mjs';
+import type { BareFigures } from '../bare-document-process.js';
 import { ByteCountingClient } from '../byte-counting-client.js';
 import { type Figures, medianOf, timed } from '../compare.js';
 import { Emulator, scalar } from '../emulator.js';
+import { startServer } from '../port-process.js';
 import { mainThreadMs } from '../process-usage.js';
 import { type DriverScheduler, driverScheduler } from './schedulers.js';
 
@@ -92,9 +95,22 @@ async function readState(master: Daemon, { driver, offer, running }: Session): P
       [`First /state with ${TASKS} tasks, ms`]: await read(),
       'Main thread CPU time of that request, ms': mainThreadMs(master.pid) - cpuBeforeMs,
       'Repeated /state, ms': await medianOf(SAMPLES, read),
+      'Bare JSON.stringify of that response, ms': await timeBareStringify(`${master.url}/state`),
     };
   } finally {
     client.close();
+  }
+}
+
+async function timeBareStringify(url: string): Promise<number> {
+  const path = fileURLToPath(new URL('../bare-document-process.ts', import.meta.url));
+  const [bare] = await startServer(path, [], process.execArgv);
+  try {
+    bare.send(url);
+    const [figures] = (await once(bare, 'message', { signal: AbortSignal.timeout(DEADLINE_MS) })) as [BareFigures];
+    return figures.stringifyMs;
+  } finally {
+    bare.kill();
   }
 }
 
