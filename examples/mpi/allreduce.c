@@ -2,6 +2,7 @@
 #include <mpi.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 int main(int argc, char **argv) {
   int rank, size, sum;
@@ -12,6 +13,8 @@ int main(int argc, char **argv) {
   MPI_Allreduce(&value, &sum, 1, MPI_INT, MPI_SUM, MPI_COMM_WORLD);
   const char *member = getenv("MESOCTL_RANK");
   printf("process %d of %d in member %s: sum %d\n", rank, size, member ? member : "-", sum);
+  /* With MPICH 4.0 over TCP, MPI_Finalize can hang if another process is still in an earlier MPI call. */
+  sleep(1);
   MPI_Finalize();
   return 0;
 }
