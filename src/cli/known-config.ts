@@ -78,7 +78,7 @@ function describeCommand(id: string, command: Command.Class): Record<string, Com
     Object.entries(command.flags ?? {}).map(([name, flag]) => [name, { ...flag, name }]),
   );
   const names = { id, aliases: [], hiddenAliases: [], hidden: false };
-  return { [id]: { ...names, args, description, flags, strict, usage } as Command.Cached };
+  return { [id]: { ...names, args, description, flags, strict, usage } };
 }
 
 function helpPlugin(root: string): KnownPlugin {
