@@ -4,7 +4,7 @@ import { formatCountWithNoun } from '../../base/text/format.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { OperatorClient } from '../../client/operator-client.js';
 import type { ReservationStatus, ResizeObstacle } from '../../services/core/view.js';
-import { describeResize } from '../../services/core/volumes/reservation-messages.js';
+import { describeGrowth, describeResize } from '../../services/core/volumes/reservation-messages.js';
 import type { AppReport } from '../../services/http/reports.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
 import { advertisedHostOf, appDisplayName } from '../fields/services/app-name.js';
@@ -34,8 +34,14 @@ export async function explainResizeWait(
   const name = appDisplayName(id);
   const isRunning = instances.some((one) => one.id === first.instanceId && one.phase === 'running');
   const quota = await findQuotaReason(first, client, signal);
+  const { needed } = first.resize;
+  // What the last offer lacked says nothing about the agent if quota has made that offer small.
+  const cause =
+    quota !== undefined && needed !== undefined
+      ? describeGrowth(needed, first.place.host)
+      : describeResize(first, first.resize);
   const sentences = [
-    `Instance ${shortInstanceId(first)} of ${name} ${isRunning ? 'keeps running its old definition' : 'cannot start its definition yet'}: ${describeResize(first, first.resize)}.`,
+    `Instance ${shortInstanceId(first)} of ${name} ${isRunning ? 'keeps running its old definition' : 'cannot start its definition yet'}: ${cause}.`,
     quota && `Quota withholds the resources: ${quota}.`,
     others.length > 0 && `${formatCountWithNoun(others.length, 'other reservation')} must also grow.`,
   ];

@@ -47,5 +47,10 @@ export function describeResize(
     return `its reservation on ${host} could not be resized: ${failure}`;
   if (needed === undefined) return `its volumes on ${host} are being enlarged`;
   const offered = missing === undefined ? 'has offered nothing' : `lacks ${formatShortage(missing)}`;
-  return `its reservation must grow by ${formatShortage(needed)} on ${host}, which ${offered}`;
+  return `${describeGrowth(needed, host)}, which ${offered}`;
+}
+
+/** Returns a clause that says by how much a reservation must grow. */
+export function describeGrowth(needed: NonNullable<ResizeStatus['needed']>, host: string): string {
+  return `its reservation must grow by ${formatShortage(needed)} on ${host}`;
 }
