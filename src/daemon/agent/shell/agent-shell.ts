@@ -78,7 +78,7 @@ import { requireUriOutputsNotShadowed, TaskVolumes } from './task-volumes.js';
 /** The agent's link channel. It is the only channel on the connection. */
 const CHANNEL = 1;
 const SIGTERM = 15;
-/** A launch can wait in its slot for a whole batch window (core-driver.ts). More slots would only slow each launch. */
+/** A launch can wait in its slot for a whole batch window (core-driver.ts), so too few slots limit the launch rate. */
 const MAX_CONCURRENT_LAUNCHES = 32;
 /** Interval of host resource checks. A disk can fill in seconds, and a check takes microseconds. */
 const HOST_CHECK_INTERVAL_MS = 5_000;

@@ -32,8 +32,8 @@ export interface CoreDriverOptions {
 const BATCH_WINDOW = { perItemMs: 0.3, maxMs: 30 };
 
 /**
- * Returns how long to collect events between two steps. The window grows with the backlog, so that a lone task never
- * waits, and shrinks with the number of cores, because batching only saves CPU time.
+ * Returns how long to collect events between two steps. The window grows with the backlog, so that an idle agent never
+ * waits. It shrinks with the number of cores, because batching only saves CPU time.
  */
 export function batchWindowMs(backlog: number, cores: number): number {
   return Math.min((BATCH_WINDOW.perItemMs * backlog) / cores, BATCH_WINDOW.maxMs);
