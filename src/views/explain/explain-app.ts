@@ -38,7 +38,8 @@ export async function explainApp(
     return explainPlaced(report, client, signal);
   const explanation = await explainAppPlacement(client, report, signal);
   const what = `${formatCountWithNoun(wait.count, 'instance')} of ${appDisplayName(id)} ${wait.count === 1 ? 'is' : 'are'} waiting for an agent`;
-  return { ...explanation, summary: `${what}. ${maintenanceText(report)}${explanation.summary}` };
+  const summary = `${what}. ${maintenanceText(report)}${explanation.summary}${lastFailureText(report)}`;
+  return { ...explanation, summary };
 }
 
 async function explainPlaced(report: AppReport, client: ExplainClient, signal: AbortSignal): Promise<WhyExplanation> {

@@ -4,7 +4,7 @@ import { appToJson } from '../../../src/cli/app/app-rows.js';
 import { RolloutEvaluator, rolloutTimeoutError } from '../../../src/cli/app/rollout/rollout-evaluator.js';
 import { describeApp } from '../../../src/cli/app/show-app.js';
 import type { AppReport } from '../../../src/services/http/reports.js';
-import { explainAppState } from '../../../src/views/explain/explain-app.js';
+import { type ExplainClient, explainApp, explainAppState } from '../../../src/views/explain/explain-app.js';
 import { appRow, instanceRows } from '../../../src/views/fields/services/app-rows.js';
 import { describeChange } from '../../../src/views/fields/services/describe-change.js';
 import { dueTimeText } from '../../../src/views/fields/services/job.js';
@@ -152,4 +152,27 @@ test.each([
   const health = [{ isAlive: false, consecutiveFailures: 1, lastFailureCause }];
   const instances = [instanceOf(1, { isReady: false, health })];
   expect(explainAppState(reportOf({}, { ready: 0, instances })).first_step).toContain(step);
+});
+
+describe('why app, while a replacement waits for an offer', () => {
+  const client = {
+    why: async () => ({ summary: 'It fits on node-1.', first_step: 'Wait.' }),
+    callExtension: async () => ({}),
+  } as unknown as ExplainClient;
+  const wait = { count: 1, since: AT, delayLeftMs: 0, offers: { processed: 0, unused: 0, rejects: [] } };
+  const instances = [instanceOf(2, { phase: 'waiting', place: undefined, isReady: false })];
+  const summaryAfterFailureOf = async (version: string) => {
+    const failure = { appId: '/web', taskId: 'a', host: 'node-1', message: 'health check failed', version, at: AT };
+    const report = reportOf({}, { ready: 0, wait, instances, lastFailure: { ...failure, state: 'TASK_KILLED' } });
+    return (await explainApp(report, client, new AbortController().signal)).summary;
+  };
+  const WAITING = '1 instance of web is waiting for an agent. It fits on node-1.';
+
+  test('names the failure of its predecessor', async () => {
+    expect(await summaryAfterFailureOf(VERSION)).toBe(`${WAITING} Last failure: health check failed.`);
+  });
+
+  test('omits the failure of an earlier definition', async () => {
+    expect(await summaryAfterFailureOf('old')).toBe(WAITING);
+  });
 });
