@@ -1,4 +1,5 @@
-import { describe, expect, test, vi } from 'vitest';
+import { availableParallelism } from 'node:os';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import type { AgentCore } from '../../../src/daemon/agent/core/agent-core.js';
 import type { AgentEffect, AgentEvent, CheckpointChange, Durability } from '../../../src/daemon/agent/core/protocol.js';
 import { batchWindowMs, CoreDriver } from '../../../src/daemon/agent/shell/core-driver.js';
@@ -171,23 +172,38 @@ describe('the batch window', () => {
     expect(batchWindowMs(LARGE_BACKLOG, 2)).toBe(30);
   });
 
-  test('delays no step without a backlog, and collects the events of several ticks with one', async ({
-    onTestFinished,
-  }) => {
-    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout'] });
+  /** Creates a driver that has just handled a burst of events without a backlog. The clock stands still. */
+  async function createAfterBurst() {
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] });
     onTestFinished(() => void vi.useRealTimers());
-    let backlog = 0;
-    const { core, driver } = create(() => backlog);
+    const load = { backlog: 0 };
+    const { core, driver } = create(() => load.backlog);
+    for (let i = 0; i < 10 * availableParallelism(); i++) driver.post(TICK);
+    await turns();
+    core.batches.length = 0;
     const postInSeparateTicks = async (count: number) => {
       for (let i = 0; i < count; i++) {
         driver.post(TICK);
         await turns();
       }
     };
-    const batchSizes = () => core.batches.map(({ length }) => length);
+    return { driver, load, postInSeparateTicks, batchSizes: () => core.batches.map(({ length }) => length) };
+  }
+
+  test('delays no step for a backlog that has stalled', async () => {
+    const { batchSizes, driver, load, postInSeparateTicks } = await createAfterBurst();
+    load.backlog = LARGE_BACKLOG;
+    vi.advanceTimersByTime(5_000);
+    await postInSeparateTicks(3);
+    expect(batchSizes()).toEqual([1, 1, 1]);
+    await driver.stop();
+  });
+
+  test('delays no step without a backlog, and collects the events of several ticks with one', async () => {
+    const { batchSizes, driver, load, postInSeparateTicks } = await createAfterBurst();
     await postInSeparateTicks(2);
     expect(batchSizes()).toEqual([1, 1]);
-    backlog = LARGE_BACKLOG;
+    load.backlog = LARGE_BACKLOG;
     await postInSeparateTicks(4);
     expect(batchSizes()).toEqual([1, 1, 1]);
     vi.runOnlyPendingTimers();

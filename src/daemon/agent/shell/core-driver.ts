@@ -30,6 +30,8 @@ export interface CoreDriverOptions {
 
 /** The batch window for each launch or update in progress per CPU core, and its maximum, in ms. */
 const BATCH_WINDOW = { perItemMs: 0.3, maxMs: 30 };
+/** The half-life of the count of recent events, in ms. */
+const ACTIVITY_HALF_LIFE_MS = 200;
 
 /**
  * Returns how long to collect events between two steps. The window grows with the backlog, so that an idle agent never
@@ -48,6 +50,10 @@ export class CoreDriver {
   /** Resolves when the latest commit and its effects have completed. */
   #tail: Promise<void> = Promise.resolve();
   #outstanding = 0;
+  /** The number of posted events, which decays exponentially. */
+  #recentEvents = 0;
+  #decayedAtMs = 0;
+  #eventsSinceDecay = 0;
 
   constructor(options: CoreDriverOptions) {
     const { countBacklog } = options;
@@ -56,7 +62,8 @@ export class CoreDriver {
     this.#loop = new CoreLoop({
       core: options.core,
       clock: options.clock,
-      batchWindowMs: countBacklog && (() => batchWindowMs(countBacklog(), cores)),
+      // A stalled backlog, such as slow downloads or the updates for an absent scheduler, has no events to batch.
+      batchWindowMs: countBacklog && (() => batchWindowMs(Math.min(countBacklog(), this.#countRecentEvents()), cores)),
       ticks: () => [{ kind: 'tick' }],
       perform: (effects) => this.#runEffects(effects),
       onFatal: (error) => {
@@ -68,6 +75,7 @@ export class CoreDriver {
 
   /** Queues an event, to be batched with the others of this event loop tick. */
   post(event: AgentEvent): void {
+    this.#eventsSinceDecay += 1;
     this.#loop.post(event);
   }
 
@@ -92,6 +100,15 @@ export class CoreDriver {
     this.#loop.stop();
     this.#rejectWaiting();
     await this.#tail.catch(() => undefined);
+  }
+
+  #countRecentEvents(): number {
+    const { monotonicMs } = this.#options.clock.now();
+    const decay = 0.5 ** ((monotonicMs - this.#decayedAtMs) / ACTIVITY_HALF_LIFE_MS);
+    this.#recentEvents = this.#recentEvents * decay + this.#eventsSinceDecay;
+    this.#decayedAtMs = monotonicMs;
+    this.#eventsSinceDecay = 0;
+    return this.#recentEvents;
   }
 
   #runEffects(effects: readonly AgentEffect[]): void {
