@@ -3,7 +3,6 @@
  * concatenation of messages decodes as one message, so adding a status decodes nothing.
  */
 import { assert } from '../../../../base/assert.js';
-import { shallowMerge } from '../../../../base/merged.js';
 import { isRejection } from '../../../../base/rejection.js';
 import { decodeProtobuf, encodeProtobufTransient } from '../../../../wire/codec.js';
 import * as mesos from '../../../../wire/gen/mesos.js';
@@ -39,13 +38,26 @@ export class EncodedTask extends ArenaBlock {
 
   /** Stores a status without its `data`. */
   addStatus({ id, agentId, executorId }: TaskIds, status: mesos.TaskStatus, replacesLast: boolean): void {
-    const stored = shallowMerge(status, {
+    // A literal is much faster to build and encode than a merged copy. Its type makes a new field a compile error.
+    const stored: { [Field in keyof Required<mesos.TaskStatus>]: mesos.TaskStatus[Field] } = {
       data: undefined,
       task_id: status.task_id.value === id ? SAME_AS_TASK : status.task_id,
       agent_id: status.agent_id?.value === agentId ? SAME_AS_TASK : status.agent_id,
       // A command executor has the same id as its task.
       executor_id: status.executor_id?.value === (executorId?.value ?? id) ? SAME_AS_TASK : status.executor_id,
-    });
+      state: status.state,
+      message: status.message,
+      timestamp: status.timestamp,
+      healthy: status.healthy,
+      source: status.source,
+      reason: status.reason,
+      uuid: status.uuid,
+      labels: status.labels,
+      container_status: status.container_status,
+      unreachable_time: status.unreachable_time,
+      check_status: status.check_status,
+      limitation: status.limitation,
+    };
     if (!replacesLast) this.#lastStatusOffset = this.length;
     this.rewrite(this.#lastStatusOffset, encodeProtobufTransient(STATUSES, { statuses: [stored] }));
   }

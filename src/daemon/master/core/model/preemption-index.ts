@@ -56,22 +56,22 @@ export class PreemptionIndex {
   /** Indexes a task, or updates its entries. `currentPriority` overrides its label. */
   add(task: TaskRecord, currentPriority = this.#classOf.get(task)?.priority): void {
     this.#removeFromClass(task);
-    const labels = task.message.labels?.labels;
-    const label = (name: string) => labels?.find(({ key }) => key === name)?.value;
-    const longRunning = label(LONG_RUNNING_LABEL);
+    const { labels } = task;
+    const longRunning = findLabel(labels, LONG_RUNNING_LABEL);
     if (longRunning === undefined ? APP_TASK_ID.test(task.id) : longRunning === 'true')
       this.longRunning.add(task.agentId, task);
     if (labels === undefined && this.preemptibleRoles.size === 0) return;
     const role = task.resources.allocationRole ?? DEFAULT_ROLE;
-    this.#addEstimate(task, Number(label(EXPECTED_SECONDS_LABEL)));
-    if (label(GANG_LABEL)) {
+    this.#addEstimate(task, Number(findLabel(labels, EXPECTED_SECONDS_LABEL)));
+    const gangName = findLabel(labels, GANG_LABEL);
+    if (gangName) {
       // Teams share frameworks, so the role keeps one team's task from joining another's gang.
-      const gang = `${task.frameworkId} ${role} ${label(GANG_LABEL)}`;
+      const gang = `${task.frameworkId} ${role} ${gangName}`;
       this.#gangs.add(gang, task);
       this.#gangOf.set(task, gang);
     }
-    if (label(PREEMPTIBLE_LABEL) !== 'true' && !this.#isMarked(role)) return;
-    const priority = currentPriority ?? parsePriority(label(PRIORITY_LABEL));
+    if (findLabel(labels, PREEMPTIBLE_LABEL) !== 'true' && !this.#isMarked(role)) return;
+    const priority = currentPriority ?? parsePriority(findLabel(labels, PRIORITY_LABEL));
     const key = `${role} ${priority}`;
     const priorityClass = this.#classes.get(key) ?? { role, priority, tasks: new TaskGroups() };
     priorityClass.tasks.add(task.agentId, task);
@@ -118,6 +118,10 @@ export class PreemptionIndex {
     tasks.remove(task.agentId, task);
     if (tasks.size === 0) this.#classes.delete(`${role} ${priority}`);
   }
+}
+
+function findLabel(labels: TaskRecord['labels'], name: string): string | undefined {
+  return labels?.find(({ key }) => key === name)?.value;
 }
 
 function parsePriority(text: string | undefined): number {

@@ -76,7 +76,7 @@ export class TaskRecord extends PagedItem implements TaskView {
 
   /** The return type lists every field, so that a new field of `Task` does not compile until it is stored. */
   get message(): { readonly [Field in keyof Required<mesos.Task>]: mesos.Task[Field] } {
-    const details = this.#details instanceof EncodedTask ? this.#details.decode(this) : this.#details;
+    const details = this.#decodeDetails();
     return {
       name: this.name,
       task_id: { value: this.id },
@@ -96,6 +96,10 @@ export class TaskRecord extends PagedItem implements TaskView {
       kill_policy: details.kill_policy,
       limits: this.limits,
     };
+  }
+
+  get labels(): readonly mesos.Label[] | undefined {
+    return this.#decodeDetails().labels?.labels;
   }
 
   get lastStatus(): mesos.TaskStatus | undefined {
@@ -178,6 +182,10 @@ export class TaskRecord extends PagedItem implements TaskView {
       details.statuses = (details.statuses ?? []).toSpliced(this.#statusCount - 1, 1, stored);
     }
     this.touch();
+  }
+
+  #decodeDetails(): TaskDetails {
+    return this.#details instanceof EncodedTask ? this.#details.decode(this) : this.#details;
   }
 }
 
