@@ -21,6 +21,8 @@ export const lazyOclifImports = {
       // The version check loads semver, and then gives up because the bundle lacks oclif's package.json.
       contents: readFileSync(path, 'utf8')
         .replace(/^checkNodeVersion\(\);$/m, '')
+        // Detecting WSL loads child_process and reads /proc, only to name the platform in --version.
+        .replace(`(await import('wsl-utils')).isWsl`, 'process.env.WSL_DISTRO_NAME')
         .replaceAll(OCLIF_IMPORT, LAZY_DECLARATION),
     }));
   },

@@ -65,7 +65,7 @@ it('V8 accepts the code cache of a worker thread and of the services process', (
   expect(isRejected('services/services-worker', '--max-old-space-size=1024')).toBe('false\n');
 });
 
-it('app list has a code cache for every file, and contacts a master without loading TLS or readline', async () => {
+it('app list has a code cache for every file, and contacts a master without loading unused built-in modules', async () => {
   const script = `
     const { scripts, start } = await import(process.argv[1]);
     const uncached = () => [...scripts].filter(([, one]) => one.cachedDataRejected !== false).map(([path]) => path);
@@ -80,6 +80,7 @@ it('app list has a code cache for every file, and contacts a master without load
   expect(builtins).toContain('NativeModule http');
   expect(builtins).not.toContain('NativeModule tls');
   expect(builtins).not.toContain('NativeModule readline');
+  expect(builtins).not.toContain('NativeModule child_process');
 });
 
 it('every command of the manifest is found by its file, and other words are not', () => {
