@@ -1,6 +1,6 @@
 /**
- * An array runs while its scheduler and the master are killed at random moments. Each index appends its start and its
- * end to a file that outlives all processes.
+ * An array runs while its scheduler and the leader of three masters are killed at random moments. Each index appends its
+ * start and its end to a file that outlives all processes.
  *
  * @duration 40s
  */
@@ -9,14 +9,46 @@ import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { seededRandom } from '../../src/base/random.js';
+import { OperatorClient } from '../../src/client/operator-client.js';
 import type { Run } from '../../src/services/jobs/protocol.js';
-import { killServices, requestApi, startServicesCluster, waitForScheduler } from '../e2e/services-fixture.js';
+import {
+  killServices,
+  lastApiOf,
+  requestApi,
+  startServicesCluster,
+  waitForScheduler,
+} from '../e2e/services-fixture.js';
+import type { Cluster, Daemon } from '../harness/cluster.mjs';
 import { commitSeed } from '../harness/commit-seed.js';
 import { until } from '../harness/process.mjs';
 
 const COUNT = 1_000;
 const LIMIT = 50;
 const KILLS = 4;
+const WAITING = { deadlineMs: 180_000, pollMs: 100 };
+
+/** Returns undefined unless the request succeeds. The caller looks the URL up again, because restarts change the port. */
+async function tryGet(url: string): Promise<Response | undefined> {
+  const response = await fetch(url, { signal: AbortSignal.timeout(30_000) }).catch(() => undefined);
+  return response?.ok ? response : undefined;
+}
+
+function findSchedulerHost({ logs, master, masters }: Cluster): Promise<Daemon> {
+  const find = async () => {
+    const response = await tryGet(`${lastApiOf(master)}/v2/apps`);
+    return response && masters.find((one) => lastApiOf(one) === response.headers.get('x-marathon-leader'));
+  };
+  return until('a services process schedules', find, { ...WAITING, explain: logs });
+}
+
+function findLeader({ logs, masters }: Cluster): Promise<Daemon> {
+  const client = new OperatorClient({ masters: masters.map(({ address }) => address).join() });
+  const find = async () => {
+    const members = await client.members().catch(() => undefined);
+    return masters.find(({ port, running }) => running && port === members?.master.port);
+  };
+  return until('a running master leads', find, { ...WAITING, explain: logs }).finally(() => client.close());
+}
 
 test('runs every index once and at most 50 at a time', { tags: ['no-rerun'], timeout: 10 * 60_000 }, async () => {
   const directory = mkdtempSync(join(tmpdir(), 'mesoctl-array-'));
@@ -25,11 +57,10 @@ test('runs every index once and at most 50 at a time', { tags: ['no-rerun'], tim
   writeFileSync(trace, '');
   const lines = () => readFileSync(trace, 'utf8').split('\n').filter(Boolean);
   const starts = () => lines().filter((line) => line !== 'end');
-  const cluster = await startServicesCluster();
+  const cluster = await startServicesCluster({ masters: 3 });
   onTestFinished(() => cluster.stop());
-  const { master } = cluster;
-  const api = await waitForScheduler(master);
-  const waiting = { deadlineMs: 180_000, pollMs: 50, explain: () => master.log() };
+  const api = await waitForScheduler(cluster.master);
+  const waiting = { ...WAITING, explain: cluster.logs };
 
   const cmd = `echo $MESOCTL_ARRAY_INDEX >> ${trace}; sleep 0.2; echo end >> ${trace}`;
   const run = { cmd, cpus: 0.01, mem: 8, user: userInfo().username, array: `0-${COUNT - 1}%${LIMIT}` };
@@ -39,15 +70,19 @@ test('runs every index once and at most 50 at a time', { tags: ['no-rerun'], tim
   for (let kill = 0; kill < KILLS; kill++) {
     const count = starts().length + LIMIT + Math.ceil(random.next() * 100);
     await until(`${count} indexes have started`, () => starts().length >= Math.min(count, COUNT), waiting);
-    if (kill % 2 === 0) await killServices(master);
+    if (kill % 2 === 0) await killServices(await findSchedulerHost(cluster));
     else {
-      await master.kill();
-      await master.restart();
+      const leader = await findLeader(cluster);
+      await leader.kill();
+      await findLeader(cluster);
+      await leader.restart();
     }
   }
 
   const findFinished = async () => {
-    const { runs } = (await (await requestApi(api, '/mesoctl/v1/jobs/sweep')).json()) as { runs: readonly Run[] };
+    const response = await tryGet(`${lastApiOf(cluster.master)}/mesoctl/v1/jobs/sweep`);
+    if (response === undefined) return undefined;
+    const { runs } = (await response.json()) as { runs: readonly Run[] };
     return runs.find(({ endedAt }) => endedAt !== undefined);
   };
   const finished = await until('the array has ended', findFinished, waiting);
