@@ -77,7 +77,7 @@ function asFilter(word) {
 }
 
 function describeTiers(tiers) {
-  return `Its tiers are ${tiers.map(({ name }) => name).join(', ')}.`;
+  return `The available tiers are ${tiers.map(({ name }) => name).join(', ')}.`;
 }
 
 function remediesFor({ needs = [], longNeeds = [] }) {
@@ -144,7 +144,11 @@ for (const batch of values.long ? runnable.map((tier) => [tier]) : [runnable].fi
 if (values.json !== undefined) writeFileSync(values.json, JSON.stringify(files));
 const { passed, failed, skipped } = countResults(files);
 if (passed + failed + skipped === 0 && interruption === undefined)
-  exitWithUsage(`No test of this command matches. ${describeTiers(available)}`);
+  exitWithUsage(
+    pattern === undefined
+      ? `No test of this command matches. ${describeTiers(available)}`
+      : `No test in the selected files has a name that matches ${pattern}.`,
+  );
 console.log(`Finished in ${((performance.now() - startedMs) / 1000).toFixed(0)} s.`);
 const summary = formatSummary(files, { isVerbose: values.verbose });
 const status = interruption === undefined ? Number(failed > 0 || passed === 0) : 128 + constants.signals[interruption];
