@@ -1,5 +1,5 @@
 /** The `job` commands for arrays, dependencies, the queue, gangs and preemption, on two agents of 2 CPUs. */
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -79,6 +79,7 @@ test.each([
   ['run bad --max-failures 2', 2, '--max-failures: applies only to an array'],
   ['run bad --max-wait soon', 2, '--max-wait: '],
   ['run bad --after nowhere', 3, 'job "nowhere" not found'],
+  ['run bad --after list,other', 3, 'Repeat --after for each job'],
   ['schedule bad', 2, '--cron or --after'],
   ['schedule bad --after list --cron @daily', 2, 'either a schedule or parents'],
 ])('job %s is refused and creates no job', async (line, status, message) => {
@@ -131,7 +132,11 @@ test('a failure skips the runs that wait for success, and starts those that wait
   touch('go');
   expect(await third).toMatchObject({ status: 1, stderr: expect.stringMatching(/third was skipped: .*second/) });
   expect(await output('job show second')).toMatch(/ skipped .*first.* failed/);
-  expect(await output('why job second')).toContain('mesoctl job retry second');
+  expect(await output('why job second')).toMatch(/mesoctl why job first +or +mesoctl job retry second/);
+  expect(await mesoctl('job run fifth -d --after first', 'true')).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining('fifth was skipped: it needed the success of first'),
+  });
   await untilState('fourth', 'succeeded');
   touch('repaired');
   await output('job retry first -d');
@@ -205,6 +210,16 @@ test('job run follows a run through a preemption', async () => {
     stdout: 'start 0\nstart 1\n',
     stderr: expect.stringContaining('victim was preempted'),
   });
+});
+
+test('job logs shows the last task of an index that waits after a preemption', async () => {
+  await output('job run sweep -d --array 4 --preemptible --cpus 1.5', 'echo first try; touch swept; exec sleep 600');
+  await until('the index has written its output', () => existsSync(join(directory, 'swept')));
+  await output('job run wide -d --nodes 2 --cpus 1.5', waitFor('narrow'));
+  await untilState('wide', 'running');
+  expect(await output('job logs sweep --index 4')).toBe('first try\n');
+  await output('job stop sweep --yes');
+  touch('narrow');
 });
 
 test('app run and app set take a priority', async () => {

@@ -43,6 +43,8 @@ export async function resolveRunConditions(
   const conditions: RequestedRunCondition[] = [];
   for (const [flag, on] of OUTCOMES)
     for (const { job, run } of (flags[flag] ?? []).map(parseJobRunReference)) {
+      if (job.includes(','))
+        throw new MesoError('NOT_FOUND', `--${flag}: job "${job}" not found. Repeat --${flag} for each job`);
       const report = await fetchJob(job, session);
       if (report.runs.length === 0)
         throw new MesoError('NOT_FOUND', `--${flag}: ${job} has no run to wait for`, {

@@ -4,7 +4,8 @@ import { MesoError } from '../../base/error.js';
 import { sh } from '../../base/text/shell-word.js';
 import type { JobReport } from '../../services/http/reports.js';
 import { parseArrayIndexes } from '../../services/jobs/array-indexes.js';
-import type { Run } from '../../services/jobs/protocol.js';
+import type { Run, RunMember } from '../../services/jobs/protocol.js';
+import { formatMemberId, taskNumberOf } from '../../services/jobs/run-id.js';
 import { memberNoun } from '../../views/fields/services/job.js';
 import type { AppLogFlags } from '../app/app-logs.js';
 import { withinTimeout } from '../cluster/session.js';
@@ -68,14 +69,22 @@ async function findMemberTask(
   const [member] = await withinTimeout(cluster.timeoutMs, 'the tasks of the run', (signal) =>
     services.runMembers(run, { from, first: 1 }, signal),
   );
-  if (member?.agentId === undefined || member.index !== (wanted ?? member.index))
+  const taskId = member && lastMemberTaskOf(run, member);
+  if (member === undefined || taskId === undefined || member.index !== (wanted ?? member.index))
     throw noLogsError(
       run.jobId,
-      `${noun} ${from} of ${run.id} has no logs: it has not started, or finished over 7 days ago`,
+      `${noun} ${from} of ${run.id} has no logs: its current attempt has not started, or it finished over 7 days ago`,
     );
   if (wanted === undefined)
     console.printMessage(`mesoctl: showing ${noun} ${member.index}; select another with --${noun}`);
-  return member.taskId;
+  return taskId;
+}
+
+/** Like `lastTaskOf`. A member keeps no list of earlier tasks, but its tasks are numbered consecutively. */
+function lastMemberTaskOf(run: Run, { agentId, attempt, index, preemptions, taskId }: RunMember): string | undefined {
+  if (agentId !== undefined) return taskId;
+  const hasRun = attempt > 1 || preemptions !== undefined;
+  return hasRun ? `${formatMemberId(run.id, index)}.${taskNumberOf(taskId) - 1}` : undefined;
 }
 
 function noLogsError(jobId: string, message: string): MesoError {

@@ -111,6 +111,7 @@ export async function followNewRun(
     watch = flags.detach ? undefined : await watchRuns(session, interrupts.stage(0));
     const run = await start();
     if (watch !== undefined) return await new RunWatch(run, session, watch, interrupts, flags).follow(flags);
+    if (run.state === 'skipped') session.console.printMessage(`mesoctl: ${run.jobId} was skipped: ${run.message}`);
     await session.console.print(`${flags.json ? JSON.stringify(jobRunToJson(run)) : run.id}\n`);
     return 0;
   } finally {

@@ -16,6 +16,8 @@ import { suggestGuaranteeStep } from './guarantee-step.js';
 import { explainImpairedTasks } from './impaired-tasks.js';
 import { buildPlacementQuery } from './placement-query.js';
 
+const MAX_SUGGESTED_PARENTS = 3;
+
 export async function explainJob(
   report: JobReport,
   client: ExplainClient,
@@ -175,7 +177,10 @@ function explainLastRun(report: JobReport, nowMs: number): WhyExplanation {
     return {
       summary,
       first_step: 'If it is still needed, retry the runs that it waited for, and then this one.',
-      commands: [sh`mesoctl job retry ${id}`],
+      commands: [
+        ...run.blockedBy.slice(0, MAX_SUGGESTED_PARENTS).map(({ jobId }) => sh`mesoctl why job ${jobId}`),
+        sh`mesoctl job retry ${id}`,
+      ],
     };
   const isUnplaced = run.place === undefined;
   return {
