@@ -90,6 +90,11 @@ export class GuestCluster {
   /** Launches a task and waits until it is running. A string `command` is run by a shell. */
   async launch(command, options = {}) {
     await this.open();
+    return until('a launch on offers that are still valid', () => this.#tryLaunch(command, options), this.slow());
+  }
+
+  /** Returns undefined if an offer was rescinded meanwhile, which each new estimate of revocable resources can cause. */
+  async #tryLaunch(command, options) {
     this.#tasks += 1;
     const taskId = `guest-${this.#tasks}`;
     const request = { cpus: options.cpus ?? 0.1, mem: options.mem ?? 32, ...(options.gpus && { gpus: options.gpus }) };
@@ -104,7 +109,9 @@ export class GuestCluster {
     const offers = await this.#takeOffers(request, options.isRevocable === true);
     const accepted = await this.scheduler.launch(offers, [task], { refuse_seconds: 0 });
     checkEqual(accepted.status, 202, `ACCEPT (${accepted.text})`);
-    const { container_status } = await this.#statusOf(taskId, (status) => status.state === 'TASK_RUNNING');
+    const isDecided = ({ reason, state }) => state === 'TASK_RUNNING' || reason === 'REASON_INVALID_OFFERS';
+    const { container_status, state } = await this.#statusOf(taskId, isDecided);
+    if (state !== 'TASK_RUNNING') return undefined;
     const pid = container_status.executor_pid;
     return { taskId, pid, containerId: container_status.container_id.value, cgroup: cgroupOf(pid) };
   }
