@@ -38,7 +38,7 @@ export class EncodedTask extends ArenaBlock {
 
   /** Stores a status without its `data`. */
   addStatus({ id, agentId, executorId }: TaskIds, status: mesos.TaskStatus, replacesLast: boolean): void {
-    // A literal is much faster to build and encode than a merged copy. Its type makes a new field a compile error.
+    // A literal avoids a generic copy for every status update. Its type makes a new field a compile error.
     const stored: { [Field in keyof Required<mesos.TaskStatus>]: mesos.TaskStatus[Field] } = {
       data: undefined,
       task_id: status.task_id.value === id ? SAME_AS_TASK : status.task_id,
