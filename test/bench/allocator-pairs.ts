@@ -1,5 +1,5 @@
 /**
- * Compares the CPU time of the allocator benchmarks with that of another checkout, to within a few percent.
+ * Compares the CPU time of the allocator benchmarks with that of another checkout. Short cases need many pairs.
  *
  *   node --import tsx test/bench/allocator-pairs.ts CHECKOUT PAIRS [arguments of allocator.ts]
  *
