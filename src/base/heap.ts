@@ -21,6 +21,10 @@ export abstract class Heap<Item> {
     return this.#items[0];
   }
 
+  at(index: number): Item | undefined {
+    return this.#items[index];
+  }
+
   push(item: Item): void {
     this.#siftUp(item, this.#items.push(item) - 1);
   }

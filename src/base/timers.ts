@@ -18,8 +18,8 @@ class TimerHeap<T> extends Heap<Timer<T>> {
   }
 }
 
-/** Handle of one armed timer. */
-export type TimerHandle = number;
+/** Handle of one armed timer. It is the timer itself, so that cancelling needs no index. */
+export type TimerHandle = Readonly<Pick<Timer<unknown>, 'slot'>>;
 
 /**
  * The timers of one core, in a binary heap ordered by deadline and then arming order, so that firing is deterministic.
@@ -27,8 +27,7 @@ export type TimerHandle = number;
  */
 export class Timers<T> {
   readonly #heap = new TimerHeap<T>();
-  readonly #byHandle = new Map<TimerHandle, Timer<T>>();
-  #nextHandle = 1;
+  #nextOrder = 0;
 
   get size(): number {
     return this.#heap.size;
@@ -37,19 +36,15 @@ export class Timers<T> {
   /** Arms a timer that fires at or after `deadlineMs` of the monotonic clock. */
   arm(deadlineMs: number, payload: T): TimerHandle {
     assert(!Number.isNaN(deadlineMs), 'timer deadline must not be NaN');
-    const handle = this.#nextHandle++;
-    const timer: Timer<T> = { deadlineMs, order: handle, payload, slot: this.#heap.size };
+    const timer: Timer<T> = { deadlineMs, order: this.#nextOrder++, payload, slot: this.#heap.size };
     this.#heap.push(timer);
-    this.#byHandle.set(handle, timer);
-    return handle;
+    return timer;
   }
 
   /** Cancels a timer and returns whether it was still armed. Does nothing for a fired or unknown handle. */
   cancel(handle: TimerHandle | undefined): boolean {
-    if (handle === undefined) return false;
-    const timer = this.#byHandle.get(handle);
-    if (timer === undefined) return false;
-    this.#remove(timer);
+    if (handle === undefined || this.#heap.at(handle.slot) !== handle) return false;
+    this.#heap.removeAt(handle.slot);
     return true;
   }
 
@@ -61,12 +56,7 @@ export class Timers<T> {
   pop(nowMs: number): T | undefined {
     const first = this.#heap.first;
     if (first === undefined || first.deadlineMs > nowMs) return undefined;
-    this.#remove(first);
+    this.#heap.pop();
     return first.payload;
-  }
-
-  #remove(timer: Timer<T>): void {
-    this.#byHandle.delete(timer.order);
-    this.#heap.removeAt(timer.slot);
   }
 }

@@ -9,7 +9,7 @@ import { MesoError } from '../../base/error.js';
 import type { Random } from '../../base/random.js';
 import { DeadlineTimer } from '../../base/system/deadline-timer.js';
 import type { Logger } from '../../base/system/logger.js';
-import { Timers } from '../../base/timers.js';
+import { type TimerHandle, Timers } from '../../base/timers.js';
 import { KeyRing } from '../../net/key-ring.js';
 import type { TlsTrustConfig } from '../../net/trust.js';
 import type * as link from '../../wire/gen/mesoctl-link.js';
@@ -191,7 +191,7 @@ export class EmulatedAgents {
   #connect(agents: readonly EmulatedAgent[], trust: TlsTrustConfig | undefined): LinkClient {
     const { clock, logger, masters, random } = this.#options;
     let last: link.Welcome | undefined;
-    let waiting: number[] = [];
+    let waiting: TimerHandle[] = [];
     const client = new LinkClient({
       masters: masters.addresses,
       clock,

@@ -24,7 +24,7 @@ export class ExecutorRecord implements ExecutorView {
 }
 
 export class AgentAllocation extends PagedItem {
-  readonly tasks = new Map<string, TaskRecord>();
+  readonly tasks = new LazyMap<string, TaskRecord>();
   readonly executors = new LazyMap<string, ExecutorRecord>();
   #used: Resources = Resources.empty;
 

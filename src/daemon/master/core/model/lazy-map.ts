@@ -1,43 +1,61 @@
-const EMPTY: ReadonlyMap<never, never> = new Map<never, never>();
+/**
+ * A map that allocates its table only for a second entry. A `Map` takes at least 200 bytes, and most of those of an agent
+ * or an allocation have one entry or none. An iterator may miss changes that are made after its creation.
+ */
+export class LazyMap<Key extends string, Value extends object> implements ReadonlyMap<Key, Value> {
+  /** The key of the only entry, while there is no table. */
+  #key: Key | undefined;
+  /** The value of `#key`, or otherwise the table. One field holds both, because every agent has five of these maps. */
+  #content: Value | Map<Key, Value> | undefined;
 
-/** A map that allocates its table only while it has entries. An empty `Map` takes 200 bytes, and each agent has several. */
-export class LazyMap<Key, Value> implements ReadonlyMap<Key, Value> {
-  #map: Map<Key, Value> | undefined;
+  get #table(): Map<Key, Value> | undefined {
+    return this.#key === undefined ? (this.#content as Map<Key, Value> | undefined) : undefined;
+  }
 
   get size(): number {
-    return this.#map?.size ?? 0;
+    return this.#key === undefined ? (this.#table?.size ?? 0) : 1;
   }
   get(key: Key): Value | undefined {
-    return this.#map?.get(key);
+    return key === this.#key ? (this.#content as Value) : this.#table?.get(key);
   }
   has(key: Key): boolean {
-    return this.#map?.has(key) ?? false;
+    return this.get(key) !== undefined;
   }
 
   set(key: Key, value: Value): void {
-    this.#map ??= new Map();
-    this.#map.set(key, value);
+    if (this.#content === undefined || key === this.#key) {
+      this.#key = key;
+      this.#content = value;
+      return;
+    }
+    this.#content = (this.#table ?? new Map(this.entries())).set(key, value);
+    this.#key = undefined;
   }
 
   delete(key: Key): boolean {
-    const isDeleted = this.#map?.delete(key) ?? false;
-    if (this.size === 0) this.#map = undefined;
+    const table = this.#table;
+    const isDeleted = table?.delete(key) ?? key === this.#key;
+    if (isDeleted && (table?.size ?? 0) === 0) {
+      this.#key = undefined;
+      this.#content = undefined;
+    }
     return isDeleted;
   }
 
   keys(): MapIterator<Key> {
-    return (this.#map ?? EMPTY).keys();
+    return this.#table?.keys() ?? (this.#key === undefined ? [] : [this.#key]).values();
   }
   values(): MapIterator<Value> {
-    return (this.#map ?? EMPTY).values();
+    return this.#table?.values() ?? (this.#key === undefined ? [] : [this.#content as Value]).values();
   }
   entries(): MapIterator<[Key, Value]> {
-    return (this.#map ?? EMPTY).entries();
+    const only: [Key, Value][] = this.#key === undefined ? [] : [[this.#key, this.#content as Value]];
+    return this.#table?.entries() ?? only.values();
   }
   [Symbol.iterator](): MapIterator<[Key, Value]> {
     return this.entries();
   }
   forEach(visit: (value: Value, key: Key, map: ReadonlyMap<Key, Value>) => void): void {
-    this.#map?.forEach(visit);
+    for (const [key, value] of this) visit(value, key, this);
   }
 }
