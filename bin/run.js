@@ -7,5 +7,7 @@
 // (runtime/fetcher/trusted-certificates.ts).
 if (process.env.MESOCTL_CA_CERTS) process.env.NODE_EXTRA_CA_CERTS = process.env.MESOCTL_CA_CERTS;
 delete process.env.MESOCTL_CA_CERTS;
-const { start } = await import('../dist/cli/start.js');
-await start();
+// Every command calls process.exit. If the event loop empties first, the status is Node's for an unsettled top-level await.
+process.once('beforeExit', () => process.exit(13));
+// This directory is CommonJS (package.json), so that Node does not start its ES module loader.
+void require('../dist/cli/start.cjs').start();

@@ -150,7 +150,7 @@ export async function bundle({ entries, outdir = join(root, 'dist'), outbase = s
       banner: { js: COMMON_JS },
       plugins: [staticPackages, sourceRewrites, lazyPackages, inkPatches],
     }),
-    ...(entries === undefined ? [bundleProgram(outdir), bundleWorkers(outdir), bundleLoaders(outdir)] : []),
+    ...(entries === undefined ? [bundleProgram(outdir), bundleSingleFiles(outdir), bundleWorkerLoaders(outdir)] : []),
   ]);
   const outputs = results.flatMap(({ metafile }) => Object.values(metafile.outputs));
   return outputs.flatMap(({ inputs }) => Object.keys(inputs).filter((name) => inputs[name].bytesInOutput > 0));
@@ -179,12 +179,12 @@ async function bundleProgram(outdir) {
   return result;
 }
 
-/** Each worker is one CommonJS file. */
-async function bundleWorkers(outdir) {
+/** Each worker is one CommonJS file, and so is the loader of the command line. */
+async function bundleSingleFiles(outdir) {
   const result = await build({
     ...COMMON,
     splitting: false,
-    entryPoints: WORKERS.map((out) => ({ in: join(src, `${out}.ts`), out })),
+    entryPoints: ['cli/start', ...WORKERS].map((out) => ({ in: join(src, `${out}.ts`), out })),
     outdir,
     format: 'cjs',
     outExtension: { '.js': '.cjs' },
@@ -198,13 +198,12 @@ async function bundleWorkers(outdir) {
   return result;
 }
 
-/** The ES modules that load the command line and the workers. They share no chunks, because each file delays the start. */
-function bundleLoaders(outdir) {
-  const workers = WORKERS.map((out) => ({ in: join(src, 'base/system/worker-entry.ts'), out }));
+/** The ES modules that load the workers. They share no chunks, because each file delays the start. */
+function bundleWorkerLoaders(outdir) {
   return build({
     ...COMMON,
     splitting: false,
-    entryPoints: [{ in: join(src, 'cli/start.ts'), out: 'cli/start' }, ...workers],
+    entryPoints: WORKERS.map((out) => ({ in: join(src, 'base/system/worker-entry.ts'), out })),
     outdir,
     banner: { js: COMMON_JS },
     plugins: [requiredBuiltins],

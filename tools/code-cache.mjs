@@ -65,7 +65,7 @@ async function cacheWorkers(workers) {
 
 /** A worker cannot run without its daemon, so all its functions are compiled instead of those that a run would use. */
 async function cacheWorker(name) {
-  const { compile, loadFile, scripts } = await import('../dist/cli/start.js');
+  const { compile, loadFile, scripts } = await import('../dist/cli/start.cjs');
   const path = join(import.meta.dirname, `../dist/${name}.cjs`);
   if (name === SERVICES_WORKER) {
     // All its functions would take 8 MB in every master, so it is loaded up to its first message instead.
@@ -111,7 +111,7 @@ async function cacheCommands() {
 
 if (process.argv[1] === self && process.argv[2] === CACHE_WORKER) await cacheWorker(process.argv[3]);
 else if (process.argv[1] === self) {
-  const { scripts, start } = await import('../dist/cli/start.js');
+  const { scripts, start } = await import('../dist/cli/start.cjs');
   process.on('exit', () => {
     for (const [path, script] of scripts) {
       // A process that started without a cache must not overwrite a fuller one written meanwhile.

@@ -21,7 +21,7 @@ const SIGPIPE_STATUS = 141;
 export async function main(configure: (argv: readonly string[]) => Interfaces.LoadOptions): Promise<never> {
   const argv = escapeSortValue(expandAliases(moveLeadingFlags(normalizeDashes(process.argv.slice(2)))));
   exitOnStdoutError(argv);
-  // Keep oclif from loading TypeScript sources because of NODE_ENV. Only bin/dev.js runs the sources.
+  // Keep oclif from loading TypeScript sources because of NODE_ENV. Only bin/dev.mjs runs the sources.
   if (!import.meta.url.endsWith('.ts')) settings.enableAutoTranspile = false;
   try {
     await run([...argv], configure(argv));

@@ -10,7 +10,7 @@ import type * as program from './main.js';
 
 // The build writes the code cache with these (tools/code-cache.mjs).
 export { compile, loadFile, scripts } from '../base/system/cached-code.js';
-// The entry point of the npm package calls this (packaging/npm-bin.js).
+// The entry point of the npm package calls this (packaging/npm-bin.cjs).
 export { restartMasterWithHeapFlags } from '../base/system/heap-flags.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));

@@ -1,10 +1,11 @@
 /** Classifies IP addresses and finds this machine's external address. */
-import { isIP } from 'node:net';
+import { isIPv4, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
 
 /** Whether `text` is an IPv4 or IPv6 literal without brackets. */
 export function isIpAddress(text: string): boolean {
-  return isIP(text) !== 0;
+  // Compiling Node's IPv6 pattern takes milliseconds, which a host name need not pay.
+  return text.includes(':') ? isIPv6(text) : isIPv4(text);
 }
 
 /** Strips the `::ffff:` prefix that dual-stack sockets add to IPv4 addresses. */

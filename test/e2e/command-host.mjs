@@ -1,5 +1,5 @@
 // Runs many commands of the built command line in one process. The parent is CommandHost in cli-process.ts.
-// Each command goes through the real entry point, dist/cli/start.js, but sees a `process` object of its own: its arguments,
+// Each command goes through the real entry point, dist/cli/start.cjs, but sees a `process` object of its own: its arguments,
 // environment, standard streams and exit status. Usage: node command-host.mjs INSTALLATION_ROOT
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Console } from 'node:console';
@@ -15,7 +15,7 @@ const current = new AsyncLocalStorage();
 Object.defineProperty(globalThis, 'process', { get: () => current.getStore()?.process ?? hostProcess });
 Object.defineProperty(globalThis, 'console', { get: () => current.getStore()?.console ?? hostConsole });
 
-const { start } = await import(pathToFileURL(join(root, 'dist/cli/start.js')).href);
+const { start } = await import(pathToFileURL(join(root, 'dist/cli/start.cjs')).href);
 
 function collectInto(chunks) {
   return new Writable({

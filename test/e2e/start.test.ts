@@ -36,7 +36,7 @@ const COUNTING = `
   await start();`;
 
 function start(): { readonly help: string; readonly refused: ReadonlySet<boolean | null> } {
-  const args = ['--input-type=module', '-e', COUNTING, join(home, 'dist/cli/start.js')];
+  const args = ['--input-type=module', '-e', COUNTING, join(home, 'dist/cli/start.cjs')];
   const { stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8' });
   return { help: stdout.split('\n', 1)[0] ?? '', refused: new Set(JSON.parse(stderr)) };
 }
@@ -58,7 +58,7 @@ it('V8 accepts the code cache of a worker thread and of the services process', (
     const { compile } = await import(process.argv[1]);
     console.log(compile(process.argv[2]).cachedDataRejected);`;
   const isRejected = (name: string, ...flags: readonly string[]) => {
-    const args = [...flags, '--input-type=module', '-e', script, join(projectRoot, 'dist/cli/start.js')];
+    const args = [...flags, '--input-type=module', '-e', script, join(projectRoot, 'dist/cli/start.cjs')];
     return spawnSync(process.execPath, [...args, join(projectRoot, `dist/${name}.cjs`)], { encoding: 'utf8' }).stdout;
   };
   expect(isRejected('raft/node/raft-worker')).toBe('false\n');
@@ -72,7 +72,7 @@ it('app list has a code cache for every file, and contacts a master without load
     process.on('exit', () => console.log(JSON.stringify({ uncached: uncached(), builtins: process.moduleLoadList })));
     process.argv.splice(1, 1, 'mesoctl', 'app', 'list', '--master', '127.0.0.1:' + process.env.PORT, '--timeout', '100ms');
     await start();`;
-  const args = ['--input-type=module', '-e', script, join(projectRoot, 'dist/cli/start.js')];
+  const args = ['--input-type=module', '-e', script, join(projectRoot, 'dist/cli/start.cjs')];
   const [port] = await freePorts(1);
   const { stdout } = spawnSync(process.execPath, args, { encoding: 'utf8', env: { HOME: home, PORT: `${port}` } });
   const { builtins, uncached } = JSON.parse(stdout);
@@ -140,7 +140,7 @@ it('the npm package restarts a master with heap flags that its children do not i
     process.on('exit', () => console.error(limitMib, process.env.NODE_OPTIONS));`,
   );
   const entry = join(home, 'bin/mesoctl.js');
-  cpSync(join(projectRoot, 'packaging/npm-bin.js'), entry);
+  cpSync(join(projectRoot, 'packaging/npm-bin.cjs'), entry);
   const env = { NODE_OPTIONS: `--require ${probe} --max-semi-space-size=2` };
   expect(spawnSync(process.execPath, [entry, 'master', 'start', '--help'], { env, encoding: 'utf8' })).toMatchObject({
     status: 0,

@@ -11,7 +11,7 @@ export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, d
   for (const name of listFiles(join(root, 'dist')))
     if (name.endsWith('.d.ts') && !name.startsWith('test/')) copy(join(root, 'dist', name), join(tree, 'dist', name));
   copy(join(root, 'man'), join(tree, 'man'));
-  copy(join(root, 'packaging/npm-bin.js'), join(tree, 'bin/mesoctl.js'));
+  copy(join(root, 'packaging/npm-bin.cjs'), join(tree, 'bin/mesoctl.js'));
   const { exports, man } = readJson(join(root, 'package.json'));
   writeJson(join(tree, 'package.json'), {
     ...readJson(join(program, 'package.json')),

@@ -49,7 +49,8 @@ function copyProgram({ scratch, version, commit }) {
     if (!NOT_RELEASED.test(name)) copy(join(root, 'dist', name), join(program, 'dist', name));
   // Use a fixed length, because Git's abbreviation depends on the clone's object count.
   write(join(program, 'dist/commit'), commit.slice(0, 7));
-  for (const file of ['bin/run.js', 'bin/heap-flags.sh']) copy(join(root, file), join(program, file));
+  for (const file of ['bin/package.json', 'bin/run.js', 'bin/heap-flags.sh'])
+    copy(join(root, file), join(program, file));
   const { name, description, license, type, oclif } = readJson(join(root, 'package.json'));
   writeJson(join(program, 'package.json'), { name, version, description, license, type, oclif });
   // Sort for reproducibility, because oclif lists commands in discovery order.
