@@ -9,3 +9,13 @@ export function shallowMerge<Base extends object, More extends object>(
 ): Omit<Base, keyof More> & More {
   return Object.assign({}, object, more);
 }
+
+/**
+ * Merges dictionaries with arbitrary keys, such as environments. Later ones win. The result has no prototype, so
+ * `__proto__` is an ordinary key, and V8 creates no hidden class for each added key.
+ */
+export function mergeDictionaries(
+  ...dictionaries: readonly (Readonly<Record<string, string>> | undefined)[]
+): Record<string, string> {
+  return Object.assign(Object.create(null), ...dictionaries);
+}

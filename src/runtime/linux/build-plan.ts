@@ -2,6 +2,7 @@
 
 import { posix } from 'node:path';
 import { MesoError } from '../../base/error.js';
+import { mergeDictionaries } from '../../base/merged.js';
 import {
   ALL_CAPABILITIES,
   capabilityMaskFromNames,
@@ -161,7 +162,11 @@ export function buildLaunchPlan(
     argv: spec.argv,
     program: spec.program,
     process: spec.docker?.process,
-    environment: { ...imageDefaults(spec, image), ...spec.environment, ...mergeIsolatorEnvironment(contributions) },
+    environment: mergeDictionaries(
+      imageDefaults(spec, image),
+      spec.environment,
+      mergeIsolatorEnvironment(contributions),
+    ),
     cgroup: settings.cgroup,
     cgroupWrites: hasControllers(spec) ? contributions.flatMap(({ cgroupWrites }) => cgroupWrites ?? []) : [],
     devices: deviceProgramOf(contributions),

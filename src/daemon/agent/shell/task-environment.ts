@@ -3,6 +3,7 @@
  * earlier ones: defaults, --executor-environment-variables, the image, the MESOS_* variables, the task's variables, and
  * finally the role, which a task must not forge. See docs/protocol.md#task-environment.
  */
+import { mergeDictionaries } from '../../../base/merged.js';
 import { formatDuration } from '../../../base/text/duration.js';
 import { splitAddress } from '../../../net/address.js';
 import { SANDBOX_PATH_IN_CONTAINER } from '../../../runtime/containerizer.js';
@@ -51,15 +52,15 @@ export interface TaskEnvironmentOptions {
 
 export function taskEnvironment(options: TaskEnvironmentOptions): Record<string, string> {
   const { executor, framework, task, within } = options;
-  return {
-    ...common(options),
-    ...(within === undefined ? mesosVariables(options) : groupTaskVariables(options)),
-    ...commandEnvironment((executor ?? task).command),
-    ...parseDockerRunOptions(options)?.environment,
-    ...(within === undefined ? {} : { MESOS_CONTAINER_IP: splitAddress(options.endpoint)?.host ?? '' }),
+  return mergeDictionaries(
+    common(options),
+    within === undefined ? mesosVariables(options) : groupTaskVariables(options),
+    commandEnvironment((executor ?? task).command),
+    parseDockerRunOptions(options)?.environment,
+    within && { MESOS_CONTAINER_IP: splitAddress(options.endpoint)?.host ?? '' },
     // An executor may have tasks of several roles.
-    ...(executor === undefined ? { MESOS_ALLOCATION_ROLE: allocationRole(framework, task) } : {}),
-  };
+    executor === undefined ? { MESOS_ALLOCATION_ROLE: allocationRole(framework, task) } : undefined,
+  );
 }
 
 /**
