@@ -9,7 +9,9 @@
  * Invariants: `queuedBytes` is the data not yet passed to the kernel. `onClosed` is called exactly once and last. A
  * half-close is treated as a disconnect, because a dead process looks the same.
  */
+
 import type { ServerResponse } from 'node:http';
+import { scheduleFlush } from '../base/system/flush-scheduler.js';
 
 export interface StreamLimits {
   /** High-water mark of the queue. `onBacklog(true)` fires above it, and `onBacklog(false)` below half of it. */
@@ -64,7 +66,6 @@ interface Batch {
 
 /** Created by `Exchange.openStream`. The constructor flushes the response headers. */
 export class StreamWriter {
-  static readonly #sendBatch = (writer: StreamWriter) => writer.#send();
   readonly #response: ServerResponse;
   readonly #limits: StreamLimits;
   readonly #observer: StreamObserver;
@@ -160,7 +161,7 @@ export class StreamWriter {
   #queue(record: Buffer, snapshotBytes: number): void {
     if (this.#batch === undefined) {
       this.#batch = { records: [], bytes: 0, snapshotBytes: 0 };
-      process.nextTick(StreamWriter.#sendBatch, this);
+      scheduleFlush(() => this.#send());
     }
     this.#batch.records.push(record);
     this.#batch.bytes += record.length;

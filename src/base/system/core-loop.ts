@@ -7,6 +7,7 @@
 import type { Clock } from '../clock.js';
 import type { Core } from '../core.js';
 import { DeadlineTimer } from './deadline-timer.js';
+import { holdFlushes } from './flush-scheduler.js';
 
 export interface CoreLoopOptions<Event, Effect> {
   readonly core: Core<Event, Effect>;
@@ -21,6 +22,12 @@ export interface CoreLoopOptions<Event, Effect> {
    * one step.
    */
   readonly burstMs?: number;
+  /**
+   * Returns the time budget in ms for early steps within one tick. An early step runs between two socket reads, as soon
+   * as `maxStepEvents` are queued. Its events are then still in the CPU's cache and in V8's young generation, and a
+   * backlog stays in the kernel's socket buffers. There are none by default, or after `isUnderLoad` returned true.
+   */
+  readonly earlyStepBudgetMs?: (() => number) | undefined;
   /**
    * Whether other work is waiting that makes a fixed amount of progress per tick, regardless of the tick's length.
    * Called once per tick. While it returns true, the loop yields for some ticks after each step (`STEP_YIELD_DELAY`).
@@ -56,6 +63,10 @@ export class CoreLoop<Event, Effect> {
   /** Set while a batch window is open. */
   #batchTimer: NodeJS.Timeout | undefined;
   #yieldUntilMs = 0;
+  #wasUnderLoad = false;
+  #isEarlyStepPending = false;
+  /** The time that early steps have taken in this tick. */
+  #earlyStepsMs = 0;
   #isStopped = false;
 
   constructor(options: CoreLoopOptions<Event, Effect>) {
@@ -77,6 +88,9 @@ export class CoreLoop<Event, Effect> {
     if (this.#isStopped) return;
     this.#queue.push(event);
     this.#schedule();
+    if (this.#isEarlyStepPending || !this.#mayStepEarly()) return;
+    this.#isEarlyStepPending = true;
+    process.nextTick(() => this.#runEarlySteps());
   }
 
   tick(): void {
@@ -123,21 +137,48 @@ export class CoreLoop<Event, Effect> {
     }, windowMs);
   }
 
+  #mayStepEarly(): boolean {
+    const { earlyStepBudgetMs, maxStepEvents = Number.POSITIVE_INFINITY } = this.#options;
+    return (
+      this.queueLength >= maxStepEvents && !this.#wasUnderLoad && this.#earlyStepsMs < (earlyStepBudgetMs?.() ?? 0)
+    );
+  }
+
+  /** The regular step of this tick still follows. It takes the remaining events and sets the timer. */
+  #runEarlySteps(): void {
+    const { clock, core } = this.#options;
+    try {
+      while (this.#mayStepEarly()) {
+        const now = clock.now();
+        holdFlushes();
+        this.#options.perform(core.step(this.#takeBatch(), now));
+        this.#earlyStepsMs += clock.now().monotonicMs - now.monotonicMs;
+      }
+    } catch (error) {
+      this.fail(error);
+    }
+    this.#isEarlyStepPending = false;
+  }
+
   #runSteps(): void {
     this.#scheduled = undefined;
     const { burstMs = 0, clock, core } = this.#options;
     const isUnderLoad = this.#options.isUnderLoad?.() === true;
+    this.#wasUnderLoad = isUnderLoad;
     let now = clock.now();
     const fromMs = now.monotonicMs;
     if (isUnderLoad && fromMs < this.#yieldUntilMs) {
       this.#schedule();
       return;
     }
+    // Events that these steps post must not start early steps, which belong to the next tick.
+    this.#earlyStepsMs = Number.POSITIVE_INFINITY;
     try {
       do {
         this.#options.perform(core.step(this.#takeBatch(), now));
         now = clock.now();
       } while (this.#at < this.#burst.length && !isUnderLoad && now.monotonicMs - fromMs < burstMs);
+      this.#earlyStepsMs = 0;
       if (this.#isStopped) return;
       this.#openBatchWindow();
       if (this.queueLength > 0) this.#schedule();

@@ -5,8 +5,10 @@
  * Invariants: messages are written in `send` order. Callbacks never run synchronously within a method call, nor after
  * `onExited` or `close`.
  */
+
 import type { Socket } from 'node:net';
 import { getErrorMessage } from '../../base/error.js';
+import { scheduleFlush } from '../../base/system/flush-scheduler.js';
 import type { Address } from '../../net/address.js';
 import { encodeLibprocessRequest } from './framing.js';
 import type { LibprocessLimits } from './limits.js';
@@ -93,7 +95,7 @@ export class SocketLink implements LibprocessLink {
     // Batch the messages of one step into a single write.
     if (socket.writableCorked === 0) {
       socket.cork();
-      process.nextTick(() => socket.uncork());
+      scheduleFlush(() => socket.uncork());
     }
     socket.write(encodeLibprocessRequest(this.#options.from, this.#to, name, body));
   }

@@ -1,8 +1,8 @@
 /**
  * Keeps one idle connection to a standby master to learn of new leaders. A frozen or partitioned leader does not close
  * its connections, and the ping timeout takes over a minute. The watch moves to another master when the connection
- * breaks, and is off if there is only one master. With the relay, the agent's next link can reuse this connection and
- * skip the TLS handshake.
+ * breaks, and is off if there is only one master. The agent's next link reuses this connection if the watched master
+ * relays links or becomes the leader.
  *
  * Invariants: there is at most one connection or attempt at a time. No callback runs after `stop`.
  */
@@ -27,6 +27,8 @@ export interface LeaderWatchOptions {
   readonly trust: TlsTrustConfig | undefined;
   /** Returns the reconnect jitter window. Jitter is needed because all agents may have watched the same master. */
   spreadMs(): number;
+  /** Returns an additional delay before the next attempt, while other agents may still be connecting to a new leader. */
+  delayMs(): number;
   onLeader(notice: link.LeaderNotice): void;
 }
 
@@ -49,6 +51,8 @@ export class LeaderWatch {
   #timer: NodeJS.Timeout | undefined;
   #isOn = false;
   #isFirstAttempt = true;
+  /** True only during `onLeader`, if the watched master has announced itself. Later it may be the master that failed. */
+  #isWatchingNewLeader = false;
 
   constructor(options: LeaderWatchOptions) {
     this.#options = options;
@@ -59,9 +63,9 @@ export class LeaderWatch {
     return this.#watched !== undefined;
   }
 
-  /** True if the watched master relays links, so that `handOver` returns a connection. */
-  get isRelayConnection(): boolean {
-    return this.#watched?.isRelayConnection === true;
+  /** True if `handOver` would return a connection. */
+  get canHandOver(): boolean {
+    return this.#watched !== undefined && (this.#watched.isRelayConnection || this.#isWatchingNewLeader);
   }
 
   /** Starts the watch unless it is already running. */
@@ -75,7 +79,7 @@ export class LeaderWatch {
   /** Stops the watch and returns its connection if a link can reuse it. Otherwise returns undefined. */
   handOver(): OpenMasterConnection | undefined {
     const watched = this.#watched;
-    if (watched?.isRelayConnection !== true) return undefined;
+    if (!this.canHandOver) return undefined;
     this.#watched = undefined;
     this.stop();
     return watched;
@@ -131,7 +135,10 @@ export class LeaderWatch {
       clock,
       observer: {
         onRecord: ({ leader }) => {
-          if (leader !== undefined) this.#options.onLeader(leader);
+          if (leader === undefined) return;
+          this.#isWatchingNewLeader = leader.accepts_link === true;
+          this.#options.onLeader(leader);
+          this.#isWatchingNewLeader = false;
         },
         onClosed: () => {
           this.#watched = undefined;
@@ -153,7 +160,7 @@ export class LeaderWatch {
   #retryLater(): void {
     if (!this.#isOn) return;
     const spreadMs = Math.max(RETRY_SPREAD_MS, this.#options.spreadMs());
-    const waitMs = RETRY_MIN_MS + this.#options.random.next() * spreadMs;
+    const waitMs = RETRY_MIN_MS + this.#options.delayMs() + this.#options.random.next() * spreadMs;
     this.#timer = setTimeout(() => this.#connect(), waitMs);
   }
 }

@@ -134,7 +134,7 @@ export function identifyLinkPeer(socket: Socket, caller: Caller): LinkPeerIdenti
 interface AcceptedLink extends LinkPeerIdentity {
   readonly id: number;
   readonly connection: LinkConnection | RelayedLink;
-  readonly acceptedAtMs: number;
+  handshakeStartedMs: number;
   /** Per-channel sequence numbers. Undefined until Welcome is sent. */
   channels: ChannelSequenceTracker | undefined;
   term: number;
@@ -166,6 +166,10 @@ export class LinkAcceptor {
   /** Number of connections, including those still in the handshake. */
   get connectionCount(): number {
     return this.#links.size;
+  }
+
+  get hasQueuedRegistrations(): boolean {
+    return this.#registrations.length > 0;
   }
 
   /** The handler to register in `HttpServerOptions.upgrades` under LINK_UPGRADE_PROTOCOL. */
@@ -203,7 +207,7 @@ export class LinkAcceptor {
   announceLeader(notice: link.LeaderNotice): void {
     this.#notice = notice;
     const watchers = [...this.#links.values()].filter(({ isWatching }) => isWatching);
-    this.#notifier.notify(watchers, ({ connection }) => connection.send({ leader: notice }));
+    this.#notifier.notify(watchers, ({ connection, isWatching }) => isWatching && connection.send({ leader: notice }));
   }
 
   /** Processes the deferred Hellos once this master is ready to lead. */
@@ -260,7 +264,7 @@ export class LinkAcceptor {
       return { status: 400, message: `upgrading to ${LINK_UPGRADE_PROTOCOL} requires GET ${LINK_PATH}` };
     if (this.#isClosed) return { status: 503, message: 'the master is shutting down' };
     socket.write(switchingProtocolsResponse(LINK_UPGRADE_PROTOCOL));
-    const deps = { socket, head, limits: this.#limits, clock: this.#options.clock };
+    const deps = { socket, head, limits: this.#limits, clock: this.#options.clock, isThrottled: true };
     this.#add(identifyLinkPeer(request.socket, caller), (observer) => new LinkConnection({ ...deps, observer }));
     return undefined;
   }
@@ -277,7 +281,7 @@ export class LinkAcceptor {
     const accepted: AcceptedLink = {
       id: this.#options.nextConnectionId(),
       connection,
-      acceptedAtMs: this.#options.clock.now().monotonicMs,
+      handshakeStartedMs: this.#options.clock.now().monotonicMs,
       channels: undefined,
       term: 0,
       isWatching: false,
@@ -290,8 +294,7 @@ export class LinkAcceptor {
   }
 
   #onRecord(accepted: AcceptedLink, record: link.LinkRecord, size: number): void {
-    if (accepted.isWatching)
-      accepted.connection.close('protocol', 'unexpected record after Hello on a watch connection');
+    if (accepted.isWatching) this.#onWatchRecord(accepted, record);
     else if (accepted.hello !== undefined)
       accepted.connection.close('protocol', 'unexpected record between Hello and Welcome');
     else if (accepted.channels === undefined) {
@@ -299,6 +302,16 @@ export class LinkAcceptor {
       else this.#onHello(accepted, record.hello);
     } else if (record.agent === undefined) accepted.connection.close('protocol', 'only agent frames may follow Hello');
     else this.#onFrame(accepted, accepted.channels, record.agent, size);
+  }
+
+  #onWatchRecord(accepted: AcceptedLink, { hello }: link.LinkRecord): void {
+    if (hello === undefined || hello.watch === true) {
+      accepted.connection.close('protocol', 'only the Hello of a link may follow on a watch connection');
+      return;
+    }
+    accepted.isWatching = false;
+    accepted.handshakeStartedMs = this.#options.clock.now().monotonicMs;
+    this.#onHello(accepted, hello);
   }
 
   #onHello(accepted: AcceptedLink, hello: link.Hello): void {
@@ -432,8 +445,8 @@ export class LinkAcceptor {
   #onSweep(): void {
     const nowMs = this.#options.clock.now().monotonicMs;
     const idleMs = this.#options.totalPingTimeoutMs * 1.25;
-    for (const { connection, channels, acceptedAtMs, isWatching } of [...this.#links.values()]) {
-      if (channels === undefined && !isWatching && nowMs - acceptedAtMs > this.#limits.helloTimeoutMs)
+    for (const { connection, channels, handshakeStartedMs, isWatching } of [...this.#links.values()]) {
+      if (channels === undefined && !isWatching && nowMs - handshakeStartedMs > this.#limits.helloTimeoutMs)
         connection.close('handshake-timeout', 'timed out waiting for Hello');
       // Watch connections never send anything, so TCP keep-alive detects dead ones.
       else if (!isWatching && nowMs - connection.lastReceivedMs > idleMs)

@@ -92,6 +92,8 @@ const STABLE_LINK_MS = 5_000;
  * pong.
  */
 const MAX_JITTER_FRACTION = 0.6;
+/** The time that all agents need to reconnect after an election, in multiples of `notice_window_ms`. */
+const RECONNECTION_NOTICE_WINDOWS = 2;
 /** How long `close` waits for the master to read the last frames. */
 const CLOSE_GRACE_MS = 1_000;
 
@@ -174,6 +176,7 @@ export class LinkClient {
       limits: this.#limits,
       trust: options.trust,
       spreadMs: () => this.#spreadMs,
+      delayMs: () => this.#remainingReconnectionMs(),
       onLeader: (notice) => this.#onNotice(notice),
     });
   }
@@ -235,6 +238,13 @@ export class LinkClient {
     clearTimeout(timer);
   }
 
+  /** Estimates how long the other agents still need to reach this link's leader, assuming that it is new. */
+  #remainingReconnectionMs(): number {
+    const { upSinceMs = 0, welcome } = this.#live ?? {};
+    const endMs = upSinceMs + RECONNECTION_NOTICE_WINDOWS * (welcome?.notice_window_ms ?? 0);
+    return Math.max(0, endMs - this.#options.clock.now().monotonicMs);
+  }
+
   /** Returns the learned masters that are not configured, in random order. */
   #learnedOnly(): readonly string[] {
     const { discovery, random } = this.#options;
@@ -280,7 +290,7 @@ export class LinkClient {
   }
 
   #leave(why: string): void {
-    if (this.#watch.isRelayConnection) this.#redirect = undefined;
+    if (this.#watch.canHandOver) this.#redirect = undefined;
     const wasUp = this.isUp;
     // Do not flush, because a hung master would never read the queue and the socket would stay open.
     this.#live?.connection.destroy('closed', why);
@@ -374,7 +384,7 @@ export class LinkClient {
 
   #onRecord(live: LiveLink, record: link.LinkRecord): void {
     // Ignore leader notices left over from when this was the watch connection.
-    if (live.isRelayConnection && record.leader !== undefined) return;
+    if (record.leader !== undefined && (live.isRelayConnection || live.welcome === undefined)) return;
     if (live.isRelayConnection && record.held !== undefined) this.#onHeld(live, record.held);
     else if (live.welcome !== undefined && record.keys !== undefined) this.#options.observer.onKeys?.(record.keys);
     else if (live.welcome !== undefined && record.masters !== undefined) this.#onMasters(live, record.masters);

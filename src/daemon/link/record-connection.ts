@@ -5,9 +5,12 @@
  * Invariants: records are sent in order and never skipped; a queue overflow closes the link. `onClosed` is called
  * exactly once and is the last callback.
  */
+
 import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import { isRejection } from '../../base/rejection.js';
+import { scheduleFlush } from '../../base/system/flush-scheduler.js';
+import { deferReadIfBusy } from '../../base/system/read-throttle.js';
 import { encodeRecord, RecordDecoder } from '../../wire/recordio.js';
 import type { LinkCloseReason, LinkLimits } from './link-protocol.js';
 
@@ -28,6 +31,8 @@ export interface RecordConnectionOptions {
   readonly observer: RecordObserver;
   /** Set for a connection that aggregates many sockets. Flushing then waits until all ready sockets have been read. */
   readonly isBulk?: boolean | undefined;
+  /** Whether input waits while the process is busy (read-throttle.ts). The caller must then not use `pause`. */
+  readonly isThrottled?: boolean | undefined;
 }
 
 /** How long a closing link waits for the peer to read the queued records. */
@@ -56,7 +61,10 @@ export class RecordConnection {
     this.#socket.setTimeout(0);
     this.#socket.setNoDelay(true);
     this.#socket.setKeepAlive(true, 60_000);
-    this.#socket.on('data', (chunk: Buffer) => this.#onData(chunk));
+    this.#socket.on('data', (chunk: Buffer) => {
+      if (options.isThrottled === true && deferReadIfBusy(this.#socket, chunk, () => this.resume())) return;
+      this.#onData(chunk);
+    });
     this.#socket.on('end', () => this.#finish('peer-closed', 'connection closed by peer'));
     this.#socket.on('error', (error: Error) => this.#finish('peer-closed', error.message));
     this.#socket.on('close', () => this.#finish('peer-closed', 'the connection was lost'));
@@ -101,7 +109,7 @@ export class RecordConnection {
       this.#finish('queue-full', `send queue exceeded ${this.#limits.maxQueuedBytes} bytes`);
       return false;
     }
-    if (this.#pending.length === 0) (this.#isBulk ? setImmediate : queueMicrotask)(() => this.#flush());
+    if (this.#pending.length === 0) (this.#isBulk ? setImmediate : scheduleFlush)(() => this.#flush());
     this.#pending.push(bytes);
     this.#pendingBytes += bytes.length;
     return true;

@@ -5,8 +5,11 @@
  * Invariants: responses are sent in request order. The handover happens after all responses are written and includes
  * every unconsumed byte.
  */
+
 import type { Socket } from 'node:net';
 import type { Rejection } from '../../base/rejection.js';
+import { scheduleFlush } from '../../base/system/flush-scheduler.js';
+import { deferReadIfBusy } from '../../base/system/read-throttle.js';
 import { type BodyMemoryBudget, bodyTooLargeRejection } from '../body.js';
 import type { HttpLimits } from '../http-limits.js';
 import type { HttpResponseHeaders, HttpTransport, RequestHead } from '../transport.js';
@@ -72,6 +75,8 @@ export class FastPathConnection {
   #pendingBytes = 0;
   #budgetBytes = 0;
   #willWrite = false;
+  /** Whether received input waits in the paused socket because the process is busy. */
+  #isReadDeferred = false;
   /** Start of the current wait: for the next request, the rest of a request, or the client to read. */
   #sinceMs = performance.now();
 
@@ -91,11 +96,11 @@ export class FastPathConnection {
   writeSoon(): void {
     if (this.#willWrite) return;
     this.#willWrite = true;
-    process.nextTick(() => this.#write());
+    scheduleFlush(() => this.#write());
   }
 
   closeIfIdle(isExempt: (socket: Socket) => boolean): void {
-    if (this.#pending.length > 0 || this.#reader.buffered !== 'nothing' || isExempt(this.socket)) return;
+    if (this.#hasWork || this.#reader.buffered !== 'nothing' || isExempt(this.socket)) return;
     // Pause first, because flushing may take long and later requests could not get a response.
     this.socket.pause().destroySoon();
   }
@@ -108,7 +113,7 @@ export class FastPathConnection {
     const waitedMs = nowMs - this.#sinceMs;
     if (socket.writableLength > 0 || !socket.writable) {
       if (waitedMs > limits.responseStallMs) socket.destroy();
-    } else if (this.#pending.length > 0) this.#sinceMs = nowMs;
+    } else if (this.#hasWork) this.#sinceMs = nowMs;
     else if (buffered === 'nothing') {
       if (waitedMs > limits.keepAliveTimeoutMs && !tryExempt(socket)) socket.destroy();
     } else if (waitedMs > (buffered === 'part-of-body' ? limits.bodyTimeoutMs : limits.headersTimeoutMs)) {
@@ -117,7 +122,19 @@ export class FastPathConnection {
     }
   }
 
+  /** Whether the client is waiting for the server. */
+  get #hasWork(): boolean {
+    return this.#pending.length > 0 || this.#isReadDeferred;
+  }
+
+  readonly #resumeDeferredRead = (): void => {
+    this.#isReadDeferred = false;
+    this.#updateFlow();
+  };
+
   readonly #onData = (chunk: Buffer): void => {
+    this.#isReadDeferred = deferReadIfBusy(this.socket, chunk, this.#resumeDeferredRead);
+    if (this.#isReadDeferred) return;
     const reader = this.#reader;
     const { buffered } = reader;
     const count = this.#pending.length;
@@ -160,7 +177,7 @@ export class FastPathConnection {
   #updateFlow(): void {
     const { socket } = this;
     const { length } = this.#pending;
-    if (!socket.writable) return;
+    if (!socket.writable || this.#isReadDeferred) return;
     // Pending responses may free budget, so fall back to `node:http` only when none are left.
     const canRead = this.#count(this.#pendingBytes + this.#reader.neededBytes) && this.#reader.buffered !== 'other';
     if (socket.writableNeedDrain || length >= (canRead ? MAX_PENDING : 1)) socket.pause();

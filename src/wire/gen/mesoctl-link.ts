@@ -174,11 +174,14 @@ export interface LeaderNotice {
   address: mesos.Address;
   /** the leader's cluster */
   cluster_id?: string | undefined;
+  /** the sender is this leader, and a second Hello turns the watch into a link */
+  accepts_link?: boolean | undefined;
 }
 export const LeaderNotice: MessageType<LeaderNotice> = messageType('mesoctl.link.v1.LeaderNotice', () => [
   { no: 1, name: "term", label: 'required', kind: 'scalar', scalar: 'uint64' },
   { no: 2, name: "address", label: 'required', kind: 'message', message: mesos.Address },
   { no: 3, name: "cluster_id", label: 'optional', kind: 'scalar', scalar: 'string' },
+  { no: 4, name: "accepts_link", label: 'optional', kind: 'scalar', scalar: 'bool' },
 ]);
 
 /** The masters of the cluster. The agent dials them in addition to its configured ones. */

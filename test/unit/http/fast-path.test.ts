@@ -3,8 +3,9 @@ import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
 import { connect as connectTls } from 'node:tls';
 import { gunzipSync } from 'node:zlib';
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { isRejection } from '../../../src/base/rejection.js';
+import { READ_TIME_PER_TICK_MS } from '../../../src/base/system/read-throttle.js';
 import { BodyMemoryBudget } from '../../../src/http/body.js';
 import type { Exchange } from '../../../src/http/exchange.js';
 import { FastPathConnection } from '../../../src/http/fast-path/connection.js';
@@ -112,6 +113,21 @@ describe('the HTTP fast path', () => {
     buffered[0]?.send({ status: 202 });
     const text = (await socket.toArray()).join('');
     expect(text.match(/(?<=undefined:)[\d.]+/g)).toEqual(bodies);
+  });
+
+  it('serves every request once and in order while a busy process defers reads', async () => {
+    const server = await start({ bodyTimeoutMs: 600_000 });
+    const realNow = performance.now.bind(performance);
+    let busyMs = 0;
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => {
+      busyMs += READ_TIME_PER_TICK_MS / 3;
+      return realNow() + busyMs;
+    });
+    onTestFinished(() => clock.mockRestore());
+    const bodies = Array.from({ length: 50 }, (_, at) => `${at}.`.repeat(2000));
+    const requests = bodies.map((body) => post(body)).join('') + LAST;
+    for (const text of await Promise.all([1, 2, 3].map(() => answersTo(requests, server))))
+      expect(text.match(/(?<=\n7:)[\d.]+|hello$/g)).toEqual([...bodies, 'hello']);
   });
 
   it('keeps the connection after an empty line that follows a body', async () => {

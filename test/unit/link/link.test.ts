@@ -582,6 +582,38 @@ describe('leader notices', () => {
     await until('the old watch is gone', () => second.acceptor.connectionCount === 1);
   });
 
+  test.each(['hangs', 'exits'])(
+    'the watch becomes the link if its master succeeds a leader that %s',
+    async (failure) => {
+      const [first, firstAt] = await startLeader(3);
+      const [second, secondAt] = await startFollower();
+      const agent = startAgent([firstAt, secondAt], { noticeTimeoutMs: 600_000 });
+      await until('the link and the watch are open', () => agent.client.isUp && second.hellos === 1);
+      if (failure === 'exits') first.acceptor.close();
+      await until('the agent notices an exit', () => agent.client.isUp === (failure === 'hangs'));
+      second.leadership = { ...LEADING, term: 4 };
+      const notice = { term: 4, address: { ip: '127.0.0.1', port: second.port }, accepts_link: true };
+      // The second notice crosses the agent's Hello.
+      for (let i = 0; i < 2; i++) second.acceptor.announceLeader(notice);
+      await until('the agent moves to another master', () => agent.events.some((event) => event.startsWith('up 4 ')));
+      agent.client.send(1, { register: { ...AGENT, version: 'v'.repeat(1024 * 1024) } });
+      await until('the large frame arrives', () => second.frames.length === 1);
+      expect(second.sockets).toHaveLength(1);
+    },
+  );
+
+  test('an agent whose watched master has already lost its new leadership follows the redirect', async () => {
+    const [, firstAt] = await startLeader(3);
+    const [second, secondAt] = await startFollower();
+    const [third] = await startLeader(5);
+    const agent = startAgent([firstAt, secondAt]);
+    await until('the link and the watch are open', () => agent.client.isUp && second.hellos === 1);
+    second.leadership = { leading: false, message: 'elsewhere', leader: { ip: '127.0.0.1', port: third.port } };
+    second.acceptor.announceLeader({ term: 4, address: { ip: '127.0.0.1', port: second.port }, accepts_link: true });
+    await until('the agent has a new link', () => agent.events.length === 3);
+    expect(agent.events).toEqual(['up 3 c1 12', 'lost closed', 'up 5 c1 12']);
+  });
+
   test('an agent that loses its leader waits for a notice and then connects once', async () => {
     const [dying, dyingAt] = await startLeader(3);
     const [follower, followerAt] = await startFollower();

@@ -3,11 +3,13 @@ import { describe, expect, test } from 'vitest';
 import { MesoError } from '../../../src/base/error.js';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { STEP_YIELD_DELAY } from '../../../src/base/system/core-loop.js';
+import { scheduleFlush } from '../../../src/base/system/flush-scheduler.js';
 import type { MasterCore } from '../../../src/daemon/master/core/master-core.js';
 import type { MasterView } from '../../../src/daemon/master/core/model/view.js';
 import type { MasterEffect, MasterEvent } from '../../../src/daemon/master/core/protocol.js';
 import type { Registry } from '../../../src/daemon/master/registry/registry.js';
 import {
+  EARLY_STEP_TIME_PER_TICK_MS,
   EventLoop,
   MAX_STEP_EVENTS,
   type ShellEffect,
@@ -55,7 +57,7 @@ function run(core: ScriptedCore, registry: Proposes = new MemoryRegistry(new Mem
 }
 
 /** Creates a loop with a fake clock, which advances by `stepMs` per step and through `pass`. */
-function runTimed(stepMs: number, isAccepting?: () => boolean) {
+function runTimed(stepMs: number, isAccepting?: () => boolean, allowsLongTicks?: () => boolean) {
   let nowMs = 1_000;
   const pass = (ms: number) => {
     nowMs += ms;
@@ -67,6 +69,7 @@ function runTimed(stepMs: number, isAccepting?: () => boolean) {
     clock: { now: () => ({ monotonicMs: nowMs, unixMs: nowMs }) },
     registry: new MemoryRegistry(new MemoryRegistryStore()),
     isAccepting,
+    allowsLongTicks,
     perform: () => undefined,
     onFatal: () => undefined,
   });
@@ -274,5 +277,73 @@ describe('event loop', () => {
     await new Promise((resolve) => setImmediate(resolve));
     expect(core.batches).toHaveLength(steps);
     expect(failures).toEqual([]);
+  });
+});
+
+describe('early steps', () => {
+  const always = () => true;
+  const never = () => false;
+
+  /** Posts events as one socket read would, and returns before the tick's regular step. */
+  async function read(loop: EventLoop, count: number, from = 0): Promise<void> {
+    for (let i = from; i < from + count; i++) loop.post(closed(i));
+    await new Promise((resolve) => process.nextTick(resolve));
+  }
+
+  test('a full batch runs before the next socket is read, and the rest at the end of the tick', async () => {
+    const { core, loop } = runTimed(1, never, always);
+    await read(loop, MAX_STEP_EVENTS - 1);
+    expect(core.batches).toEqual([]);
+    await read(loop, 3, MAX_STEP_EVENTS - 1);
+    expect(loop.queueLength).toBe(2);
+    await turn();
+    expect(core.batches.flat()).toEqual(Array.from({ length: MAX_STEP_EVENTS + 2 }, (_, i) => closed(i)));
+    loop.stop();
+  });
+
+  test('each tick has its own time budget', async () => {
+    const { core, loop } = runTimed(EARLY_STEP_TIME_PER_TICK_MS / 2, never, always);
+    for (let tick = 0; tick < 2; tick++) {
+      await read(loop, 3 * MAX_STEP_EVENTS);
+      expect(core.batches.splice(0)).toHaveLength(2);
+      await turn();
+      expect(core.batches.splice(0)).toHaveLength(1);
+    }
+    loop.stop();
+  });
+
+  test.each([
+    { reason: 'connections are being accepted', isAccepting: always, allowsLongTicks: always },
+    { reason: 'other work needs short ticks', isAccepting: never, allowsLongTicks: never },
+  ])('none runs while $reason', async ({ allowsLongTicks, isAccepting }) => {
+    const { loop } = runTimed(0, isAccepting, allowsLongTicks);
+    loop.post(TICK);
+    await turn();
+    await read(loop, MAX_STEP_EVENTS);
+    expect(loop.queueLength).toBe(MAX_STEP_EVENTS);
+    loop.stop();
+  });
+
+  test('output is flushed after the last step of the tick, and without delay in a quiet tick', async () => {
+    const { core, loop } = runTimed(1, never, always);
+    const stepsAtFlush: number[] = [];
+    const write = () => scheduleFlush(() => stepsAtFlush.push(core.batches.length));
+    await read(loop, MAX_STEP_EVENTS);
+    write();
+    await read(loop, MAX_STEP_EVENTS + 1);
+    await turn();
+    expect(stepsAtFlush).toEqual([3]);
+    write();
+    await read(loop, 1);
+    expect(stepsAtFlush).toEqual([3, 3]);
+    loop.stop();
+  });
+
+  test('none runs after stop', async () => {
+    const { core, loop } = runTimed(1, never, always);
+    const reading = read(loop, MAX_STEP_EVENTS);
+    loop.stop();
+    await reading;
+    expect(core.batches).toEqual([]);
   });
 });

@@ -21,6 +21,8 @@ export interface EventLoopOptions {
   readonly registry: Pick<Registry, 'propose'>;
   /** Returns whether a connection was accepted since the previous call. */
   readonly isAccepting?: (() => boolean) | undefined;
+  /** Returns whether ticks may be long, because no work waits that advances only once per tick. False by default. */
+  readonly allowsLongTicks?: (() => boolean) | undefined;
   /** Performs one effect synchronously. A step's effects are passed in order. */
   perform(effect: ShellEffect): void;
   /** Called once on an unrecoverable error. */
@@ -37,6 +39,9 @@ export const MAX_STEP_EVENTS = 64;
  */
 export const STEP_TIME_PER_TICK_MS = 25;
 
+/** The additional time for steps that run while the sockets of a tick are still being read, in ms. */
+export const EARLY_STEP_TIME_PER_TICK_MS = 50;
+
 export class EventLoop {
   readonly #options: EventLoopOptions;
   readonly #loop: CoreLoop<MasterEvent, MasterEffect>;
@@ -48,6 +53,7 @@ export class EventLoop {
       clock: options.clock,
       maxStepEvents: MAX_STEP_EVENTS,
       burstMs: STEP_TIME_PER_TICK_MS,
+      earlyStepBudgetMs: () => (options.allowsLongTicks?.() === true ? EARLY_STEP_TIME_PER_TICK_MS : 0),
       isUnderLoad: options.isAccepting,
       ticks: () => [{ kind: 'tick' }],
       perform: (effects) => this.#performAll(effects),

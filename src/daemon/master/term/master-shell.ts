@@ -127,7 +127,12 @@ export class MasterShell {
     if (leadership.kind !== 'leading' && leadership.kind !== 'following') return;
     const { address, hostname, port } = leadership.kind === 'leading' ? this.#term.masterInfo : leadership.leader;
     const { clusterId, term } = leadership;
-    this.#term.links.announceLeader({ term, address: address ?? { hostname, port }, cluster_id: clusterId });
+    this.#term.links.announceLeader({
+      term,
+      address: address ?? { hostname, port },
+      cluster_id: clusterId,
+      accepts_link: leadership.kind === 'leading' || undefined,
+    });
   }
 
   close(): void {

@@ -89,6 +89,7 @@ export class MasterTerm {
       registry,
       // Do not yield to new connections before the first step as leader, because connected clients are waiting for it.
       isAccepting: () => hasAccepted() && this.leader().kind === 'leading',
+      allowsLongTicks: () => !this.links.hasQueuedRegistrations,
       perform: (effect) => this.#perform(effect),
       onFatal: options.onFatal,
     });
@@ -129,7 +130,8 @@ export class MasterTerm {
       readMasters: options.readMasters,
       isBusy: () => isAccepting() || this.loop.queueLength > MAX_STEP_EVENTS,
       observer: {
-        onFrame: (received) => post({ kind: 'agent-frame', ...received }),
+        onFrame: ({ connectionId, channel, remoteIp, nodeId, caller, frame, isCaughtUp }) =>
+          post({ kind: 'agent-frame', connectionId, channel, remoteIp, nodeId, caller, frame, isCaughtUp }),
         onClosed: (connectionId) => post({ kind: 'agent-link-closed', connectionId }),
       },
     });
