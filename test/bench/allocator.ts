@@ -69,8 +69,8 @@ const table = new Table();
 const summary: string[] = [];
 
 if (wanted('cycles')) for (const cell of cellsOf()) measureCycles(table, cell);
-if (wanted('quota')) measureQuota(table, 5);
-if (wanted('sorter')) measureSorter(table, quick ? 5_000 : 50_000, quick ? 100 : 1_000, 5);
+if (wanted('quota')) measureQuota(table, rounds);
+if (wanted('sorter')) measureSorter(table, quick ? 5_000 : 50_000, quick ? 100 : 1_000, rounds);
 if (table.rows.length > 0) summary.push(...summaryOf(table.rows));
 if (wanted('growth')) {
   const curves = measureGrowth(quick ? 100 : 400, quick ? 0.6 : 1);

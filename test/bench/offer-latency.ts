@@ -14,6 +14,7 @@ import { parseArgs } from 'node:util';
 import { type Json, scalars, TestScheduler } from '../harness/api.mjs';
 import { type Daemon, startMaster } from '../harness/cluster.mjs';
 import { sweep } from '../harness/process.mjs';
+import { measureBareRoundTrips, withBareRelay } from './bare-relay-clients.js';
 import { binPathOf, compare, type Figures, parseCount } from './compare.js';
 import { measureDriver } from './drivers/round-trips.js';
 import { Emulator, scalar } from './emulator.js';
@@ -131,7 +132,8 @@ async function measureFloor(): Promise<Figures> {
   const path = fileURLToPath(new URL('bare-offer-process.ts', import.meta.url));
   const [bare, port] = await startServer(path, [], process.execArgv);
   try {
-    return latencyFigures(await measureBare(port));
+    const latency = latencyFigures(await measureBare(port));
+    return { ...latency, ...(await withBareRelay((clients) => measureBareRoundTrips(clients, 5 * rounds))) };
   } finally {
     bare.kill();
   }
