@@ -80,6 +80,7 @@ test.each([
   ['run bad --max-wait soon', 2, '--max-wait: '],
   ['run bad --after nowhere', 3, 'job "nowhere" not found'],
   ['run bad --after list,other', 3, 'Repeat --after for each job'],
+  ['schedule bad --after list,other', 3, 'Repeat --after for each job'],
   ['schedule bad', 2, '--cron or --after'],
   ['schedule bad --after list --cron @daily', 2, 'either a schedule or parents'],
 ])('job %s is refused and creates no job', async (line, status, message) => {

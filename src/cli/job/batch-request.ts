@@ -35,6 +35,12 @@ export function parseBatchFlags(flags: BatchFlags): object {
   throw invalidFlagError(key === 'wait' ? '--max-wait' : `--${key.replace('_', '-')}`, error.why);
 }
 
+/** Throws NOT_FOUND for a comma-separated list in a flag that names one job. */
+export function rejectJobList(flag: string, job: string): void {
+  if (job.includes(','))
+    throw new MesoError('NOT_FOUND', `--${flag}: job "${job}" not found. Repeat --${flag} for each job`);
+}
+
 /** Looks up the runs that the flags name, so that a wrong name is reported before a job is created. Throws NOT_FOUND. */
 export async function resolveRunConditions(
   flags: RunConditionFlags,
@@ -43,8 +49,7 @@ export async function resolveRunConditions(
   const conditions: RequestedRunCondition[] = [];
   for (const [flag, on] of OUTCOMES)
     for (const { job, run } of (flags[flag] ?? []).map(parseJobRunReference)) {
-      if (job.includes(','))
-        throw new MesoError('NOT_FOUND', `--${flag}: job "${job}" not found. Repeat --${flag} for each job`);
+      rejectJobList(flag, job);
       const report = await fetchJob(job, session);
       if (report.runs.length === 0)
         throw new MesoError('NOT_FOUND', `--${flag}: ${job} has no run to wait for`, {

@@ -11,7 +11,7 @@ import { dueTimeText, isSuspended, scheduleText } from '../../views/fields/servi
 import { invalidFlagError, unwrapParsedFlag } from '../args/bad-flag.js';
 import { withinTimeout } from '../cluster/session.js';
 import { type ServicesSessionFlags, withServicesSession } from '../services/services-session.js';
-import { type BatchFlags, parseBatchFlags } from './batch-request.js';
+import { type BatchFlags, parseBatchFlags, rejectJobList } from './batch-request.js';
 import { checkJobId } from './job-name.js';
 import { buildJobRunSpec, type JobInput, updateJobRunSpec } from './job-request.js';
 import { requireJobSecrets } from './job-secrets.js';
@@ -31,6 +31,7 @@ export function scheduleJob(id: string, input: JobInput, flags: JobScheduleFlags
   checkJobId(id);
   validateTrigger(flags);
   const { after, cron } = flags;
+  for (const parent of after ?? []) rejectJobList('after', parent);
   const settings = parseBatchFlags(flags);
   return withServicesSession(flags, async (session) => {
     const { cluster, console, services } = session;

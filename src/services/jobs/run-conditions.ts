@@ -43,7 +43,7 @@ export function unknownParentRunMessage(runId: string): string {
   return `cannot wait for run ${runId}: it does not exist, or is no longer in the job's history`;
 }
 
-/** Removes the conditions that the finished run `parent` meets, or skips the run. A skipped run keeps its unmet conditions. */
+/** Removes the conditions that the finished run `parent` meets, or skips the run. A skipped run keeps its unmet conditions, the failed one first. */
 export function applyParentOutcome(run: Run, parent: Run, now: number): Run {
   if (run.blockedBy === undefined || isRunFinished(run)) return run;
   const outcome = parent.state === 'succeeded' ? 'success' : 'failure';
@@ -53,7 +53,8 @@ export function applyParentOutcome(run: Run, parent: Run, now: number): Run {
   const unmet = blockedBy.find(({ runId }) => runId === parent.id);
   if (unmet === undefined) return { ...run, blockedBy };
   const message = `it needed the ${unmet.on} of ${parent.id}, which ended as ${parent.state}`;
-  return finishRun({ ...run, blockedBy, message }, 'skipped', now);
+  const others = blockedBy.filter((condition) => condition !== unmet);
+  return finishRun({ ...run, blockedBy: [unmet, ...others], message }, 'skipped', now);
 }
 
 /**

@@ -158,6 +158,14 @@ describe('dependencies between runs', () => {
     expect(world.core.jobs.runsOf('c')[0]?.message).toMatch(/success of b\.\S+ which ended as skipped/);
   });
 
+  it('lists the failed parent of a skipped run first', () => {
+    const world = new Pipeline().define({ a: [], b: [], c: [] });
+    for (const parent of 'ab') world.start(parent);
+    world.start('c', { jobId: 'a', on: 'success' }, { jobId: 'b', on: 'success' });
+    world.end('b', 'TASK_FAILED');
+    expect(world.core.jobs.runsOf('c')[0]?.blockedBy?.map(({ jobId }) => jobId)).toEqual(['b', 'a']);
+  });
+
   it('does not count the blocked time against the start deadline', () => {
     const world = startChain();
     world.advance(120 * MINUTE);

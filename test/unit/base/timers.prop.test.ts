@@ -41,8 +41,11 @@ describe('Timers', () => {
     const handle = timers.arm(5, 'x');
     expect(timers.pop(4)).toBeUndefined();
     expect(timers.pop(5)).toBe('x');
+    // This timer takes the fired one's position in the heap.
+    timers.arm(6, 'y');
     expect(timers.cancel(handle)).toBe(false);
     expect(timers.cancel(undefined)).toBe(false);
-    expect(timers.cancel(4711)).toBe(false);
+    expect(timers.cancel(new Timers<string>().arm(6, 'z'))).toBe(false);
+    expect(timers.pop(6)).toBe('y');
   });
 });
