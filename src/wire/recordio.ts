@@ -46,6 +46,11 @@ export class RecordDecoder {
     return this.#lengthDigits + this.#bodyBytes + (this.#wanted === undefined ? 0 : 1);
   }
 
+  /** Number of bytes that the incomplete record still needs, or 0 if its length is unknown. */
+  get missingBytes(): number {
+    return (this.#wanted ?? 0) - this.#bodyBytes;
+  }
+
   /**
    * Consumes `chunk` and returns the completed records in order. They may be views into `chunk`, so decode them before
    * reusing it. A Rejection is unrecoverable, and every later call returns it again.

@@ -11,22 +11,53 @@ import type { Readable } from 'node:stream';
 export const READ_TIME_PER_TICK_MS = 40;
 
 let deadlineMs: number | undefined;
+let deferredCount = 0;
+/** The socket that was resumed last. It may deliver all that it had buffered, which Node limits. */
+let turn: { readonly socket: Readable; bytes: number } | undefined;
 
 /**
  * Call this first in a `data` listener. If the budget is spent, it puts `chunk` back, pauses the socket and returns true.
  * It calls `resume` when there is a new budget, even if the socket has closed.
+ *
+ * Skip the call for a chunk that only extends an incomplete message. A large one would wait once for every chunk.
  */
 export function deferReadIfBusy(socket: Readable, chunk: Buffer, resume: () => void): boolean {
+  if (turn?.socket === socket) {
+    turn.bytes -= chunk.length;
+    if (turn.bytes <= 0) turn = undefined;
+    return false;
+  }
   if (hasBudget()) return false;
   socket.pause().unshift(chunk);
+  deferredCount += 1;
   // Each socket has its own immediate, so that Node handles its input before the next socket checks the budget.
-  setImmediate(resumeIfBudgetLeft, resume);
+  setImmediate(runIfBudgetLeft, () => {
+    deferredCount -= 1;
+    turn = { socket, bytes: socket.readableLength };
+    resume();
+  });
   return true;
 }
 
-function resumeIfBudgetLeft(resume: () => void): void {
-  if (hasBudget()) resume();
-  else setImmediate(resumeIfBudgetLeft, resume);
+/** Returns the number of sockets whose input is waiting. */
+export function countDeferredReads(): number {
+  return deferredCount;
+}
+
+/** Calls `then` after the input that is now deferred has been delivered, or synchronously if there is none. */
+export function afterDeferredReads(then: () => void): void {
+  if (deferredCount === 0) then();
+  else setImmediate(runIfBudgetLeft, then);
+}
+
+/** Call this in an `error` listener. It returns the input that the socket had received, but will no longer emit. */
+export function takeUndeliveredInput(socket: Readable): Buffer {
+  return (socket.pause().read() as Buffer | null) ?? Buffer.alloc(0);
+}
+
+function runIfBudgetLeft(run: () => void): void {
+  if (hasBudget()) run();
+  else setImmediate(runIfBudgetLeft, run);
 }
 
 function hasBudget(): boolean {

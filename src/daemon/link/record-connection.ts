@@ -10,7 +10,7 @@ import type { Socket } from 'node:net';
 import type { Clock } from '../../base/clock.js';
 import { isRejection } from '../../base/rejection.js';
 import { scheduleFlush } from '../../base/system/flush-scheduler.js';
-import { deferReadIfBusy } from '../../base/system/read-throttle.js';
+import { deferReadIfBusy, takeUndeliveredInput } from '../../base/system/read-throttle.js';
 import { encodeRecord, RecordDecoder } from '../../wire/recordio.js';
 import type { LinkCloseReason, LinkLimits } from './link-protocol.js';
 
@@ -51,6 +51,7 @@ export class RecordConnection {
   #closed = false;
 
   constructor(options: RecordConnectionOptions) {
+    const { isThrottled = false } = options;
     this.#socket = options.socket;
     this.#limits = options.limits;
     this.#clock = options.clock;
@@ -62,11 +63,15 @@ export class RecordConnection {
     this.#socket.setNoDelay(true);
     this.#socket.setKeepAlive(true, 60_000);
     this.#socket.on('data', (chunk: Buffer) => {
-      if (options.isThrottled === true && deferReadIfBusy(this.#socket, chunk, () => this.resume())) return;
+      const mayDefer = isThrottled && chunk.length >= this.#decoder.missingBytes;
+      if (mayDefer && deferReadIfBusy(this.#socket, chunk, () => this.resume())) return;
       this.#onData(chunk);
     });
     this.#socket.on('end', () => this.#finish('peer-closed', 'connection closed by peer'));
-    this.#socket.on('error', (error: Error) => this.#finish('peer-closed', error.message));
+    this.#socket.on('error', (error: Error) => {
+      if (isThrottled) this.#onData(takeUndeliveredInput(this.#socket));
+      this.#finish('peer-closed', error.message);
+    });
     this.#socket.on('close', () => this.#finish('peer-closed', 'the connection was lost'));
     if (options.head.length > 0) setImmediate(() => this.#onData(options.head));
   }

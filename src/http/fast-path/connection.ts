@@ -9,7 +9,7 @@
 import type { Socket } from 'node:net';
 import type { Rejection } from '../../base/rejection.js';
 import { scheduleFlush } from '../../base/system/flush-scheduler.js';
-import { deferReadIfBusy } from '../../base/system/read-throttle.js';
+import { deferReadIfBusy, takeUndeliveredInput } from '../../base/system/read-throttle.js';
 import { type BodyMemoryBudget, bodyTooLargeRejection } from '../body.js';
 import type { HttpLimits } from '../http-limits.js';
 import type { HttpResponseHeaders, HttpTransport, RequestHead } from '../transport.js';
@@ -133,7 +133,8 @@ export class FastPathConnection {
   };
 
   readonly #onData = (chunk: Buffer): void => {
-    this.#isReadDeferred = deferReadIfBusy(this.socket, chunk, this.#resumeDeferredRead);
+    this.#isReadDeferred =
+      chunk.length >= this.#reader.missingBytes && deferReadIfBusy(this.socket, chunk, this.#resumeDeferredRead);
     if (this.#isReadDeferred) return;
     const reader = this.#reader;
     const { buffered } = reader;
@@ -155,9 +156,15 @@ export class FastPathConnection {
     ['drain', () => this.#onProgress()],
     // A half-close is treated as a disconnect.
     ['end', () => this.socket.destroySoon()],
-    ['error', () => this.socket.destroy()],
+    ['error', () => this.#onError()],
     ['close', () => this.#end()],
   ];
+
+  /** A client may disconnect without waiting for its responses. The requests that arrived before are still executed. */
+  #onError(): void {
+    if (this.#isReadDeferred) this.#reader.push(takeUndeliveredInput(this.socket), this.#onRequest);
+    this.socket.destroy();
+  }
 
   #write(): void {
     this.#willWrite = false;

@@ -52,6 +52,11 @@ export class FastPathReader {
     return Math.max(this.#bufferedBytes, this.#wantedBytes);
   }
 
+  /** The outstanding part of the current body. */
+  get missingBytes(): number {
+    return this.neededBytes - this.#bufferedBytes;
+  }
+
   push(chunk: Buffer, onRequest: OnRequest): void {
     if (this.#buffered === 'nothing') {
       this.#parse(chunk, onRequest);

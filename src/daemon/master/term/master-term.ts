@@ -3,9 +3,11 @@
  * of events and effects between them. It makes no decisions. A term is elected at most once and closed once. The next
  * starts from scratch, so no state of a deposed leader survives.
  */
+
 import { unreachable } from '../../../base/assert.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
+import { afterDeferredReads, countDeferredReads } from '../../../base/system/read-throttle.js';
 import type { Auditor } from '../../../http/audit/auditor.js';
 import { TEXT_PLAIN } from '../../../http/exchange.js';
 import type { Allocator } from '../../../offers/allocator/allocator.js';
@@ -97,8 +99,11 @@ export class MasterTerm {
     this.streams = new EventStreams(
       {
         onSchedulerBacklog: (connectionId, high) => post({ kind: 'scheduler-backlog', connectionId, high }),
+        // The scheduler's last calls, such as TEARDOWN, use another connection and must not be overtaken.
         onSchedulerClosed: (connectionId, reason) =>
-          post({ kind: 'scheduler-closed', connectionId, overflow: reason === 'queue-full' || reason === 'stalled' }),
+          afterDeferredReads(() =>
+            post({ kind: 'scheduler-closed', connectionId, overflow: reason === 'queue-full' || reason === 'stalled' }),
+          ),
         onOperatorClosed: (connectionId) => post({ kind: 'operator-closed', connectionId }),
         onWatchBacklog: (connectionId, high) => post({ kind: 'watch-backlog', connectionId, high }),
         onWatchClosed: (connectionId) => post({ kind: 'watch-closed', connectionId }),
@@ -128,7 +133,7 @@ export class MasterTerm {
       nextConnectionId: () => options.nextConnectionId(),
       keysNoticeFor: (nodeId) => options.keysNoticeFor?.(nodeId),
       readMasters: options.readMasters,
-      isBusy: () => isAccepting() || this.loop.queueLength > MAX_STEP_EVENTS,
+      isBusy: () => isAccepting() || this.loop.queueLength > MAX_STEP_EVENTS || countDeferredReads() > 0,
       observer: {
         onFrame: ({ connectionId, channel, remoteIp, nodeId, caller, frame, isCaughtUp }) =>
           post({ kind: 'agent-frame', connectionId, channel, remoteIp, nodeId, caller, frame, isCaughtUp }),

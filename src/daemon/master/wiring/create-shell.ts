@@ -1,6 +1,7 @@
 /** Builds the master's shell, and connects the components that follow leadership changes to it. */
 
 import { systemClock } from '../../../base/system/clock.js';
+import { countDeferredReads } from '../../../base/system/read-throttle.js';
 import type { Auditor } from '../../../http/audit/auditor.js';
 import { buildListenerTlsSettings } from '../../auth/nodes/operator-tls.js';
 import { LogVerbosityController } from '../../http/verbosity.js';
@@ -141,7 +142,7 @@ function metricSourcesOf(
 ): MetricSources {
   return {
     view: visible ?? core.view,
-    queueLength: loop.queueLength,
+    queueLength: loop.queueLength + countDeferredReads(),
     pendingRequests: pending.size,
     ensembleSize: registry.ensembleSize,
     members: () => registry.members(),
