@@ -24,12 +24,15 @@ import { CategorizedQuantitiesBuffer } from './quantities.js';
 import type { AllocationRunQuotaState } from './quota-run.js';
 import type { RoleOrder } from './role-order.js';
 import { shrinkQuotaResources, shrinkScalars } from './shrink.js';
+import type { SorterRandom } from './weighted-draw.js';
 
 export interface RunContext {
   readonly ledger: Ledger;
   readonly roleOrder: RoleOrder;
   readonly minimum: MinAllocatable;
   readonly random: Random;
+  /** Undefined if no sorter is random. */
+  readonly sorterRandom: SorterRandom | undefined;
   readonly maxOfferFraction: number | undefined;
 }
 
@@ -132,6 +135,7 @@ export class AllocationRun {
     this.#cost++;
     if (agent === undefined) return;
     if (agent.active && agent.whitelisted) {
+      this.context.sorterRandom?.beginVisit();
       if (!agent.isDescribed) this.#cost += TRAITS_COST;
       if (this.#stage === 1) this.#serveGuarantees(agent);
       else this.#serveFairShare(agent);

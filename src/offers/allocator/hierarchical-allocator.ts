@@ -5,6 +5,7 @@
  *
  * It is deterministic: all randomness comes from the seed, and it never reads a clock.
  */
+
 import { assert, assertPresent } from '../../base/assert.js';
 import type { Instant } from '../../base/clock.js';
 import { type Random, seededRandom } from '../../base/random.js';
@@ -46,6 +47,7 @@ import type { DeclineRecord } from './refuse-filters.js';
 import { DrfRoleOrder, RandomRoleOrder, type RoleOrder } from './role-order.js';
 import { describeRoles, totalScalarsByName, unusedScalarsByName } from './role-usage.js';
 import { takeSnapshot } from './snapshot.js';
+import { SorterRandom } from './weighted-draw.js';
 
 export function createAllocator(options: AllocatorOptions): Allocator {
   return new HierarchicalAllocator(options);
@@ -60,6 +62,7 @@ const NOTHING: AllocationResult = { offers: [], inverseOffers: [], more: false }
 export class HierarchicalAllocator implements Allocator {
   readonly claims: ClaimTable;
   readonly #random: Random;
+  readonly #sorterRandom: SorterRandom | undefined;
   readonly #ledger: Ledger;
   readonly #minimum: MinAllocatable;
   readonly #roleOrder: RoleOrder;
@@ -75,13 +78,15 @@ export class HierarchicalAllocator implements Allocator {
 
   constructor(private readonly options: AllocatorOptions) {
     this.#random = seededRandom(options.seed);
+    const sorterRandom = new SorterRandom(this.#random);
+    if (options.roleSorter === 'random' || options.frameworkSorter === 'random') this.#sorterRandom = sorterRandom;
     this.#minimum = toMinAllocatable(options.minAllocatable);
-    this.#ledger = new Ledger({ ...options, random: this.#random, minimum: this.#minimum });
+    this.#ledger = new Ledger({ ...options, random: sorterRandom, minimum: this.#minimum });
     this.claims = new ClaimTable(this.#ledger, this.#minimum, (agentId) => this.#inverseOffers.has(agentId));
     this.#roleOrder =
       options.roleSorter === 'drf'
         ? new DrfRoleOrder(this.#ledger.tree)
-        : new RandomRoleOrder(this.#ledger.tree, this.#random);
+        : new RandomRoleOrder(this.#ledger.tree, sorterRandom);
   }
 
   // Frameworks.
@@ -491,6 +496,7 @@ export class HierarchicalAllocator implements Allocator {
       roleOrder: this.#roleOrder,
       minimum: this.#minimum,
       random: this.#random,
+      sorterRandom: this.#sorterRandom,
       maxOfferFraction: this.options.maxOfferFraction,
     };
     return new AllocationRun(context, candidateSlots(this.#ledger, agentIds), this.#quotaRun());

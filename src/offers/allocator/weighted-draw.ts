@@ -5,8 +5,29 @@
  * tree of partial sums. Parents are always recomputed from their children, so drawing and restoring items accumulates
  * no rounding error.
  */
-import type { Random } from '../../base/random.js';
+import { type Random, seededRandom } from '../../base/random.js';
 import type { SiblingSorter } from './sibling-order.js';
+
+/**
+ * The random numbers of the sorters, with a separate sequence for each visit of an agent. Skip bits can save all the draws
+ * of a visit. They are only a cache, so they must not change the draws for other agents.
+ */
+export class SorterRandom implements Random {
+  #seed = 0;
+  #sequence: Random | undefined;
+
+  constructor(private readonly source: Random) {}
+
+  beginVisit(): void {
+    this.#seed = Math.floor(this.source.next() * 2 ** 32);
+    this.#sequence = undefined;
+  }
+
+  next(): number {
+    this.#sequence ??= seededRandom(this.#seed);
+    return this.#sequence.next();
+  }
+}
 
 export class WeightedDraw {
   #leaves = 1;
