@@ -150,7 +150,14 @@ export async function bundle({ entries, outdir = join(root, 'dist'), outbase = s
       banner: { js: COMMON_JS },
       plugins: [staticPackages, sourceRewrites, lazyPackages, inkPatches],
     }),
-    ...(entries === undefined ? [bundleProgram(outdir), bundleSingleFiles(outdir), bundleWorkerLoaders(outdir)] : []),
+    ...(entries === undefined
+      ? [
+          bundleProgram(outdir),
+          bundleSingleFiles(outdir, ['cli/start'], { hasDynamicImport: true }),
+          bundleSingleFiles(outdir, WORKERS, { hasDynamicImport: false }),
+          bundleWorkerLoaders(outdir),
+        ]
+      : []),
   ]);
   const outputs = results.flatMap(({ metafile }) => Object.values(metafile.outputs));
   return outputs.flatMap(({ inputs }) => Object.keys(inputs).filter((name) => inputs[name].bytesInOutput > 0));
@@ -179,16 +186,19 @@ async function bundleProgram(outdir) {
   return result;
 }
 
-/** Each worker is one CommonJS file, and so is the loader of the command line. */
-async function bundleSingleFiles(outdir) {
+/**
+ * Bundles each of `names` as one CommonJS file. Only a file that Node loads itself can use `import()`, which the loader of
+ * the command line needs for the UI of `top`.
+ */
+async function bundleSingleFiles(outdir, names, { hasDynamicImport }) {
   const result = await build({
     ...COMMON,
     splitting: false,
-    entryPoints: ['cli/start', ...WORKERS].map((out) => ({ in: join(src, `${out}.ts`), out })),
+    entryPoints: names.map((out) => ({ in: join(src, `${out}.ts`), out })),
     outdir,
     format: 'cjs',
     outExtension: { '.js': '.cjs' },
-    supported: { 'dynamic-import': false },
+    supported: { 'dynamic-import': hasDynamicImport },
     define: { ...COMMON.define, 'import.meta.url': '$url' },
     banner: { js: `'use strict';\n${URL_OF_FILE}` },
     write: false,
