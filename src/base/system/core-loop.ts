@@ -25,7 +25,7 @@ export interface CoreLoopOptions<Event, Effect> {
   /**
    * Returns the time budget in ms for early steps within one tick. An early step runs between two socket reads, as soon
    * as `maxStepEvents` are queued. Its events are then still in the CPU's cache and in V8's young generation, and a
-   * backlog stays in the kernel's socket buffers. There are none by default, or after `isUnderLoad` returned true.
+   * backlog stays in the kernel's socket buffers. Early steps are off by default, and while `isUnderLoad`.
    */
   readonly earlyStepBudgetMs?: (() => number) | undefined;
   /**

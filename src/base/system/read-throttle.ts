@@ -50,7 +50,7 @@ export function afterDeferredReads(then: () => void): void {
   else setImmediate(runIfBudgetLeft, then);
 }
 
-/** Call this in an `error` listener. It returns the input that the socket had received, but will no longer emit. */
+/** Call this in an `error` listener. It returns the buffered input, which a failed socket does not emit. */
 export function takeUndeliveredInput(socket: Readable): Buffer {
   return (socket.pause().read() as Buffer | null) ?? Buffer.alloc(0);
 }
