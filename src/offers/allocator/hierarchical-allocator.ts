@@ -428,10 +428,14 @@ export class HierarchicalAllocator implements Allocator {
 
   #runSlice(agentIds: ReadonlySet<string> | undefined, nowMs: number, limit: number): AllocationResult {
     this.#run ??= this.#startRun(agentIds);
+    if (this.#run === undefined) return this.#finishRun([], nowMs);
     if (this.#isQuotaOfRunStale) this.#run.takeQuota(this.#quotaRun());
     this.#isQuotaOfRunStale = false;
     const { offers, done } = this.#run.step(limit);
-    if (!done) return { offers, inverseOffers: [], more: true };
+    return done ? this.#finishRun(offers, nowMs) : { offers, inverseOffers: [], more: true };
+  }
+
+  #finishRun(offers: AllocationResult['offers'], nowMs: number): AllocationResult {
     const inverseOffers = this.#inverseOffers.decide(this.#ledger, this.#runAgentIds, nowMs);
     this.#run = undefined;
     this.#runAgentIds = undefined;
@@ -487,10 +491,12 @@ export class HierarchicalAllocator implements Allocator {
     return this.#runs;
   }
 
-  #startRun(agentIds: ReadonlySet<string> | undefined): AllocationRun {
+  /** Returns undefined if no agent has free resources. Such a run still counts, and still makes inverse offers. */
+  #startRun(agentIds: ReadonlySet<string> | undefined): AllocationRun | undefined {
     this.#runs++;
     this.#runAgentIds = agentIds;
     this.#isQuotaOfRunStale = false;
+    if (this.#ledger.freeAgents.size === 0) return undefined;
     const context = {
       ledger: this.#ledger,
       roleOrder: this.#roleOrder,
