@@ -19,15 +19,16 @@ let turn: { readonly socket: Readable; bytes: number } | undefined;
  * Call this first in a `data` listener. If the budget is spent, it puts `chunk` back, pauses the socket and returns true.
  * It calls `resume` when there is a new budget, even if the socket has closed.
  *
- * Skip the call for a chunk that only extends an incomplete message. A large one would wait once for every chunk.
+ * `missingBytes` is what the current message still lacks. A shorter chunk is never deferred, because a large message would
+ * wait once for every chunk.
  */
-export function deferReadIfBusy(socket: Readable, chunk: Buffer, resume: () => void): boolean {
+export function deferReadIfBusy(socket: Readable, chunk: Buffer, missingBytes: number, resume: () => void): boolean {
   if (turn?.socket === socket) {
     turn.bytes -= chunk.length;
     if (turn.bytes <= 0) turn = undefined;
     return false;
   }
-  if (hasBudget()) return false;
+  if (chunk.length < missingBytes || hasBudget()) return false;
   socket.pause().unshift(chunk);
   deferredCount += 1;
   // Each socket has its own immediate, so that Node handles its input before the next socket checks the budget.
@@ -50,7 +51,7 @@ export function afterDeferredReads(then: () => void): void {
   else setImmediate(runIfBudgetLeft, then);
 }
 
-/** Call this in an `error` listener. It returns the buffered input, which a failed socket does not emit. */
+/** Pauses the socket and returns its buffered input. An `error` listener needs this, because a failed socket emits no more. */
 export function takeUndeliveredInput(socket: Readable): Buffer {
   return (socket.pause().read() as Buffer | null) ?? Buffer.alloc(0);
 }

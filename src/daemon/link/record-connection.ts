@@ -63,8 +63,7 @@ export class RecordConnection {
     this.#socket.setNoDelay(true);
     this.#socket.setKeepAlive(true, 60_000);
     this.#socket.on('data', (chunk: Buffer) => {
-      const mayDefer = isThrottled && chunk.length >= this.#decoder.missingBytes;
-      if (mayDefer && deferReadIfBusy(this.#socket, chunk, () => this.resume())) return;
+      if (isThrottled && deferReadIfBusy(this.#socket, chunk, this.#decoder.missingBytes, () => this.resume())) return;
       this.#onData(chunk);
     });
     this.#socket.on('end', () => this.#finish('peer-closed', 'connection closed by peer'));

@@ -133,8 +133,7 @@ export class FastPathConnection {
   };
 
   readonly #onData = (chunk: Buffer): void => {
-    this.#isReadDeferred =
-      chunk.length >= this.#reader.missingBytes && deferReadIfBusy(this.socket, chunk, this.#resumeDeferredRead);
+    this.#isReadDeferred = deferReadIfBusy(this.socket, chunk, this.#reader.missingBytes, this.#resumeDeferredRead);
     if (this.#isReadDeferred) return;
     const reader = this.#reader;
     const { buffered } = reader;
@@ -196,8 +195,7 @@ export class FastPathConnection {
     const { socket } = this;
     for (const [event, listener] of this.#listeners) socket.off(event, listener);
     // Push back a single buffer, because Node's parser takes over the socket and may stall between two.
-    const unread = socket.pause().read() as Buffer | null;
-    socket.unshift(Buffer.concat([this.#reader.takeBuffered(), ...(unread === null ? [] : [unread])]));
+    socket.unshift(Buffer.concat([this.#reader.takeBuffered(), takeUndeliveredInput(socket)]));
     this.#end();
     this.#options.serve(socket);
     socket.resume();

@@ -21,7 +21,7 @@ function open(log: string[], costMs: number): PassThrough {
   const stream = new PassThrough();
   stream.on('end', () => log.push('end'));
   return stream.on('data', (chunk: Buffer) => {
-    if (deferReadIfBusy(stream, chunk, () => stream.resume())) return;
+    if (deferReadIfBusy(stream, chunk, 0, () => stream.resume())) return;
     nowMs += costMs;
     log.push(chunk.toString());
   });
