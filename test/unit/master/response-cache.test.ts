@@ -1,6 +1,6 @@
 // Tests the cache of large responses. Each is a consistent snapshot however long it takes to render and read, and
 // concurrent requests share one.
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { asJsonInteger } from '../../../src/daemon/http/legacy-json.js';
 import { PagedItem, PagedMap, type PageView } from '../../../src/daemon/master/core/model/paged.js';
 import { ChunkCache } from '../../../src/daemon/master/state-cache/chunk-cache.js';
@@ -42,6 +42,7 @@ const countsIn = (parts: readonly BodyPart[]): number[] =>
 
 let responseCache = new ResponseCache();
 afterEach(() => {
+  vi.restoreAllMocks();
   responseCache.close();
   responseCache = new ResponseCache();
   written.length = 0;
@@ -61,6 +62,31 @@ describe('a large response', () => {
     expect(turns).toBeGreaterThan(1);
     expect(counts).toHaveLength(200_000);
     expect([counts[0], counts.at(-1)]).toEqual([turns, turns]);
+  });
+
+  it.each([
+    { state: 'idle', otherWorkMs: 0, changes: 0, longestSliceMs: 4 },
+    { state: 'overloaded', otherWorkMs: 80, changes: 20, longestSliceMs: 40 },
+    { state: 'stalled', otherWorkMs: 5_000, changes: 20, longestSliceMs: 50 },
+  ])('is rendered in slices of $longestSliceMs ms while the master is $state', async (load) => {
+    const counters = countersOf(1_000);
+    const slicesMs: number[] = [];
+    let endOfLastTickMs = 0;
+    // Each entry takes 1 ms.
+    vi.spyOn(performance, 'now').mockImplementation(() => written.length + slicesMs.length * load.otherWorkMs);
+    let parts: readonly BodyPart[] | undefined;
+    const rendered = responseCache.render('list', listOf(counters)).then((result) => {
+      parts = result;
+    });
+    while (parts === undefined && slicesMs.length < 300) {
+      slicesMs.push(performance.now() - endOfLastTickMs);
+      endOfLastTickMs = performance.now();
+      for (let at = 0; at < load.changes; at++) counters.get(`${(slicesMs.length * load.changes + at) % 1_000}`)?.add();
+      await new Promise((resolve) => setImmediate(resolve));
+    }
+    await rendered;
+    expect(slicesMs.length).toBeLessThan(300);
+    expect(Math.max(...slicesMs.slice(0, 15))).toBe(load.longestSliceMs);
   });
 
   it('is not affected by later changes', async () => {

@@ -8,8 +8,11 @@ import { ChunkCache, type ChunkCacheLimits } from './chunk-cache.js';
 import { ResponseBuilder } from './response-builder.js';
 import { TimeSlice } from './time-slice.js';
 
-/** Time budget per event-loop tick, in ms. */
-const TIME_SLICE_MS = 4;
+/**
+ * The time budget per event-loop tick is a fraction of the time that other work took since the previous slice. With a fixed
+ * budget, an overloaded master would change its state faster than it renders it, and never respond.
+ */
+const TIME_SLICE = { minMs: 4, maxMs: 50, fractionOfOtherWork: 0.5 };
 
 /**
  * An incremental renderer. Before its first `yield` it captures what it needs from the cluster, within one tick. The
@@ -21,11 +24,18 @@ export type RenderFunction = (builder: ResponseBuilder) => readonly BodyPart[] |
 
 /** Grants event-loop ticks in FIFO order to all concurrent renders, across caches. */
 class TickQueue {
-  #last: Promise<void> = Promise.resolve();
+  #last: Promise<unknown> = Promise.resolve();
 
-  nextTick(): Promise<void> {
-    this.#last = this.#last.then(() => new Promise((resolve) => setImmediate(resolve)));
-    return this.#last;
+  /** Resolves in the caller's tick, with its time budget in ms. */
+  nextTick(): Promise<number> {
+    const { minMs, maxMs, fractionOfOtherWork } = TIME_SLICE;
+    const granted = this.#last.then(async () => {
+      const fromMs = performance.now();
+      await new Promise((resolve) => setImmediate(resolve));
+      return Math.min(Math.max(minMs, fractionOfOtherWork * (performance.now() - fromMs)), maxMs);
+    });
+    this.#last = granted;
+    return granted;
   }
 }
 
@@ -105,8 +115,8 @@ export class ResponseCache {
     const temporary = new ChunkCache();
     // Each attempt renders only what changed since the last. The budget grows so that this also converges on a busy
     // cluster.
-    for (let budgetMs = TIME_SLICE_MS; ; budgetMs += TIME_SLICE_MS) {
-      await this.#ticks.nextTick();
+    for (let extraMs = 0; ; extraMs += TIME_SLICE.minMs) {
+      const budgetMs = (await this.#ticks.nextTick()) + extraMs;
       const builder = new ResponseBuilder(this.#store, new TimeSlice(budgetMs), temporary);
       const writing = write(builder);
       const first = 'next' in writing ? writing.next() : undefined;
@@ -121,10 +131,7 @@ export class ResponseCache {
   async #finish(writing: IncrementalRender): Promise<readonly BodyPart[]> {
     let slice = new TimeSlice(0);
     for (;;) {
-      if (!slice.hasTime()) {
-        await this.#ticks.nextTick();
-        slice = new TimeSlice(TIME_SLICE_MS);
-      }
+      if (!slice.hasTime()) slice = new TimeSlice(await this.#ticks.nextTick());
       const step = writing.next();
       if (step.done === true) return step.value;
     }
@@ -133,9 +140,6 @@ export class ResponseCache {
   async #writeMissing({ missing }: ResponseBuilder): Promise<void> {
     let slice = new TimeSlice(0);
     for (const write of missing)
-      while (!slice.hasTime() || !write(slice)) {
-        await this.#ticks.nextTick();
-        slice = new TimeSlice(TIME_SLICE_MS);
-      }
+      while (!slice.hasTime() || !write(slice)) slice = new TimeSlice(await this.#ticks.nextTick());
   }
 }
