@@ -1,9 +1,28 @@
 /** An outstanding offer. Its framework, its agent and the allocator all track it until it is removed. */
 import type { TimerHandle } from '../../../../base/timers.js';
+import type { OfferDecision } from '../../../../offers/allocator/allocator.js';
 import type { Resources } from '../../../../offers/resources/resources.js';
+import { CLAIM_OFFER_ATTRIBUTE } from '../../../../wire/claims.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { PagedItem } from './paged.js';
-import type { OfferView } from './view.js';
+import type { AgentView, OfferView } from './view.js';
+
+interface OfferedAgent extends Pick<AgentView, 'info' | 'ip' | 'port'> {
+  readonly wireId: mesos.AgentID;
+  readonly unavailability: mesos.Unavailability | undefined;
+}
+
+interface OfferRecipient {
+  readonly wireId: mesos.FrameworkID;
+  has(capability: mesos.FrameworkInfo_Capability_Type): boolean;
+}
+
+interface OfferFields extends Pick<OfferView, 'id' | 'madeAtUnixMs' | 'expiresAtUnixMs'> {
+  readonly framework: OfferRecipient;
+  readonly agent: OfferedAgent;
+  /** The framework's executors on the agent when the offer was made. */
+  readonly executorIds: mesos.ExecutorID[] | undefined;
+}
 
 export class OfferRecord extends PagedItem implements OfferView {
   timeout: TimerHandle | undefined;
@@ -17,19 +36,59 @@ export class OfferRecord extends PagedItem implements OfferView {
   readonly role: string;
   /** Offered resources in post-refinement format, tagged with allocation_info. */
   readonly resources: Resources;
-  readonly message: mesos.Offer;
+  readonly madeAtUnixMs: number;
+  readonly expiresAtUnixMs: number | undefined;
+  readonly #framework: OfferRecipient;
+  readonly #agent: OfferedAgent;
+  readonly #executorIds: mesos.ExecutorID[] | undefined;
+  readonly #claim: OfferDecision['claim'];
 
-  constructor(
-    fields: Pick<OfferView, 'id' | 'frameworkId' | 'agentId' | 'role' | 'resources' | 'message'>,
-    readonly madeAtUnixMs: number,
-    readonly expiresAtUnixMs: number | undefined,
-  ) {
+  constructor(decision: OfferDecision, fields: OfferFields) {
     super();
     this.id = fields.id;
-    this.frameworkId = fields.frameworkId;
-    this.agentId = fields.agentId;
-    this.role = fields.role;
-    this.resources = fields.resources;
-    this.message = fields.message;
+    this.frameworkId = decision.frameworkId;
+    this.agentId = decision.agentId;
+    this.role = decision.role;
+    this.resources = decision.resources;
+    this.madeAtUnixMs = fields.madeAtUnixMs;
+    this.expiresAtUnixMs = fields.expiresAtUnixMs;
+    this.#framework = fields.framework;
+    this.#agent = fields.agent;
+    this.#executorIds = fields.executorIds;
+    this.#claim = decision.claim;
   }
+
+  /**
+   * Without MULTI_ROLE the message has no allocation_info, and without RESERVATION_REFINEMENT it uses the old reservation
+   * format (docs/protocol.md#offers-and-filters). It is not stored, because it is several times larger than this record.
+   */
+  get message(): mesos.Offer {
+    const framework = this.#framework;
+    const agent = this.#agent;
+    const multiRole = framework.has('MULTI_ROLE');
+    const visible = multiRole ? this.resources : this.resources.unallocated();
+    return {
+      id: { value: this.id },
+      framework_id: framework.wireId,
+      agent_id: agent.wireId,
+      hostname: agent.info.hostname,
+      resources: framework.has('RESERVATION_REFINEMENT') ? visible.toWire() : visible.toPreRefinement(),
+      executor_ids: this.#executorIds,
+      attributes: attributesOf(agent, this.#claim),
+      unavailability: agent.unavailability,
+      url: agentUrl(agent),
+      allocation_info: multiRole ? { role: this.role } : undefined,
+      domain: agent.info.domain,
+    };
+  }
+}
+
+/** Marks held resources in the offer itself, because it can overtake the CLAIM response that names its agent. */
+function attributesOf({ info }: OfferedAgent, claim: OfferDecision['claim']): mesos.Attribute[] | undefined {
+  if (claim === undefined) return info.attributes;
+  return [...(info.attributes ?? []), { name: CLAIM_OFFER_ATTRIBUTE, type: 'TEXT', text: { value: claim } }];
+}
+
+export function agentUrl({ info: { hostname }, ip, port }: OfferedAgent): mesos.URL {
+  return { scheme: 'http', address: { hostname, ip, port }, path: '/slave(1)' };
 }

@@ -89,7 +89,7 @@ export interface OfferView extends Revisioned {
   readonly agentId: string;
   readonly role: string;
   readonly resources: Resources;
-  /** The offer as it was sent, formatted for the framework's capabilities. */
+  /** The offer, formatted for the framework's capabilities. Each read builds it. */
   readonly message: mesos.Offer;
   readonly madeAtUnixMs: number;
   /** When the offer times out and is rescinded. Undefined if there is no offer timeout. */

@@ -11,9 +11,9 @@ import { MAX_OFFERS_PER_EVENT } from '../limits.js';
 import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { InverseOfferRecord } from '../model/inverse-offer.js';
+import { agentUrl } from '../model/offer.js';
 import { unixMsToTimeInfo } from '../read/v1.js';
 import type { Context } from '../step/context.js';
-import { agentUrl } from './offer-format.js';
 import { rescindOffer } from './outstanding-offers.js';
 
 export function sendInverseOffers(context: Context, decisions: readonly InverseOfferDecision[]): void {

@@ -12,7 +12,6 @@ import type { AgentRecord } from '../model/agent.js';
 import type { FrameworkRecord } from '../model/framework.js';
 import { OfferRecord } from '../model/offer.js';
 import type { Context } from '../step/context.js';
-import { buildOfferMessage } from './offer-format.js';
 
 export function makeOffer(
   context: Context,
@@ -21,14 +20,17 @@ export function makeOffer(
   decision: OfferDecision,
 ): OfferRecord {
   const id = context.state.newOfferId();
-  const message = buildOfferMessage(id, framework, agent, decision);
+  const executors = agent.allocations.get(framework.id)?.executors;
   const { offerTimeoutMs } = context.config;
   const { unixMs } = context.now;
-  const offer = new OfferRecord(
-    { id, frameworkId: framework.id, agentId: agent.id, role: decision.role, resources: decision.resources, message },
-    unixMs,
-    offerTimeoutMs === undefined ? undefined : unixMs + offerTimeoutMs,
-  );
+  const offer = new OfferRecord(decision, {
+    id,
+    framework,
+    agent,
+    executorIds: executors && Array.from(executors.values(), ({ info }) => info.executor_id),
+    madeAtUnixMs: unixMs,
+    expiresAtUnixMs: offerTimeoutMs === undefined ? undefined : unixMs + offerTimeoutMs,
+  });
   context.state.offers.set(id, offer);
   framework.offers.set(id, offer);
   framework.offeredTally.add(offer.resources);
