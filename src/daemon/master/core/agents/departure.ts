@@ -174,7 +174,7 @@ function depart(context: Context, agent: AgentRecord, outcome: DepartureOutcome)
   terminateAgentOperations(context, agent, outcome.operations, outcome.message);
   context.allocator.removeAgent(agent.id);
   requestQuotaAllocation(context);
-  context.timers.cancel(agent.pingTimer);
+  agent.isRemoved = true;
   context.timers.cancel(agent.reregisterTimer);
   context.removals.cancel(agent.id);
   unbindAgent(context, agent);

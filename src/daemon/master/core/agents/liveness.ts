@@ -28,7 +28,17 @@ function startOfBatchMs({ config }: Context, atMs: number): number {
 }
 
 function schedulePing(context: Context, agent: AgentRecord, dueMs: number): void {
-  agent.pingTimer = context.timers.arm(dueMs, () => ping(context, agent, dueMs));
+  (context.pingBatches.get(dueMs) ?? createPingBatch(context, dueMs)).push(agent);
+}
+
+function createPingBatch(context: Context, dueMs: number): AgentRecord[] {
+  const batch: AgentRecord[] = [];
+  context.pingBatches.set(dueMs, batch);
+  context.timers.arm(dueMs, () => {
+    context.pingBatches.delete(dueMs);
+    for (const agent of batch) if (!agent.isRemoved) ping(context, agent, dueMs);
+  });
+  return batch;
 }
 
 function ping(context: Context, agent: AgentRecord, dueMs: number): void {

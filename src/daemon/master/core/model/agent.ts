@@ -113,7 +113,8 @@ export class AgentRecord extends AllocationOwner implements AgentView {
   lastConfirmedMs = Number.NEGATIVE_INFINITY;
   /** Number of pongs and re-registrations so far. A scheduled removal is cancelled if this has changed. */
   signsOfLife = 0;
-  pingTimer: TimerHandle | undefined;
+  /** Whether the agent has left the cluster. It stays in its ping batch until that is due. */
+  isRemoved = false;
   reregisterTimer: TimerHandle | undefined;
   /**
    * Callbacks of other processes that claim this agent id and wait to learn whether this one is alive; see

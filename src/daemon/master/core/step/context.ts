@@ -12,6 +12,7 @@ import type * as mesos from '../../../../wire/gen/mesos.js';
 import { MAX_DECODED_TASKS } from '../limits.js';
 import { Counters } from '../metrics/counters.js';
 import { EventCounters } from '../metrics/event-counters.js';
+import type { AgentRecord } from '../model/agent.js';
 import type { MasterCoreConfig, MasterCoreOptions } from '../options.js';
 import { NO_SECRETS, type Secrets } from '../secrets.js';
 import { IncrementalWork } from './incremental-work.js';
@@ -32,6 +33,8 @@ export class Context {
   readonly maxDecodedTasks: number;
   readonly state: MasterState;
   readonly timers = new Timers<() => void>();
+  /** The agents whose next ping is due at each monotonic time. Each batch has one timer. */
+  readonly pingBatches = new Map<number, AgentRecord[]>();
   readonly outbox = new Outbox();
   readonly registry = new PendingRegistryChanges(this.outbox);
   readonly changeQueue = new KeyedQueue();
