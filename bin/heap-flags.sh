@@ -1,8 +1,8 @@
 # Sourced by the launchers for `master start`, because a running Node process cannot change its heap limit.
 # src/base/system/heap-flags.ts applies the same rule.
 
-# Prints the flags that give the heap half of the memory of the machine or cgroup. Settings in NODE_OPTIONS win.
-# $1 is the root directory, for tests.
+# Prints the flags that give the heap half of the memory of the machine or cgroup, and size the pool of GC threads.
+# Settings in NODE_OPTIONS win. $1 is the root directory, for tests.
 heap_flags() {
   read -r _ kib _ < "$1/proc/meminfo" || return
   mib=$((kib / 1024))
@@ -19,6 +19,12 @@ heap_flags() {
   case $NODE_OPTIONS in
     *max[-_]semi[-_]space[-_]size*) ;;
     *) if [ "$mib" -ge 4096 ]; then echo --max-semi-space-size=32; fi ;;
+  esac
+  # With up to four cores, Node's four GC threads would starve the main thread. 0 means one thread fewer than cores.
+  read -r cpus < "$1/sys/devices/system/cpu/online"
+  case $NODE_OPTIONS,$cpus in
+    *v8[-_]pool[-_]size*) ;;
+    *,0 | *,0-[1-3]) echo --v8-pool-size=0 ;;
   esac
 } 2> /dev/null
 

@@ -1,5 +1,5 @@
 /** Sizes the heap of a master that starts without a shell launcher, by the rule of bin/heap-flags.sh. */
-import { totalmem } from 'node:os';
+import { cpus, totalmem } from 'node:os';
 import { isSea } from 'node:sea';
 
 /** Holds the operator's NODE_OPTIONS across the restart. */
@@ -8,12 +8,13 @@ const SAVED_OPTIONS_ENV = 'MESOCTL_SAVED_NODE_OPTIONS';
 /** Node has `execve` since 22.15. */
 type Process = NodeJS.Process & { execve?(file: string, args: readonly string[], env: NodeJS.ProcessEnv): never };
 
-/** Returns the flags that give the heap half of the memory of the machine or cgroup, except those that `nodeOptions` sets. */
+/** Returns the flags that size the heap and the pool of GC threads for this machine, except those that `nodeOptions` sets. */
 export function masterHeapFlags(nodeOptions = ''): string[] {
   const mib = Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY) / 2 ** 20;
   const flags: string[] = [];
   if (!/max.(old.space|heap).size/.test(nodeOptions)) flags.push(`--max-old-space-size=${Math.floor(mib / 2)}`);
   if (!/max.semi.space.size/.test(nodeOptions) && mib >= 4096) flags.push('--max-semi-space-size=32');
+  if (!/v8.pool.size/.test(nodeOptions) && cpus().length <= 4) flags.push('--v8-pool-size=0');
   return flags;
 }
 

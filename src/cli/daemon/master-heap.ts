@@ -1,18 +1,29 @@
 /** The V8 settings of a master's process. bin/heap-flags.sh chooses its heap limit. */
+import { PerformanceObserver } from 'node:perf_hooks';
 import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 
-const LARGE_HEAP_BYTES = 256 * 2 ** 20;
-const HEAP_GROWTH_PERCENT = 40;
-const CHECK_INTERVAL_MS = 2_000;
+/** The flags, ordered by the heap size from which each applies. */
+const FLAGS_BY_HEAP_SIZE = [
+  // Messages wait while thousands of agents register, so V8 would allocate all later ones in the old generation. It makes
+  // that decision once the young generation has its full size, which is 64 MiB.
+  { fromMib: 56, flag: '--no-allocation-site-pretenuring' },
+  // With a high limit, V8 lets the heap grow to four times its live data between collections.
+  { fromMib: 256, flag: '--heap-growing-percent=40' },
+];
 
 /**
- * With a high limit, V8 lets the heap grow to four times its live data between collections. This lowers that factor once
- * the heap is large. Doing so at startup would make V8 reject the code caches, which are valid for one set of flags.
+ * Tunes the garbage collector as the heap grows. Doing so at startup would make V8 reject the code caches, which are valid
+ * for one set of flags.
  */
-export function limitGrowthOfLargeHeap(): void {
-  const timer = setInterval(() => {
-    if (getHeapStatistics().total_heap_size < LARGE_HEAP_BYTES) return;
-    clearInterval(timer);
-    setFlagsFromString(`--heap-growing-percent=${HEAP_GROWTH_PERCENT}`);
-  }, CHECK_INTERVAL_MS).unref();
+export function tuneGcAsHeapGrows(): void {
+  const pending = new Set(FLAGS_BY_HEAP_SIZE);
+  new PerformanceObserver((_, observer) => {
+    const heapMib = getHeapStatistics().total_heap_size / 2 ** 20;
+    for (const setting of pending) {
+      if (heapMib < setting.fromMib) return;
+      setFlagsFromString(setting.flag);
+      pending.delete(setting);
+    }
+    observer.disconnect();
+  }).observe({ type: 'gc' });
 }

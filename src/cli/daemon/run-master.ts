@@ -4,7 +4,7 @@ import { runDaemon } from '../../daemon/lifecycle/run-daemon.js';
 import { startMaster } from '../../daemon/master/main.js';
 import { requireSqlite } from '../machine-needs.js';
 import { withDaemonExitStatus } from './daemon-failure.js';
-import { limitGrowthOfLargeHeap } from './master-heap.js';
+import { tuneGcAsHeapGrows } from './master-heap.js';
 import { createDaemonLogger } from './terminal-logger.js';
 
 export async function runMaster(sources: ConfigSources, debug: boolean): Promise<void> {
@@ -12,7 +12,7 @@ export async function runMaster(sources: ConfigSources, debug: boolean): Promise
   const { config, warnings } = loadMasterConfig(sources);
   const logger = createDaemonLogger('mesoctl-master', debug ? 'debug' : config.logLevel);
   for (const warning of warnings) logger.warn({}, warning);
-  limitGrowthOfLargeHeap();
+  tuneGcAsHeapGrows();
   // Without a handler, Node opens a debugger port on SIGUSR1, and any local user could run code in the master.
   const ignore = () => logger.warn({}, 'ignoring SIGUSR1, which only an agent handles; use SIGTERM to stop a master');
   process.on('SIGUSR1', ignore);

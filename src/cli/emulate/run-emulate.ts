@@ -3,6 +3,7 @@
  * results.
  */
 
+import { setFlagsFromString } from 'node:v8';
 import { MesoError } from '../../base/error.js';
 import { seededRandom } from '../../base/random.js';
 import { isRejection } from '../../base/rejection.js';
@@ -28,6 +29,8 @@ const DEFAULT_OPEN_FILES = 1024;
 
 /** Runs a single emulation or a scale sweep and returns the exit status. */
 export async function runEmulate(options: EmulateOptions): Promise<number> {
+  // The emulator shares the machine with the masters, and needs this flag for the same reason (daemon/master-heap.ts).
+  setFlagsFromString('--no-allocation-site-pretenuring');
   const console = openConsole({ quiet: options.quiet });
   const shutdown = new AbortController();
   const setup: EmulationSetup = {

@@ -47,6 +47,18 @@ it('omits each flag that NODE_OPTIONS sets', () => {
   expect(flagsFor(MACHINE, '--max-semi-space-size=1')).toEqual(['--max-old-space-size=16384']);
 });
 
+it.each([
+  ['0', '', true],
+  ['0-3', '', true],
+  ['0-3', '--v8-pool-size=8', false],
+  ['0-4', '', false],
+  ['0-31', '', false],
+  ['0-1,8-15', '', false],
+])('with the CPUs %s and NODE_OPTIONS=%s, limits the GC threads: %s', (cpus, options, isLimited) => {
+  const flags = flagsFor({ ...MACHINE, 'sys/devices/system/cpu/online': cpus }, options);
+  expect(flags.includes('--v8-pool-size=0')).toBe(isLimited);
+});
+
 it('prints nothing without /proc', () => {
   expect(flagsFor({})).toEqual([]);
 });
