@@ -154,6 +154,20 @@ describe('FIND of other entities', () => {
     expect(frameworks('0000').first?.framework?.state).toBe('COMPLETED');
   });
 
+  it('returns an offer as it was sent, after its framework has changed its capabilities', () => {
+    const harness = new Harness({ allocator: realAllocator() });
+    harness.agent().register();
+    const scheduler = harness.scheduler({ roles: ['eng'], capabilities: [{ type: 'MULTI_ROLE' }] });
+    scheduler.subscribe();
+    harness.settle();
+    const offer = scheduler.takeOffer();
+    const capabilities = [{ type: 'MULTI_ROLE' }, { type: 'RESERVATION_REFINEMENT' }] as const;
+    const framework_info = { ...scheduler.info, id: offer.framework_id, capabilities: [...capabilities] };
+    scheduler.call({ type: 'UPDATE_FRAMEWORK', update_framework: { framework_info } });
+    harness.settle();
+    expect(find(harness, { kind: 'OFFERS', reference: 'O0' }).first?.offer_detail).toEqual(offer);
+  });
+
   it('matches offers and roles', () => {
     const harness = new Harness({ allocator: realAllocator() });
     const agent = harness.agent().register();

@@ -13,7 +13,6 @@ interface OfferedAgent extends Pick<AgentView, 'info' | 'ip' | 'port'> {
 }
 
 interface OfferRecipient {
-  readonly wireId: mesos.FrameworkID;
   has(capability: mesos.FrameworkInfo_Capability_Type): boolean;
 }
 
@@ -38,7 +37,9 @@ export class OfferRecord extends PagedItem implements OfferView {
   readonly resources: Resources;
   readonly madeAtUnixMs: number;
   readonly expiresAtUnixMs: number | undefined;
-  readonly #framework: OfferRecipient;
+  /** The framework's capabilities when the offer was made. UPDATE_FRAMEWORK can change them while it is outstanding. */
+  readonly #hasMultiRole: boolean;
+  readonly #hasRefinement: boolean;
   readonly #agent: OfferedAgent;
   readonly #executorIds: mesos.ExecutorID[] | undefined;
   readonly #claim: OfferDecision['claim'];
@@ -52,7 +53,8 @@ export class OfferRecord extends PagedItem implements OfferView {
     this.resources = decision.resources;
     this.madeAtUnixMs = fields.madeAtUnixMs;
     this.expiresAtUnixMs = fields.expiresAtUnixMs;
-    this.#framework = fields.framework;
+    this.#hasMultiRole = fields.framework.has('MULTI_ROLE');
+    this.#hasRefinement = fields.framework.has('RESERVATION_REFINEMENT');
     this.#agent = fields.agent;
     this.#executorIds = fields.executorIds;
     this.#claim = decision.claim;
@@ -63,16 +65,15 @@ export class OfferRecord extends PagedItem implements OfferView {
    * format (docs/protocol.md#offers-and-filters). It is not stored, because it is several times larger than this record.
    */
   get message(): mesos.Offer {
-    const framework = this.#framework;
     const agent = this.#agent;
-    const multiRole = framework.has('MULTI_ROLE');
+    const multiRole = this.#hasMultiRole;
     const visible = multiRole ? this.resources : this.resources.unallocated();
     return {
       id: { value: this.id },
-      framework_id: framework.wireId,
+      framework_id: { value: this.frameworkId },
       agent_id: agent.wireId,
       hostname: agent.info.hostname,
-      resources: framework.has('RESERVATION_REFINEMENT') ? visible.toWire() : visible.toPreRefinement(),
+      resources: this.#hasRefinement ? visible.toWire() : visible.toPreRefinement(),
       executor_ids: this.#executorIds,
       attributes: attributesOf(agent, this.#claim),
       unavailability: agent.unavailability,
