@@ -14,7 +14,8 @@ const PACKAGES = {
   'containernetworking-plugins': '/usr/lib/cni/bridge',
   cpio: 'cpio',
   curl: 'curl',
-  'default-jdk-headless': 'javac',
+  // Any JDK provides `javac`, but the server images need this link.
+  'default-jdk-headless': '/usr/lib/jvm/default-java/bin/javac',
   'dnsmasq-base': 'dnsmasq',
   pebble: 'pebble',
   'docker-registry': 'docker-registry',
