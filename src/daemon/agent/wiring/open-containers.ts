@@ -9,7 +9,7 @@ import type { LinuxContainerizerOptions } from '../../../runtime/linux/linux-con
 import { explainCopiedWorkDir, openRuntimeDir } from '../../../runtime/state/runtime-dir.js';
 import { SecretDirectory } from '../../../runtime/state/secret-directory.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { describeMasterKeysOwnedByUser, ownKeyDirectories } from '../../auth/agent/key-owners.js';
+import { ownedMasterKeysFinder, ownKeyDirectories } from '../../auth/agent/key-owners.js';
 import { checkpointDirectory } from '../checkpoint/location.js';
 import type { ParentContainer } from '../containers/client-container.js';
 import { formatContainerId } from '../containers/container-id.js';
@@ -82,7 +82,7 @@ function containerizerOptions(
     workDir: config.workDir,
     ...pickFlagValues(ISOLATOR_FLAGS, config),
     switchUser: config.switchUser,
-    findSecretsOwnedBy: (user) => describeMasterKeysOwnedByUser(config.workDir, user),
+    findSecretsOwnedBy: ownedMasterKeysFinder(config.workDir),
     maxLogSizeBytes: config.maxLogSizeBytes,
     maxLogFiles: config.maxLogFiles,
     volumeDriverDirs: config.volumeDriverDirs,

@@ -14,14 +14,25 @@ export function ownKeyDirectories(workDir: string): readonly string[] {
 }
 
 /**
- * Describes the master keys that the user owns, or returns undefined. The agent's own user is exempt, because its tasks
- * gain nothing that the agent lacks.
+ * Returns a function that describes the master keys that a user owns, or returns undefined. The agent's own user is exempt,
+ * because its tasks gain nothing that the agent lacks. Concurrent launches share one search, and so stay in one batch.
  */
-export async function describeMasterKeysOwnedByUser(workDir: string, { uid }: UserIds): Promise<string | undefined> {
-  if (uid === process.getuid?.()) return undefined;
+export function ownedMasterKeysFinder(workDir: string): (user: UserIds) => Promise<string | undefined> {
+  let search: Promise<readonly number[]> | undefined;
+  return async ({ uid }) => {
+    if (uid === process.getuid?.()) return undefined;
+    search ??= findMasterKeyOwners(workDir).finally(() => {
+      search = undefined;
+    });
+    return (await search).includes(uid) ? 'the private keys of a master on this host' : undefined;
+  };
+}
+
+async function findMasterKeyOwners(workDir: string): Promise<readonly number[]> {
+  const owners: number[] = [];
   for (const master of await findLocalMasterDirs(workDir)) {
     const found = await stat(securityDirectory(master)).catch(() => undefined);
-    if (found?.uid === uid) return 'the private keys of a master on this host';
+    if (found !== undefined) owners.push(found.uid);
   }
-  return undefined;
+  return owners;
 }

@@ -29,7 +29,7 @@ export function registerLocalMaster(workDir: string): void {
 
 /** Returns the real paths of local master directories that contain keys. Never rejects. */
 export async function findLocalMasterDirs(agentWorkDir: string): Promise<readonly string[]> {
-  // This runs for every launch, and a failed `readdir` costs more than all the rest.
+  // This runs for every batch of launches, and a failed `readdir` costs more than all the rest.
   const links = existsSync(LINKS_DIR) ? await readdir(LINKS_DIR).catch(() => []) : [];
   const candidates = [
     DEFAULT_MASTER_DIR,
