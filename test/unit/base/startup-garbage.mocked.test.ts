@@ -1,5 +1,9 @@
 import { spawnSync } from 'node:child_process';
-import { expect, test } from 'vitest';
+import { performance } from 'node:perf_hooks';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { scheduleStartupCollection } from '../../../src/base/system/startup-garbage.js';
+
+vi.mock('node:v8', () => ({ getHeapStatistics: () => ({ used_heap_size: 0 }) }));
 
 /** Grows the young generation, and then exits once the collection has shrunk it. */
 const PROGRAM = `
@@ -19,4 +23,19 @@ test('the startup collection shrinks the heap silently, and lets the process exi
     status: 0,
     stderr: '',
   });
+});
+
+test('the startup collection is postponed until the process is idle', () => {
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  const load = vi.spyOn(performance, 'eventLoopUtilization').mockReturnValue({ idle: 1, active: 1, utilization: 0.5 });
+  onTestFinished(() => {
+    load.mockRestore();
+    vi.useRealTimers();
+  });
+  scheduleStartupCollection(10);
+  vi.advanceTimersByTime(100);
+  expect(vi.getTimerCount()).toBe(1);
+  load.mockReturnValue({ idle: 1, active: 0, utilization: 0 });
+  vi.advanceTimersByTime(10);
+  expect(vi.getTimerCount()).toBe(0);
 });
