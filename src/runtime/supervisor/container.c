@@ -112,7 +112,7 @@ static void kill_everything(struct container *c) {
   if (populated) cgroup_kill(c->cgroup);
   for (;;) {
     reap(c);
-    if (c->cgroup >= 0) populated = cgroup_populated(c->cgroup);
+    if (populated) populated = cgroup_populated(c->cgroup);
     if ((c->init <= 0 || c->init_dead) && !populated) return;
     struct pollfd child = {.fd = c->signals, .events = POLLIN};
     if (poll(&child, 1, KILL_POLL_MS) > 0) {
@@ -416,7 +416,8 @@ static void on_signal(struct container *c) {
   reap(c);
 }
 
-static void on_report(struct container *c) {
+/* Init writes at most two reports, so they wait in the pipe until it has exited. */
+static void read_report(struct container *c) {
   struct report report;
   ssize_t got = read(c->reports, &report, sizeof report);
   if (got < 0 && errno == EINTR) return;
@@ -430,7 +431,7 @@ static void on_report(struct container *c) {
 }
 
 enum source {
-  CONTROL, SETUP, REPORTS, SIGNALS, STDOUT, STDERR, MEMORY, OUTER_MEMORY, STREAMS, PORTS = STREAMS + STREAM_SOURCES, SOURCES = PORTS + PORT_SOURCES
+  CONTROL, SETUP, SIGNALS, STDOUT, STDERR, MEMORY, OUTER_MEMORY, STREAMS, PORTS = STREAMS + STREAM_SOURCES, SOURCES = PORTS + PORT_SOURCES
 };
 
 /* Whether an exec session has lost its client or the agent. */
@@ -455,7 +456,7 @@ static void run(struct container *c) {
   while (!c->init_dead || c->setup >= 0) {
     struct pollfd polls[SOURCES] = {
         [CONTROL] = {.fd = c->control, .events = POLLIN}, [SETUP] = {.fd = c->setup, .events = POLLIN},
-        [REPORTS] = {.fd = c->reports, .events = POLLIN}, [SIGNALS] = {.fd = c->signals, .events = POLLIN},
+        [SIGNALS] = {.fd = c->signals, .events = POLLIN},
         [STDOUT] = {.fd = c->logs[0].pipe, .events = POLLIN}, [STDERR] = {.fd = c->logs[1].pipe, .events = POLLIN},
         [MEMORY] = {.fd = c->memory.events, .events = POLLPRI},
         [OUTER_MEMORY] = {.fd = c->outer.memory.events, .events = POLLPRI},
@@ -472,7 +473,6 @@ static void run(struct container *c) {
     if (polls[STDERR].revents) log_pump(&c->logs[1]);
     streams_serve(&c->streams, polls + STREAMS);
     if (has_ports) ports_serve(polls + PORTS);
-    if (polls[REPORTS].revents) on_report(c);
     if (polls[SIGNALS].revents) on_signal(c);
     /* Without a pid namespace, the task can outlive init and hold the setup pipe open. */
     if ((c->init_dead && c->setup >= 0) || is_session_abandoned(c)) kill_everything(c);
@@ -485,7 +485,7 @@ static void drain(struct log_pump *log) {
 
 static void finish(struct container *c) {
   kill_everything(c);
-  while (c->reports >= 0) on_report(c);
+  while (c->reports >= 0) read_report(c);
   if (c->plan->process_mode == PROCESS_PID_1) {
     c->report = (struct report){.wait_status = c->init_status, .finished_ms = wall_clock_ms(), .usage = c->init_usage};
     c->reported = true;

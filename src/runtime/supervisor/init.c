@@ -186,10 +186,9 @@ static void become_user(const struct plan *plan, int setup) {
   if (setresuid(plan->uid, plan->uid, plan->uid) < 0) fail(setup, STAGE_USER, "user");
 }
 
-/* Resets signal dispositions and the signal mask, which the task would otherwise inherit across exec. */
+/* Resets SIGPIPE and the signal mask, which survive exec. The launcher and the supervisor reset the other signals. */
 static void reset_signals(void) {
-  struct sigaction by_default = {.sa_handler = SIG_DFL};
-  for (int number = 1; number < NSIG; number++) sigaction(number, &by_default, NULL);
+  signal(SIGPIPE, SIG_DFL);
   sigset_t none;
   sigemptyset(&none);
   sigprocmask(SIG_SETMASK, &none, NULL);
@@ -259,7 +258,17 @@ static int enter_directory(const struct plan *plan, bool has_own_root) {
   return dir < 0 ? -1 : fchdir(dir);
 }
 
-static _Noreturn void run_task(const struct plan *plan, const struct init_pipes *pipes) {
+/* Waits until the agent has checkpointed the container. A second call returns at once. */
+static void await_go(struct init_pipes *pipes) {
+  char byte;
+  if (pipes->go < 0) return;
+  if (read(pipes->go, &byte, 1) != 1) _exit(1);
+  close(pipes->go);
+  pipes->go = -1;
+}
+
+/* Executes the task. It may run in init's memory (see vfork_task), so it must change nothing that init reads later. */
+static _Noreturn void run_task(const struct plan *plan, struct init_pipes *pipes) {
   setsid();
   open_streams(plan, pipes);
   umask(022);
@@ -268,8 +277,7 @@ static _Noreturn void run_task(const struct plan *plan, const struct init_pipes 
   if (privileges_apply(plan) < 0) fail(pipes->setup, STAGE_PRIVILEGES, "capabilities");
   /* Changing the user clears PDEATHSIG. */
   if (plan->process_mode == PROCESS_PID_1) prctl(PR_SET_PDEATHSIG, SIGKILL);
-  char byte;
-  if (read(pipes->go, &byte, 1) != 1) _exit(1);
+  await_go(pipes);
   reset_signals();
   /* Defense in depth: all descriptors should already be close-on-exec. */
   syscall(SYS_close_range, 3u, ~0u, CLOSE_RANGE_CLOEXEC);
@@ -278,6 +286,29 @@ static _Noreturn void run_task(const struct plan *plan, const struct init_pipes 
   if (privileges_filter(plan) < 0) fail(pipes->setup, STAGE_PRIVILEGES, "seccomp filter");
   execute(program, plan->argv);
   fail(pipes->setup, STAGE_EXEC, program);
+}
+
+/*
+ * Whether the task may share init's memory until its exec. No less privileged process may be able to trace it in that
+ * time, which excludes a container that is already running, and fs.suid_dumpable=1. A task with a terminal is excluded
+ * because it must start before "go".
+ */
+static bool may_vfork(const struct plan *plan) {
+  char mode[2];
+  return plan->join == 0 && !plan->terminal &&
+         read_file_at(AT_FDCWD, "/proc/sys/fs/suid_dumpable", mode, sizeof mode) == 1 && mode[0] != '1';
+}
+
+/* Starts the task without copying init's address space. Returns its pid, or -1. */
+static pid_t vfork_task(const struct plan *plan, struct init_pipes *pipes) {
+  /* Init waits first, because a process that is blocked in vfork counts toward the load average. */
+  await_go(pipes);
+  int dumpable = prctl(PR_GET_DUMPABLE);
+  pid_t task = vfork();
+  if (task == 0) run_task(plan, pipes);
+  /* The task's change of user has also reset init's flag. */
+  if (task > 0) prctl(PR_SET_DUMPABLE, dumpable);
+  return task;
 }
 
 struct watch {
@@ -386,6 +417,7 @@ _Noreturn void init_run(const struct plan *plan, struct init_pipes *pipes) {
   /* An agent without root could not join a non-dumpable init. The task has fewer capabilities than init, so it still cannot trace it. */
   bool is_rootless = pipes->map_ready >= 0;
   if (!is_rootless) prctl(PR_SET_DUMPABLE, 0);
+  bool uses_vfork = may_vfork(plan);
   build_namespaces(plan, pipes);
   if (enter_directory(plan, pipes->has_own_root) < 0)
     fail(pipes->setup, STAGE_CHDIR, pipes->has_own_root ? plan->root.cwd : plan->cwd);
@@ -396,7 +428,7 @@ _Noreturn void init_run(const struct plan *plan, struct init_pipes *pipes) {
   int signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
   if (signals < 0) fail(pipes->setup, STAGE_FORK, "");
   if (is_tracked_by_init(plan)) prctl(PR_SET_PDEATHSIG, KILL_DESCENDANTS_SIGNAL);
-  pid_t task = fork();
+  pid_t task = uses_vfork ? vfork_task(plan, pipes) : fork();
   if (task < 0) fail(pipes->setup, STAGE_FORK, "");
   if (task == 0) run_task(plan, pipes);
   close(pipes->setup);

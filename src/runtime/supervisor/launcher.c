@@ -60,14 +60,27 @@ static void put_u32(uint8_t *at, uint32_t value) {
   for (int i = 0; i < 4; i++) at[i] = (uint8_t)(value >> (8 * i));
 }
 
-/* Sends an event to the agent. Blocking is harmless, because the agent is the only client. */
+/* The events of one epoll round share a write, because each write wakes the agent. */
+static struct {
+  size_t length;
+  uint8_t bytes[4 * RELAY_BYTES];
+} outbox;
+
+/* Writes the queued events. Blocking is harmless, because the agent is the only client. */
+static void flush_events(void) {
+  if (write_all(AGENT_FD, outbox.bytes, outbox.length) < 0) _exit(0);
+  outbox.length = 0;
+}
+
+/* Queues an event for the agent. `length` is at most RELAY_BYTES. */
 static void send_event(enum event_type type, uint32_t token, const void *payload, size_t length) {
-  uint8_t frame[FRAME_HEADER_BYTES + RELAY_BYTES];
+  if (outbox.length + FRAME_HEADER_BYTES + length > sizeof outbox.bytes) flush_events();
+  uint8_t *frame = outbox.bytes + outbox.length;
   put_u32(frame, (uint32_t)(5 + length));
   frame[4] = (uint8_t)type;
   put_u32(frame + 5, token);
   memcpy(frame + FRAME_HEADER_BYTES, payload, length);
-  if (write_all(AGENT_FD, frame, FRAME_HEADER_BYTES + length) < 0) _exit(0);
+  outbox.length += FRAME_HEADER_BYTES + length;
 }
 
 static void send_failure(uint32_t token, enum stage stage, int error, const char *detail) {
@@ -254,6 +267,7 @@ static bool prepare(char *const *arguments) {
     }
     if (ok) continue;
     send_failure(0, STAGE_LOCK, errno, arguments[1]);
+    flush_events();
     return false;
   }
   return true;
@@ -273,6 +287,8 @@ static void reset_scheduling(void) {
 int serve(char *const *arguments) {
   struct launcher launcher = {0};
   struct epoll_event agent = {.events = EPOLLIN, .data.ptr = NULL};
+  /* Tasks must not inherit the signals that the agent ignores. */
+  for (int number = 1; number < NSIG; number++) signal(number, SIG_DFL);
   signal(SIGCHLD, SIG_IGN); /* supervisors are reaped by the kernel; their end shows on the control socket */
   signal(SIGPIPE, SIG_IGN);
   reset_scheduling();
@@ -290,6 +306,7 @@ int serve(char *const *arguments) {
   put_u32(version, PROTOCOL_VERSION);
   send_event(EVENT_READY, 0, version, sizeof version);
   for (;;) {
+    flush_events();
     struct epoll_event events[MAX_EVENTS];
     int count = epoll_wait(launcher.epoll, events, MAX_EVENTS, -1);
     for (int i = 0; i < count; i++) {

@@ -34,6 +34,7 @@ export async function startBare(
   argv: readonly string[],
   more: Partial<LaunchPlan> = {},
   supervisorPath = getSupervisorPath(),
+  beforeGo?: (initPid: number) => Promise<unknown>,
 ): Promise<BareContainer> {
   const sandboxDir = join(dir, randomUUID());
   const recordDir = `${sandboxDir}.record`;
@@ -60,6 +61,10 @@ export async function startBare(
     await launcher.close();
     throw new Error(JSON.stringify(starting));
   }
+  await beforeGo?.(starting.processes.initPid).catch(async (error: unknown) => {
+    await launcher.close();
+    throw error;
+  });
   launch.go();
   return {
     recordDir,
