@@ -233,44 +233,63 @@ const FIELD_HEADER_BYTES = 5;
 /** Holds a typical plan, and is small enough to come from Node's buffer pool. */
 const INITIAL_PLAN_BYTES = 4000;
 
+/** A UTF-16 code unit takes at most this many bytes in UTF-8. */
+const MAX_BYTES_PER_CHAR = 3;
+
 class PlanWriter {
   #buffer = Buffer.allocUnsafe(INITIAL_PLAN_BYTES);
   #length = 0;
 
-  bytes(field: number, value: Buffer): void {
-    const offset = this.#addField(field, value.length);
-    this.#buffer.set(value, offset);
+  /** Writes a field that consists of `value` and any NUL-terminated strings after it. */
+  bytes(field: number, value: Buffer, strings: readonly string[] = []): void {
+    const start = this.#beginField(field);
+    this.#reserve(value.length);
+    this.#buffer.set(value, this.#length);
+    this.#length += value.length;
+    this.#endField(start, strings);
   }
 
   strings(field: number, ...values: readonly string[]): void {
-    for (const value of values)
-      if (value.includes('\0'))
-        throw new MesoError('LAUNCH_FAILED', `a NUL character cannot be passed to a program: ${JSON.stringify(value)}`);
-    const text = `${values.join('\0')}\0`;
-    const offset = this.#addField(field, Buffer.byteLength(text));
-    this.#buffer.write(text, offset);
+    this.#endField(this.#beginField(field), values);
   }
 
   finish(): Buffer {
     return this.#buffer.subarray(0, this.#length);
   }
 
-  /** Writes a field's header, and returns the offset of its value. It may replace the buffer. */
-  #addField(field: number, valueBytes: number): number {
+  /** Returns the field's offset. */
+  #beginField(field: number): number {
     const start = this.#length;
-    this.#length += FIELD_HEADER_BYTES + valueBytes;
-    if (this.#length > this.#buffer.length) this.#buffer = Buffer.concat([this.#buffer], 2 * this.#length);
-    this.#buffer.writeUInt8(field, start);
-    return this.#buffer.writeUInt32LE(valueBytes, start + 1);
+    this.#reserve(FIELD_HEADER_BYTES);
+    this.#buffer[start] = field;
+    this.#length += FIELD_HEADER_BYTES;
+    return start;
+  }
+
+  /** Appends the strings to the field at `start`, and fills in its length. */
+  #endField(start: number, strings: readonly string[]): void {
+    for (const text of strings) {
+      if (text.includes('\0'))
+        throw new MesoError('LAUNCH_FAILED', `a NUL character cannot be passed to a program: ${JSON.stringify(text)}`);
+      this.#reserve(MAX_BYTES_PER_CHAR * text.length + 1);
+      this.#length += this.#buffer.write(text, this.#length);
+      this.#buffer[this.#length++] = 0;
+    }
+    this.#buffer.writeUInt32LE(this.#length - start - FIELD_HEADER_BYTES, start + 1);
+  }
+
+  #reserve(bytes: number): void {
+    const needed = this.#length + bytes;
+    if (needed > this.#buffer.length) this.#buffer = Buffer.concat([this.#buffer], needed + this.#length);
   }
 }
 
 /** Rejects names with "=", which could shadow a variable that the agent sets. */
 function writeEnvironment(out: PlanWriter, environment: LaunchPlan['environment']): void {
-  for (const [name, value] of Object.entries(environment)) {
+  for (const name of Object.keys(environment)) {
     if (name === '' || name.includes('='))
       throw new MesoError('LAUNCH_FAILED', `invalid environment variable name: ${JSON.stringify(name)}`);
-    out.strings(FIELD.env, `${name}=${value}`);
+    out.strings(FIELD.env, `${name}=${environment[name]}`);
   }
 }
 
@@ -295,7 +314,7 @@ function writeMount(out: PlanWriter, field: number, step: MountStep): void {
     (populates === true ? MOUNT_POPULATES : 0) +
     (nests === true ? MOUNT_NESTS : 0) +
     (isSecret === true ? MOUNT_SECRET : 0);
-  out.bytes(field, Buffer.concat([encodeU64s(allFlags), Buffer.from(`${strings.join('\0')}\0`)]));
+  out.bytes(field, encodeU64s(allFlags), strings);
 }
 
 function writeRoot(

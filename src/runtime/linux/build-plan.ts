@@ -75,6 +75,19 @@ function hasControllers({ within }: ContainerSpec): boolean {
   return within === undefined || within.size !== undefined;
 }
 
+/** Concatenates one list of every contribution. `flatMap` is several times slower, and a launch merges many lists. */
+function concatAll<T>(
+  contributions: readonly LaunchContribution[],
+  listOf: (contribution: LaunchContribution) => readonly T[] | undefined,
+): T[] {
+  const items: T[] = [];
+  for (const contribution of contributions) {
+    const list = listOf(contribution);
+    if (list !== undefined) for (const item of list) items.push(item);
+  }
+  return items;
+}
+
 function outerCgroupOf(
   { within }: ContainerSpec,
   contributions: readonly LaunchContribution[],
@@ -82,12 +95,12 @@ function outerCgroupOf(
 ): TaskGroupCgroup | undefined {
   if (path === undefined || within?.size === undefined) return path === undefined ? undefined : { path };
   const enabled = controllers.map((name) => `+${name}`).join(' ');
-  const setup = contributions.flatMap(({ outerCgroupWrites }) => outerCgroupWrites ?? []);
+  const setup = concatAll(contributions, ({ outerCgroupWrites }) => outerCgroupWrites);
   return { path, setup: enabled === '' ? setup : [{ file: 'cgroup.subtree_control', value: enabled }, ...setup] };
 }
 
 function deviceProgramOf(contributions: readonly LaunchContribution[]): Buffer | undefined {
-  const rules = contributions.flatMap(({ deviceRules }) => deviceRules ?? []);
+  const rules = concatAll(contributions, ({ deviceRules }) => deviceRules);
   return rules.length === 0 ? undefined : compileDeviceRules(rules);
 }
 
@@ -102,6 +115,16 @@ function imageDefaults({ streams }: ContainerSpec, image: ImageUserAndHostname |
   return { HOME: image.user.home, HOSTNAME: image.hostname, ...(streams?.terminal && { TERM: 'xterm' }) };
 }
 
+function environmentOf(
+  spec: ContainerSpec,
+  contributions: readonly LaunchContribution[],
+  image: ImageUserAndHostname | undefined,
+): LaunchPlan['environment'] {
+  if (image === undefined && contributions.every(({ environment }) => environment === undefined))
+    return spec.environment;
+  return mergeDictionaries(imageDefaults(spec, image), spec.environment, mergeIsolatorEnvironment(contributions));
+}
+
 function deviceMount(path: string): MountStep {
   return { source: path, target: path, type: '', flags: MS_BIND | MS_NOSUID | MS_NOEXEC, data: '' };
 }
@@ -113,8 +136,7 @@ function rootOf(
   allowsSetuid: boolean,
 ): RootfsPlan | undefined {
   if (root === undefined) return undefined;
-  const all = <T>(part: (one: LaunchContribution) => readonly T[] | undefined) =>
-    contributions.flatMap((one) => part(one) ?? []);
+  const all = <T>(part: (one: LaunchContribution) => readonly T[] | undefined) => concatAll(contributions, part);
   const masksBelow = (directory: string) =>
     all(({ hostMasks }) => hostMasks).filter((step) => isMaskingMount(step) && isAtOrBelow(step.target, directory));
   return {
@@ -162,13 +184,9 @@ export function buildLaunchPlan(
     argv: spec.argv,
     program: spec.program,
     process: spec.docker?.process,
-    environment: mergeDictionaries(
-      imageDefaults(spec, image),
-      spec.environment,
-      mergeIsolatorEnvironment(contributions),
-    ),
+    environment: environmentOf(spec, contributions, image),
     cgroup: settings.cgroup,
-    cgroupWrites: hasControllers(spec) ? contributions.flatMap(({ cgroupWrites }) => cgroupWrites ?? []) : [],
+    cgroupWrites: hasControllers(spec) ? concatAll(contributions, ({ cgroupWrites }) => cgroupWrites) : [],
     devices: deviceProgramOf(contributions),
     outerCgroup: outerCgroupOf(spec, contributions, settings),
     cloneFlags,
@@ -177,19 +195,18 @@ export function buildLaunchPlan(
       root === undefined ? ALL_CAPABILITIES : capabilityMaskFromNumbers(DEFAULT_IMAGE_CAPABILITIES),
       capabilityMaskFromNames(spec.docker?.droppedCapabilities ?? []),
     ),
-    ...settings.joined,
     network: contributions.find(({ network }) => network !== undefined)?.network,
     user,
-    unmounts: contributions.flatMap(({ unmounts }) => unmounts ?? []),
+    unmounts: concatAll(contributions, ({ unmounts }) => unmounts),
     mounts: [
-      ...contributions.flatMap(({ sandboxMounts }) => sandboxMounts ?? []),
-      ...(root === undefined ? contributions.flatMap(({ mounts }) => mounts ?? []) : []),
+      ...concatAll(contributions, ({ sandboxMounts }) => sandboxMounts),
+      ...(root === undefined ? concatAll(contributions, ({ mounts }) => mounts) : []),
     ],
     root,
     inRoot: inRootOf(spec),
     rlimits: [
       ...settings.rlimits,
-      ...contributions.flatMap(({ rlimits }) => rlimits ?? []),
+      ...concatAll(contributions, ({ rlimits }) => rlimits),
       ...(spec.docker?.rlimits ?? []),
     ],
     hostname: contributions.find(({ hostname }) => hostname !== undefined)?.hostname,
@@ -199,6 +216,7 @@ export function buildLaunchPlan(
     userMap: (cloneFlags & CLONE_NEWUSER) === 0 ? undefined : settings.userMap,
     streams: spec.streams,
     isRevocable: spec.requests.revocable?.includes('mem'),
+    ...settings.joined,
   };
 }
 
@@ -211,7 +229,7 @@ function privilegesOf(
   defaultBounding: bigint,
   dropped: bigint,
 ): Privileges | undefined {
-  const parts = contributions.flatMap(({ privileges }) => privileges ?? []);
+  const parts = concatAll(contributions, ({ privileges }) => privileges && [privileges]);
   if (parts.length === 0 && dropped === 0n) return undefined;
   const granted = parts.find((part) => part.capabilities !== undefined)?.capabilities;
   const { bounding = defaultBounding, effective } = granted ?? {};

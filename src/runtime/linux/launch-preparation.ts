@@ -5,6 +5,7 @@
 import { lstatSync, mkdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { getErrorMessage, MesoError } from '../../base/error.js';
+import { shallowMerge } from '../../base/merged.js';
 import { isSystemContainer } from '../../wire/system-container.js';
 import type { Cgroup } from '../cgroups/cgroup.js';
 import { isExecSession } from '../cgroups/oom-groups.js';
@@ -104,14 +105,15 @@ export class LaunchPreparation {
     const volumes = requestedVolumes(spec);
     const identity = isDockerSpec(spec) ? await this.docker.identify(spec, user) : undefined;
     const contributions: LaunchContribution[] = identity === undefined ? [] : [identity.contribution];
-    const { userMap, ...ids } = await this.#mapUser(spec, user, identity);
-    const { owner } = ids;
+    const { containerUser, needsIdMapping, owner, userMap } = await this.#mapUser(spec, user, identity);
     for (const isolator of this.#runtime.isolators)
       contributions.push(await isolator.prepare(spec, cgroups, { owner, signal }));
     contributions.push(
       await prepareContainerVolumes(spec, volumes, contributions, {
         topDir: parentInfo?.topDir,
-        ...ids,
+        owner,
+        containerUser,
+        needsIdMapping,
         hostUser: user,
         imageDirs: this.#options.imageDirs ?? [],
         mounts: this.#runtime.isolation.includes('namespaces/mnt'),
@@ -122,14 +124,18 @@ export class LaunchPreparation {
     await this.liveVolumes.adopt(spec, !this.#runtime.isolation.includes('namespaces/mnt'));
     await this.#persistEnvironment(spec.containerId, contributions);
     const { controllers } = this.#runtime;
-    const plan = buildLaunchPlan(spec, contributions, {
-      ...settings,
-      cgroup: cgroups?.own,
-      outerCgroup: cgroups?.outer,
-      controllers,
-      userMap,
-      image: identity && isDockerSpec(spec) ? await this.docker.record(spec, identity.user, contributions) : undefined,
-    });
+    const plan = buildLaunchPlan(
+      spec,
+      contributions,
+      shallowMerge(settings, {
+        cgroup: cgroups?.own,
+        outerCgroup: cgroups?.outer,
+        controllers,
+        userMap,
+        image:
+          identity && isDockerSpec(spec) ? await this.docker.record(spec, identity.user, contributions) : undefined,
+      }),
+    );
     return isSystemContainer(spec.containerInfo)
       ? prepareLxcContainer(plan, contributions, this.#runtime.secretFiles)
       : plan;

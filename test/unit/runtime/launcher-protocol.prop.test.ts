@@ -102,13 +102,15 @@ describe('a launch plan', () => {
   });
 
   it('keeps all fields when it outgrows its initial buffer', () => {
-    const argv = ['first', 'é'.repeat(5_000), 'x'.repeat(100_000), 'last'];
+    const argv = ['first', '日'.repeat(5_000), 'é'.repeat(5_000), 'x'.repeat(100_000), 'last'];
     const args = fieldsOf(encodeLaunchPlan({ ...plan, argv })).filter(([number]) => number === 5);
     expect(args.map(([, bytes]) => bytes.toString())).toEqual(argv.map((arg) => `${arg}\0`));
   });
 
   it('rejects NUL bytes, invalid variable names and oversized arguments', () => {
     expect(() => encodeLaunchPlan({ ...plan, environment: { A: 'x\0y' } })).toThrow(/NUL/);
+    const mount = { source: '/a\0/b', target: '/c', type: '', flags: 0, data: '' };
+    expect(() => encodeLaunchPlan({ ...plan, mounts: [mount] })).toThrow(/NUL/);
     for (const name of ['', '=', 'A=B'])
       expect(() => encodeLaunchPlan({ ...plan, environment: { [name]: 'x' } })).toThrow(
         /invalid environment variable name/,
