@@ -74,6 +74,18 @@ describe('container launches', () => {
     expect(kinds()).toHaveLength(4);
   });
 
+  test('of a burst are spread over several ticks, in order, without waiting for a release', async () => {
+    const { events, launches } = create(100);
+    const ids = Array.from({ length: 20 }, (_, index) => `c${index}`);
+    const firstTick = turns(1);
+    for (const id of ids) launches.begin(request(id));
+    const starting = () => events.map((event) => event.kind === 'container-starting' && event.checkpoint.containerId);
+    await firstTick;
+    expect(starting()).toEqual(ids.slice(0, 8));
+    await turns();
+    expect(starting()).toEqual(ids);
+  });
+
   test('can be aborted while queued, being created or held', async () => {
     const { containerizer, events, launches } = create(2);
     for (const id of ['c1', 'c2', 'c3']) launches.begin(request(id));

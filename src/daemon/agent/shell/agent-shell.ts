@@ -11,6 +11,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { unreachable } from '../../../base/assert.js';
 import type { Clock } from '../../../base/clock.js';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
+import { shallowMerge } from '../../../base/merged.js';
 import { formatUuid } from '../../../base/random.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { systemRandom } from '../../../base/system/random.js';
@@ -79,7 +80,7 @@ import { requireUriOutputsNotShadowed, TaskVolumes } from './task-volumes.js';
 const CHANNEL = 1;
 const SIGTERM = 15;
 /** A launch can wait in its slot for a whole batch window (core-driver.ts), so too few slots limit the launch rate. */
-const MAX_CONCURRENT_LAUNCHES = 32;
+const MAX_CONCURRENT_LAUNCHES = 64;
 /** Interval of host resource checks. A disk can fill in seconds, and a check takes microseconds. */
 const HOST_CHECK_INTERVAL_MS = 5_000;
 /** How long shutdown waits for sent signals to be checkpointed, so that a full disk cannot block it. */
@@ -503,8 +504,8 @@ export class AgentShell {
     const image = this.#options.images.find(request.containerId);
     const imageVolumes = this.#options.images.findVolumes(request.containerId);
     if (launchesWithDockerSemantics(request)) await this.#reportImage(request);
-    const mounts = { volumes, outerVolumes, imageVolumes, image };
-    return containerSpec(request, { ...mounts, environment, sandboxDir, switchUser: config.switchUser });
+    const { switchUser } = config;
+    return containerSpec(request, { volumes, outerVolumes, imageVolumes, image, environment, sandboxDir, switchUser });
   }
 
   async #reportImage({ containerId, task }: LaunchRequest): Promise<void> {
@@ -519,7 +520,7 @@ export class AgentShell {
     const ids = await this.#idsOf(commandOrFrameworkUser(request));
     const { toHostUser } = this.#options.containerizer.featuresFor(container);
     const owner = toHostUser === undefined ? ids : toHostUser(ids);
-    const run = { ...runIdsOf(request), access: launchToAuthzObject(request) };
+    const run = shallowMerge(runIdsOf(request), { access: launchToAuthzObject(request) });
     return { sandboxDir: await this.#options.sandboxes.create(run, owner), owner };
   }
 
@@ -554,7 +555,9 @@ export class AgentShell {
     };
     const endpoint = this.#endpoint();
     return {
-      environment: taskEnvironment({ ...request, ...ofExecutor, config, endpoint, sandboxDir, image, token }),
+      environment: taskEnvironment(
+        shallowMerge(request, { config, endpoint, sandboxDir, image, token, ...ofExecutor }),
+      ),
       user: resolveProcessUser(request),
       workingDir: resolveTaskWorkingDir(request, image),
     };

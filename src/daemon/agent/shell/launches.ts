@@ -21,6 +21,11 @@ import { findNetworks } from './find-networks.js';
  */
 const SLOW_LAUNCH_MS = DOWNLOAD_PROGRESS_INTERVAL_MS + 1_000;
 const VOLUME_WAIT_REPORT_MS = 500;
+/**
+ * The launches of one event-loop tick reach the launcher together. With this limit, other cores create the first
+ * containers of a burst while the agent prepares the rest.
+ */
+const MAX_STARTS_PER_TICK = 8;
 
 export interface ContainerLaunchQueueOptions {
   readonly containerizer: Pick<Containerizer, 'launch' | 'destroy' | 'status'>;
@@ -52,6 +57,7 @@ export class ContainerLaunchQueue {
   readonly #downloads: DownloadProgressPoller | undefined;
   #queue: Launch[] = [];
   #running = 0;
+  #startsInTick = 0;
   #closed = false;
 
   constructor(options: ContainerLaunchQueueOptions) {
@@ -133,15 +139,24 @@ export class ContainerLaunchQueue {
   }
 
   #next(): void {
-    while (this.#running < this.#options.maxConcurrent) {
+    while (this.#running < this.#options.maxConcurrent && this.#startsInTick < MAX_STARTS_PER_TICK) {
       const launch = this.#queue.shift();
       if (launch === undefined) return;
       this.#running += 1;
+      this.#countStart();
       void this.#run(launch).finally(() => {
         this.#running -= 1;
         this.#next();
       });
     }
+  }
+
+  #countStart(): void {
+    if (this.#startsInTick++ > 0) return;
+    setImmediate(() => {
+      this.#startsInTick = 0;
+      this.#next();
+    });
   }
 
   async #run(launch: Launch): Promise<void> {

@@ -154,15 +154,20 @@ function recoveryVariables(config: TaskEnvironmentOptions['config']): Record<str
  * the first "=", and the value at the first NUL. A secret whose value was lost is left unset instead of empty.
  */
 export function commandEnvironment(command: mesos.CommandInfo | undefined): Record<string, string> {
-  const variables = command?.environment?.variables ?? [];
-  const entries = variables
-    .filter(({ name, secret }) => isValidEnvVarName(name) && (secret === undefined || secret.value !== undefined))
-    .map(({ name, secret, value }) => {
-      const [text = ''] = `${name}=${value ?? textOf(secret)}`.split('\0', 1);
-      const equals = text.indexOf('=');
-      return [text.slice(0, equals), text.slice(equals + 1)];
-    });
-  return Object.fromEntries(entries);
+  const environment: Record<string, string> = Object.create(null);
+  for (const { name, secret, value } of command?.environment?.variables ?? []) {
+    if (!isValidEnvVarName(name) || (secret !== undefined && secret.value === undefined)) continue;
+    const text = upToNul(value ?? textOf(secret));
+    const equals = name.indexOf('=');
+    if (equals < 0) environment[name] = text;
+    else environment[name.slice(0, equals)] = `${name.slice(equals + 1)}=${text}`;
+  }
+  return environment;
+}
+
+function upToNul(text: string): string {
+  const end = text.indexOf('\0');
+  return end < 0 ? text : text.slice(0, end);
 }
 
 function textOf(secret: mesos.Secret | undefined): string {
