@@ -20,7 +20,7 @@ export function validateTaskInfo(task: mesos.TaskInfo): Rejection | undefined {
     (task.health_check && validateHealthCheck(task.health_check)) ??
     (task.command && validateCommandInfo(task.command)) ??
     (task.container && validateContainerInfo(task.container)) ??
-    validateLimits(task.limits)
+    (task.limits && validateLimits(task.limits))
   );
 }
 

@@ -64,6 +64,22 @@ const TASK: mesos.Task = {
 };
 
 describe('TaskRecord', () => {
+  it('keeps the definitions of tasks apart that share their resource lists', () => {
+    const below = randomIndexes(1);
+    const arena = new ByteArena();
+    const { agent_id, framework_id, name, state, task_id } = TASK;
+    const lists = [[CPUS], [CPUS, CPUS]];
+    const fields = ['labels', 'discovery', 'container', 'health_check', 'kill_policy'] as const;
+    for (let step = 0; step < 500; step++) {
+      const field = fields[below(3 * fields.length)];
+      const plain = { agent_id, framework_id, name, state, task_id, resources: lists[below(2)] };
+      const definition = field === undefined ? plain : { ...plain, [field]: TASK[field] };
+      const task = new TaskRecord({ ...definition }, Resources.empty);
+      task.encodeInto(arena);
+      expect(task.message).toEqual(definition);
+    }
+  });
+
   it.each([0, 1, 2, 5, Number.POSITIVE_INFINITY])(
     'returns the same task if it is encoded after %d updates',
     (count) => {

@@ -69,7 +69,8 @@ export class ArenaBlock {
     const previouslyOpen = source.arena.openSlab;
     const length = prefixLength + suffix.length;
     const target = source.arena.slabFor(length);
-    source.bytes.copy(target.bytes, target.writtenBytes, this.#offset, this.#offset + prefixLength);
+    if (prefixLength > 0)
+      source.bytes.copy(target.bytes, target.writtenBytes, this.#offset, this.#offset + prefixLength);
     target.bytes.set(suffix, target.writtenBytes + prefixLength);
     this.#leaveSlab();
     this.#slab = target;

@@ -4,12 +4,13 @@
  */
 import { assert } from '../../../../base/assert.js';
 import { isRejection } from '../../../../base/rejection.js';
-import { decodeProtobuf, encodeProtobufTransient } from '../../../../wire/codec.js';
+import { decodeProtobuf, encodeProtobuf, encodeProtobufTransient } from '../../../../wire/codec.js';
 import * as mesos from '../../../../wire/gen/mesos.js';
 import { type MessageType, messageType } from '../../../../wire/schema.js';
 import { ArenaBlock, type ByteArena } from './byte-arena.js';
 
-const DEFINITION_FIELDS = ['resources', 'labels', 'discovery', 'container', 'health_check', 'kill_policy'] as const;
+const OPTIONAL_FIELDS = ['labels', 'discovery', 'container', 'health_check', 'kill_policy'] as const;
+const DEFINITION_FIELDS = ['resources', ...OPTIONAL_FIELDS] as const;
 
 export type TaskDetails = Pick<mesos.Task, (typeof DEFINITION_FIELDS)[number] | 'statuses'>;
 
@@ -31,7 +32,7 @@ export class EncodedTask extends ArenaBlock {
 
   constructor(arena: ByteArena, task: TaskIds, details: TaskDetails) {
     super(arena);
-    this.rewrite(0, encodeProtobufTransient(DEFINITION, details));
+    this.rewrite(0, encodeDefinition(details));
     this.#lastStatusOffset = this.length;
     for (const status of details.statuses ?? []) this.addStatus(task, status, false);
   }
@@ -69,6 +70,21 @@ export class EncodedTask extends ArenaBlock {
   decodeLastStatus(task: TaskIds): mesos.TaskStatus | undefined {
     return decodeDetails(task, this.read(this.#lastStatusOffset)).statuses?.[0];
   }
+}
+
+/** The last definition that had only resources. Its bytes are kept once a second task uses the same list. */
+let lastPlain: { readonly resources: TaskDetails['resources']; bytes?: Uint8Array } | undefined;
+
+/** Returns bytes that are valid until the next encoding. Tasks of one size share their resource list (`TaskNormalizer`). */
+function encodeDefinition(details: TaskDetails): Uint8Array {
+  if (OPTIONAL_FIELDS.some((field) => details[field] !== undefined))
+    return encodeProtobufTransient(DEFINITION, details);
+  if (lastPlain === undefined || lastPlain.resources !== details.resources) {
+    lastPlain = { resources: details.resources };
+    return encodeProtobufTransient(DEFINITION, details);
+  }
+  lastPlain.bytes ??= encodeProtobuf(DEFINITION, details);
+  return lastPlain.bytes;
 }
 
 function decodeDetails({ id, agentId, executorId }: TaskIds, bytes: Uint8Array): TaskDetails {

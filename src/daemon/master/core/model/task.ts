@@ -53,7 +53,8 @@ export class TaskRecord extends PagedItem implements TaskView {
     launchedAtUnixMs?: number,
   ) {
     super();
-    const { statuses = [] } = message;
+    const { statuses } = message;
+    const lastStatus = statuses?.at(-1);
     this.id = message.task_id.value;
     this.name = message.name;
     this.frameworkId = message.framework_id.value;
@@ -61,16 +62,16 @@ export class TaskRecord extends PagedItem implements TaskView {
     this.executorId = message.executor_id;
     this.user = message.user;
     this.limits = message.limits;
-    this.launchedAtUnixMs = launchedAtUnixMs ?? unixMsOf(statuses[0]);
-    this.stateSinceUnixMs = launchedAtUnixMs ?? unixMsOf(statuses.find(({ state }) => state === message.state));
+    this.launchedAtUnixMs = launchedAtUnixMs ?? unixMsOf(statuses?.[0]);
+    this.stateSinceUnixMs = launchedAtUnixMs ?? unixMsOf(statuses?.find(({ state }) => state === message.state));
     this.forwardedState = message.status_update_state;
-    this.lastStatusState = statuses.at(-1)?.state;
-    this.healthy = statuses.at(-1)?.healthy;
-    this.firstStatusTimestamp = statuses[0]?.timestamp;
+    this.lastStatusState = lastStatus?.state;
+    this.healthy = lastStatus?.healthy;
+    this.firstStatusTimestamp = statuses?.[0]?.timestamp;
     this.#state = message.state;
     this.#resources = resources;
     this.#forwardedUuid = message.status_update_uuid && toLatin1(message.status_update_uuid);
-    this.#statusCount = statuses.length;
+    this.#statusCount = statuses?.length ?? 0;
     this.#details = message;
   }
 
@@ -100,6 +101,10 @@ export class TaskRecord extends PagedItem implements TaskView {
 
   get labels(): readonly mesos.Label[] | undefined {
     return this.#decodeDetails().labels?.labels;
+  }
+
+  get container(): mesos.ContainerInfo | undefined {
+    return this.#decodeDetails().container;
   }
 
   get lastStatus(): mesos.TaskStatus | undefined {

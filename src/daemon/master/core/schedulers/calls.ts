@@ -96,13 +96,15 @@ function dispatch(context: Context, framework: FrameworkRecord, request: Schedul
 
 type Handler = (() => void) | 'unknown' | 'incomplete';
 
+function given<T>(message: T | undefined, handle: (message: T) => void): Handler {
+  return message === undefined ? 'incomplete' : () => handle(message);
+}
+
 /**
  * Returns the call's handler. Validation has ensured that the field for the call's type is set, so 'incomplete' is only
  * a safety net.
  */
 function handlerOf(context: Context, framework: FrameworkRecord, caller: Caller, call: scheduler.Call): Handler {
-  const given = <T>(message: T | undefined, handle: (message: T) => void): Handler =>
-    message === undefined ? 'incomplete' : () => handle(message);
   switch (call.type) {
     case 'TEARDOWN':
       return () => teardown(context, framework);

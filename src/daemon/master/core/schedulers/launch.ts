@@ -102,11 +102,15 @@ export function recordExecutorIfNew(scope: AcceptCallContext, info: mesos.Execut
 function consume(scope: AcceptCallContext, resources: Resources): void {
   if (resources.isEmpty) return;
   const { context, framework, agent, remaining } = scope;
-  const extra = resources.shared().filter((entry) => !holds(remaining, entry));
+  const extra = resources.hasShared ? sharedBeyond(remaining, resources) : Resources.empty;
   const paid = extra.isEmpty ? resources : resources.subtract(extra);
   scope.remaining = remaining.subtract(paid);
   if (!paid.isEmpty) scope.paid.push(paid);
   if (!extra.isEmpty) context.allocator.addAllocated(framework.id, agent.id, extra);
+}
+
+function sharedBeyond(remaining: Resources, resources: Resources): Resources {
+  return resources.shared().filter((entry) => !holds(remaining, entry));
 }
 
 function holds(remaining: Resources, { kind, count, allocationRole }: ResourceEntry): boolean {

@@ -19,8 +19,8 @@ export function validateScopeLabel(agent: AgentRecord, task: mesos.TaskInfo): st
 
 /** Call it before the task is sent to the agent, so that its scopes arrive first. */
 export function joinScopes(context: Context, framework: FrameworkRecord, agent: AgentRecord, task: TaskRecord): void {
-  const { container, executor_id } = task.message;
-  const executor = executor_id && agent.allocations.get(framework.id)?.executors.get(executor_id.value);
+  const { container, executorId } = task;
+  const executor = executorId && agent.allocations.get(framework.id)?.executors.get(executorId.value);
   if (!isOnAgentBridge(container) && !isOnAgentBridge(executor?.info.container)) return;
   const table = framework.networkScopes;
   for (const id of scopeIdsOf(task.message))

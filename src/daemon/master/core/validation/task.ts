@@ -15,8 +15,8 @@ export function validateLaunch(context: LaunchContext, prepared: NormalizedTask)
   return (
     validateCommonTaskRules(context, prepared) ??
     validateCommandOrExecutor(context, task) ??
-    validateNoOverlap([task.resources ?? [], task.executor?.resources ?? []]) ??
-    validateFitsOffers(context, [prepared], task.executor) ??
+    (task.executor && validateNoOverlap([task.resources ?? [], task.executor.resources ?? []])) ??
+    (fitsAlone(context, prepared) ? undefined : validateFitsOffers(context, [prepared], task.executor)) ??
     (sharesCgroups(task) ? undefined : 'share_cgroups=false is for task groups only')
   );
 }
@@ -31,7 +31,9 @@ export function validateCommonTaskRules(context: LaunchContext, prepared: Normal
     return `the task is for agent '${task.agent_id.value}', but the offers are from agent '${agent.id}'`;
   if ((task.resources ?? []).length === 0) return 'the task uses no resources';
   return (
-    validateTaskInfo(task)?.message ?? prepared.resourcesError ?? validateLimits(agent, task.limits ?? {}, resources)
+    validateTaskInfo(task)?.message ??
+    prepared.resourcesError ??
+    (task.limits && validateLimits(agent, task.limits, resources))
   );
 }
 
@@ -84,6 +86,11 @@ export function validateFitsOffers(
   if (context.remaining.contains(needed.nonShared()) && holdsShared(context.offered, parts)) return undefined;
   const users = isNew ? 'tasks and a new executor' : 'tasks';
   return `the ${users} need ${needed.toString()} but the offers have ${context.remaining.toString()} left`;
+}
+
+/** A shortcut for `validateFitsOffers`, for the usual task without an executor or shared volumes. */
+function fitsAlone({ remaining }: LaunchContext, { info, resources }: NormalizedTask): boolean {
+  return info.executor === undefined && !resources.hasShared && remaining.contains(resources);
 }
 
 function holdsShared(offered: Resources, parts: readonly Resources[]): boolean {
