@@ -2,9 +2,11 @@
 import protobuf from 'protobufjs';
 
 const OF_PACKAGE = {
-  'mesos.v1': `AgentID AgentInfo CommandInfo ContainerID ContainerStatus ExecutorID FrameworkID FrameworkInfo FrameworkInfo.Capability Filters Label Labels
+  'mesos.v1': `AgentID AgentInfo CommandInfo ContainerID ContainerStatus Environment Environment.Variable ExecutorID
+    FrameworkID FrameworkInfo FrameworkInfo.Capability Filters Label Labels
     NetworkInfo NetworkInfo.IPAddress Offer Offer.Operation Offer.Operation.Launch OfferID Resource Resource.AllocationInfo Task TaskID TaskInfo TaskStatus Value.Range Value.Ranges Value.Scalar`,
   'mesos.v1.scheduler': 'Call Call.Accept Call.Acknowledge Event Event.Update',
+  'mesoctl.checkpoint.v1': 'Container PendingUpdate Task',
   'mesoctl.link.v1': 'AcknowledgeUpdate AgentFrame LinkRecord MasterFrame RunTasks StatusUpdate',
   'mesoctl.registry.v1': 'Operation',
 };

@@ -133,7 +133,55 @@ export const Task: MessageType<Task> = messageType('mesoctl.checkpoint.v1.Task',
   { no: 16, name: "namesakes_until", label: 'optional', kind: 'scalar', scalar: 'double' },
   { no: 17, name: "image", label: 'optional', kind: 'message', message: TaskImage },
   { no: 18, name: "preemption", label: 'optional', kind: 'scalar', scalar: 'string' },
-]);
+], {
+  write(w, m, f, unset) {
+    if (m.preemption !== undefined) f[18](w, m.preemption);
+    if (m.image !== undefined) f[17](w, m.image);
+    if (m.namesakes_until !== undefined) f[16](w, m.namesakes_until);
+    if (m.resize !== undefined) f[15](w, m.resize);
+    if (m.kill_call !== undefined) f[14](w, m.kill_call);
+    if (m.checks !== undefined) f[13](w, m.checks);
+    if (m.group !== undefined) f[12](w, m.group);
+    if (m.received_uuids !== undefined) f[11](w, m.received_uuids);
+    if (m.delivered !== undefined) f[10](w, m.delivered);
+    if (m.executor_id !== undefined) f[9](w, m.executor_id);
+    if (m.container_started !== undefined) f[8](w, m.container_started);
+    if (m.statuses !== undefined) f[7](w, m.statuses);
+    f[6](w, m.launched_at_ms ?? unset('launched_at_ms'));
+    if (m.kill_intent !== undefined) f[5](w, m.kill_intent);
+    f[4](w, m.state ?? unset('state'));
+    f[3](w, m.container_id ?? unset('container_id'));
+    f[2](w, m.task_info ?? unset('task_info'));
+    f[1](w, m.framework_id ?? unset('framework_id'));
+  },
+  read(r, m, f, other) {
+    while (r.position < r.end) {
+      const tag = r.tag();
+      switch (tag) {
+        case 10: m.framework_id = f[1](r, m.framework_id); break;
+        case 18: m.task_info = f[2](r, m.task_info); break;
+        case 26: m.container_id = f[3](r, m.container_id); break;
+        case 32: { const v = f[4](r); if (v !== undefined) m.state = v; } break;
+        case 42: m.kill_intent = f[5](r, m.kill_intent); break;
+        case 48: m.launched_at_ms = f[6](r); break;
+        case 58: m.statuses = f[7](r, m.statuses); break;
+        case 64: m.container_started = f[8](r); break;
+        case 74: m.executor_id = f[9](r, m.executor_id); break;
+        case 80: m.delivered = f[10](r); break;
+        case 90: m.received_uuids = f[11](r, m.received_uuids); break;
+        case 98: m.group = f[12](r); break;
+        case 106: m.checks = f[13](r, m.checks); break;
+        case 114: m.kill_call = f[14](r, m.kill_call); break;
+        case 122: m.resize = f[15](r, m.resize); break;
+        case 129: m.namesakes_until = f[16](r); break;
+        case 138: m.image = f[17](r, m.image); break;
+        case 146: m.preemption = f[18](r); break;
+        default: other(r, m, tag);
+      }
+    }
+    return m.framework_id !== undefined && m.task_info !== undefined && m.container_id !== undefined && m.state !== undefined && m.launched_at_ms !== undefined;
+  },
+});
 
 /** The effects of the image's Dockerfile instructions on a task. */
 export interface TaskImage {
@@ -228,7 +276,25 @@ export const PendingUpdate: MessageType<PendingUpdate> = messageType('mesoctl.ch
   { no: 1, name: "framework_id", label: 'required', kind: 'message', message: mesos.FrameworkID },
   { no: 2, name: "position", label: 'required', kind: 'scalar', scalar: 'uint64' },
   { no: 3, name: "status", label: 'required', kind: 'message', message: mesos.TaskStatus },
-]);
+], {
+  write(w, m, f, unset) {
+    f[3](w, m.status ?? unset('status'));
+    f[2](w, m.position ?? unset('position'));
+    f[1](w, m.framework_id ?? unset('framework_id'));
+  },
+  read(r, m, f, other) {
+    while (r.position < r.end) {
+      const tag = r.tag();
+      switch (tag) {
+        case 10: m.framework_id = f[1](r, m.framework_id); break;
+        case 16: m.position = f[2](r); break;
+        case 26: m.status = f[3](r, m.status); break;
+        default: other(r, m, tag);
+      }
+    }
+    return m.framework_id !== undefined && m.position !== undefined && m.status !== undefined;
+  },
+});
 
 /** The agent's dynamic reservations and persistent volumes. They outlive the agent id, because the volumes' data does. */
 export interface Resources {
@@ -282,7 +348,39 @@ export const Container: MessageType<Container> = messageType('mesoctl.checkpoint
   { no: 8, name: "sandbox_dir", label: 'required', kind: 'scalar', scalar: 'string' },
   { no: 9, name: "client", label: 'optional', kind: 'message', message: ClientContainer },
   { no: 10, name: "containerizer", label: 'optional', kind: 'scalar', scalar: 'string' },
-]);
+], {
+  write(w, m, f, unset) {
+    if (m.containerizer !== undefined) f[10](w, m.containerizer);
+    if (m.client !== undefined) f[9](w, m.client);
+    f[8](w, m.sandbox_dir ?? unset('sandbox_dir'));
+    f[7](w, m.runtime_dir ?? unset('runtime_dir'));
+    if (m.cgroup !== undefined) f[6](w, m.cgroup);
+    if (m.init_pid !== undefined) f[5](w, m.init_pid);
+    f[4](w, m.boot_id ?? unset('boot_id'));
+    f[3](w, m.supervisor_start_ticks ?? unset('supervisor_start_ticks'));
+    f[2](w, m.supervisor_pid ?? unset('supervisor_pid'));
+    f[1](w, m.container_id ?? unset('container_id'));
+  },
+  read(r, m, f, other) {
+    while (r.position < r.end) {
+      const tag = r.tag();
+      switch (tag) {
+        case 10: m.container_id = f[1](r, m.container_id); break;
+        case 16: m.supervisor_pid = f[2](r); break;
+        case 24: m.supervisor_start_ticks = f[3](r); break;
+        case 34: m.boot_id = f[4](r); break;
+        case 40: m.init_pid = f[5](r); break;
+        case 50: m.cgroup = f[6](r); break;
+        case 58: m.runtime_dir = f[7](r); break;
+        case 66: m.sandbox_dir = f[8](r); break;
+        case 74: m.client = f[9](r, m.client); break;
+        case 82: m.containerizer = f[10](r); break;
+        default: other(r, m, tag);
+      }
+    }
+    return m.container_id !== undefined && m.supervisor_pid !== undefined && m.supervisor_start_ticks !== undefined && m.boot_id !== undefined && m.runtime_dir !== undefined && m.sandbox_dir !== undefined;
+  },
+});
 
 /** A container that was launched through the agent API. */
 export interface ClientContainer {

@@ -2134,7 +2134,21 @@ export interface Environment {
 }
 export const Environment: MessageType<Environment> = messageType('mesos.v1.Environment', () => [
   { no: 1, name: "variables", label: 'repeated', kind: 'message', message: Environment_Variable },
-]);
+], {
+  write(w, m, f) {
+    if (m.variables !== undefined) f[1](w, m.variables);
+  },
+  read(r, m, f, other) {
+    while (r.position < r.end) {
+      const tag = r.tag();
+      switch (tag) {
+        case 10: m.variables = f[1](r, m.variables); break;
+        default: other(r, m, tag);
+      }
+    }
+    return true;
+  },
+});
 
 export interface Environment_Variable {
   name: string;
@@ -2147,7 +2161,27 @@ export const Environment_Variable: MessageType<Environment_Variable> = messageTy
   { no: 2, name: "value", label: 'optional', kind: 'scalar', scalar: 'string' },
   { no: 3, name: "type", label: 'optional', kind: 'enum', enum: Environment_Variable_Type, default: "VALUE" },
   { no: 4, name: "secret", label: 'optional', kind: 'message', message: Secret },
-]);
+], {
+  write(w, m, f, unset) {
+    if (m.secret !== undefined) f[4](w, m.secret);
+    if (m.type !== undefined) f[3](w, m.type);
+    if (m.value !== undefined) f[2](w, m.value);
+    f[1](w, m.name ?? unset('name'));
+  },
+  read(r, m, f, other) {
+    while (r.position < r.end) {
+      const tag = r.tag();
+      switch (tag) {
+        case 10: m.name = f[1](r); break;
+        case 18: m.value = f[2](r); break;
+        case 24: { const v = f[3](r); if (v !== undefined) m.type = v; } break;
+        case 34: m.secret = f[4](r, m.secret); break;
+        default: other(r, m, tag);
+      }
+    }
+    return m.name !== undefined;
+  },
+});
 
 export type Environment_Variable_Type = 'UNKNOWN' | 'VALUE' | 'SECRET';
 export const Environment_Variable_Type: EnumType<Environment_Variable_Type> = enumType('mesos.v1.Environment.Variable.Type', { UNKNOWN: 0, VALUE: 1, SECRET: 2 });
