@@ -9,14 +9,14 @@
  * status is 1 unless mesoctl ran every index exactly once.
  *
  * The work differs: mesoctl's agent runs as root with its default isolation, and the others run unprivileged without any.
- * `unisolated` is mesoctl with `--isolation process`, which creates no namespaces.
+ * `unisolated` is mesoctl with `--isolation process`, which creates no namespaces. A system may also be the path of a built checkout.
  * Slurm keeps no output and no accounting records. Nomad has no arrays, so it gets a batch job with a count.
  *
  * Requires root, Debian's slurmctld, slurmd, slurm-client and munge, and a `nomad` in PATH that every user can run.
  */
-import { chmodSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { JobReport } from '../../src/services/http/reports.js';
@@ -52,7 +52,7 @@ interface BatchSystem {
   isFinished(): Promise<boolean>;
 }
 
-function mesoctl(directory: string, agentFlags: readonly string[] = []): BatchSystem {
+function mesoctl(directory: string, agentFlags: readonly string[] = [], binPath = mesoctlPath): BatchSystem {
   const url = 'http://127.0.0.1:8080/mesoctl/v1/jobs';
   const agentResources = async () => {
     type Agents = { slaves: { resources: { cpus: number; mem: number } }[] };
@@ -61,7 +61,7 @@ function mesoctl(directory: string, agentFlags: readonly string[] = []): BatchSy
   const isReady = () => callJson('GET', url).then(agentResources);
   const perSlot = (amount = 0) => Math.floor((amount / slots) * 1000) / 1000;
   return {
-    cluster: startMesoctl(directory, mesoctlPath, agentFlags),
+    cluster: startMesoctl(directory, binPath, agentFlags),
     indexVariable: 'MESOCTL_ARRAY_INDEX',
     untilReady: () =>
       until('the scheduler and the agent are ready', () => isReady().catch(() => false), { pollMs: POLL_MS }),
@@ -145,8 +145,10 @@ async function measure(create: (directory: string) => BatchSystem): Promise<Figu
 const known = new Map(Object.entries({ mesoctl, unisolated, slurm, nomad }));
 const systems = new Map<string, () => Promise<Figures>>();
 for (const name of values.systems.split(',')) {
-  const create = known.get(name);
-  if (create === undefined) throw new Error(`--systems accepts ${[...known.keys()].join(', ')}, not '${name}'`);
+  const binPath = resolve(name, 'bin/run.js');
+  if (!known.has(name) && !existsSync(binPath))
+    throw new Error(`--systems accepts ${[...known.keys()].join(', ')} or the path of a built checkout, not '${name}'`);
+  const create = known.get(name) ?? ((directory: string) => mesoctl(directory, [], binPath));
   systems.set(name, () => measure(create));
 }
 enterNetworkNamespace();
