@@ -17,6 +17,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setImmediate as turn } from 'node:timers/promises';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { assertPresent } from '../../../src/base/assert.js';
 import type { ContainerCheckpoint } from '../../../src/runtime/containerizer.js';
 import { ACCOUNTING, Agent, findProcesses, isAlive, NAMESPACES, openDescriptors, until } from './fixture.js';
 
@@ -35,10 +36,6 @@ const WAIT_FOR_GO = 'while [ ! -e go ]; do sleep 0.01; done';
  * without a limit.
  */
 const REQUIRE_PROCESS_LIMIT = 'ulimit -u 60 && [ "$(ulimit -u)" = 60 ] && [ "$(id -u)" != 0 ] || exit 99';
-
-function findChild(pid: number): number | undefined {
-  return Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ')[0]) || undefined;
-}
 
 describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => {
   let agent: Agent;
@@ -447,9 +444,9 @@ describe.each(VARIANTS)('containerizer, $name', ({ isolation, cgroupMount }) => 
 
   it('keeps a program running when the launcher dies before it reports the start', async () => {
     const spec = agent.spec(['sh', '-c', 'while [ ! -e stop ]; do sleep 0.02; done; exit 8']);
-    const launch = agent.containerizer.launch(spec, async ({ initPid = 0 }) => {
-      // Stop the process, so that it cannot read "go" until the launcher is dead.
-      const waiting = await until('the process of the program', () => findChild(initPid));
+    const launch = agent.containerizer.launch(spec, async ({ initPid }) => {
+      // Stop init, so that it cannot read "go" until the launcher is dead.
+      const waiting = assertPresent(initPid, 'a starting container must have an init');
       process.kill(waiting, 'SIGSTOP');
       setTimeout(() => {
         process.kill(agent.containerizer.launcherPid ?? 0, 'SIGKILL');
