@@ -291,7 +291,7 @@ static _Noreturn void run_task(const struct plan *plan, struct init_pipes *pipes
 /*
  * Whether the task may share init's memory until its exec. No less privileged process may be able to trace it in that
  * time, which excludes a container that is already running, and fs.suid_dumpable=1. A task with a terminal is excluded
- * because it must start before "go".
+ * because it must start before "go". The init of an exec session must also handle KILL_DESCENDANTS_SIGNAL until then.
  */
 static bool may_vfork(const struct plan *plan) {
   char mode[2];
