@@ -54,16 +54,16 @@ export function validateFrameworkInfo(info: mesos.FrameworkInfo): Rejection | un
  * Returns a framework's roles: `roles` if it has the MULTI_ROLE capability, otherwise `role`, which defaults to `*`.
  */
 export function rolesOfFramework(info: mesos.FrameworkInfo): readonly string[] {
-  return isMultiRole(info) ? (info.roles ?? []) : [info.role ?? DEFAULT_ROLE];
+  return hasCapability(info, 'MULTI_ROLE') ? (info.roles ?? []) : [info.role ?? DEFAULT_ROLE];
 }
 
-function isMultiRole(info: mesos.FrameworkInfo): boolean {
-  return info.capabilities?.some((capability) => capability.type === 'MULTI_ROLE') === true;
+export function hasCapability(info: mesos.FrameworkInfo, type: mesos.FrameworkInfo_Capability_Type): boolean {
+  return info.capabilities?.some((capability) => capability.type === type) === true;
 }
 
 function validateRoles(info: mesos.FrameworkInfo): Rejection | undefined {
   const roles = info.roles ?? [];
-  if (isMultiRole(info)) {
+  if (hasCapability(info, 'MULTI_ROLE')) {
     if (info.role !== undefined)
       return reject(
         'invalid',
@@ -79,7 +79,7 @@ function validateRoles(info: mesos.FrameworkInfo): Rejection | undefined {
       "'FrameworkInfo.roles' must not be set when the framework is not MULTI_ROLE capable: set 'role'",
     );
   }
-  const prefix = isMultiRole(info)
+  const prefix = hasCapability(info, 'MULTI_ROLE')
     ? "'FrameworkInfo.roles' contains invalid role"
     : "'FrameworkInfo.role' is not a valid role";
   for (const role of rolesOfFramework(info)) {

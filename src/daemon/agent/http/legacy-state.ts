@@ -4,6 +4,7 @@
 import { Resources } from '../../../offers/resources/resources.js';
 import * as mesos from '../../../wire/gen/mesos.js';
 import { isTerminal } from '../../../wire/task-state.js';
+import { hasCapability } from '../../../wire/validation/framework-info.js';
 import { asJsonInteger, type JsonObject, messageToRawJson } from '../../http/legacy-json.js';
 import {
   attributesToLegacyJson,
@@ -92,7 +93,7 @@ function describeTotals(total: Resources, used: Resources): JsonObject {
 
 function describeFramework(context: AgentHandlerContext, framework: FrameworkView): JsonObject {
   const { info } = framework;
-  const isMultiRole = (info.capabilities ?? []).some(({ type }) => type === 'MULTI_ROLE');
+  const isMultiRole = hasCapability(info, 'MULTI_ROLE');
   const { completedExecutors, completedTasks, executors, tasks } = framework;
   const ofTask = (task: TaskView) => describeTaskExecutor(context, framework, task);
   const ofProgram = (executor: ExecutorView) => describeProgram(context, framework, executor);

@@ -5,7 +5,7 @@
 import { currentUserName } from '../../../base/system/account.js';
 import type { ActionObject } from '../../../security/rules/approver.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
-import { rolesOfFramework } from '../../../wire/validation/framework-info.js';
+import { hasCapability, rolesOfFramework } from '../../../wire/validation/framework-info.js';
 import { rootContainerId } from '../../agent/containers/container-id.js';
 import type { AgentView, ExecutorView, FrameworkView, TaskView } from '../../agent/core/model/view.js';
 import type { LaunchRequest } from '../../agent/core/protocol.js';
@@ -123,7 +123,7 @@ export function findSandboxAuthzObject(
 function belongingTo(info: mesos.FrameworkInfo, role: string | undefined): ActionObject {
   const owner = info.principal ?? '';
   if (role !== undefined) return { owner, roles: [role] };
-  const isMultiRole = info.capabilities?.some(({ type }) => type === 'MULTI_ROLE') === true;
+  const isMultiRole = hasCapability(info, 'MULTI_ROLE');
   return { owner, roles: isMultiRole ? undefined : rolesOfFramework(info) };
 }
 

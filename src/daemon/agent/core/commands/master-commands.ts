@@ -4,11 +4,12 @@
  */
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
+import { hasCapability } from '../../../../wire/validation/framework-info.js';
 import { sendToExecutor } from '../executors/send.js';
 import { killGraceMs, preemptTask, stopExecutor, stopTask } from '../executors/stop.js';
 import { moveTaskToHistory } from '../executors/termination.js';
 import { isExecutorConnected } from '../model/executor-program.js';
-import { type FrameworkRecord, hasCapability } from '../model/framework.js';
+import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskContext } from '../tasks/context.js';
 import { reportUnknownTask } from '../tasks/unknown.js';
 

@@ -5,10 +5,11 @@ import { findTaskRejection } from '../../../../runtime/validation/task-rejection
 import type * as link from '../../../../wire/gen/mesoctl-link.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { findUnresolvedReference, secretConsumerOf } from '../../../../wire/secret-references.js';
+import { hasCapability } from '../../../../wire/validation/framework-info.js';
 import { launchGroupTasks } from '../executors/groups.js';
 import { sendExecutorExited, UNKNOWN_WAIT_STATUS } from '../executors/send.js';
 import { isBuiltInExecutor } from '../model/executor-run.js';
-import { createFramework, type FrameworkRecord, hasCapability } from '../model/framework.js';
+import { createFramework, type FrameworkRecord } from '../model/framework.js';
 import { type AgentState, freshContainerId } from '../step/context.js';
 import { listLiveExecutorTasks } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';

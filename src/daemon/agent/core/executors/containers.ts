@@ -1,10 +1,10 @@
 /** Applies containerizer events to executors and tasks. Events for unknown containers are ignored. */
 import type { ContainerCheckpoint, ContainerProcess, ContainerTermination } from '../../../../runtime/containerizer.js';
 import { usesDockerDaemon } from '../../../../runtime/containerizer-names.js';
+import { hasCapability } from '../../../../wire/validation/framework-info.js';
 import { startChecks } from '../checks/run-checks.js';
 import { toContainerRow } from '../model/container-row.js';
 import type { ContainerRun } from '../model/container-run.js';
-import { hasCapability } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import type { AgentEvent } from '../protocol.js';
 import { findCustomExecutorSession, getContainerExecutor, listContainerTasks } from '../step/live.js';

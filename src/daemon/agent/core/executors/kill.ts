@@ -5,10 +5,10 @@
  *
  * Destruction is retried until the container exits.
  */
+import { hasCapability } from '../../../../wire/validation/framework-info.js';
 import { stopChecks } from '../checks/run-checks.js';
 import { DESTROY_RETRY_INTERVAL_MS } from '../limits.js';
 import type { ContainerRun, KillIntent } from '../model/container-run.js';
-import { hasCapability } from '../model/framework.js';
 import { findCustomExecutorSession, getContainerExecutor, listContainerTasks } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import { reportTaskStatus } from '../tasks/report.js';

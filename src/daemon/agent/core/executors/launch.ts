@@ -8,11 +8,12 @@ import { filterCheckpointedResources } from '../../../../offers/resources/checkp
 import { Resources } from '../../../../offers/resources/resources.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { withSecretValues } from '../../../../wire/secret-references.js';
+import { hasCapability } from '../../../../wire/validation/framework-info.js';
 import { DOWNLOAD_PROGRESS_INTERVAL_MS, EXECUTOR_REGISTRATION_TIMEOUT_MS } from '../limits.js';
 import type { ContainerRun } from '../model/container-run.js';
 import type { CustomExecutorSession } from '../model/executor-program.js';
 import type { ExecutorRun } from '../model/executor-run.js';
-import { type FrameworkRecord, hasCapability } from '../model/framework.js';
+import type { FrameworkRecord } from '../model/framework.js';
 import type { TaskRun } from '../model/task-run.js';
 import { freshContainerId } from '../step/context.js';
 import {

@@ -11,9 +11,10 @@ import {
   listSecretReferences,
   secretReferenceId,
 } from '../../../../wire/secret-references.js';
+import { hasCapability } from '../../../../wire/validation/framework-info.js';
 import type { ContainerRun } from '../model/container-run.js';
 import type { ExecutorRun } from '../model/executor-run.js';
-import { type FrameworkRecord, hasCapability } from '../model/framework.js';
+import type { FrameworkRecord } from '../model/framework.js';
 import type { SecretsByContainer } from '../protocol.js';
 import type { TaskContext } from '../tasks/context.js';
 import { droppedOrLostState, type TaskOutcome } from '../tasks/task-outcome.js';

@@ -5,6 +5,7 @@
 import { assertPresent } from '../../../../base/assert.js';
 import { formatDuration } from '../../../../base/text/duration.js';
 import type * as executor from '../../../../wire/gen/executor.js';
+import { hasCapability } from '../../../../wire/validation/framework-info.js';
 import {
   EXECUTOR_HEARTBEAT_INTERVAL_MS,
   EXECUTOR_REGISTRATION_TIMEOUT_MS,
@@ -12,7 +13,7 @@ import {
 } from '../limits.js';
 import type { CustomExecutorSession } from '../model/executor-program.js';
 import type { CallingExecutor, ExecutorRun } from '../model/executor-run.js';
-import { type FrameworkRecord, hasCapability } from '../model/framework.js';
+import type { FrameworkRecord } from '../model/framework.js';
 import { listLiveExecutorTasks, liveExecutors } from '../step/live.js';
 import type { TaskContext } from '../tasks/context.js';
 import { reportTaskStatus } from '../tasks/report.js';

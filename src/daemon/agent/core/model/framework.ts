@@ -37,10 +37,6 @@ export function addTask(framework: FrameworkRecord, executor: ExecutorRun, task:
   framework.tasks.set(task.taskId, task);
 }
 
-export function hasCapability(info: mesos.FrameworkInfo, type: mesos.FrameworkInfo_Capability_Type): boolean {
-  return info.capabilities?.some((capability) => capability.type === type) === true;
-}
-
 export function recordCompletedTask(framework: FrameworkRecord, task: TaskRun): void {
   framework.completedTasks.push(task);
   if (framework.completedTasks.length > MAX_COMPLETED_TASKS_PER_FRAMEWORK) framework.completedTasks.shift();

@@ -5,6 +5,7 @@
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import * as mesosMessages from '../../../../wire/gen/mesos.js';
 import * as scheduler from '../../../../wire/gen/scheduler.js';
+import { hasCapability } from '../../../../wire/validation/framework-info.js';
 import { asJsonInteger, type JsonObject, messageToRawJson } from '../../../http/legacy-json.js';
 import {
   attributesToLegacyJson,
@@ -138,7 +139,7 @@ export function describeFrameworkSummary(framework: FrameworkView): JsonObject {
 function describeFramework(framework: FrameworkView): JsonObject {
   const { info } = framework;
   const role = framework.roles[0] ?? '*';
-  const isMultiRole = (info.capabilities ?? []).some(({ type }) => type === 'MULTI_ROLE');
+  const isMultiRole = hasCapability(info, 'MULTI_ROLE');
   return {
     ...describeFrameworkSummary(framework),
     user: info.user,
