@@ -4,17 +4,27 @@ export interface Random {
   next(): number;
 }
 
-/** Creates a deterministic generator (mulberry32). Use it for shuffles and backoff, never for secrets. */
+/** Creates a deterministic generator. Use it for shuffles and backoff, never for secrets. */
 export function seededRandom(seed: number): Random {
-  let state = seed >>> 0;
-  return {
-    next() {
-      state = (state + 0x6d2b79f5) >>> 0;
-      let mixed = Math.imul(state ^ (state >>> 15), state | 1);
-      mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-      return ((mixed ^ (mixed >>> 14)) >>> 0) / 4294967296;
-    },
-  };
+  const start = seed | 0;
+  let position = 0;
+  return { next: () => toUnitInterval(randomInt32At(start, ++position)) };
+}
+
+/**
+ * Returns the number at `position` of the mulberry32 sequence for `seed`, in O(1). The result is signed, because V8
+ * stores larger integers on the heap.
+ */
+export function randomInt32At(seed: number, position: number): number {
+  const state = (seed + Math.imul(position, 0x6d2b79f5)) | 0;
+  let mixed = Math.imul(state ^ (state >>> 15), state | 1);
+  mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
+  return mixed ^ (mixed >>> 14);
+}
+
+/** Maps 32 random bits to [0, 1). */
+export function toUnitInterval(bits: number): number {
+  return (bits >>> 0) / 2 ** 32;
 }
 
 /** Generates a version 4 UUID (RFC 9562, section 5.4) as 16 bytes. */

@@ -5,7 +5,7 @@
  */
 import type * as mesos from '../../wire/gen/mesos.js';
 import type * as scheduler from '../../wire/gen/scheduler.js';
-import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
+import { hasCapability, rolesOfFramework } from '../../wire/validation/framework-info.js';
 import { Resources } from '../resources/resources.js';
 import { AgentAllocations } from './agent-allocations.js';
 import { frameworkMinAllocatable, isAllocatable, type MinAllocatable } from './min-allocatable.js';
@@ -34,15 +34,9 @@ export interface FrameworkState {
   offers: number;
 }
 
-export function frameworkCapabilitySet(info: mesos.FrameworkInfo): ReadonlySet<mesos.FrameworkInfo_Capability_Type> {
-  return new Set((info.capabilities ?? []).map(({ type }) => type ?? 'UNKNOWN'));
-}
-
 /** Returns `roles` for a MULTI_ROLE framework, and otherwise its single `role`. */
 export function subscribedRoles(info: mesos.FrameworkInfo): ReadonlySet<string> {
-  return frameworkCapabilitySet(info).has('MULTI_ROLE')
-    ? new Set(info.roles ?? [])
-    : new Set([info.role ?? DEFAULT_ROLE]);
+  return new Set(rolesOfFramework(info));
 }
 
 /** The quota tracking state of one role. */
@@ -90,8 +84,8 @@ export class RoleNode {
   readonly allocatedQuota = new Quantities();
   /** Resources of any kind in use by tasks and executors. */
   readonly allocated = new Quantities();
-  /** Charged resources that are held for claims and are not on offer. */
-  readonly held = new Quantities();
+  /** Charged resources that are held for claims and are not on offer. Undefined until the first hold. */
+  held: Quantities | undefined;
   /** State maintained by `QuotaTracker`. */
   readonly quotaState = new RoleQuotaState();
   /** Sort order of the active children. Includes `ownSlot` while the role is both a leaf and an inner node. */
@@ -163,17 +157,16 @@ export class FrameworkRoleClient {
   /** Copies the framework's capabilities, minimum offer size and offer constraints. */
   describe(framework: FrameworkState): void {
     const { info } = framework;
-    const capabilities = frameworkCapabilitySet(info);
     const role = this.role.path;
     this.needs =
-      (capabilities.has('MULTI_ROLE') ? AGENT_MULTI_ROLE_BIT : 0) |
+      (hasCapability(info, 'MULTI_ROLE') ? AGENT_MULTI_ROLE_BIT : 0) |
       (role.includes('/') ? AGENT_HIERARCHICAL_ROLE_BIT : 0);
     this.capabilityBits =
-      (capabilities.has('GPU_RESOURCES') ? FRAMEWORK_GPU_CAPABILITY_BIT : 0) |
-      (capabilities.has('REGION_AWARE') ? FRAMEWORK_REGION_AWARE_BIT : 0);
-    this.acceptsShared = capabilities.has('SHARED_RESOURCES');
-    this.acceptsRevocable = capabilities.has('REVOCABLE_RESOURCES');
-    this.acceptsRefined = capabilities.has('RESERVATION_REFINEMENT');
+      (hasCapability(info, 'GPU_RESOURCES') ? FRAMEWORK_GPU_CAPABILITY_BIT : 0) |
+      (hasCapability(info, 'REGION_AWARE') ? FRAMEWORK_REGION_AWARE_BIT : 0);
+    this.acceptsShared = hasCapability(info, 'SHARED_RESOURCES');
+    this.acceptsRevocable = hasCapability(info, 'REVOCABLE_RESOURCES');
+    this.acceptsRefined = hasCapability(info, 'RESERVATION_REFINEMENT');
     this.minAllocatable = frameworkMinAllocatable(info, role);
     this.#constraints = compileConstraints(framework.offerConstraints, role);
     this.#constraintOutcome = NO_OUTCOMES;
@@ -234,9 +227,9 @@ export class AgentState {
   /** Only the ledger changes `active` and `whitelisted`. */
   active = true;
   whitelisted = true;
-  /** The agent's capabilities, as NEEDS_* bits. */
+  /** The agent's capabilities, as AGENT_* bits. */
   capabilityBits = 0;
-  /** The framework capabilities that this agent requires, as DEMANDS_* bits. */
+  /** The framework capabilities that this agent requires, as FRAMEWORK_* bits. */
   demands = 0;
   /** True if allocations exceed `total`. `available` must then be recomputed on every release. */
   overcommitted = false;

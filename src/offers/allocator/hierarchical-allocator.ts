@@ -78,7 +78,7 @@ export class HierarchicalAllocator implements Allocator {
 
   constructor(private readonly options: AllocatorOptions) {
     this.#random = seededRandom(options.seed);
-    const sorterRandom = new SorterRandom(this.#random);
+    const sorterRandom = new SorterRandom(options.seed);
     if (options.roleSorter === 'random' || options.frameworkSorter === 'random') this.#sorterRandom = sorterRandom;
     this.#minimum = toMinAllocatable(options.minAllocatable);
     this.#ledger = new Ledger({ ...options, random: sorterRandom, minimum: this.#minimum });

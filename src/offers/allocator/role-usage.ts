@@ -22,9 +22,9 @@ export function describeRoles(ledger: Ledger): RoleUsage[] {
     allocated: amounts(ledger, (index) => node.allocated.get(index)),
     offered: amounts(
       ledger,
-      (index) => ledger.tree.chargedOf(node, index) - node.allocated.get(index) - node.held.get(index),
+      (index) => ledger.tree.chargedOf(node, index) - node.allocated.get(index) - (node.held?.get(index) ?? 0),
     ),
-    held: amounts(ledger, (index) => node.held.get(index)),
+    held: amounts(ledger, (index) => node.held?.get(index) ?? 0),
     reserved: amounts(ledger, (index) => node.reservations.get(index)),
     consumed: amounts(ledger, (index) => node.allocatedQuota.get(index) + node.reservations.get(index)),
     offeredQuota: amounts(ledger, (index) => node.chargedQuota.get(index) - node.allocatedQuota.get(index)),

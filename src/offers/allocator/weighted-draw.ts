@@ -5,7 +5,7 @@
  * tree of partial sums. Parents are always recomputed from their children, so drawing and restoring items accumulates
  * no rounding error.
  */
-import { type Random, seededRandom } from '../../base/random.js';
+import { type Random, randomInt32At, toUnitInterval } from '../../base/random.js';
 import type { SiblingSorter } from './sibling-order.js';
 
 /**
@@ -13,19 +13,24 @@ import type { SiblingSorter } from './sibling-order.js';
  * of a visit. They are only a cache, so they must not change the draws for other agents.
  */
 export class SorterRandom implements Random {
-  #seed = 0;
-  #sequence: Random | undefined;
+  readonly #seed: number;
+  #visits = 0;
+  #visitSeed = 0;
+  #draws = 0;
 
-  constructor(private readonly source: Random) {}
+  constructor(seed: number) {
+    this.#seed = seed | 0;
+  }
 
+  /** Starts the next sequence. Its seed is computed by the first draw, because many visits draw nothing. */
   beginVisit(): void {
-    this.#seed = Math.floor(this.source.next() * 2 ** 32);
-    this.#sequence = undefined;
+    this.#visits++;
+    this.#draws = 0;
   }
 
   next(): number {
-    this.#sequence ??= seededRandom(this.#seed);
-    return this.#sequence.next();
+    if (this.#draws === 0) this.#visitSeed = randomInt32At(this.#seed, this.#visits);
+    return toUnitInterval(randomInt32At(this.#visitSeed, ++this.#draws));
   }
 }
 

@@ -8,7 +8,7 @@ import type { RoleNode } from '../allocator/allocator-state.js';
 import { canRunTask, findOfferBlocker } from '../allocator/eligibility.js';
 import type { Ledger } from '../allocator/ledger.js';
 import type { MinAllocatable } from '../allocator/min-allocatable.js';
-import { CategorizedQuantitiesBuffer } from '../allocator/quantities.js';
+import { CategorizedQuantitiesBuffer, Quantities } from '../allocator/quantities.js';
 import { AllocationRunQuotaState } from '../allocator/quota-run.js';
 import { shrinkQuotaResources } from '../allocator/shrink.js';
 import { Resources } from '../resources/resources.js';
@@ -174,6 +174,7 @@ export class Holding {
 
   #setHeld(hold: Hold, held: Resources): void {
     for (let at: RoleNode | undefined = hold.claim.client.role; at !== undefined; at = at.parent) {
+      at.held ??= new Quantities();
       at.held.addAll(this.#amounts.take(hold.held).all, -1);
       at.held.addAll(this.#amounts.take(held).all, 1);
     }
