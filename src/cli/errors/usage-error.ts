@@ -18,6 +18,17 @@ export interface CommandInvocation {
   readonly argv?: readonly string[] | undefined;
 }
 
+/** Slurm's flags, and the flags of the job commands that replace them (docs/batch.md#for-slurm-users). */
+const SLURM_EQUIVALENTS: ReadonlyMap<string, string> = new Map([
+  ['--account', '--role'],
+  ['--cpus-per-task', '--cpus'],
+  ['--dependency', '--after'],
+  ['--export', '--env'],
+  ['--gres', '--gpus'],
+  ['--partition', '--role'],
+  ['--time', '--kill-after'],
+]);
+
 /** Whether the usage string requires a command after `--`. */
 export function requiresTrailingCommand(usage: string | readonly string[]): boolean {
   return usage.includes('[flags] -- COMMAND [ARG...]');
@@ -30,15 +41,15 @@ export function rewriteUsageError(
   const command = `mesoctl ${id.replaceAll(':', ' ')}`;
   const { args } = error as { readonly args?: unknown };
   const suggestions = isMissing && isTexts(args) ? [`${command} -- ${shellCommand(args)}`] : [`${command} --help`];
-  return new Errors.CLIError(messageFor(error, flagNames, argv), { exit: 2, suggestions });
+  return new Errors.CLIError(messageFor(error, id, flagNames, argv), { exit: 2, suggestions });
 }
 
-function messageFor(error: Errors.CLIError, flagNames: readonly string[], argv: readonly string[]): string {
+function messageFor(error: Errors.CLIError, id: string, flagNames: readonly string[], argv: readonly string[]): string {
   const { flags = unknownFlagsIn(argv, flagNames), args } = error as {
     readonly flags?: unknown;
     readonly args?: unknown;
   };
-  if (isTexts(flags)) return flags.map((flag) => unknownFlag(flag, flagNames)).join('; ');
+  if (isTexts(flags)) return flags.map((flag) => unknownFlag(withoutValue(flag), id, flagNames)).join('; ');
   if (isArgs(args))
     return args.map(({ name, description = '' }) => `${name.toUpperCase()} is missing: ${description}`).join('; ');
   return error.message
@@ -51,15 +62,18 @@ function messageFor(error: Errors.CLIError, flagNames: readonly string[], argv: 
 function unknownFlagsIn(argv: readonly string[], flagNames: readonly string[]): readonly string[] {
   const known = new Set(flagNames.flatMap((name) => [`--${name}`, `--no-${name}`]));
   return splitAtDoubleDash(argv)
-    .before.map((word) => word.split('=', 1)[0] ?? '')
+    .before.map(withoutValue)
     .filter((word) => /^--[a-z]/i.test(word) && !known.has(word.replaceAll('_', '-')));
 }
 
-function unknownFlag(flag: string, flagNames: readonly string[]): string {
-  const nearest = findNearest(
-    flag,
-    flagNames.map((name) => `--${name}`),
-  );
+function withoutValue(word: string): string {
+  return word.split('=', 1)[0] ?? '';
+}
+
+function unknownFlag(flag: string, commandId: string, flagNames: readonly string[]): string {
+  const known = flagNames.map((name) => `--${name}`);
+  const equivalent = commandId.startsWith('job:') ? SLURM_EQUIVALENTS.get(flag) : undefined;
+  const nearest = known.find((name) => name === equivalent) ?? findNearest(flag, known);
   return `unknown flag ${flag}${nearest === undefined ? '' : `. Did you mean ${nearest}?`}`;
 }
 

@@ -27,6 +27,7 @@ async function usage(...argv: string[]): Promise<{ readonly message: string; rea
 describe('rewriteUsageError', () => {
   it.each([
     [['x', '--dry-rum'], 'unknown flag --dry-rum. Did you mean --dry-run?'],
+    [['x', '--limt=1000'], 'unknown flag --limt. Did you mean --limit?'],
     [['x', '--frobnicate'], 'unknown flag --frobnicate'],
     [[], 'TASK is missing: id or name'],
     [['x', 'y', 'z'], 'Unexpected arguments: y, z'],
@@ -46,6 +47,16 @@ describe('rewriteUsageError', () => {
     const error = (await parsed.catch((thrown: unknown) => thrown)) as Errors.CLIError;
     const { message } = rewriteUsageError(error, { id: 'why', flagNames: ['task', 'dry-run'], argv });
     expect(message).toBe('unknown flag --taks. Did you mean --task?');
+  });
+
+  it.each([
+    ['job:run', '--time=10', 'unknown flag --time. Did you mean --kill-after?'],
+    ['job:run', '--partition', 'unknown flag --partition. Did you mean --role?'],
+    ['job:run', '--dependency', 'unknown flag --dependency'],
+    ['app:run', '--partition', 'unknown flag --partition'],
+  ])('translates a Slurm flag only if a job command has its equivalent: %s %s', async (id, flag, message) => {
+    const error = (await Parser.parse([flag], { flags: FLAGS }).catch((thrown: unknown) => thrown)) as Errors.CLIError;
+    expect(rewriteUsageError(error, { id, flagNames: ['timeout', 'kill-after', 'role'] }).message).toBe(message);
   });
 
   it('suggests -- before the command to run', async () => {
