@@ -9,7 +9,13 @@ import { priorityOf } from '../../services/spec/priority.js';
 import type { Column } from '../../views/fields/field.js';
 import { sanitizeCell } from '../../views/fields/field.js';
 import type { Severity } from '../../views/fields/rows.js';
-import { compareJobs, runStateLabel, scheduleText, severityOfRun } from '../../views/fields/services/job.js';
+import {
+  compareJobs,
+  earlierSuccessCount,
+  runStateLabel,
+  scheduleText,
+  severityOfRun,
+} from '../../views/fields/services/job.js';
 import type { QueueRow } from '../../views/fields/services/service-rows.js';
 
 export interface JobRow {
@@ -37,9 +43,11 @@ export const JOB_COLUMNS: readonly Column<JobRow>[] = [
       report.nextDueAt === undefined ? '-' : formatAge(Math.max(0, report.nextDueAt / 1000 - now)),
   },
   column('schedule', 'SCHEDULE', 4, ({ spec }) => sanitizeCell(scheduleText(spec))),
-  column('succeeded', 'SUCCEEDED', 5, ({ runs: [run] }) =>
-    run?.members ? `${run.members.succeeded}/${run.members.total}` : '-',
-  ),
+  column('succeeded', 'SUCCEEDED', 5, ({ runs: [run] }) => {
+    if (run?.members === undefined) return '-';
+    const earlier = earlierSuccessCount(run);
+    return `${earlier + run.members.succeeded}/${earlier + run.members.total}`;
+  }),
 ];
 
 export const QUEUE_COLUMNS: readonly Column<QueueRow>[] = [

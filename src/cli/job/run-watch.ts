@@ -214,13 +214,10 @@ export class RunWatch {
       return exitStatus;
     }
     const why = message === undefined ? '.' : `: ${simplifyFailureMessage(message)}`;
-    throw new MesoError(
-      'TASK_FAILED',
-      `${jobId} ${RUN_OUTCOME_PHRASES[state] ?? state}${why}${remedy === undefined ? '' : ` ${remedy}`}`,
-      {
-        suggestions: [sh`mesoctl job show ${jobId}`],
-      },
-    );
+    const outcome = `${jobId} ${RUN_OUTCOME_PHRASES[state] ?? state}${why}`;
+    throw new MesoError('TASK_FAILED', remedy === undefined ? outcome : `${outcome.replace(/\.$/, '')}. ${remedy}`, {
+      suggestions: [sh`mesoctl job show ${jobId}`],
+    });
   }
 
   /**

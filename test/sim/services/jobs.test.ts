@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { seededRandom } from '../../../src/base/random.js';
 import type { Run } from '../../../src/services/jobs/protocol.js';
+import { remedyForRun } from '../../../src/views/fields/services/run-remedy.js';
 import { JobSimulation, jobSpec, type runSpec, schedule } from './job-simulation.js';
 
 const MINUTE = 60_000;
@@ -50,6 +51,7 @@ describe('a job', () => {
     tooLate.restart();
     tooLate.settle();
     expect(tooLate.ends).toEqual(['missed', 'missed', 'missed']);
+    for (const run of tooLate.runs) expect(remedyForRun(run)).toContain('raise --catch-up');
   });
 
   it.each([
@@ -181,6 +183,7 @@ describe('a run', () => {
     expect(world.runs).toMatchObject([
       { state: 'missed', message: 'no suitable offer before the start deadline: 1 of 1 offers had too few cpus' },
     ]);
+    expect(world.runs.map(remedyForRun)).toEqual([expect.stringContaining('longer than 600s, raise --max-wait')]);
   });
 
   it('is launched again without using an attempt if its launch was dropped', () => {

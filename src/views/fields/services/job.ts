@@ -35,13 +35,20 @@ export function memberNoun({ spec }: Run): 'index' | 'rank' {
   return spec.run.nodes === undefined ? 'index' : 'rank';
 }
 
+/** Returns the number of indexes that the retry of an array omits because they have already succeeded. */
+export function earlierSuccessCount({ arrayCount, members }: Run): number {
+  return arrayCount === undefined || members === undefined ? 0 : arrayCount - members.total;
+}
+
 /** Formats the counts of an array or gang, such as "7 of 10 succeeded, 1 failed, 2 running". Empty for other runs. */
 export function memberCountsText(run: Run): string {
   if (run.members === undefined) return '';
   const { active, failed, stopped, succeeded, total, waiting } = run.members;
   const others = { failed, stopped, running: active, [isRunActive(run) ? 'waiting' : 'not started']: waiting };
   const texts = Object.entries(others).flatMap(([state, count]) => (count > 0 ? `${formatCount(count)} ${state}` : []));
-  return [`${formatCount(succeeded)} of ${formatCount(total)} succeeded`, ...texts].join(', ');
+  const counts = [`${formatCount(succeeded)} of ${formatCount(total)} succeeded`, ...texts].join(', ');
+  const earlier = earlierSuccessCount(run);
+  return earlier > 0 ? `${counts}; ${formatCount(earlier)} more succeeded before the retry` : counts;
 }
 
 /** Describes how far an array or gang has come, and why a run waits. Empty if neither applies. */

@@ -1,15 +1,23 @@
-/** Explains why a run terminated when its exit status shows only a signal. Pure. */
+/** Explains what to change after a run was missed, or when its exit status shows only a signal. Pure. */
 import type { Run } from '../../../services/jobs/protocol.js';
+import { scheduledRunId } from '../../../services/jobs/run-id.js';
 import { forcedKillText, suggestFailureRemedy } from './failure-remedy.js';
 
 /** Returns the cause and the setting to change, or undefined if only the log can explain the termination. */
 export function remedyForRun({
   cause,
+  dueAt,
+  id,
+  jobId,
   killedAfterGraceSeconds: grace,
   place,
   spec: { run },
   state,
 }: Run): string | undefined {
+  if (state === 'missed')
+    return id === scheduledRunId(jobId, dueAt)
+      ? 'To let scheduled runs start later, raise --catch-up.'
+      : `To let runs wait longer than ${run.maxLaunchDelaySeconds}s, raise --max-wait ("wait" in a file).`;
   const sentences = [
     state === 'timed-out'
       ? `Its time limit is ${run.timeoutSeconds}s: raise --kill-after ("timeout" in a file).`
