@@ -220,7 +220,10 @@ const EVENTS = {
     if (word % 4 === 0) return [`inverse-gone ${pair}`];
     return [`answer-inverse ${pair} ${word % 2 === 0 ? 'accept' : 'decline'}${pick(REFUSALS, refuse)}`];
   },
-  slice: ([budget]) => [`allocate budget=${pick(SLICES, budget)} slices=1`],
+  slice: ([budget, some, id]) => [
+    ...(some % 7 === 6 ? [`now ${(id % 8) * 300}`] : []),
+    `allocate budget=${pick(SLICES, budget)} slices=1${some % 4 === 3 ? ` agents=a${id % AGENTS}` : ''}`,
+  ],
   reservedAgent: addAgent(RESERVED_SHAPES, ['']),
   reservedFramework: ([which, roleSet, refines], { frameworks }) => {
     const id = `f${which % FRAMEWORKS}`;

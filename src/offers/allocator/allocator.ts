@@ -181,7 +181,7 @@ export interface Allocator {
    * Runs an allocation over `agentIds`, or all agents if undefined, and charges the returned offers. Filters that
    * expired by `nowMs` are dropped. `budget` limits the agent-framework pairs examined in this call; an offer costs a
    * few hundred, and the current agent is always finished. While `more` is true, each call continues the same run
-   * regardless of its arguments.
+   * over the `agentIds` of its first call.
    */
   allocate(agentIds: ReadonlySet<string> | undefined, nowMs: number, budget?: number): AllocationResult;
 

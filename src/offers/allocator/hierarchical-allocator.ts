@@ -70,6 +70,8 @@ export class HierarchicalAllocator implements Allocator {
   #whitelist: ReadonlySet<string> | null = null;
   #paused = false;
   #run: AllocationRun | undefined;
+  /** True from a run's first call, including the slices that expire filters and serve claims before `#run` exists. */
+  #isRunOpen = false;
   /** Agents covered by the current run. Undefined means all. */
   #runAgentIds: ReadonlySet<string> | undefined;
   /** Whether the run's quota state must be recomputed before the next slice. */
@@ -412,22 +414,25 @@ export class HierarchicalAllocator implements Allocator {
     budget = Number.POSITIVE_INFINITY,
   ): AllocationResult {
     if (this.#paused) return NOTHING;
+    if (!this.#isRunOpen) this.#runAgentIds = agentIds;
+    this.#isRunOpen = true;
     const limit = Math.max(1, budget);
     if (this.#run === undefined && !this.#dropExpiredFilters(nowMs, limit)) return { ...NOTHING, more: true };
-    return this.claims.isIdle ? this.#runSlice(agentIds, nowMs, limit) : this.#sliceWithClaims(agentIds, nowMs, limit);
+    return this.claims.isIdle ? this.#runSlice(nowMs, limit) : this.#sliceWithClaims(nowMs, limit);
   }
 
-  #sliceWithClaims(agentIds: ReadonlySet<string> | undefined, nowMs: number, limit: number): AllocationResult {
-    const pass = this.#run === undefined ? this.claims.step(agentIds, nowMs, limit) : undefined;
+  #sliceWithClaims(nowMs: number, limit: number): AllocationResult {
+    const pass = this.#run === undefined ? this.claims.step(this.#runAgentIds, nowMs, limit) : undefined;
     if (pass?.done === false) return { offers: pass.offers, rescinds: pass.rescinds, inverseOffers: [], more: true };
     if (this.claims.fill()) this.#isQuotaOfRunStale = true;
-    if (pass === undefined) return this.#runSlice(agentIds, nowMs, limit);
-    const result = this.#runSlice(this.claims.takeRunAgents(agentIds), nowMs, limit);
+    if (pass === undefined) return this.#runSlice(nowMs, limit);
+    this.#runAgentIds = this.claims.takeRunAgents(this.#runAgentIds);
+    const result = this.#runSlice(nowMs, limit);
     return { ...result, offers: [...pass.offers, ...result.offers], rescinds: pass.rescinds };
   }
 
-  #runSlice(agentIds: ReadonlySet<string> | undefined, nowMs: number, limit: number): AllocationResult {
-    this.#run ??= this.#startRun(agentIds);
+  #runSlice(nowMs: number, limit: number): AllocationResult {
+    this.#run ??= this.#startRun();
     if (this.#run === undefined) return this.#finishRun([], nowMs);
     if (this.#isQuotaOfRunStale) this.#run.takeQuota(this.#quotaRun());
     this.#isQuotaOfRunStale = false;
@@ -439,6 +444,7 @@ export class HierarchicalAllocator implements Allocator {
     const inverseOffers = this.#inverseOffers.decide(this.#ledger, this.#runAgentIds, nowMs);
     this.#run = undefined;
     this.#runAgentIds = undefined;
+    this.#isRunOpen = false;
     return { offers, inverseOffers, more: false };
   }
 
@@ -492,9 +498,8 @@ export class HierarchicalAllocator implements Allocator {
   }
 
   /** Returns undefined if no agent has free resources. Such a run still counts, and still makes inverse offers. */
-  #startRun(agentIds: ReadonlySet<string> | undefined): AllocationRun | undefined {
+  #startRun(): AllocationRun | undefined {
     this.#runs++;
-    this.#runAgentIds = agentIds;
     this.#isQuotaOfRunStale = false;
     if (this.#ledger.freeAgents.size === 0) return undefined;
     const context = {
@@ -505,7 +510,7 @@ export class HierarchicalAllocator implements Allocator {
       sorterRandom: this.#sorterRandom,
       maxOfferFraction: this.options.maxOfferFraction,
     };
-    return new AllocationRun(context, candidateSlots(this.#ledger, agentIds), this.#quotaRun());
+    return new AllocationRun(context, candidateSlots(this.#ledger, this.#runAgentIds), this.#quotaRun());
   }
 
   /**

@@ -171,6 +171,14 @@ describe('choosing agents for a claim', () => {
     while (cluster.slice(80).more) slices++;
     expect(slices).toBeGreaterThanOrEqual(10);
   });
+
+  it('keeps the agents of a run while the search takes several slices', () => {
+    const cluster = new Cluster(new Array(100).fill(3));
+    cluster.claim(BIG, 'cpus:4');
+    expect(cluster.slice(80)).toMatchObject({ offers: [], more: true });
+    const { offers } = cluster.slice(undefined, new Set(['a7']));
+    expect(new Set(offers.map(({ agentId }) => agentId)).size).toBe(100);
+  });
 });
 
 describe('held resources', () => {
