@@ -13,6 +13,7 @@ import { type Rejection, reject } from '../../../base/rejection.js';
 import { randomUuid } from '../../../base/system/random.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import type * as scheduler from '../../../wire/gen/scheduler.js';
+import { hasCapability } from '../../../wire/validation/framework-info.js';
 import type { DriverRejectionLog } from '../../libprocess/rejection-log.js';
 import type { LibprocessTransport } from '../../libprocess/transport.js';
 import type { FrameworkView } from '../core/model/view.js';
@@ -259,8 +260,10 @@ export class DriverSession {
   #onSubscribed(subscription: Subscription, frameworkId: mesos.FrameworkID): void {
     const { caller, connectionId, isReregistration, isRestored, offerPid, remoteIp } = subscription;
     const { driverRecords, masterInfo, masterPid, findFramework } = this.#deps;
-    const has: DriverRecipient['has'] = (wanted) =>
-      findFramework(frameworkId.value)?.info.capabilities?.some(({ type }) => type === wanted) === true;
+    const has: DriverRecipient['has'] = (wanted) => {
+      const framework = findFramework(frameworkId.value);
+      return framework !== undefined && hasCapability(framework.info, wanted);
+    };
     const stream = { connectionId, frameworkId, masterPid, offerPid, has, isPresumed: isRestored, isEnding: false };
     this.#subscription = undefined;
     this.#stream = stream;
