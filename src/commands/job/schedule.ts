@@ -41,7 +41,7 @@ export default class JobSchedule extends BaseCommand {
       options: ['allow', 'forbid', 'replace'] as const,
       summary: 'policy when a run is due while the previous run is active (allow)',
     })(),
-    'catch-up': Flags.string({ summary: 'how late a missed run may start (15 minutes)', helpValue: 'DURATION' }),
+    'catch-up': Flags.string({ summary: 'how late the latest due run may start (15 minutes)', helpValue: 'DURATION' }),
   };
 
   async run(): Promise<void> {

@@ -51,7 +51,7 @@ describe('a job', () => {
     tooLate.restart();
     tooLate.settle();
     expect(tooLate.ends).toEqual(['missed', 'missed', 'missed']);
-    for (const run of tooLate.runs) expect(remedyForRun(run)).toContain('raise --catch-up');
+    for (const run of tooLate.runs) expect(remedyForRun(run)).toMatch(/raise --catch-up.*only the latest due run/);
   });
 
   it.each([

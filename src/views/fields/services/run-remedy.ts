@@ -16,7 +16,7 @@ export function remedyForRun({
 }: Run): string | undefined {
   if (state === 'missed')
     return id === scheduledRunId(jobId, dueAt)
-      ? 'To let scheduled runs start later, raise --catch-up.'
+      ? 'To let a scheduled run start later, raise --catch-up. After an outage, only the latest due run starts.'
       : `To let runs wait longer than ${run.maxLaunchDelaySeconds}s, raise --max-wait ("wait" in a file).`;
   const sentences = [
     state === 'timed-out'
