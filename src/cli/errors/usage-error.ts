@@ -18,13 +18,17 @@ export interface CommandInvocation {
   readonly argv?: readonly string[] | undefined;
 }
 
-/** Slurm's flags, and the flags of the job commands that replace them (docs/batch.md#for-slurm-users). */
-const SLURM_EQUIVALENTS: ReadonlyMap<string, string> = new Map([
+/** Slurm's flags, and the flags of the job commands that replace them, if any (docs/batch.md#for-slurm-users). */
+const SLURM_EQUIVALENTS: ReadonlyMap<string, string | undefined> = new Map([
   ['--account', '--role'],
+  ['--chdir', '--workdir'],
   ['--cpus-per-task', '--cpus'],
   ['--dependency', '--after'],
   ['--export', '--env'],
   ['--gres', '--gpus'],
+  ['--mem-per-cpu', '--mem'],
+  ['--nice', '--priority'],
+  ['--nodelist', undefined],
   ['--partition', '--role'],
   ['--time', '--kill-after'],
 ]);
@@ -72,8 +76,8 @@ function withoutValue(word: string): string {
 
 function unknownFlag(flag: string, commandId: string, flagNames: readonly string[]): string {
   const known = flagNames.map((name) => `--${name}`);
-  const equivalent = commandId.startsWith('job:') ? SLURM_EQUIVALENTS.get(flag) : undefined;
-  const nearest = known.find((name) => name === equivalent) ?? findNearest(flag, known);
+  const isSlurmFlag = commandId.startsWith('job:') && SLURM_EQUIVALENTS.has(flag);
+  const nearest = isSlurmFlag ? known.find((name) => name === SLURM_EQUIVALENTS.get(flag)) : findNearest(flag, known);
   return `unknown flag ${flag}${nearest === undefined ? '' : `. Did you mean ${nearest}?`}`;
 }
 

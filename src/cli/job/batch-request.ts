@@ -35,8 +35,13 @@ export function parseBatchFlags(flags: BatchFlags): object {
   throw invalidFlagError(key === 'wait' ? '--max-wait' : `--${key.replace('_', '-')}`, error.why);
 }
 
-/** Throws NOT_FOUND for a comma-separated list in a flag that names one job. */
+/** Throws NOT_FOUND for a comma-separated list, or Slurm's TYPE:JOB list, in a flag that names one job. */
 export function rejectJobList(flag: string, job: string): void {
+  if (/^after[a-z]*:/.test(job))
+    throw new MesoError(
+      'NOT_FOUND',
+      `--${flag}: job "${job}" not found. Specify only the job's name, without Slurm's dependency type`,
+    );
   if (job.includes(','))
     throw new MesoError('NOT_FOUND', `--${flag}: job "${job}" not found. Repeat --${flag} for each job`);
 }

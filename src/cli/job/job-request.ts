@@ -1,4 +1,5 @@
 /** Converts the flags of `job run` and `job schedule` into a job definition. */
+import { durationSecondsSchema } from '../../services/spec/file-schemas.js';
 import { ROOT_USER } from '../../services/spec/images/image-semantics.js';
 import { buildAppDefinition } from '../app/app-request.js';
 import { invalidFlagError } from '../args/bad-flag.js';
@@ -25,6 +26,8 @@ export function buildJobRunSpec({ killAfter, retries, secrets, ...input }: JobIn
       '--volume',
       'a job cannot have a persistent volume: mount an absolute path of the agent instead',
     );
+  const [timeoutIssue] = durationSecondsSchema.optional().safeParse(killAfter).error?.issues ?? [];
+  if (timeoutIssue !== undefined) throw invalidFlagError('--kill-after', timeoutIssue.message);
   const app = buildAppDefinition('/job', input, env);
   const { container, fetch, healthChecks: _checks, id: _id, portDefinitions: _ports, ...run } = app;
   const { docker, type, volumes } = (container ?? {}) as { docker?: Json; type?: string; volumes?: readonly Json[] };

@@ -53,10 +53,13 @@ describe('rewriteUsageError', () => {
     ['job:run', '--time=10', 'unknown flag --time. Did you mean --kill-after?'],
     ['job:run', '--partition', 'unknown flag --partition. Did you mean --role?'],
     ['job:run', '--dependency', 'unknown flag --dependency'],
+    ['job:run', '--nodelist=a', 'unknown flag --nodelist'],
     ['app:run', '--partition', 'unknown flag --partition'],
   ])('translates a Slurm flag only if a job command has its equivalent: %s %s', async (id, flag, message) => {
     const error = (await Parser.parse([flag], { flags: FLAGS }).catch((thrown: unknown) => thrown)) as Errors.CLIError;
-    expect(rewriteUsageError(error, { id, flagNames: ['timeout', 'kill-after', 'role'] }).message).toBe(message);
+    expect(rewriteUsageError(error, { id, flagNames: ['timeout', 'kill-after', 'role', 'nodes'] }).message).toBe(
+      message,
+    );
   });
 
   it('suggests -- before the command to run', async () => {
