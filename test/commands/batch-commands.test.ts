@@ -78,6 +78,8 @@ test.each([
   ['run bad --array 1-2 --nodes 2', 2, 'array'],
   ['run bad --max-failures 2', 2, '--max-failures: applies only to an array'],
   ['run bad --max-wait soon', 2, '--max-wait: '],
+  ['run bad --kill-after 01:00:00', 2, '--kill-after: "01:00:00" is not a duration'],
+  ['run bad --after afterok:list', 3, "without Slurm's dependency type"],
   ['run bad --after nowhere', 3, 'job "nowhere" not found'],
   ['run bad --after list,other', 3, 'Repeat --after for each job'],
   ['schedule bad --after list,other', 3, 'Repeat --after for each job'],
@@ -146,9 +148,16 @@ test('a failure skips the runs that wait for success, and starts those that wait
   await output('job retry second');
 });
 
+test('a missed run that no agent could run is not advised to wait longer', async () => {
+  const { status, stderr } = await mesoctl('job run oversized --cpus 500 --max-wait 2s', 'true');
+  expect(status).toBe(1);
+  expect(stderr).toContain('no agent has more than 2 cpus. A longer wait would not help');
+});
+
 test('job schedule --after runs a job after its parent, and --cron replaces the parent', async () => {
   await output('job schedule parent --cron 0\t0\t29\t2\t*', 'true');
   await output('job schedule child --after parent --array 1-2 --max-wait 12h', 'true');
+  expect(await output('job show child')).toMatch(/^MAX WAIT +43200s$/m);
   expect(await output('why job child')).toContain('It runs after the next success of parent.');
   await output('job run parent');
   await untilState('child', 'succeeded');

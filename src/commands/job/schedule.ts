@@ -13,6 +13,7 @@ export default class JobSchedule extends BaseCommand {
     'Omitted settings of an existing job are unchanged. When clocks move forward, a skipped run starts at the end',
     'of the gap. When clocks move back, a repeated time triggers one run. Prints the next three run times.',
     '--cron and --after each replace both the schedule and the parents.',
+    'A run that --cron starts waits for an agent as long as --catch-up allows. --max-wait applies to its retries.',
   ].join('\n');
   static override examples = [
     'mesoctl job schedule report --cron "0 2 * * *" --timezone Europe/Berlin -- ./report',
@@ -41,7 +42,10 @@ export default class JobSchedule extends BaseCommand {
       options: ['allow', 'forbid', 'replace'] as const,
       summary: 'policy when a run is due while the previous run is active (allow)',
     })(),
-    'catch-up': Flags.string({ summary: 'how late the latest due run may start (15 minutes)', helpValue: 'DURATION' }),
+    'catch-up': Flags.string({
+      summary: 'how late the latest due run may start; less than a minute counts as one (15 minutes)',
+      helpValue: 'DURATION',
+    }),
   };
 
   async run(): Promise<void> {

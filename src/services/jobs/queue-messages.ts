@@ -33,6 +33,9 @@ export function canNeverStart({ needs, reason }: QueuedRun): boolean {
   return reason.type === 'too-large' || (reason.type === 'no-claims' && needs.isGang);
 }
 
+/** Starts the message of a run for which `canNeverStart` was true at its start deadline. Clients match it. */
+export const UNSCHEDULABLE_PREFIX = 'unschedulable at the start deadline';
+
 /** Returns a phrase that follows the name of the job or run, such as "waits for render/k3x9ab". */
 export function describeWaitReason({ needs, reason, role, since }: QueuedRun): string {
   const agents = needs.isGang ? formatCountWithNoun(needs.count, 'agent') : 'an agent';

@@ -236,6 +236,13 @@ export class RunQueue implements QueueView, JobQueueHooks {
 
   find(runId: string): QueuedRun | undefined {
     const entry = this.#entries.get(runId);
+    const queued = this.findWithoutPosition(runId);
+    return entry && queued && { ...queued, position: this.#positionsIn(queued.role).get(entry) };
+  }
+
+  /** Omits the position, which requires ordering the role's whole queue after each change. */
+  findWithoutPosition(runId: string): QueuedRun | undefined {
+    const entry = this.#entries.get(runId);
     const reason = entry?.group === undefined ? entry?.hold : this.#reasonOf(entry, entry.group);
     if (entry === undefined || reason === undefined) return undefined;
     const { account, dueAt: since, jobId, members, spec } = entry.run;
@@ -245,8 +252,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
       count: nodes ?? members?.waiting ?? 1,
       isGang: nodes !== undefined,
     };
-    const position = this.#positionsIn(role).get(entry);
-    return { runId, jobId, role, position, account, priority: priorityOf(spec.run), needs, since, reason };
+    return { runId, jobId, role, account, priority: priorityOf(spec.run), needs, since, reason };
   }
 
   describeRejections(runId: string): string | undefined {

@@ -23,6 +23,7 @@ import {
   type StartableMembers,
 } from './member-rules.js';
 import type { Run } from './protocol.js';
+import { canNeverStart, describeWaitReason, UNSCHEDULABLE_PREFIX } from './queue-messages.js';
 import type { RunHold } from './queue-view.js';
 import { endTask, hasWaitingTask, isGang, isRunBlocked, isRunFinished, placeRun, stopRun, unitsOf } from './run.js';
 import { applyRunDeadlines, backoffLeftMs, nextRunDeadline } from './run-clock.js';
@@ -269,6 +270,8 @@ export class RunTracker {
     const secret = host.secrets.findUnavailable(spec.run);
     if (secret !== undefined)
       return `a secret was unavailable at the start deadline: ${describeUnavailableSecret(secret)}`;
+    const queued = this.#table.queue.findWithoutPosition(id);
+    if (queued && canNeverStart(queued)) return `${UNSCHEDULABLE_PREFIX}: it ${describeWaitReason(queued)}`;
     const why = this.#table.queue.describeRejections(id);
     return `no suitable offer before the start deadline${why === undefined ? '' : `: ${why}`}`;
   }

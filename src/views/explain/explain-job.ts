@@ -148,10 +148,11 @@ function explainLastRun(report: JobReport, nowMs: number): WhyExplanation {
     return { summary: `${id} has not run yet. ${next}`, first_step: 'Run it now, or wait.', commands: run0 };
   const age = formatAgeSince((run.endedAt ?? run.startedAt ?? run.dueAt) / 1000, nowMs / 1000);
   const because = run.message === undefined || run.message === '' ? '' : `: ${run.message.replace(/\.+$/, '')}`;
+  const retry = run.queued === undefined ? '' : ` It ${describeWaitReason(run.queued)}.`;
   const counts = run.members === undefined ? '' : ` So far, ${memberCountsText(run)}.`;
   if (run.endedAt === undefined && run.state !== 'missed' && run.state !== 'skipped')
     return {
-      summary: `${id} has been ${run.state} for ${age}${because}.${counts}`,
+      summary: `${id} has been ${run.state} for ${age}${because}.${retry}${counts}`,
       first_step: (run.state === 'waiting' ? remedyForRun(run) : undefined) ?? 'Wait.',
       commands: [run.state === 'waiting' || run.members ? sh`mesoctl job show ${id}` : sh`mesoctl job logs -f ${id}`],
     };

@@ -39,3 +39,12 @@ test.each([
   const reason = { type: 'claim', state, cause, message, held: 0, awaited: [] } as const;
   expect(describeWaitReason({ ...QUEUED_GANG, reason })).toContain(`mem: ${text}`);
 });
+
+test('why job names the last failure and the time of the retry during a backoff', () => {
+  const job = jobOf('train', 'failed', 1);
+  const since = new Date(2026, 0, 1, 3, 26).getTime();
+  const queued = { ...QUEUED_GANG, since, reason: { type: 'backoff', until: since + 60_000 } } as const;
+  const waiting = { state: 'waiting', endedAt: undefined, message: 'rank 1 failed', queued } as const;
+  const runs = job.runs.map((run) => ({ ...run, ...waiting }));
+  expect(explainJobState({ ...job, runs }, since).summary).toContain(': rank 1 failed. It retries at 03:27.');
+});

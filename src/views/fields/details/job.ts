@@ -1,6 +1,9 @@
 /** Describes a job for `job show`, `top` and the web UI. Pure. */
 
+import { formatCountWithNoun } from '../../../base/text/format.js';
 import type { JobReport } from '../../../services/http/reports.js';
+import { maxLatenessMs } from '../../../services/jobs/due-times.js';
+import { UNLIMITED_RETRIES, UNLIMITED_WAIT_SECONDS } from '../../../services/jobs/job-spec.js';
 import { priorityOf } from '../../../services/spec/priority.js';
 import { truncateEnd } from '../../text/width.js';
 import { fileSection } from '../services/describe-files.js';
@@ -36,10 +39,12 @@ export function jobDetails({ nextDueAt, runs: [last], secrets, spec }: JobReport
       ['Nodes', nodes?.toString()],
       ['Priority', preemptible ? `${priorityOf(run)}, preemptible` : priority?.toString()],
       ...workloadPlacementFields(run),
-      ['Retries', retries > 0 && `${retries} times`],
+      ['Retries', retries > 0 && (retries < UNLIMITED_RETRIES ? formatCountWithNoun(retries, 'time') : 'unlimited')],
       ['Retry limit', retries > 0 && retryDeadlineSeconds !== undefined && `${retryDeadlineSeconds}s`],
       ['Time limit', timeoutSeconds !== undefined && `${timeoutSeconds}s`],
+      ['Max wait', run.maxLaunchDelaySeconds < UNLIMITED_WAIT_SECONDS && `${run.maxLaunchDelaySeconds}s`],
       dependencies ? ['After', [...parents, suspended ? ' (off)' : '']] : ['Schedule', codeSpan(scheduleText(spec))],
+      ['Catch-up', schedules.length > 0 && schedules.map((one) => `${maxLatenessMs(one) / 1000}s`).join('; ')],
       ['Next', nextDueAt !== undefined && dueTimeText(nextDueAt, schedules)],
     ]),
     sections: [environmentSection(run), fileSection(run), mountSection(run), secretSection(secrets, run.role)],

@@ -1,5 +1,6 @@
 /** Explains what to change after a run was missed, or when its exit status shows only a signal. Pure. */
 import type { Run } from '../../../services/jobs/protocol.js';
+import { UNSCHEDULABLE_PREFIX } from '../../../services/jobs/queue-messages.js';
 import { scheduledRunId } from '../../../services/jobs/run-id.js';
 import { forcedKillText, suggestFailureRemedy } from './failure-remedy.js';
 
@@ -10,10 +11,13 @@ export function remedyForRun({
   id,
   jobId,
   killedAfterGraceSeconds: grace,
+  message,
   place,
   spec: { run },
   state,
 }: Run): string | undefined {
+  if (message?.startsWith(UNSCHEDULABLE_PREFIX))
+    return 'A longer wait would not help: change what the job requests, or the cluster.';
   if (state === 'missed')
     return id === scheduledRunId(jobId, dueAt)
       ? 'To let a scheduled run start later, raise --catch-up. After an outage, only the latest due run starts.'
