@@ -3,14 +3,14 @@ import type { Run } from './protocol.js';
 import { finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
 
 /** Returns the run with any expired deadline applied. `missedMessage` explains a missed start deadline. */
-export function applyRunDeadlines(run: Run, now: number, missedMessage: string): Run {
+export function applyRunDeadlines(run: Run, now: number, missedMessage: () => string): Run {
   if (isAheadOfClock(run, now)) return { ...run, startedAt: now };
   const isTooLong = limitOf(run) <= now;
   if (run.state !== 'waiting') return isTooLong && run.ending === undefined ? { ...run, ending: 'timed-out' } : run;
   if (isTooLong) return finishRun(run, 'timed-out', now);
   if ((run.startBy ?? Number.POSITIVE_INFINITY) > now) return run;
   const isFirst = run.attempt === 1 && run.startedAt === undefined && run.preemptions === undefined;
-  return finishRun({ ...run, message: missedMessage }, isFirst ? 'missed' : 'failed', now);
+  return finishRun({ ...run, message: missedMessage() }, isFirst ? 'missed' : 'failed', now);
 }
 
 /** Returns when the run's next deadline or backoff expires, or undefined if it has none. */

@@ -260,7 +260,7 @@ export class RunTracker {
       this.#stalled.set(run.id, launchTimeoutMessage(host.launchTimeoutMs, run.message));
       this.#kill(run, host);
     }
-    const later = applyRunDeadlines(run, now, this.#missedMessage(run, host));
+    const later = applyRunDeadlines(run, now, () => this.#missedMessage(run, host));
     if (later === run) this.#follow(run, host);
     else this.put(later, host);
     if (later.ending !== undefined && run.ending === undefined) this.#kill(run, host);
