@@ -266,7 +266,7 @@ start: No run is due before this time, such as `2030-01-02T03:04:00Z`.
 timeZone: Another spelling of `timezone`.
 overlap: The action if the previous run is still active. The default is `allow`.
 concurrencyPolicy: Metronome's name for `overlap`.
-catch_up: How late a run can still start. Less than a minute counts as one. The default is `15m`.
+catch_up: How late a run can still start. A delay of one minute is always allowed. The default is `15m`.
 startingDeadlineSeconds: Metronome's name for `catch_up`.
 enabled: "`false` suspends the schedule."
 

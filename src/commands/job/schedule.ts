@@ -43,7 +43,7 @@ export default class JobSchedule extends BaseCommand {
       summary: 'policy when a run is due while the previous run is active (allow)',
     })(),
     'catch-up': Flags.string({
-      summary: 'how late the latest due run may start; less than a minute counts as one (15 minutes)',
+      summary: 'how late a run may start, with 1 minute always allowed (15 minutes)',
       helpValue: 'DURATION',
     }),
   };
