@@ -186,6 +186,9 @@ test('job queue lists runs in order with reasons, and only a run that cannot fit
   await output('job run early -d --cpus 1', 'true');
   await output('job run late -d --cpus 1 --nodes 2', 'true');
   await output('job run huge -d --cpus 64', 'true');
+  onTestFinished(async () => {
+    await output('job delete full early late huge --yes');
+  });
   expect(await output('why job late')).toMatch(
     /^late is behind early\/\w+, which has waited longer\. It has position 2 /,
   );
@@ -209,7 +212,6 @@ test('job queue lists runs in order with reasons, and only a run that cannot fit
     { pollMs: 1_000 },
   );
   await output('app delete pressing --yes');
-  await output('job delete full early late huge --yes');
 });
 
 test('job run follows a run through a preemption', async () => {

@@ -16,7 +16,7 @@ import type { TakenPorts } from '../placement/service-ports.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { KillTracker } from './instances/kills.js';
 import { DEFAULT_LAUNCH_TIMEOUT_MS } from './instances/launch-timeout.js';
-import type { ClaimsView, JobSchedulerContext, JobSchedulerHooks } from './job-hooks.js';
+import type { ClaimCandidate, ClaimsView, JobSchedulerContext, JobSchedulerHooks } from './job-hooks.js';
 import type { Reservation, Rollout } from './model.js';
 import { PortCooldown } from './offers/port-cooldown.js';
 import type { ClaimResult, ServicesEvent } from './protocol.js';
@@ -67,7 +67,8 @@ export interface OfferHandler {
 }
 
 /** Keeps the scheduler's claims. `ClaimManager` implements it. */
-export interface ClaimHandler extends ClaimsView {
+export interface ClaimHandler extends Pick<ClaimsView, 'reasonOf'> {
+  firstOf(context: ServicesContext, role: string): ClaimCandidate | undefined;
   requestReview(): void;
   handleResult(context: ServicesContext, role: string, result: ClaimResult): void;
 }
@@ -239,7 +240,10 @@ function jobsHostOf(context: ServicesContext): JobSchedulerContext {
     get capacity() {
       return context.capacity;
     },
-    claims: context.offerManager.claims,
+    claims: {
+      firstOf: (role) => context.offerManager.claims.firstOf(context, role),
+      reasonOf: (run) => context.offerManager.claims.reasonOf(run),
+    },
     launchTimeoutMs: context.launchTimeoutMs,
     secrets: context.state.secrets,
     watchSecrets: () => context.watchSecrets(),

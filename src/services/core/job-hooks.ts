@@ -108,7 +108,7 @@ export interface ClaimCandidate {
 }
 
 export interface ClaimsView {
-  /** Returns the first work in the role's order that could ever fit. It can be a fraction of a second out of date. */
+  /** Returns the first work in the role's order that could ever fit. Call this only between steps. */
   firstOf(role: string): ClaimCandidate | undefined;
   /** Returns what the leader has said about a claim for this run, if anything. */
   reasonOf(run: Pick<ClaimCandidate, 'id' | 'key' | 'nodes'> & { readonly role: string }): WaitReason | undefined;

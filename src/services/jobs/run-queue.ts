@@ -237,10 +237,14 @@ export class RunQueue implements QueueView, JobQueueHooks {
   find(runId: string): QueuedRun | undefined {
     const entry = this.#entries.get(runId);
     const queued = this.findWithoutPosition(runId);
-    return entry && queued && { ...queued, position: this.#positionsIn(queued.role).get(entry) };
+    if (entry?.group === undefined || queued === undefined) return queued;
+    const { reason, role } = queued;
+    const behind =
+      reason.type === 'claim' || reason.type === 'offers' ? this.#findAhead(entry, entry.group) : undefined;
+    return { ...queued, position: this.#positionsIn(role).get(entry), reason: behind ?? reason };
   }
 
-  /** Omits the position, which requires ordering the role's whole queue after each change. */
+  /** Omits the position and the work ahead, which require ordering the role's whole queue after each change. */
   findWithoutPosition(runId: string): QueuedRun | undefined {
     const entry = this.#entries.get(runId);
     const reason = entry?.group === undefined ? entry?.hold : this.#reasonOf(entry, entry.group);
@@ -278,8 +282,7 @@ export class RunQueue implements QueueView, JobQueueHooks {
     const { agents, largest, suitable } = capacity.of(group.profile);
     if (capacity.isKnown && agents < (spec.run.nodes ?? 1)) return { type: 'too-large', agents, suitable, largest };
     const claim = claims.reasonOf({ id, key: group.key, role: spec.run.role, nodes: spec.run.nodes });
-    if (claim !== undefined && claim.type !== 'claim') return claim;
-    return this.#findAhead(entry, group) ?? claim ?? { type: 'offers', message: this.describeRejections(id) };
+    return claim ?? { type: 'offers', message: this.describeRejections(id) };
   }
 
   /** Names the first work of the role that could ever fit, if it precedes the run. */

@@ -26,6 +26,8 @@ export class QueueSimulation {
   readonly passes: PlacementInput[] = [];
   /** The claim attribute of each agent's offers. */
   readonly marks = new Map<string, 'ready' | 'backfill'>();
+  /** The time that passes after each submission. The default includes the next review of the claims. */
+  submitMs = 300;
   respond = (_request: ClaimRequest): ClaimResult => claimStatus({ state: 'HOLDING' });
   readonly world = new JobSimulation({
     core: {
@@ -62,16 +64,17 @@ export class QueueSimulation {
       spec: { ...jobSpec([], { maxLaunchDelaySeconds: 1e6, ...run }), id },
     });
     for (let i = 0; i < count; i++) this.world.submitJobChange({ type: 'run-job', jobId: id, account });
-    this.advance(300);
+    this.advance(this.submitMs);
   }
 
   deploy(id: string, spec: Partial<AppSpec>): void {
+    const basedOn = this.world.core.view.apps.get(id)?.version ?? null;
     this.world.ask({
       type: 'apps',
-      apps: [{ id, spec: appSpec(id, { cpus: 1, ...spec }), basedOn: null }],
-      force: false,
+      apps: [{ id, spec: appSpec(id, { cpus: 1, ...spec }), basedOn }],
+      force: basedOn !== null,
     });
-    this.advance(300);
+    this.advance(this.submitMs);
   }
 
   advance(ms: number): void {

@@ -52,6 +52,26 @@ describe('the order within a role', () => {
     expect(sim.end('full')).toEqual(['raised', 'web', 'old', 'low', 'spare']);
   });
 
+  it('names the work ahead of a run immediately after each change of the order', () => {
+    const sim = new QueueSimulation([2]);
+    const behind = (name: string, because: string) => ({ ahead: expect.stringContaining(name), because });
+    sim.submitMs = 10;
+    sim.submit('full', { cpus: 2 });
+    sim.submit('early');
+    sim.submit('late');
+    expect(sim.names).toEqual(['full']);
+    expect(sim.reasonOf('late')).toMatchObject(behind('early', 'age'));
+    sim.deploy('/web', {});
+    expect(sim.reasonOf('late')).toMatchObject(behind('/web', 'app'));
+    sim.world.answerTo({ type: 'set-priority', jobId: 'late', priority: 60 });
+    expect(sim.reasonOf('early')).toMatchObject(behind('late', 'priority'));
+    sim.world.answerTo({ type: 'set-priority', jobId: 'late', priority: 20 });
+    expect(sim.reasonOf('late')).toMatchObject(behind('/web', 'priority'));
+    sim.deploy('/web', { instances: 0 });
+    expect(sim.reasonOf('late')).toMatchObject(behind('early', 'priority'));
+    expect(sim.reasonOf('early')).toMatchObject({ type: 'offers' });
+  });
+
   it('starts a run behind thousands of tasks that are too large, in another role or held back by a constraint', () => {
     const sim = new QueueSimulation([4]);
     sim.submit('large', { cpus: 5, array: '1-5000' }, { count: 3 });

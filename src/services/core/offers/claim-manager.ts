@@ -48,6 +48,9 @@ interface Claim {
   error?: string | undefined;
 }
 
+/** The waiting apps of each role, in order. */
+type AppsByRole = ReadonlyMap<string, readonly ClaimCandidate[]>;
+
 interface Skipped {
   /** Later work can have the same key, and must not inherit the refusal once this work has stopped waiting. */
   readonly candidate: ClaimCandidate;
@@ -60,11 +63,10 @@ interface Skipped {
 }
 
 export class ClaimManager implements ClaimHandler {
-  /** This map and the next two are keyed by role. */
+  /** This map and the next one are keyed by role. */
   readonly #claims = new Map<string, Claim>();
   /** The claim of the call in flight, or undefined for a release. */
   readonly #inFlight = new Map<string, Claim | undefined>();
-  readonly #first = new Map<string, ClaimCandidate>();
   /** Work whose claim cannot be served, by candidate key. */
   readonly #skipped = new Map<string, Skipped>();
   /** When each waiting configuration of an app became a candidate, in Unix ms, by key. */
@@ -77,6 +79,14 @@ export class ClaimManager implements ClaimHandler {
   #notBefore = 0;
   /** True once the current leader has accepted a claim. */
   isSupported = false;
+  /** The results of `firstOf` by role, and their input. Each step discards them. */
+  #firstCache: { readonly apps: AppsByRole; readonly byRole: Map<string, ClaimCandidate | undefined> } | undefined;
+  readonly #waitingAppIds: () => Iterable<string>;
+
+  /** `waitingAppIds` returns the apps that wait for offers. */
+  constructor(waitingAppIds: () => Iterable<string>) {
+    this.#waitingAppIds = waitingAppIds;
+  }
 
   /** Discards all claims, as the leader does when the framework disconnects. */
   restart(): void {
@@ -111,8 +121,17 @@ export class ClaimManager implements ClaimHandler {
     if (traits.gangId !== undefined) this.#notBefore = now.monotonicMs + REVIEW_MS;
   }
 
-  firstOf(role: string): ClaimCandidate | undefined {
-    return this.#first.get(role);
+  /** Reads the current queues, because reviews are rate-limited and a client may query a run right after a change. */
+  firstOf(context: ServicesContext, role: string): ClaimCandidate | undefined {
+    const { now, state } = context;
+    this.#firstCache ??= {
+      apps: groupByRole(listAppClaimCandidates(state, this.#waitingAppIds(), now.monotonicMs)),
+      byRole: new Map(),
+    };
+    const { apps, byRole } = this.#firstCache;
+    const isEligible = (one: ClaimCandidate) => this.#eligibleAt(context, one) <= now.monotonicMs;
+    if (!byRole.has(role)) byRole.set(role, findFirst(context, apps, role, isEligible));
+    return byRole.get(role);
   }
 
   reasonOf({ id, key, nodes, role }: Parameters<ClaimsView['reasonOf']>[0]): WaitReason | undefined {
@@ -125,12 +144,14 @@ export class ClaimManager implements ClaimHandler {
     return status && waitReasonOf(status);
   }
 
-  /** Creates, repeats and releases claims if that is due. `appIds` are the apps that wait for offers. */
-  run(context: ServicesContext, appIds: Iterable<string>): void {
+  /** Creates, repeats and releases claims if that is due. Call this in every step. */
+  run(context: ServicesContext): void {
     const { now, state } = context;
+    this.#firstCache = undefined;
+    if (!state.framework.isConnected) return;
     if (this.#recovering?.size !== 0) this.#updateRecovery(context);
     if (this.#reviewAt === Number.POSITIVE_INFINITY || !state.hasAgentList) return;
-    if (Math.max(this.#reviewAt, this.#notBefore) <= now.monotonicMs) this.#review(context, appIds);
+    if (Math.max(this.#reviewAt, this.#notBefore) <= now.monotonicMs) this.#review(context);
     if (this.#reviewAt < Number.POSITIVE_INFINITY) context.stepAt(Math.max(this.#reviewAt, this.#notBefore));
   }
 
@@ -154,33 +175,30 @@ export class ClaimManager implements ClaimHandler {
     if (this.#recovering.size > 0) context.stepAt(now.monotonicMs + RECOVERY_MS - connectedForMs);
   }
 
-  #review(context: ServicesContext, appIds: Iterable<string>): void {
+  #review(context: ServicesContext): void {
     const { now, options } = context;
     this.#reviewAt = Number.POSITIVE_INFINITY;
-    this.#first.clear();
     for (const [key, { at, candidate, waitedMs }] of this.#skipped)
       if (candidate.countWaiting() === 0 || now.monotonicMs - at > 2 * Math.max(SKIP_MS.max, waitedMs))
         this.#skipped.delete(key);
-    const apps = groupBy(this.#listApps(context, appIds), ({ spec }) => spec.role);
+    const apps = groupByRole(this.#listApps(context));
     for (const role of new Set([...this.#claims.keys(), ...apps.keys(), ...(options.jobs?.queue.roles ?? [])])) {
       this.#notBefore = now.monotonicMs + REVIEW_MS;
-      const find = (accepts: (candidate: ClaimCandidate) => boolean) => {
-        const app = apps.get(role)?.find(accepts);
-        const run = options.jobs?.queue.findClaimCandidate(role, accepts);
-        return (run?.priority ?? 0) > (app?.priority ?? 0) ? run : app;
-      };
-      const first = find((one) => this.#couldFit(context, one));
-      if (first !== undefined) this.#first.set(role, first);
       if (this.#inFlight.has(role) || this.#unsupported !== undefined) continue;
+      const first = findFirst(context, apps, role, (one) => this.#couldFit(context, one));
       // Work that has only just arrived usually starts without a claim, so it does not displace one.
       const isDue = (one: ClaimCandidate) => this.#hasWaited(context, one) && this.#couldFit(context, one);
-      this.#claimFor(context, role, first === undefined || isDue(first) ? first : find(isDue));
+      this.#claimFor(
+        context,
+        role,
+        first === undefined || isDue(first) ? first : findFirst(context, apps, role, isDue),
+      );
     }
   }
 
   /** Time in launch backoff does not count as waiting, or each restart of a crashing app would displace a claim. */
-  #listApps({ now, state }: ServicesContext, appIds: Iterable<string>): readonly ClaimCandidate[] {
-    const apps = listAppClaimCandidates(state, appIds, now.monotonicMs).map((app) => ({
+  #listApps({ now, state }: ServicesContext): readonly ClaimCandidate[] {
+    const apps = listAppClaimCandidates(state, this.#waitingAppIds(), now.monotonicMs).map((app) => ({
       ...app,
       since: Math.max(app.since, this.#appsSince.get(app.key) ?? now.unixMs),
     }));
@@ -188,14 +206,19 @@ export class ClaimManager implements ClaimHandler {
     return apps;
   }
 
-  #couldFit({ capacity, now }: ServicesContext, { key, nodes, profile, spec }: ClaimCandidate): boolean {
-    if (nodes !== undefined && this.#unsupported !== undefined) return false;
-    if (capacity.of(profile).agents < (nodes ?? 1)) return false;
+  /** Whether the work may claim now. For skipped work, this also schedules the review that retries it. */
+  #couldFit(context: ServicesContext, candidate: ClaimCandidate): boolean {
+    const eligibleAt = this.#eligibleAt(context, candidate);
+    if (eligibleAt > context.now.monotonicMs) this.requestReview(eligibleAt);
+    return eligibleAt <= context.now.monotonicMs;
+  }
+
+  /** Returns from when the work may claim, in monotonic ms, or infinity if this cluster cannot start it. */
+  #eligibleAt({ capacity, now }: ServicesContext, { key, nodes, profile, spec }: ClaimCandidate): number {
+    if (nodes !== undefined && this.#unsupported !== undefined) return Number.POSITIVE_INFINITY;
+    if (capacity.of(profile).agents < (nodes ?? 1)) return Number.POSITIVE_INFINITY;
     const skipped = this.#skipped.get(key);
-    if (skipped === undefined) return true;
-    const retryAt = skipped.at + this.#skipMsOf(skipped, this.#claims.get(spec.role));
-    if (retryAt > now.monotonicMs) this.requestReview(retryAt);
-    return retryAt <= now.monotonicMs;
+    return skipped === undefined ? now.monotonicMs : skipped.at + this.#skipMsOf(skipped, this.#claims.get(spec.role));
   }
 
   #skipMsOf({ at, waitedMs, wasCostly }: Skipped, current: Claim | undefined): number {
@@ -324,6 +347,22 @@ export class ClaimManager implements ClaimHandler {
     if (status.reason === 'AGENTS_CLAIMED' || claim.throttle?.state === 'draining') return;
     this.#skip(context, claim, status);
   }
+}
+
+function groupByRole(apps: readonly ClaimCandidate[]): AppsByRole {
+  return groupBy(apps, ({ spec }) => spec.role);
+}
+
+/** Returns the first accepted work in the role's order, in which apps precede runs of the same priority. */
+function findFirst(
+  { options }: ServicesContext,
+  apps: AppsByRole,
+  role: string,
+  accepts: (candidate: ClaimCandidate) => boolean,
+): ClaimCandidate | undefined {
+  const app = apps.get(role)?.find(accepts);
+  const run = options.jobs?.queue.findClaimCandidate(role, accepts);
+  return (run?.priority ?? 0) > (app?.priority ?? 0) ? run : app;
 }
 
 function createClaim(candidate: ClaimCandidate, progressAt: number): Claim {

@@ -67,7 +67,7 @@ interface Pass {
 }
 
 export class OfferManager implements OfferHandler {
-  readonly claims = new ClaimManager();
+  readonly claims = new ClaimManager(() => this.#demand.waiting);
   /** Outstanding offers by id, in order of arrival. */
   readonly #held = new Map<string, HeldOffer>();
   /** Ids of held offers that have not been matched against the current demand. */
@@ -147,8 +147,8 @@ export class OfferManager implements OfferHandler {
 
   /** Runs one slice of a placement pass. Returns whether more work remains. */
   run(context: ServicesContext): boolean {
+    this.claims.run(context);
     if (!context.state.framework.isConnected) return false;
-    this.claims.run(context, this.#demand.waiting);
     this.#updateThrottle(countLaunching(context));
     if (this.#hasNewDemand) this.#fresh = new Set(this.#held.keys());
     this.#hasNewDemand = false;
