@@ -21,7 +21,8 @@ import type { BuiltScenario } from './build-scenario.js';
 import { GENERATOR_FLAG_NAMES, type GeneratorFlags, generateScenario } from './generated-scenario.js';
 import { mergeLiveCluster, readLiveCluster } from './live-cluster.js';
 import { loadScenario, type RawScenario, readScenarioFile } from './read-scenario.js';
-import { setFields } from './set-field.js';
+import type { FieldPath } from './scenario-error.js';
+import { setFields, setsField } from './set-field.js';
 import { formatSimulationCsv } from './simulation-csv.js';
 import { simulationToJson } from './simulation-record.js';
 import { formatSimulation } from './simulation-text.js';
@@ -82,7 +83,12 @@ async function readScenario(options: SimulateOptions, { session }: SimulateDeps)
   const withFlags = isObject ? { ...raw.document, ...top } : raw.document;
   const changed = setFields(withFlags, options.set ?? []);
   const document = session === undefined ? changed : mergeLiveCluster(changed, await readLiveCluster(session));
-  return loadScenario({ ...raw, document });
+  const flagOf = (path: FieldPath) => {
+    const assignment = options.set?.findLast((one) => setsField(one, path));
+    if (assignment !== undefined) return `--set ${assignment}`;
+    return Object.hasOwn(top, path[0] ?? '') ? `--${path[0]}` : raw.source.flagOf?.(path);
+  };
+  return loadScenario({ ...raw, document, source: { ...raw.source, flagOf } });
 }
 
 async function rawScenario(options: SimulateOptions): Promise<RawScenario> {

@@ -51,8 +51,7 @@ function firstIssuePerFlag(issues: readonly ScenarioIssue[], { flagOf }: Scenari
 
 function describe({ path, message }: ScenarioIssue, source: ScenarioSource): string {
   const line = source.lineOf(path);
-  const location = [source.flagOf?.(path) ?? source.file, line === undefined ? undefined : `line ${line}`]
-    .filter(Boolean)
-    .join(' ');
+  const location =
+    source.flagOf?.(path) ?? [source.file, line === undefined ? undefined : `line ${line}`].filter(Boolean).join(' ');
   return [location, formatPath(path), message].filter((part) => part !== '').join(': ');
 }

@@ -4,6 +4,7 @@
  */
 import { parse } from 'yaml';
 import { MesoError } from '../../base/error.js';
+import type { FieldPath } from './scenario-error.js';
 
 type Container = Record<string, unknown>;
 
@@ -11,16 +12,28 @@ type Container = Record<string, unknown>;
 export function setFields(document: unknown, assignments: readonly string[]): unknown {
   const copy = structuredClone(document);
   for (const assignment of assignments) {
-    const at = assignment.indexOf('=');
-    const path = assignment.slice(0, Math.max(0, at)).trim();
+    const path = pathOf(assignment);
     if (path === '') throw new MesoError('BAD_INPUT', `--set ${assignment}: expected PATH=VALUE, as in --set seed=7`);
-    setAt(copy, path.split('.'), readValue(assignment, at), assignment);
+    setAt(copy, path.split('.'), readValue(assignment), assignment);
   }
   return copy;
 }
 
-function readValue(assignment: string, at: number): unknown {
-  const text = assignment.slice(at + 1);
+/** Whether the assignment sets the field or one of its ancestors. */
+export function setsField(assignment: string, field: FieldPath): boolean {
+  const parts = pathOf(assignment).split('.');
+  return (
+    parts.length <= field.length &&
+    parts.every((part, i) => part === String(field[i]) || (part === '*' && typeof field[i] === 'number'))
+  );
+}
+
+function pathOf(assignment: string): string {
+  return assignment.slice(0, Math.max(0, assignment.indexOf('='))).trim();
+}
+
+function readValue(assignment: string): unknown {
+  const text = assignment.slice(assignment.indexOf('=') + 1);
   try {
     return parse(text);
   } catch {

@@ -146,6 +146,14 @@ describe('simulate', () => {
     expect(record.frameworks[0].share[0]).toBe(0);
   });
 
+  it.each([
+    [{ set: ['agents.0.count=2', 'agents.*.count=many'] }, /^--set agents\.\*\.count=many: agents\[0\]\.count: /],
+    [{ set: ['roles.web={weight: heavy}'] }, /^--set roles\.web=\{weight: heavy\}: roles\.web\.weight: /],
+    [{ duration: 'soon', set: ['seed=1'] }, /^--duration: duration: /],
+  ])('names the flag instead of the file for the bad value in %j', async (options, message) => {
+    await expect(run({ file, ...options })).rejects.toThrow(message);
+  });
+
   it('reports invalid YAML aliases and an empty trace', async () => {
     expect(await scenarioError('agents: *none\n')).toBe('test.yaml line 1, column 9: undefined anchor &none');
     const tens = (of: string) => `[${Array.from({ length: 10 }, () => of).join(', ')}]`;
