@@ -226,14 +226,25 @@ test('job run follows a run through a preemption', async () => {
   });
 });
 
-test('job logs shows the last task of an index that waits after a preemption', async () => {
+test('job logs and job show report the previous task of a preempted index', async () => {
   await output('job run sweep -d --array 4 --preemptible --cpus 1.5', 'echo first try; touch swept; exec sleep 600');
   await until('the index has written its output', () => existsSync(join(directory, 'swept')));
   await output('job run wide -d --nodes 2 --cpus 1.5', waitFor('narrow'));
   await untilState('wide', 'running');
   expect(await output('job logs sweep --index 4')).toBe('first try\n');
-  await output('job stop sweep --yes');
   touch('narrow');
+  const { id } = (await json('job-show', 'job show sweep')).last_run;
+  const show = () => output(`job show sweep/${id}`);
+  await until('the index runs again', async () => /^ *4 +running /m.test(await show()), API_POLL);
+  expect(await show()).toMatch(/^ *4 +running .* previous task: .*preempted/im);
+  await output('job stop sweep --yes');
+});
+
+test('job show and app show list the grace period of a command without an image', async () => {
+  await output('job schedule graceful --after list --grace 45s --retries 1', 'true');
+  expect(await output('job show graceful')).toMatch(/^GRACE +45s$.*^RETRIES +1 time$/ms);
+  await output('app run patient -n 0 --grace 45s', 'true');
+  expect(await output('app show patient')).toMatch(/^GRACE +45s$/m);
 });
 
 test('app run and app set take a priority', async () => {

@@ -111,7 +111,9 @@ export function describeJob(report: JobReport, nowMs: number, members: readonly 
 function memberSection(run: Run, members: readonly RunMember[]): DetailSection {
   const rows = members.map((member) => {
     const { attempt, exitStatus = '', host = '', index } = member;
-    return [index, runStateLabel(member), exitStatus, attempt, host, messageOf(member)].map(String);
+    // A restarted index keeps the message of its previous task until the new task ends.
+    const prefix = member.state === 'running' && member.message ? 'previous task: ' : '';
+    return [index, runStateLabel(member), exitStatus, attempt, host, prefix + messageOf(member)].map(String);
   });
   return tableSection(
     'Tasks',

@@ -19,6 +19,7 @@ import {
   environmentSection,
   formatSpecCommand,
   mountSection,
+  workloadGraceField,
   workloadPlacementFields,
   workloadResourcesText,
 } from './workload.js';
@@ -79,6 +80,7 @@ function definitionFields(report: AppReport): readonly FieldEntry[] {
     ['Instances', spec.allAgents && 'all (one on each agent)'],
     ['Command', codeSpan(formatSpecCommand(spec))],
     ...buildImageDetailFields(spec),
+    workloadGraceField(spec),
     ['Per instance', workloadResourcesText(spec)],
     ['Volumes', formatVolumeSizes(report)],
     ['Addresses', codeSpan(addresses.join(', '))],

@@ -16,6 +16,7 @@ import {
   environmentSection,
   formatSpecCommand,
   mountSection,
+  workloadGraceField,
   workloadPlacementFields,
   workloadResourcesText,
 } from './workload.js';
@@ -33,6 +34,7 @@ export function jobDetails({ nextDueAt, runs: [last], secrets, spec }: JobReport
     fields: detailFields([
       ['Command', codeSpan(formatSpecCommand(run))],
       ...buildImageDetailFields(run),
+      workloadGraceField(run),
       ['Resources', workloadResourcesText(run)],
       ['Array', codeSpan(array && truncateEnd(array, MAX_ARRAY_TEXT))],
       ['Max failures', maxFailures?.toString()],

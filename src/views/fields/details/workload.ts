@@ -3,6 +3,7 @@
 import { formatCountWithNoun, formatMegabytes, formatScalar } from '../../../base/text/format.js';
 import { shellCommand } from '../../../base/text/shell-word.js';
 import type { AppSpec, AppVolume } from '../../../services/spec/app-spec.js';
+import { effectiveKillGraceSeconds } from '../../../services/spec/app-traits.js';
 import type { SpecWithSecrets } from '../../../services/spec/secrets/secret-references.js';
 import { secretSourceOf } from '../../../services/spec/secrets/secret-references.js';
 import type { DetailSection, FieldEntry } from './details.js';
@@ -20,6 +21,12 @@ export function workloadPlacementFields({ constraints, role, scope }: Workload):
     ['Constraints', codeSpan(constraints.map((constraint) => constraint.join(' ')).join(', '))],
     ['Scope', scope],
   ];
+}
+
+/** Returns the kill grace period, or an empty field if the agent's default applies. */
+export function workloadGraceField(workload: Workload): FieldEntry {
+  const seconds = effectiveKillGraceSeconds(workload);
+  return ['Grace', seconds !== undefined && `${seconds}s`];
 }
 
 /** Lists the variables. A definition holds only the name of a secret, so no view can show its value. */

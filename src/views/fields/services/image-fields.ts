@@ -1,6 +1,5 @@
 /** Fields of `app show` and `job show` that describe how an image runs. Pure. */
 
-import { effectiveKillGraceSeconds } from '../../../services/spec/app-traits.js';
 import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../../../services/spec/images/image-semantics.js';
 import type { FieldEntry } from '../details/details.js';
 import { codeSpan } from '../details/details.js';
@@ -10,12 +9,9 @@ export function effectiveImageSemantics({ container, imageSemantics }: ImageWork
   return container?.docker === undefined ? null : (imageSemantics ?? 'mesos');
 }
 
-export function buildImageDetailFields(
-  spec: ImageWorkload & { readonly taskKillGracePeriodSeconds?: number | undefined },
-): readonly FieldEntry[] {
+export function buildImageDetailFields(spec: ImageWorkload): readonly FieldEntry[] {
   const docker = spec.container?.docker;
   if (docker === undefined) return [];
-  const grace = effectiveKillGraceSeconds(spec);
   return [
     ['Image', codeSpan(docker.image)],
     [
@@ -24,7 +20,6 @@ export function buildImageDetailFields(
     ],
     ['User', hasDockerSemantics(spec) ? userText(spec) : spec.user],
     ['Options', docker.parameters.map(({ key, value }) => `${key}=${value}`).join(' ')],
-    ['Grace', grace === undefined ? undefined : `${grace}s`],
   ];
 }
 
