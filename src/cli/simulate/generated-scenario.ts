@@ -47,7 +47,11 @@ export function generateScenario(flags: GeneratorFlags): RawScenario {
       ...arrivalsFor(flags.load, agents, frameworks, flags),
     })),
   };
-  return { document, source: { file: undefined, lineOf: () => undefined, flagOf }, directory: '.' };
+  return {
+    document,
+    source: { file: undefined, lineOf: () => undefined, flagOf: ({ path }) => flagOf(path) },
+    directory: '.',
+  };
 }
 
 function flagOf([part, , ...rest]: FieldPath): string | undefined {

@@ -56,9 +56,17 @@ function rank(code: string): number {
   return code === 'unrecognized_keys' ? 0 : 1;
 }
 
-function toScenarioIssue(issue: { readonly path: readonly PropertyKey[]; readonly message: string }): ScenarioIssue {
+function toScenarioIssue(issue: {
+  readonly path: readonly PropertyKey[];
+  readonly message: string;
+  readonly keys?: readonly string[];
+}): ScenarioIssue {
   const path = issue.path.map((part) => (typeof part === 'number' ? part : String(part)));
-  return { path: path.at(-1) === 'constant' ? path.slice(0, -1) : path, message: issue.message };
+  return {
+    path: path.at(-1) === 'constant' ? path.slice(0, -1) : path,
+    message: issue.message,
+    unknownKey: issue.keys?.[0],
+  };
 }
 
 async function readTraces(

@@ -21,8 +21,8 @@ import type { BuiltScenario } from './build-scenario.js';
 import { GENERATOR_FLAG_NAMES, type GeneratorFlags, generateScenario } from './generated-scenario.js';
 import { mergeLiveCluster, readLiveCluster } from './live-cluster.js';
 import { loadScenario, type RawScenario, readScenarioFile } from './read-scenario.js';
-import type { FieldPath } from './scenario-error.js';
-import { setFields, setsField } from './set-field.js';
+import type { ScenarioIssue } from './scenario-error.js';
+import { causesIssue, setFields } from './set-field.js';
 import { formatSimulationCsv } from './simulation-csv.js';
 import { simulationToJson } from './simulation-record.js';
 import { formatSimulation } from './simulation-text.js';
@@ -83,10 +83,11 @@ async function readScenario(options: SimulateOptions, { session }: SimulateDeps)
   const withFlags = isObject ? { ...raw.document, ...top } : raw.document;
   const changed = setFields(withFlags, options.set ?? []);
   const document = session === undefined ? changed : mergeLiveCluster(changed, await readLiveCluster(session));
-  const flagOf = (path: FieldPath) => {
-    const assignment = options.set?.findLast((one) => setsField(one, path));
+  const flagOf = (issue: ScenarioIssue) => {
+    const [key = ''] = issue.path;
+    const assignment = options.set?.findLast((one) => causesIssue(one, issue));
     if (assignment !== undefined) return `--set ${assignment}`;
-    return Object.hasOwn(top, path[0] ?? '') ? `--${path[0]}` : raw.source.flagOf?.(path);
+    return Object.hasOwn(top, key) ? `--${key}` : raw.source.flagOf?.(issue);
   };
   return loadScenario({ ...raw, document, source: { ...raw.source, flagOf } });
 }

@@ -6,6 +6,8 @@ export type FieldPath = readonly (string | number)[];
 export interface ScenarioIssue {
   readonly path: FieldPath;
   readonly message: string;
+  /** The key that the mapping at `path` must not have. */
+  readonly unknownKey?: string | undefined;
 }
 
 /** The origin of a scenario, used to locate errors. */
@@ -14,8 +16,8 @@ export interface ScenarioSource {
   readonly file: string | undefined;
   /** Returns the line of a field, or of its parent if the field is missing. Undefined if unknown. */
   lineOf(path: FieldPath): number | undefined;
-  /** Returns the flag that set a field, if any. */
-  flagOf?(path: FieldPath): string | undefined;
+  /** Returns the flag that caused an issue, if any. */
+  flagOf?(issue: ScenarioIssue): string | undefined;
 }
 
 const MAX_REPORTED_ISSUES = 3;
@@ -40,8 +42,8 @@ export function scenarioError(issues: readonly ScenarioIssue[], source: Scenario
 /** Keeps only the first error per flag, because one flag sets many fields. */
 function firstIssuePerFlag(issues: readonly ScenarioIssue[], { flagOf }: ScenarioSource): readonly ScenarioIssue[] {
   const seen = new Set<string>();
-  return issues.filter(({ path }) => {
-    const flag = flagOf?.(path);
+  return issues.filter((issue) => {
+    const flag = flagOf?.(issue);
     if (flag === undefined) return true;
     const isFirst = !seen.has(flag);
     seen.add(flag);
@@ -49,9 +51,10 @@ function firstIssuePerFlag(issues: readonly ScenarioIssue[], { flagOf }: Scenari
   });
 }
 
-function describe({ path, message }: ScenarioIssue, source: ScenarioSource): string {
+function describe(issue: ScenarioIssue, source: ScenarioSource): string {
+  const { path, message } = issue;
   const line = source.lineOf(path);
   const location =
-    source.flagOf?.(path) ?? [source.file, line === undefined ? undefined : `line ${line}`].filter(Boolean).join(' ');
+    source.flagOf?.(issue) ?? [source.file, line === undefined ? undefined : `line ${line}`].filter(Boolean).join(' ');
   return [location, formatPath(path), message].filter((part) => part !== '').join(': ');
 }

@@ -4,7 +4,7 @@
  */
 import { parse } from 'yaml';
 import { MesoError } from '../../base/error.js';
-import type { FieldPath } from './scenario-error.js';
+import type { ScenarioIssue } from './scenario-error.js';
 
 type Container = Record<string, unknown>;
 
@@ -19,9 +19,10 @@ export function setFields(document: unknown, assignments: readonly string[]): un
   return copy;
 }
 
-/** Whether the assignment sets the field or one of its ancestors. */
-export function setsField(assignment: string, field: FieldPath): boolean {
-  const parts = pathOf(assignment).split('.');
+/** Whether the assignment sets the invalid field or one of its ancestors, or names the unknown key. */
+export function causesIssue(assignment: string, { path, unknownKey }: ScenarioIssue): boolean {
+  const field = unknownKey === undefined ? path : [...path, unknownKey];
+  const parts = pathOf(assignment).split('.', unknownKey === undefined ? undefined : field.length);
   return (
     parts.length <= field.length &&
     parts.every((part, i) => part === String(field[i]) || (part === '*' && typeof field[i] === 'number'))
@@ -48,7 +49,7 @@ function setAt(holder: unknown, [part = '', ...rest]: readonly string[], value: 
     for (let i = 0; i < holder.length; i++) setAt(holder, [String(i), ...rest], value, assignment);
     return;
   }
-  if (Array.isArray(holder) && !(Number(part) < holder.length))
+  if (Array.isArray(holder) && !(/^(0|[1-9]\d*)$/.test(part) && Number(part) < holder.length))
     throw new MesoError(
       'BAD_INPUT',
       `--set ${assignment}: invalid index "${part}" for a list of length ${holder.length}`,

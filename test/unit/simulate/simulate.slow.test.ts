@@ -149,6 +149,10 @@ describe('simulate', () => {
   it.each([
     [{ set: ['agents.0.count=2', 'agents.*.count=many'] }, /^--set agents\.\*\.count=many: agents\[0\]\.count: /],
     [{ set: ['roles.web={weight: heavy}'] }, /^--set roles\.web=\{weight: heavy\}: roles\.web\.weight: /],
+    [{ set: ['policies.role_sortr=drf', 'seed=1'] }, /^--set policies\.role_sortr=drf: policies: unknown field/],
+    [{ set: ['polices.role_sorter=drf'] }, /^--set polices\.role_sorter=drf: unknown field "polices"/],
+    [{ set: ['agents.00.count=1'] }, /^--set agents\.00\.count=1: invalid index/],
+    [{ set: ['agents.-1.count=1'] }, /^--set agents\.-1\.count=1: invalid index/],
     [{ duration: 'soon', set: ['seed=1'] }, /^--duration: duration: /],
   ])('names the flag instead of the file for the bad value in %j', async (options, message) => {
     await expect(run({ file, ...options })).rejects.toThrow(message);
