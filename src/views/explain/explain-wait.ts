@@ -60,7 +60,7 @@ function explainClaims(
   if (ahead === undefined || !couldFit) return undefined;
   return {
     summary: `The master holds resources for ${shortRunName(ahead.name ?? 'other work')}, which has a higher priority (${ahead.priority}). ${summary}`,
-    first_step: 'Wait, or raise the priority of the app.',
+    first_step: 'Wait, or raise the priority of the app. During a deployment, "app set --priority" needs --force.',
     commands,
   };
 }
