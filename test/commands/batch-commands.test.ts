@@ -69,6 +69,8 @@ test('an array runs the listed indexes, and --array of an existing job applies t
   await output('job run list --array 30');
   expect(numbersIn('list')).toEqual([1, 5, 10, 15, 20, 30]);
   expect(await output('job show list')).toMatch(/^ARRAY +1,5,10-20:5$/m);
+  const { id } = (await json('job-show', 'job show list')).last_run;
+  expect(await output(`job show list/${id}`)).toMatch(/^ARRAY +30$/m);
 });
 
 test.each([
@@ -152,6 +154,7 @@ test('a missed run that no agent could run is not advised to wait longer', async
   const { status, stderr } = await mesoctl('job run oversized --cpus 500 --max-wait 2s', 'true');
   expect(status).toBe(1);
   expect(stderr).toContain('no agent has more than 2 cpus. A longer wait would not help');
+  await output('job delete oversized --yes');
 });
 
 test('job schedule --after runs a job after its parent, and --cron replaces the parent', async () => {
@@ -195,7 +198,8 @@ test('job queue lists runs in order with reasons, and only a run that cannot fit
   expect(await json('job-switch', 'job priority late 80')).toMatchObject({ priority: 80 });
   await untilResponse('/mesoctl/v1/jobs/late', '"holding"');
   expect(await output('why job late')).toMatch(/^late needs 2 agents with 1 cpus.* is free by .*\d:\d\d \(full\/\w+\)/);
-  await untilResponse('/mesoctl/v1/problems', 'no agent has more than 2 cpus');
+  await untilResponse('/mesoctl/v1/problems', '"id":"huge"');
+  expect(await get('/mesoctl/v1/problems')).toContain('no agent has more than 2 cpus');
   expect(await get('/mesoctl/v1/problems')).not.toMatch(/"(early|late)"/);
   expect(await json('job-queue', 'job queue')).toMatchObject([
     { job: 'late', position: 1, priority: 80, reason: 'claim' },
@@ -215,9 +219,10 @@ test('job queue lists runs in order with reasons, and only a run that cannot fit
 });
 
 test('job run follows a run through a preemption', async () => {
-  const script = 'echo start $MESOCTL_RUN_PREEMPTIONS; [ -e urgent ] || exec sleep 600';
+  const script = 'echo start $MESOCTL_RUN_PREEMPTIONS; [ -e urgent ] && exit; touch started; exec sleep 600';
   const victim = mesoctl('job run victim --preemptible --cpus 1.5', script);
   await untilState('victim', 'running');
+  await until('the victim has written its output', () => existsSync(join(directory, 'started')));
   await output('job run urgent --nodes 2 --cpus 1.5', 'touch urgent');
   expect(await victim).toMatchObject({
     status: 0,
@@ -236,7 +241,7 @@ test('job logs and job show report the previous task of a preempted index', asyn
   const { id } = (await json('job-show', 'job show sweep')).last_run;
   const show = () => output(`job show sweep/${id}`);
   await until('the index runs again', async () => /^ *4 +running /m.test(await show()), API_POLL);
-  expect(await show()).toMatch(/^ *4 +running .* previous task: .*preempted/im);
+  expect(await show()).toMatch(/^ *4 +running +- +1 +\S+ +previous task: .*preempted/im);
   await output('job stop sweep --yes');
 });
 

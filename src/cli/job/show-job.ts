@@ -11,6 +11,7 @@ import { jobDetails } from '../../views/fields/details/job.js';
 import { effectiveImageSemantics } from '../../views/fields/services/image-fields.js';
 import { memberCountsText, memberNoun, runProgressText, runStateLabel } from '../../views/fields/services/job.js';
 import { hasLog } from '../../views/fields/services/run-remedy.js';
+import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { AppShowFlags } from '../app/show-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
@@ -40,7 +41,9 @@ export function showJob(name: string, flags: AppShowFlags): Promise<void> {
           members: run?.members && members.map(runMemberToJson),
         }),
       );
-    await console.print(describeJob(report, nowMs(), members));
+    // A run may override the job's settings, or predate a change of them.
+    const spec = name === report.spec.id || run === undefined ? report.spec : { ...report.spec, run: run.spec.run };
+    await console.print(describeJob({ ...report, spec }, nowMs(), members));
     if (run?.state === 'failed' && run.isAgentLost !== true && (hasLog(run) || members.length > 0))
       console.hint(`\nNext: ${sh`mesoctl job logs ${name}`}`);
   });
@@ -79,7 +82,7 @@ export function describeJob(report: JobReport, nowMs: number, members: readonly 
     .map((run) => [
       run.id,
       runStateLabel(run),
-      run.exitStatus === undefined ? '' : String(run.exitStatus),
+      exitStatusText(run),
       run.place?.host ?? '',
       formatRunDuration(run, nowMs),
       formatAgeSince(run.dueAt / 1000, nowMs / 1000),
@@ -110,10 +113,8 @@ export function describeJob(report: JobReport, nowMs: number, members: readonly 
 
 function memberSection(run: Run, members: readonly RunMember[]): DetailSection {
   const rows = members.map((member) => {
-    const { attempt, exitStatus = '', host = '', index } = member;
-    // A restarted index keeps the message of its previous task until the new task ends.
-    const prefix = member.state === 'running' && member.message ? 'previous task: ' : '';
-    return [index, runStateLabel(member), exitStatus, attempt, host, prefix + messageOf(member)].map(String);
+    const { attempt, host = '', index } = member;
+    return [index, runStateLabel(member), exitStatusText(member), attempt, host, messageOf(member)].map(String);
   });
   return tableSection(
     'Tasks',
@@ -123,6 +124,17 @@ function memberSection(run: Run, members: readonly RunMember[]): DetailSection {
   );
 }
 
-function messageOf({ message = '', state }: Run | RunMember): string {
+/** Whether a task is placed. Until it ends, any recorded exit status or failure is that of the previous task. */
+function hasLiveTask({ state }: Run | RunMember): boolean {
+  return state === 'starting' || state === 'running';
+}
+
+function exitStatusText(run: Run | RunMember): string {
+  return hasLiveTask(run) ? '' : String(run.exitStatus ?? '');
+}
+
+function messageOf(run: Run | RunMember): string {
+  const { message = '', state } = run;
+  if (hasLiveTask(run) && message !== '' && !isDownloadMessage(message)) return `previous task: ${message}`;
   return state === 'succeeded' ? '' : message;
 }

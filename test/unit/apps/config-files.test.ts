@@ -8,7 +8,11 @@ import { assertPresent } from '../../../src/base/assert.js';
 import { definitionsOf, readDefinitionSources } from '../../../src/cli/app/definition-files.js';
 import { formatJsonOrYaml } from '../../../src/cli/output/output-format.js';
 import type { AppSpec } from '../../../src/services/spec/app-spec.js';
-import { fileEncodingWarnings, formatFileDiff } from '../../../src/views/fields/services/describe-files.js';
+import {
+  fileEncodingWarnings,
+  fileSection,
+  formatFileDiff,
+} from '../../../src/views/fields/services/describe-files.js';
 import { planAppDeploy } from '../../../src/views/operations/plan-app.js';
 import { diffLines } from '../../../src/views/text/line-diff.js';
 import { reportOf } from './fixtures.js';
@@ -164,4 +168,9 @@ test.each([
   const { spec } = reportOf({ files: { conf: file } });
   expect(fileEncodingWarnings(undefined, spec)).toEqual(causes.map((cause) => expect.stringContaining(cause)));
   expect(fileEncodingWarnings(spec, spec)).toEqual([]);
+});
+
+test('the table of files distinguishes an empty file from one whose content the API omitted', () => {
+  const section = fileSection({ env: {}, secrets: {}, files: { empty: { content: '' }, omitted: {} } });
+  expect(JSON.stringify(section)).toMatch(/"empty".*"0 bytes".*"omitted".*"inline"/);
 });

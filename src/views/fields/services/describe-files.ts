@@ -59,7 +59,9 @@ function describeFiles(spec: SpecWithSecrets): ReadonlyMap<string, DescribedFile
       const bytes = Buffer.from(fileBytesOf(file));
       const hasText = secret === undefined && isText(bytes);
       const size = `${hasText ? '' : 'binary, '}${formatCountWithNoun(bytes.length, 'byte')}`;
-      const summary = secret === undefined ? size : `secret ${secretSourceOf(spec, secret)}`;
+      // The API omits the contents from the definition of a run.
+      const inline = file.content === undefined ? 'inline' : size;
+      const summary = secret === undefined ? inline : `secret ${secretSourceOf(spec, secret)}`;
       return [`${prefix}${path}`, { mode, summary, bytes, isText: hasText }];
     });
   return new Map([
