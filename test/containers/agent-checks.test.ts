@@ -52,9 +52,11 @@ describe('task checks', () => {
   }
 
   it("report the exit code of a command in the task's container, and clean up after it", async () => {
-    const seen = 'pwd; ps | grep -c "[s]leep 1000"; echo $MESOS_TASK_ID $DEEP >&2; test -e ready || exit 4';
+    const seen = 'pwd; ps | grep -c "[s]leep 1000"; echo $MESOS_TASK_ID $DEEP >&2';
     const environment = { variables: [{ name: 'DEEP', value: '1' }] };
-    const command = { command: { value: `(${seen}) > seen 2>&1 || exit 4`, environment } };
+    // The rename is atomic, so the test never reads the partial output of the next check.
+    const value = `(${seen}) > seen.tmp 2>&1; mv seen.tmp seen; test -e ready || exit 4`;
+    const command = { command: { value, environment } };
     const task = await start({ check: { type: 'COMMAND', command, delay_seconds: 0, interval_seconds: 0.1 } });
     const code = (wanted: number) => (status: Json) => status.check_status?.command?.exit_code === wanted;
     const found = await waitForStatus(task, 'exit status 4', code(4));
