@@ -161,7 +161,7 @@ export class ClaimManager implements ClaimHandler {
     const queue = options.jobs?.queue;
     const isOver = connectedForMs >= RECOVERY_MS || this.#unsupported !== undefined;
     const isWaitingGang = (one: ClaimCandidate) =>
-      !isOver && one.nodes !== undefined && (!context.capacity.isKnown || this.#couldFit(context, one));
+      !isOver && one.nodes !== undefined && (!context.capacity.isKnown || this.#mayClaim(context, one));
     const roles = this.#recovering?.keys() ?? queue?.roles ?? [];
     this.#recovering ??= new Map();
     for (const role of roles) {
@@ -185,9 +185,9 @@ export class ClaimManager implements ClaimHandler {
     for (const role of new Set([...this.#claims.keys(), ...apps.keys(), ...(options.jobs?.queue.roles ?? [])])) {
       this.#notBefore = now.monotonicMs + REVIEW_MS;
       if (this.#inFlight.has(role) || this.#unsupported !== undefined) continue;
-      const first = findFirst(context, apps, role, (one) => this.#couldFit(context, one));
+      const first = findFirst(context, apps, role, (one) => this.#mayClaim(context, one));
       // Work that has only just arrived usually starts without a claim, so it does not displace one.
-      const isDue = (one: ClaimCandidate) => this.#hasWaited(context, one) && this.#couldFit(context, one);
+      const isDue = (one: ClaimCandidate) => this.#hasWaited(context, one) && this.#mayClaim(context, one);
       this.#claimFor(
         context,
         role,
@@ -207,7 +207,7 @@ export class ClaimManager implements ClaimHandler {
   }
 
   /** Whether the work may claim now. For skipped work, this also schedules the review that retries it. */
-  #couldFit(context: ServicesContext, candidate: ClaimCandidate): boolean {
+  #mayClaim(context: ServicesContext, candidate: ClaimCandidate): boolean {
     const eligibleAt = this.#eligibleAt(context, candidate);
     if (eligibleAt > context.now.monotonicMs) this.requestReview(eligibleAt);
     return eligibleAt <= context.now.monotonicMs;
