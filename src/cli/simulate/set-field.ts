@@ -22,7 +22,9 @@ export function setFields(document: unknown, assignments: readonly string[]): un
 /** Whether the assignment sets the invalid field or one of its ancestors, or names the unknown key. */
 export function causesIssue(assignment: string, { path, unknownKey }: ScenarioIssue): boolean {
   const field = unknownKey === undefined ? path : [...path, unknownKey];
-  const parts = pathOf(assignment).split('.', unknownKey === undefined ? undefined : field.length);
+  const assigned = pathOf(assignment).split('.');
+  // An assignment below an unknown key creates that key, so the rest of its path does not matter.
+  const parts = unknownKey === undefined ? assigned : assigned.slice(0, field.length);
   return (
     parts.length <= field.length &&
     parts.every((part, i) => part === String(field[i]) || (part === '*' && typeof field[i] === 'number'))
