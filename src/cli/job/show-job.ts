@@ -9,9 +9,15 @@ import { RunMemberLoader } from '../../views/control/member-loader.js';
 import { type DetailSection, tableSection } from '../../views/fields/details/details.js';
 import { jobDetails } from '../../views/fields/details/job.js';
 import { effectiveImageSemantics } from '../../views/fields/services/image-fields.js';
-import { memberCountsText, memberNoun, runProgressText, runStateLabel } from '../../views/fields/services/job.js';
+import {
+  currentExitStatus,
+  memberCountsText,
+  memberNoun,
+  runMessageText,
+  runProgressText,
+  runStateLabel,
+} from '../../views/fields/services/job.js';
 import { hasLog } from '../../views/fields/services/run-remedy.js';
-import { isDownloadMessage } from '../../wire/download-progress.js';
 import type { AppShowFlags } from '../app/show-app.js';
 import { withinTimeout } from '../cluster/session.js';
 import { formatJsonOrYaml, resolveOutputFormat } from '../output/output-format.js';
@@ -124,17 +130,10 @@ function memberSection(run: Run, members: readonly RunMember[]): DetailSection {
   );
 }
 
-/** Whether a task is placed. Until it ends, any recorded exit status or failure is that of the previous task. */
-function hasLiveTask({ state }: Run | RunMember): boolean {
-  return state === 'starting' || state === 'running';
-}
-
 function exitStatusText(run: Run | RunMember): string {
-  return hasLiveTask(run) ? '' : String(run.exitStatus ?? '');
+  return String(currentExitStatus(run) ?? '');
 }
 
 function messageOf(run: Run | RunMember): string {
-  const { message = '', state } = run;
-  if (hasLiveTask(run) && message !== '' && !isDownloadMessage(message)) return `previous task: ${message}`;
-  return state === 'succeeded' ? '' : message;
+  return run.state === 'succeeded' ? '' : runMessageText(run);
 }

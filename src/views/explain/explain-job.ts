@@ -7,7 +7,14 @@ import { describeWaitReason } from '../../services/jobs/queue-messages.js';
 import type { QueuedRun } from '../../services/jobs/queue-view.js';
 import { jobIdFromRunId } from '../../services/jobs/run-id.js';
 import type { WhyExplanation } from '../fields/health/problems.js';
-import { dueTimeText, isSuspended, memberCountsText, memberNoun, RUN_OUTCOME_PHRASES } from '../fields/services/job.js';
+import {
+  dueTimeText,
+  isSuspended,
+  memberCountsText,
+  memberNoun,
+  RUN_OUTCOME_PHRASES,
+  runMessageText,
+} from '../fields/services/job.js';
 import { hasLog, remedyForRun } from '../fields/services/run-remedy.js';
 import { explainUnavailableSecret, firstUnavailableSecret } from '../fields/services/secret-explanations.js';
 import type { ExplainClient } from './explain-app.js';
@@ -147,7 +154,8 @@ function explainLastRun(report: JobReport, nowMs: number): WhyExplanation {
   if (run === undefined)
     return { summary: `${id} has not run yet. ${next}`, first_step: 'Run it now, or wait.', commands: run0 };
   const age = formatAgeSince((run.endedAt ?? run.startedAt ?? run.dueAt) / 1000, nowMs / 1000);
-  const because = run.message === undefined || run.message === '' ? '' : `: ${run.message.replace(/\.+$/, '')}`;
+  const message = runMessageText(run);
+  const because = message === '' ? '' : `: ${message.replace(/\.+$/, '')}`;
   const retry = run.queued === undefined ? '' : ` It ${describeWaitReason(run.queued)}.`;
   const counts = run.members === undefined ? '' : ` So far, ${memberCountsText(run)}.`;
   if (run.endedAt === undefined && run.state !== 'missed' && run.state !== 'skipped')

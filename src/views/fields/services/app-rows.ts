@@ -16,9 +16,11 @@ import { severityRank } from '../health/health.js';
 import { appStatusNote, hasPersistentData, rolloutText, severityOfApp } from './app.js';
 import { advertisedHostOf } from './app-name.js';
 import {
+  currentExitStatus,
   isRunActive,
   isSuspended,
   memberNoun,
+  runMessageText,
   runProgressText,
   runStateLabel,
   scheduleText,
@@ -201,8 +203,9 @@ export function memberRow(run: Run, member: RunMember, frameworkId: string | und
   };
 }
 
-function outcomeText({ exitStatus, message = '' }: Run | RunMember): string {
-  if (exitStatus === undefined) return message;
+function outcomeText(run: Run | RunMember): string {
+  const exitStatus = currentExitStatus(run);
+  if (exitStatus === undefined) return runMessageText(run);
   return exitStatus === 0 ? '' : `exit status ${exitStatus}`;
 }
 

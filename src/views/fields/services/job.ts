@@ -1,8 +1,10 @@
 /** Severity, sort order and schedule text of jobs and runs, shared by lists and detail pages. Pure. */
+
 import { formatCount } from '../../../base/text/format.js';
 import { parseUtcOffset } from '../../../base/text/utc-offset.js';
 import type { JobReport } from '../../../services/http/reports.js';
 import { canNeverStart, describeWaitReason } from '../../../services/jobs/queue-messages.js';
+import { isDownloadMessage } from '../../../wire/download-progress.js';
 import type { Severity } from '../rows.js';
 
 type Run = JobReport['runs'][number];
@@ -58,6 +60,22 @@ export function runProgressText(run: Run): string {
   // The indexes of a running array usually wait for each other, which needs no explanation.
   const isExplained = queued !== undefined && (state === 'waiting' || members?.active === 0);
   return [counts, isExplained && describeWaitReason(queued)].filter(Boolean).join('; ');
+}
+
+/** Whether a task is placed. Until it ends, any recorded exit status or failure is that of the previous task. */
+function hasLiveTask({ state }: Pick<Run, 'state'>): boolean {
+  return state === 'starting' || state === 'running';
+}
+
+/** Returns the exit status of a run or member, or undefined once its next task is placed. */
+export function currentExitStatus(run: Pick<Run, 'exitStatus' | 'state'>): number | undefined {
+  return hasLiveTask(run) ? undefined : run.exitStatus;
+}
+
+/** Returns the message of a run or member, with a label if it describes the previous task. */
+export function runMessageText(run: Pick<Run, 'message' | 'state'>): string {
+  const { message = '' } = run;
+  return hasLiveTask(run) && message !== '' && !isDownloadMessage(message) ? `previous task: ${message}` : message;
 }
 
 /** Whether the job's schedules or dependencies are all disabled. */

@@ -1,11 +1,13 @@
 /** Tests the display rows of apps and jobs: their order, the reasons for waiting and the available rollout actions. */
 import { expect, test } from 'vitest';
+import { assertPresent } from '../../../../src/base/assert.js';
 import { compareApps } from '../../../../src/services/client/app-order.js';
 import type { AppReport, JobReport } from '../../../../src/services/http/reports.js';
+import { explainJobState } from '../../../../src/views/explain/explain-job.js';
 import { formatSpecCommand } from '../../../../src/views/fields/details/workload.js';
 import { appStatusNote } from '../../../../src/views/fields/services/app.js';
 import { appRollout, appRow, instanceRows, runRow } from '../../../../src/views/fields/services/app-rows.js';
-import { instanceOf } from '../../../harness/fake-services.js';
+import { instanceOf, jobOf } from '../../../harness/fake-services.js';
 import { reportOf, specOf } from '../../apps/fixtures.js';
 
 const OFFERS = {
@@ -118,4 +120,14 @@ test('a run shows its exit status or the reason why it never started', () => {
 
 test('an app without a rollout of its own says why it is still deploying', () => {
   expect(appStatusNote(reportOf({}, { state: 'deploying' }))).toBe('Other apps of its deployment have not finished.');
+});
+
+test.each(['starting', 'running'] as const)('a retry that is %s labels the failure of its previous task', (state) => {
+  const job = jobOf('report', 'failed', 3);
+  const failed = { ...assertPresent(job.runs[0], 'the job must have a run'), message: 'Command exited with status 3' };
+  const retry = { ...failed, state, endedAt: undefined };
+  const note = 'previous task: Command exited with status 3';
+  expect(runRow(failed, undefined).note).toBe('exit status 3');
+  expect(runRow(retry, undefined).note).toBe(note);
+  expect(explainJobState({ ...job, runs: [retry] }, Date.now()).summary).toContain(note);
 });
