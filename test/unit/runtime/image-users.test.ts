@@ -35,6 +35,11 @@ describe('the user of an image', () => {
     expect(resolveImageUser({ user: '1:1', addedGroups: ['ssl', '9'] }, files).groups).toEqual([1, 60, 9]);
   });
 
+  it.each(['webapp', 'app2', 'ap', 'App', 'web,apps'])('does not get a group whose members are %s', (members) => {
+    const group = `staff:x:50:\nother:x:70:${members}\n`;
+    expect(resolveImageUser({ user: 'app' }, { ...files, group }).groups).toEqual([50]);
+  });
+
   it('can be nobody without account files', () => {
     expect(resolveImageUser({ user: 'nobody' }, { passwd: '', group: '' }).uid).toBe(65_534);
   });

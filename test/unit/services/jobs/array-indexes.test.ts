@@ -11,6 +11,9 @@ function parse(text: string) {
 it.each([
   ['1,5,10-20:5', [1, 5, 10, 15, 20], undefined],
   ['0-7:3%2', [0, 3, 6], 2],
+  ['1-3,3-5', [1, 2, 3, 4, 5], undefined],
+  ['1-3,4-5', [1, 2, 3, 4, 5], undefined],
+  ['0,0', [0], undefined],
   ['10,2-4,3-9:3', [2, 3, 4, 6, 9, 10], undefined],
 ])('reads the indexes %s', (text, expected, maxActive) => {
   const { all, indexes } = parse(text);
