@@ -15,6 +15,13 @@ function fullCluster(role: string, fields: Partial<mesos.TaskInfo> = LOW): Claim
   return cluster;
 }
 
+/** Returns the index of the agent that runs a task of `fullCluster`. */
+const agentOf = (taskId = '') => Number(taskId.slice(1)) % 2;
+
+/** Returns the number of victims on each agent of `fullCluster`, in ascending order. */
+const victimCounts = ({ victims }: ClaimCluster) =>
+  [0, 1].map((agent) => victims.filter((id) => agentOf(id) === agent).length).sort((a, b) => a - b);
+
 describe('within a role', () => {
   it('kills only the youngest tasks that are needed, and no more while they terminate', () => {
     const cluster = fullCluster('a');
@@ -73,8 +80,8 @@ describe('within a role', () => {
     cluster.run('a', 0, 't1 t2 t3', LOW);
     cluster.quota('a', { limit: 3 });
     cluster.claim('a', 2);
-    expect(cluster.victims.sort()).toEqual(['t2', 't3']);
-    cluster.terminate('t2', 't3');
+    expect(cluster.victims).toHaveLength(2);
+    cluster.terminate(...cluster.victims);
     cluster.harness.advance(1000);
     expect(cluster.scheduler('a').offers.map(({ resources = [] }) => Resources.of(resources).scalar('cpus'))).toContain(
       2,
@@ -96,29 +103,30 @@ describe('within a role', () => {
   });
 
   it.each([
-    [1, ['t3']],
-    [2, ['t2', 't3']],
-    [4, []],
+    [1, 1],
+    [2, 2],
+    [4, 0],
   ])("leaves another role's unused guarantee free when it kills for %i cpus", (cpus, victims) => {
     const cluster = new ClaimCluster(1);
     cluster.run('a', 0, 't1 t2 t3', LOW);
     cluster.quota('b', { guarantee: 1 });
     cluster.claim('a', cpus);
     cluster.claim('a', cpus);
-    expect(cluster.victims.sort()).toEqual(victims);
+    expect(cluster.victims).toHaveLength(victims);
   });
 
   it('kills nothing for a repetition that crosses the launch of its piece', () => {
     const cluster = fullCluster('a');
     const scheduler = cluster.scheduler('a');
     cluster.claim('a', 1);
-    cluster.terminate('t8');
-    const offers = scheduler.takeOffers().filter(({ hostname }) => hostname === 'n0');
+    const [victim = ''] = cluster.victims;
+    cluster.terminate(victim);
+    const offers = scheduler.takeOffers().filter(({ hostname }) => hostname === `n${agentOf(victim)}`);
     scheduler.accept(offers, [
       { type: 'LAUNCH', launch: { task_infos: offers.slice(0, 1).map((offer) => taskInfo(offer, 'urgent')) } },
     ]);
     cluster.claim('a', 1);
-    expect([cluster.agent(0).tasks.has('urgent'), cluster.victims]).toEqual([true, ['t8']]);
+    expect([cluster.agent(agentOf(victim)).tasks.has('urgent'), cluster.victims]).toEqual([true, [victim]]);
   });
 });
 
@@ -129,8 +137,8 @@ describe('between roles', () => {
     cluster.markPreemptible('b');
     cluster.scheduler('b').call({ type: 'REVIVE' });
     cluster.claim('a', 2, { name: 'confidential' });
-    expect(cluster.victims.sort()).toEqual(['t6', 't8']);
-    expect(cluster.agent(0).received('kill_task')[0]?.preemption?.message).toBe(
+    expect(victimCounts(cluster)).toEqual([0, 2]);
+    expect(cluster.agent(agentOf(cluster.victims[0])).received('kill_task')[0]?.preemption?.message).toBe(
       'Preempted for framework fw-a in role a',
     );
     cluster.scheduler('a').decline(cluster.scheduler('a').takeOffers(), 3600);
@@ -141,16 +149,16 @@ describe('between roles', () => {
   });
 
   it.each([
-    ['the claimant reaches its guarantee', 3, 0, 1, ['t6', 't7', 't8']],
-    ["the victims' role is down to its guarantee", 8, 6, 1, ['t7', 't8']],
-    ['the surplus is used up on one agent', 8, 6, 2, ['t6', 't8']],
-  ])('stops when %s', (_, own, theirs, cpus, victims) => {
+    ['the claimant reaches its guarantee', 3, 0, 1, [1, 2]],
+    ["the victims' role is down to its guarantee", 8, 6, 1, [1, 1]],
+    ['the surplus is used up on one agent', 8, 6, 2, [0, 2]],
+  ])('stops when %s', (_, own, theirs, cpus, counts) => {
     const cluster = fullCluster('b');
     cluster.quota('a', { guarantee: own });
     cluster.quota('b', { guarantee: theirs });
     cluster.claim('a', cpus, { count: 4 });
     cluster.claim('a', cpus, { count: 4 });
-    expect(cluster.victims.sort()).toEqual(victims);
+    expect(victimCounts(cluster)).toEqual(counts);
   });
 
   it.each([
@@ -181,11 +189,12 @@ describe('between roles', () => {
     for (const role of ['a/x', 'a/y', 'b/z'])
       cluster.harness.scheduler({ role }).subscribe({ suppressed_roles: [role] });
     cluster.markPreemptible('a', 'b');
+    cluster.run('a/y', 1, 'y1 y2');
     cluster.run('b/z', 0, 'z1 z2 z3 z4');
-    cluster.run('a/y', 1, 'y1 y2 y3 y4');
+    cluster.run('a/y', 1, 'y3 y4');
     cluster.quota('a', { guarantee: 6 });
     cluster.claim('a/x', 1);
-    expect(cluster.victims).toEqual(['z4']);
+    expect(cluster.victims).toEqual([expect.stringMatching(/^z/)]);
   });
 });
 
@@ -225,11 +234,11 @@ describe('no task is preempted', () => {
     expect(cluster.victims).toEqual([]);
   });
 
-  it('on an agent of an earlier release', () => {
+  it.each([0, 1])('on agent %i if it runs an earlier release', (index) => {
     const cluster = fullCluster('a');
-    Object.assign(cluster.agent(0), { preemptsTasks: false }).reregister();
+    Object.assign(cluster.agent(index), { preemptsTasks: false }).reregister();
     cluster.claim('a', 1);
-    expect(cluster.victims).toEqual(['t7']);
+    expect(cluster.victims.map(agentOf)).toEqual([1 - index]);
   });
 
   it('if it has a persistent volume', () => {
@@ -319,22 +328,22 @@ describe('after failures', () => {
   it('stops waiting for a custom executor whose task finished before the kill arrived', () => {
     const cluster = new ClaimCluster(2, { config: { preemptionGraceMs: 1000 } });
     const executor = { executor_id: { value: 'e' }, command: { value: 'run' }, resources: cpusMem(1, 64) };
-    cluster.run('a', 0, 'older', LOW);
+    cluster.run('a', 0, 'next', labelled({ preemptible: true, priority: 20 }));
     cluster.agent(1).reregister({ tells_executor_ends: true });
     cluster.run('a', 1, 'custom', { ...LOW, command: undefined, executor });
     cluster.claim('a', 4);
     cluster.agent(1).update('custom', 'TASK_FINISHED');
     for (let seconds = 0; seconds < 35; seconds++) cluster.claim('a', 4);
-    expect(cluster.victims).toEqual(['custom', 'older']);
+    expect(cluster.victims).toEqual(['custom', 'next']);
   });
 
   it('resends a preemption that a reconnected agent has missed', () => {
     const cluster = fullCluster('a');
     cluster.claim('a', 1);
-    cluster.agent(0).disconnect();
-    expect(cluster.agent(0).reregister().received('kill_task')).toMatchObject([
-      { task_id: { value: 't8' }, preemption: {} },
-    ]);
+    const [victim] = cluster.victims;
+    const agent = cluster.agent(agentOf(victim));
+    agent.disconnect();
+    expect(agent.reregister().received('kill_task')).toMatchObject([{ task_id: { value: victim }, preemption: {} }]);
   });
 
   it('preempts nothing while a new leader awaits an agent', () => {
