@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { systemClock } from '../../../src/base/system/clock.js';
 import { Cgroup } from '../../../src/runtime/cgroups/cgroup.js';
 import { cpuWeight, formatCpuMax, parseCpuLimit, parseCpuStatistics } from '../../../src/runtime/cgroups/cpu.js';
@@ -237,16 +237,20 @@ describe('a cgroup, in a temp directory', () => {
 
   it('turns controllers on in every ancestor, and only those that are off', async () => {
     mkdirSync(join(dir, 'mesos'));
-    const top = file('cgroup.subtree_control', 'cpuset cpu memory\n');
-    const below = file('mesos/cgroup.subtree_control', '');
+    file('cgroup.subtree_control', 'cpuset cpu memory\n');
+    file('mesos/cgroup.subtree_control', '');
+    // The kernel reads a write to this file as a command, so the contents of an ordinary file would prove nothing.
+    const write = vi.spyOn(Cgroup.prototype, 'write');
+    onTestFinished(() => write.mockRestore());
     const root = await CgroupRoot.open({ mount: dir, controllers: ['cpu', 'memory', 'pids'] }, 'mesos', [
       'cpu',
       'memory',
       'pids',
     ]);
-    expect([readFileSync(top, 'utf8'), readFileSync(below, 'utf8')]).toEqual([
-      '+pidst cpu memory\n',
-      '+cpu +memory +pids',
+    expect(write.mock.contexts).toMatchObject([{ path: dir }, { path: join(dir, 'mesos') }]);
+    expect(write.mock.calls.flat()).toEqual([
+      { file: 'cgroup.subtree_control', value: '+pids' },
+      { file: 'cgroup.subtree_control', value: '+cpu +memory +pids' },
     ]);
     expect(root.container('x').path).toBe(join(dir, 'mesos/x'));
     mkdirSync(join(dir, 'mesos/ssh.service'));

@@ -7,13 +7,13 @@ import { compileDeviceRules } from '../../../src/runtime/devices/device-program.
 import {
   DEFAULT_DEVICE_RULES,
   type DeviceRule,
-  MAY_ALL,
-  MAY_MKNOD,
   MAY_READ,
   MAY_WRITE,
-  mergeDeviceRules,
 } from '../../../src/runtime/devices/device-rules.js';
 import { devices } from '../../../src/runtime/isolators/flag-kinds.js';
+
+/** The values of BPF_DEVCG_ACC_* in linux/bpf.h, with which the kernel describes an access. */
+const [KERNEL_MKNOD, KERNEL_READ, KERNEL_WRITE] = [1, 2, 4];
 
 interface DeviceAccessRequest {
   readonly type: 'block' | 'char';
@@ -58,21 +58,24 @@ const rule = fc.record({
 });
 
 describe('the eBPF device filter', () => {
-  const allows = (one: DeviceRule, { access: asked, major, minor, type: kind }: DeviceAccessRequest) =>
-    one.type === kind &&
-    (one.major ?? major) === major &&
-    (one.minor ?? minor) === minor &&
-    (asked & ~one.access) === 0;
+  /** As in cgroup v1, permissions add up only between rules that have the same numbers and wildcards. */
+  function isAllowed(rules: readonly DeviceRule[], request: DeviceAccessRequest): boolean {
+    const bits = [KERNEL_MKNOD, KERNEL_READ, KERNEL_WRITE].filter((bit) => (request.access & bit) !== 0);
+    return [request.major, undefined].some((major) =>
+      [request.minor, undefined].some((minor) => {
+        const matching = rules.filter((one) => one.type === request.type && one.major === major && one.minor === minor);
+        return bits.every((bit) => matching.some((one) => (one.access & bit) !== 0));
+      }),
+    );
+  }
 
-  it('allows an access exactly if a rule allows it', () => {
+  it('allows an access exactly if the rules for one device pattern allow it', () => {
     fc.assert(
       fc.property(
         fc.array(rule, { maxLength: 6 }),
         fc.record({ type, major: number, minor: number, access }),
-        (rules, question) => {
-          expect(runFilter(compileDeviceRules(rules), question)).toBe(
-            mergeDeviceRules(rules).some((one) => allows(one, question)),
-          );
+        (rules, request) => {
+          expect(runFilter(compileDeviceRules(rules), request)).toBe(isAllowed(rules, request));
         },
       ),
     );
@@ -80,22 +83,27 @@ describe('the eBPF device filter', () => {
 
   it('allows the standard devices by default, and mknod of others', () => {
     const program = compileDeviceRules(DEFAULT_DEVICE_RULES);
-    const asked = { type: 'char', access: MAY_READ | MAY_WRITE } as const;
+    const asked = { type: 'char', access: KERNEL_READ | KERNEL_WRITE } as const;
     expect(runFilter(program, { ...asked, major: 1, minor: 3 })).toBe(true);
     expect(runFilter(program, { ...asked, major: 136, minor: 77 })).toBe(true);
     expect(runFilter(program, { ...asked, major: 1, minor: 1 })).toBe(false);
     expect(runFilter(program, { ...asked, type: 'block', major: 8, minor: 0 })).toBe(false);
-    expect(runFilter(program, { type: 'block', major: 8, minor: 0, access: MAY_MKNOD })).toBe(true);
+    expect(runFilter(program, { type: 'block', major: 8, minor: 0, access: KERNEL_MKNOD })).toBe(true);
   });
 
-  it('merges the permissions of two rules for the same device', () => {
+  it.each([
+    [{}, true],
+    [{ type: 'block' }, false],
+    [{ major: 11 }, false],
+    [{ minor: 230 }, false],
+    [{ minor: undefined }, false],
+  ] as const)('a read rule and a write rule that differ in %o allow O_RDWR: %s', (difference, expected) => {
     const device = { type: 'char', major: 10, minor: 229 } as const;
-    expect(
-      mergeDeviceRules([
-        { ...device, access: MAY_READ },
-        { ...device, access: MAY_WRITE },
-      ]),
-    ).toEqual([{ ...device, access: MAY_READ | MAY_WRITE }]);
+    const program = compileDeviceRules([
+      { ...device, ...difference, access: MAY_READ },
+      { ...device, access: MAY_WRITE },
+    ]);
+    expect(runFilter(program, { ...device, access: KERNEL_READ | KERNEL_WRITE })).toBe(expected);
   });
 });
 
@@ -105,9 +113,8 @@ describe('--allowed-devices', () => {
     const allowed = devices.parse(text);
     if (isRejection(allowed)) throw new Error(allowed.message);
     expect(findAllowedDevices(allowed)).toEqual([
-      { path: '/dev/zero', rule: { type: 'char', major: 1, minor: 5, access: MAY_READ | MAY_MKNOD } },
+      { path: '/dev/zero', rule: { type: 'char', major: 1, minor: 5, access: KERNEL_READ | KERNEL_MKNOD } },
     ]);
-    expect(MAY_ALL).toBe(7);
   });
 
   it('requires the path of an existing device', () => {
