@@ -114,8 +114,6 @@ describe('the table of rules', () => {
 });
 
 const specification = ['../shared/spec', '../../shared/spec'].map((path) => join(root, path)).find(existsSync);
-if (specification === undefined)
-  console.log('sentences of the specification: skipped, no copy was found next to the project');
 
 interface Sentence {
   readonly section: string;

@@ -167,14 +167,11 @@ describe('isolation', () => {
     expect((await agent.run('id -u', { user: 'nobody' })).stdout).toBe('0\n');
   });
 
-  it('names the isolators that this machine lacks, and suggests an --isolation value', async () => {
+  it('names the isolators that this machine lacks, and suggests an --isolation value', async ({ skip }) => {
     await open();
     const controllers =
       agent.cgroupDir === undefined ? '' : readFileSync(join(agent.cgroupDir, 'cgroup.controllers'), 'utf8');
-    if (/cpu.*memory.*pids/.test(controllers)) {
-      console.log('isolation: nothing is missing here, so the refusal cannot be seen');
-      return;
-    }
+    skip(/cpu.*memory.*pids/.test(controllers), 'this machine has every controller');
     await expect(Agent.open({ isolation: undefined })).rejects.toMatchObject({
       code: 'ISOLATION_MISSING',
       message: expect.stringContaining('cgroups/mem: the memory controller is not on the cgroup v2 tree'),

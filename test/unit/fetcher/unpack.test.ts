@@ -26,6 +26,9 @@ import { unpackArchive } from '../../../src/runtime/fetcher/unpack.js';
 import { runCommand } from '../../../src/runtime/process/run-command.js';
 import { pax, tar, zip } from './archives.js';
 
+/** The exit status of a shell that cannot find a program. */
+const COMMAND_NOT_FOUND = 127;
+
 let scratch: string;
 let sandbox: string;
 let outside: string;
@@ -91,21 +94,21 @@ describe('unpackArchive', () => {
     check();
   });
 
-  test.each(['bzip2', 'xz', 'zstd'])('unpacks a tar compressed with %s, if that is installed', async (program) => {
+  test.for(['bzip2', 'xz', 'zstd'])('unpacks a tar compressed with %s', async (program, { skip }) => {
     const plain = join(scratch, 'plain.tar');
     writeFileSync(plain, tar(entries));
     const packed = join(scratch, 'packed');
     const line = `${program} -c ${plain} > ${packed}`;
     const made = await runCommand('sh', ['-c', line], { timeoutMs: 10_000 });
-    if (made.exitStatus === 127) return;
+    skip(made.exitStatus === COMMAND_NOT_FOUND, `${program} is not installed`);
     await unpack(readFileSync(packed));
     check();
   });
 
-  test.each([
-    ...['v7', 'oldgnu', 'gnu', 'ustar', 'posix'].map((format) => [`tar --format=${format}`, `--format=${format} -cf`]),
-    ['zip', 'zip -qry'],
-  ])('reproduces a tree archived by the local %s', async (_what, options) => {
+  test.for([
+    ...['v7', 'oldgnu', 'gnu', 'ustar', 'posix'].map((format) => ['tar', `--format=${format} -cf`] as const),
+    ['zip', '-qry'] as const,
+  ])('reproduces a tree archived by the local %s %s', async ([archiver, options], { skip }) => {
     const tree = join(scratch, 'tree');
     const long = options.includes('v7') ? 'short' : `${'long-'.repeat(15)}ä/${'name-'.repeat(15)}`;
     const made = await runCommand(
@@ -113,11 +116,11 @@ describe('unpackArchive', () => {
       [
         '-c',
         `mkdir -p '${tree}/${long}' && cd '${tree}' && echo hello > '${long}/file' && seq 300000 > large && chmod 750 large &&
-          ln -s large link && ln large second && mkdir empty && ${options.startsWith('zip') ? '' : 'tar '}${options} ../made .`,
+          ln -s large link && ln large second && mkdir empty && ${archiver} ${options} ../made .`,
       ],
       { timeoutMs: 20_000 },
     );
-    if (made.exitStatus === 127) return;
+    skip(made.exitStatus === COMMAND_NOT_FOUND, `${archiver} is not installed`);
     expect(made).toMatchObject({ exitStatus: 0 });
     const file = readdirSync(scratch).find((name) => name.startsWith('made')) ?? '';
     await unpack(readFileSync(join(scratch, file)));

@@ -18,7 +18,6 @@ import { VolumeDirectories } from '../../../src/runtime/volumes/volume-directori
 import { silentLogger } from '../http/fixture.js';
 
 const isRoot = process.getuid?.() === 0;
-if (!isRoot) console.log('owners of volumes: skipped, only root gives directories away');
 
 describe('directories of volumes', () => {
   let scratch: string;
