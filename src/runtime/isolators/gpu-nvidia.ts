@@ -66,5 +66,6 @@ function contributionOf(
 }
 
 function mountOf({ path }: HostDevice): MountStep {
-  return { source: path, target: `/dev/${basename(path)}`, type: '', flags: MS_BIND | MS_NOSUID | MS_NOEXEC, data: '' };
+  const flags = MS_BIND | MS_NOSUID | MS_NOEXEC;
+  return { source: path, target: `/dev/${basename(path)}`, type: '', flags, data: '', isDevice: true };
 }

@@ -53,7 +53,7 @@ export interface LaunchContribution {
   readonly environment?: Readonly<Record<string, string>> | undefined;
   /** Text files to create in the container's root file system. The last entry for a path wins. */
   readonly files?: RootfsPlan['files'] | undefined;
-  /** Host device nodes to mount at the same paths in the container's root file system. */
+  /** Host device nodes to copy to the same paths in the container's root file system. */
   readonly devices?: readonly string[] | undefined;
   /** Settings that apply only to a container with its own root file system. */
   readonly root?: RootfsContribution | undefined;

@@ -48,6 +48,8 @@ export interface MountStep {
   readonly nests?: boolean | undefined;
   /** Whether `source` is a secret file, which is opened before the agent's directories are masked. */
   readonly isSecret?: boolean | undefined;
+  /** Whether `source` is a device node, of which the container's root file system gets a private copy. */
+  readonly isDevice?: boolean | undefined;
 }
 
 /** The values of `enum process_mode`. */
@@ -219,6 +221,7 @@ const MOUNT_IDMAPPED = 2 ** 32;
 const MOUNT_POPULATES = 2 ** 33;
 const MOUNT_NESTS = 2 ** 34;
 const MOUNT_SECRET = 2 ** 35;
+const MOUNT_DEVICE = 2 ** 36;
 
 const PRIVILEGES_BOUNDING = 1;
 const PRIVILEGES_EFFECTIVE = 2;
@@ -306,14 +309,15 @@ function encodeU64s(...values: readonly (number | bigint)[]): Buffer {
 }
 
 function writeMount(out: PlanWriter, field: number, step: MountStep): void {
-  const { data, flags, inside, isIdMapped, isSecret, nests, populates, source, target, type } = step;
+  const { data, flags, inside, isDevice, isIdMapped, isSecret, nests, populates, source, target, type } = step;
   const strings = [source, target, type, data, ...(inside === undefined ? [] : [inside === '' ? '.' : inside])];
   const allFlags =
     flags +
     (isIdMapped === true ? MOUNT_IDMAPPED : 0) +
     (populates === true ? MOUNT_POPULATES : 0) +
     (nests === true ? MOUNT_NESTS : 0) +
-    (isSecret === true ? MOUNT_SECRET : 0);
+    (isSecret === true ? MOUNT_SECRET : 0) +
+    (isDevice === true ? MOUNT_DEVICE : 0);
   out.bytes(field, encodeU64s(allFlags), strings);
 }
 

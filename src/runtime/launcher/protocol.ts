@@ -4,7 +4,7 @@
  */
 import { type Rejection, reject } from '../../base/rejection.js';
 
-export const PROTOCOL_VERSION = 14;
+export const PROTOCOL_VERSION = 15;
 export const MAX_FRAME_BYTES = 4 << 20;
 /** Maximum event size. Launcher events are small, so a larger one means that the stream is out of sync. */
 const MAX_EVENT_BYTES = 1024;

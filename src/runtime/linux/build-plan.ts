@@ -126,7 +126,7 @@ function environmentOf(
 }
 
 function deviceMount(path: string): MountStep {
-  return { source: path, target: path, type: '', flags: MS_BIND | MS_NOSUID | MS_NOEXEC, data: '' };
+  return { source: path, target: path, type: '', flags: MS_BIND | MS_NOSUID | MS_NOEXEC, data: '', isDevice: true };
 }
 
 /** Plans the root file system. Returns undefined if the container uses the host's. */

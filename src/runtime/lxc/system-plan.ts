@@ -25,7 +25,7 @@ const PROTECTED_BY_LXC: ReadonlySet<string> = new Set(['/proc/sys', '/proc/sysrq
 const START = [
   'mount -o remount,bind,rw "$1"',
   'mount --bind "$1" /sys/fs/cgroup',
-  'mount --bind /dev/null /sys/fs/cgroup/cgroup.controllers',
+  'mount --bind -o ro /dev/null /sys/fs/cgroup/cgroup.controllers',
   'shift',
   'exec "$@"',
 ].join(' && ');

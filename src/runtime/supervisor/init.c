@@ -166,12 +166,20 @@ static void build_namespaces(const struct plan *plan, struct init_pipes *pipes) 
       if (mount_one(plan, &plan->mounts[i]) < 0 && !is_needless_mask(&plan->mounts[i]))
         fail(setup, STAGE_MOUNT, plan->mounts[i].target);
     if (plan->root.layer_count > 0) enter_root(plan, pipes);
-    bind_close_secrets(plan);
+    bind_close_sources(plan);
     bool keeps_init = plan->process_mode == PROCESS_SHELL || plan->process_mode == PROCESS_UNDER_INIT;
     if (keeps_init && getpid() == 1) link_task_streams(next_pid());
   }
   if (plan->hostname != NULL && sethostname(plan->hostname, strlen(plan->hostname)) < 0)
     fail(setup, STAGE_HOSTNAME, plan->hostname);
+}
+
+/* Replaces the launcher's /dev/null in the standard streams, because `chown /dev/stdin` would change the host's node. */
+static void use_own_null(const struct plan *plan, int setup) {
+  int null = root_open_null(plan);
+  if (null < 0) fail(setup, STAGE_STREAMS, "/dev/null");
+  for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) dup2(null, fd);
+  close(null);
 }
 
 static void become_user(const struct plan *plan, int setup) {
@@ -241,7 +249,7 @@ static void open_streams(const struct plan *plan, const struct init_pipes *pipes
     open_terminal(plan, pipes);
     return;
   }
-  /* Without a pipe, stdin remains the launcher's /dev/null. */
+  /* Without a pipe, stdin remains init's /dev/null. */
   if (pipes->stdin_end >= 0) dup2(pipes->stdin_end, STDIN_FILENO);
   dup2(pipes->stdout_end, STDOUT_FILENO);
   dup2(pipes->stderr_end, STDERR_FILENO);
@@ -419,6 +427,7 @@ _Noreturn void init_run(const struct plan *plan, struct init_pipes *pipes) {
   if (!is_rootless) prctl(PR_SET_DUMPABLE, 0);
   bool uses_vfork = may_vfork(plan);
   build_namespaces(plan, pipes);
+  if (pipes->has_own_root || plan->root.mount_point != NULL) use_own_null(plan, pipes->setup);
   if (enter_directory(plan, pipes->has_own_root) < 0)
     fail(pipes->setup, STAGE_CHDIR, pipes->has_own_root ? plan->root.cwd : plan->cwd);
   if (pipes->userns >= 0 || pipes->has_own_userns) enter_user_namespace(pipes);

@@ -11,7 +11,7 @@ struct mount_step {
   uint64_t flags;
   const char *source, *target, *type, *data;
   const char *inside; /* task-controlled subpath of `source` to mount; NULL for all of it */
-  int source_fd;      /* the source of a MOUNT_SECRET step while it is open, otherwise -1 */
+  int source_fd;      /* the source of a MOUNT_SECRET or MOUNT_DEVICE step while it is open, otherwise -1 */
 };
 
 struct cgroup_write {

@@ -8,7 +8,7 @@
 #ifndef MESOCTL_PROTOCOL_H
 #define MESOCTL_PROTOCOL_H
 
-#define PROTOCOL_VERSION 14
+#define PROTOCOL_VERSION 15
 /* Size limit of a launch plan. The kernel accepts only about 2 MiB of arguments and environment. */
 #define MAX_FRAME_BYTES (4u << 20)
 #define FRAME_HEADER_BYTES 9
@@ -80,6 +80,8 @@ enum privilege_flag {
 #define MOUNT_NESTS (1ull << 34)
 /* The source is a secret file in a directory that other mounts mask (binds.h). */
 #define MOUNT_SECRET (1ull << 35)
+/* The source is a device node of the host, which the container must not be able to change (binds.h). */
+#define MOUNT_DEVICE (1ull << 36)
 
 /* How the program of a container with Docker semantics runs. */
 enum process_mode {

@@ -1,6 +1,6 @@
 /**
  * An agent process that a test can kill: a containerizer driven by lines of JSON.
- *   argv[2]: JSON of {dir, cgroupsRoot, isolation, nvidiaRoot?, cgroupMount?, hasNetworks?, hasPlugins?, hasBridge?}; stdin: commands; stdout: events.
+ *   argv[2]: JSON of {dir, cgroupsRoot, isolation, nvidiaRoot?, allowedDevices?, cgroupMount?, hasNetworks?, hasPlugins?, hasBridge?}; stdin: commands; stdout: events.
  */
 import { createInterface } from 'node:readline';
 import { systemClock } from '../../../src/base/system/clock.js';
@@ -28,6 +28,7 @@ const containerizer = await createLinuxContainerizer({
   cgroupMount: settings.cgroupMount,
   isolation: settings.isolation,
   nvidiaRoot: settings.nvidiaRoot,
+  allowedDevices: settings.allowedDevices,
   enableCfs: false,
   pidsLimit: 256,
   switchUser: true,

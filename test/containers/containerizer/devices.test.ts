@@ -1,7 +1,7 @@
 /** Access of containers to host devices, which the kernel enforces per cgroup. */
 import { execFileSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { ContainerSpec } from '../../../src/runtime/containerizer.js';
@@ -110,6 +110,14 @@ describe.skipIf(!canRun)('GPUs of containers (needs cgroup device filters)', () 
       'the driver',
       'GPU',
     ]);
+  });
+
+  it('have private device nodes in an image', async () => {
+    const spec = { ...asking(1), root: rootOf(dir, makeLayers(dir)), environment: { PATH: '/bin' } };
+    const { stdout } = await agent.run('busybox chown 999 /dev/nvidia*; stat -c "%u %t:%T" /dev/nvidia*', spec);
+    expect(stdout).toBe('999 c3:fe\n999 c3:0\n999 c3:ff\n');
+    const owners = ['nvidia-uvm', 'nvidia0', 'nvidiactl'].map((name) => statSync(join(dir, 'dev', name)).uid);
+    expect(owners).toEqual([0, 0, 0]);
   });
 });
 

@@ -1,6 +1,6 @@
 /**
- * linux/devices: mounts --allowed-devices at the same paths in containers with an image. The host's file permissions
- * apply.
+ * linux/devices: copies the nodes of --allowed-devices, with their owners and modes, to the same paths in containers
+ * with an image.
  */
 import { type DeviceSettings, findAllowedDevices } from '../../devices/allowed-devices.js';
 import { createIsolator, type Isolator } from '../isolator.js';

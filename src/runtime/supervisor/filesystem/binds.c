@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/mount.h>
+#include <stdio.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -17,7 +19,7 @@
 static int container_userns = -1;
 
 int bind_source(const struct plan *plan, const struct mount_step *step) {
-  if (step->flags & MOUNT_SECRET) return fcntl(step->source_fd, F_DUPFD_CLOEXEC, 0);
+  if (step->source_fd >= 0) return fcntl(step->source_fd, F_DUPFD_CLOEXEC, 0);
   if (step->inside == NULL) return open(step->source, O_PATH | O_CLOEXEC);
   int dir = open_through(plan->top, step->source, O_PATH | O_DIRECTORY);
   return dir < 0 ? -1 : open_beneath(dir, step->inside, O_PATH);
@@ -41,10 +43,29 @@ int bind_open_secrets(const struct plan *plan, const char **detail) {
   return 0;
 }
 
-void bind_close_secrets(const struct plan *plan) {
+static int copy_device(const char *source, int nodes, size_t index) {
+  char name[24];
+  struct stat host;
+  snprintf(name, sizeof name, "%zu", index);
+  bool ok = stat(source, &host) == 0 && (S_ISCHR(host.st_mode) || S_ISBLK(host.st_mode)) &&
+            mknodat(nodes, name, host.st_mode, host.st_rdev) == 0 &&
+            fchownat(nodes, name, host.st_uid, host.st_gid, 0) == 0 && fchmodat(nodes, name, host.st_mode & 0777, 0) == 0;
+  return ok ? openat(nodes, name, O_PATH | O_CLOEXEC) : -1;
+}
+
+void bind_copy_devices(const struct plan *plan, int nodes) {
   struct mount_step *step;
   for (size_t i = 0; (step = step_at(plan, i)) != NULL; i++) {
-    if (step->flags & MOUNT_SECRET) close(step->source_fd);
+    if (!(step->flags & MOUNT_DEVICE)) continue;
+    step->source_fd = copy_device(step->source, nodes, i);
+    if (step->source_fd < 0) step->flags |= MS_RDONLY;
+  }
+}
+
+void bind_close_sources(const struct plan *plan) {
+  struct mount_step *step;
+  for (size_t i = 0; (step = step_at(plan, i)) != NULL; i++) {
+    if (step->source_fd >= 0) close(step->source_fd);
     step->source_fd = -1;
   }
 }

@@ -13,7 +13,14 @@ int bind_source(const struct plan *plan, const struct mount_step *step);
  * its path is already masked. On failure, `detail` is the step's target.
  */
 int bind_open_secrets(const struct plan *plan, const char **detail);
-void bind_close_secrets(const struct plan *plan);
+/*
+ * Replaces the sources of all MOUNT_DEVICE steps with copies in the private directory `nodes`, so that chown and chmod
+ * do not reach the host. Where nodes cannot be created, as in a user namespace, the host's are bound read-only, which
+ * still allows reading and writing the device.
+ */
+void bind_copy_devices(const struct plan *plan, int nodes);
+/* Closes what the two functions above have opened. */
+void bind_close_sources(const struct plan *plan);
 /* Creates a detached bind mount. `flags` may contain MS_REC, MOUNT_IDMAPPED, MOUNT_SECRET and PER_MOUNT_FLAGS. */
 int bind_clone(int source, uint64_t flags);
 /* Sets the user namespace for later MOUNT_IDMAPPED mounts. */

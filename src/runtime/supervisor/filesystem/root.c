@@ -22,6 +22,7 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 #include <sys/syscall.h>
+#include <sys/sysmacros.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -222,8 +223,8 @@ int root_open_sys(bool locked) {
 }
 
 /* Opens a path inside `root`. Retries on EAGAIN, which ".." causes during any concurrent mount or rename. */
-static int resolve_in(int root, const char *path, uint64_t resolve) {
-  struct open_how how = {.flags = O_PATH | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS | resolve};
+static int open_in(int root, const char *path, uint64_t flags, uint64_t resolve) {
+  struct open_how how = {.flags = flags | O_CLOEXEC, .resolve = RESOLVE_IN_ROOT | RESOLVE_NO_MAGICLINKS | resolve};
   for (int attempt = 1;; attempt++) {
     int found = (int)syscall(SYS_openat2, root, path, &how, sizeof how);
     if (found >= 0 || errno != EAGAIN || attempt == MAX_WALKS) return found;
@@ -232,7 +233,7 @@ static int resolve_in(int root, const char *path, uint64_t resolve) {
 }
 
 static int find_in(int root, const char *path) {
-  return resolve_in(root, path, 0);
+  return open_in(root, path, O_PATH, 0);
 }
 
 /* A dangling link in the image is replaced. One in a volume is the user's data, so it stays and the call fails. */
@@ -334,7 +335,7 @@ static int make_target_for(const struct plan *plan, int root, const struct mount
 
 /* A target that is missing or in another mount, such as /dev/shm, has nothing of the image to copy. */
 static int populate_from_image(const struct plan *plan, int root, const struct mount_step *step) {
-  int image = resolve_in(root, step->target, RESOLVE_NO_XDEV);
+  int image = open_in(root, step->target, O_PATH, RESOLVE_NO_XDEV);
   if (image < 0) return errno == EXDEV || errno == ENOENT ? 0 : -1;
   int source = bind_source(plan, step);
   int volume = source < 0 ? -1 : bind_clone(source, step->flags & ~(uint64_t)MS_RDONLY);
@@ -406,9 +407,13 @@ static int attach_in(int root, int tree, const char *path) {
 int root_prepare(const struct plan *plan, int root, int sys, const char **detail) {
   /* Any agent directory works as the mount point, because the mount is only visible in this namespace. */
   *detail = plan->root.mount_point != NULL ? plan->root.mount_point : plan->record_dir;
-  int target = open(*detail, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
-  int attached = target < 0 ? -1 : bind_attach(root, target);
-  close_quietly(target);
+  /* The device nodes get a file system of their own below the root, so that /dev and the image can stay nodev. */
+  if (syscall(SYS_mount, "nodes", *detail, "tmpfs", MS_NOSUID | MS_NOEXEC, "size=4k,mode=755") < 0) return -1;
+  int nodes = open(*detail, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+  if (nodes < 0) return -1;
+  bind_copy_devices(plan, nodes);
+  int attached = bind_attach(root, nodes);
+  close_quietly(nodes);
   if (attached < 0) return -1;
   *detail = "/sys";
   if (sys >= 0 && attach_in(root, sys, *detail) < 0) return -1;
@@ -430,6 +435,22 @@ int root_enter(const struct plan *plan, int root, const char **detail) {
   if (fchdir(root) < 0 || syscall(SYS_pivot_root, ".", ".") < 0) return -1;
   /* pivot_root has stacked the host's root on the new one. Detach it. */
   return syscall(SYS_umount2, ".", DETACH) < 0 ? -1 : chdir("/");
+}
+
+int root_open_null(const struct plan *plan) {
+  int root = open(plan->root.mount_point != NULL ? plan->root.mount_point : "/", O_PATH | O_DIRECTORY | O_CLOEXEC);
+  /* A volume may have put anything there, so opening it must not block. */
+  int null = root < 0 ? -1 : open_in(root, "/dev/null", O_RDWR | O_NONBLOCK | O_NOCTTY, RESOLVE_NO_SYMLINKS);
+  close_quietly(root);
+  struct stat info;
+  if (null >= 0 && fstat(null, &info) == 0 && S_ISCHR(info.st_mode) && info.st_rdev == makedev(1, 3) &&
+      fcntl(null, F_SETFL, 0) == 0)
+    return null;
+  close_quietly(null);
+  int ends[2];
+  if (pipe2(ends, O_CLOEXEC) < 0) return -1;
+  close(ends[1]);
+  return ends[0];
 }
 
 int root_chdir(const struct plan *plan) {

@@ -24,6 +24,8 @@ int root_open_sys(bool locked);
 int root_prepare(const struct plan *plan, int root, int sys, const char **detail);
 /* Mounts the volumes from the masked view of the host, then pivots into `root` unless plan->root.place is set. */
 int root_enter(const struct plan *plan, int root, const char **detail);
+/* Opens the container's own /dev/null, or an empty pipe if it has none. Returns -1 with errno on failure. */
+int root_open_null(const struct plan *plan);
 /* Changes to the working directory in the container's root. */
 int root_chdir(const struct plan *plan);
 
