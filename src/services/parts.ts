@@ -1,4 +1,7 @@
 /** Wires up the components of a services process: store, core, HTTP server and DNS. */
+
+import { ClockStepDetector } from '../base/clock-steps.js';
+import { systemClock } from '../base/system/clock.js';
 import type { Logger } from '../base/system/logger.js';
 import { createBufferedRandom, randomUuid } from '../base/system/random.js';
 import type { Access } from '../client/access.js';
@@ -11,6 +14,7 @@ import { ServicesCore } from './core/services-core.js';
 import { type DnsOptions, startDns } from './dns/start-dns.js';
 import { startHttp } from './http/server.js';
 import { JobScheduler } from './jobs/job-scheduler.js';
+import { RUN_DEADLINE_SETTLE_MS } from './jobs/run-clock.js';
 import { nextDue } from './jobs/schedule/next-due.js';
 import type { ServicesDeps } from './main.js';
 import { matchOffersInTimeSlices } from './placement/match-offers.js';
@@ -46,6 +50,7 @@ const ARCHIVE_SHARE = 1 / 64;
 export function createServicesDeps(options: ServicesDepsOptions): ServicesDeps {
   const { access, dns, hostname, ip, logger, masters, ownNames, secure, user } = options;
   const keys = secure?.keys;
+  const clockSteps = new ClockStepDetector(RUN_DEADLINE_SETTLE_MS, systemClock.now());
   return {
     store: new Store({ access, masters, namespace: SERVICES_NAMESPACE }),
     createCore(storeBytes) {
@@ -58,7 +63,7 @@ export function createServicesDeps(options: ServicesDepsOptions): ServicesDeps {
         archiveBytes: () => storeBytes() * ARCHIVE_SHARE,
         launchTimeoutMs: options.launchTimeoutMs,
         scopeSubnet: options.scopeSubnet,
-        jobs: new JobScheduler({ random, nextDue }),
+        jobs: new JobScheduler({ random, nextDue, clockSteps }),
       });
       return { core, view: core.view, jobs: core.jobs };
     },

@@ -1,6 +1,5 @@
 /** Decides which due times of a job start a run and which were missed. Pure. */
 import type { JobSpec, Schedule } from './job-spec.js';
-import type { Job, Run } from './protocol.js';
 import type { CronSpec } from './schedule/next-due.js';
 
 export type NextDueTimeFn = (when: CronSpec, after: number) => number | undefined;
@@ -14,11 +13,6 @@ export interface DueTime {
 
 /** Minimum allowed lateness of a run, because timers are imprecise and many jobs may be due at once. */
 export const MIN_ALLOWED_LATENESS_MS = 60_000;
-/**
- * Largest backward clock step that leaves due times unchanged. Runs are not repeated; the schedule resumes when the
- * clock has caught up.
- */
-const MAX_CLOCK_STEP_MS = 3 * 60 * 60_000;
 /** Minimum interval between two due times. */
 const MIN_INTERVAL_MS = 60_000;
 /** Maximum number of missed runs recorded at once. Only the earliest are recorded. */
@@ -28,15 +22,6 @@ const MAX_MISSED_RUNS = 20;
 export function nextJobDueTime({ schedules }: JobSpec, after: number, nextDue: NextDueTimeFn): number | undefined {
   const times = schedules.flatMap((schedule) => (schedule.enabled ? (nextDue(schedule, after) ?? []) : []));
   return times.length === 0 ? undefined : Math.min(...times);
-}
-
-/**
- * Whether the due time was computed while the clock was far ahead. Unless it is recomputed, the job would be idle until
- * then.
- */
-export function isDueTimeFromFutureClock({ nextDueAt = 0, version }: Job, runs: readonly Run[], now: number): boolean {
-  const limit = now + MAX_CLOCK_STEP_MS;
-  return nextDueAt > limit && (Date.parse(version) > limit || runs.some(({ dueAt }) => dueAt > limit));
 }
 
 export interface DueTimes {

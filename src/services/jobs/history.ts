@@ -34,6 +34,17 @@ export function addToHistory(
   });
 }
 
+/** Removes runs that never started from a history, and from the totals of the newer runs. */
+export function removeFromHistory(runs: readonly Run[], removed: ReadonlySet<Run>): readonly Run[] {
+  let missed = [...removed].filter(({ state }) => state === 'missed').length;
+  return runs.flatMap((run) => {
+    const { state, totals } = run;
+    if (!removed.has(run)) return { ...run, totals: totals && { ...totals, failed: totals.failed - missed } };
+    if (state === 'missed') missed--;
+    return [];
+  });
+}
+
 /** Counts the ended runs of a job, including evicted ones. `runs` is newest first. A skipped run is neither a success nor a failure. */
 export function countRunOutcomes(runs: readonly Run[]): RunTotals {
   let [succeeded, failed] = [0, 0];

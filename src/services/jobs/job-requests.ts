@@ -16,6 +16,7 @@ import { conditionsOfRetry, withConditions } from './run-conditions.js';
 import { manualRunId } from './run-id.js';
 import type { RunTracker } from './run-tracker.js';
 import { readSchedules } from './schedule/read-schedules.js';
+import { withNextDueTime } from './served-times.js';
 
 export interface JobRequestContext {
   readonly table: JobTable;
@@ -93,7 +94,9 @@ function putJob(
   const succeededParents = spec.suspended
     ? undefined
     : before?.succeededParents?.filter((id) => spec.dependencies?.includes(id));
-  const job: Job = { spec: retained, version: new Date(changedAt).toISOString(), nextDueAt, account, succeededParents };
+  const version = new Date(changedAt).toISOString();
+  const changed = { spec: retained, version, served: before?.served, account, succeededParents };
+  const job = withNextDueTime(changed, nextDueAt, nextDue);
   if (before !== undefined) host.countRole(before.spec.run.role, -1);
   host.countRole(spec.run.role, 1);
   table.putJob(job, host);

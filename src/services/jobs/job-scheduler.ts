@@ -5,6 +5,7 @@
  * the ACCEPT sent. After a takeover, each due time therefore has exactly one run, and every task can be reconciled.
  */
 import type { Instant } from '../../base/clock.js';
+import type { ClockStepDetector } from '../../base/clock-steps.js';
 import type { Random } from '../../base/random.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import type * as mesos from '../../wire/gen/mesos.js';
@@ -14,13 +15,7 @@ import type { ServicesEvent, TaskToReconcile } from '../core/protocol.js';
 import { FIRST_ROUND_AT_MAX_BACKOFF, reconcileRetryDelayMs } from '../core/takeover/reconcile-retry.js';
 import type { PlacedTask } from '../placement/placement.js';
 import { DependencyTracker } from './dependency-tracker.js';
-import {
-  isDueTimeFromFutureClock,
-  listElapsedDueTimes,
-  maxLatenessMs,
-  type NextDueTimeFn,
-  nextJobDueTime,
-} from './due-times.js';
+import { listElapsedDueTimes, maxLatenessMs, type NextDueTimeFn } from './due-times.js';
 import { handleJobRequest } from './job-requests.js';
 import type { Schedule } from './job-spec.js';
 import { JobTable } from './job-table.js';
@@ -37,10 +32,13 @@ import {
 } from './run.js';
 import { jobIdFromRunId, scheduledRunId, unitIdFromTaskId } from './run-id.js';
 import { RunTracker } from './run-tracker.js';
+import { hasFutureTimes, isServed, resumeSchedule, withNextDueTime, withServedTime } from './served-times.js';
 
 export interface JobsOptions {
   readonly random: Random;
   readonly nextDue: NextDueTimeFn;
+  /** Shared by all terms of a process, because a forward step of the clock ends the term. */
+  readonly clockSteps?: ClockStepDetector | undefined;
 }
 
 /** Number of active runs of a job at which its schedules start no more. */
@@ -54,19 +52,25 @@ export class JobScheduler implements JobSchedulerHooks {
   readonly #options: JobsOptions;
   readonly #table = new JobTable();
   readonly queue = this.#table.queue;
-  readonly #tracker = new RunTracker(this.#table);
+  readonly #tracker: RunTracker;
   readonly #dependencies: DependencyTracker;
   /** Job ids, ordered by due time in Unix ms. */
   readonly #due = new Timers<string>();
   readonly #dueHandles = new Map<string, TimerHandle>();
+  /** Ids of the jobs whose schedule must resume because the clock was set back. They are due immediately. */
+  readonly #resuming = new Set<string>();
   /** Ids of runs and members whose task reconciliation is pending or unanswered. */
   readonly #unconfirmed = new Set<string>();
   #reconcileAt: number | undefined;
   #round = 0;
+  #hasExhaustedSchedule = false;
+  /** The time from `#now` until a forward step of the clock counts as permanent. */
+  #unsettledMs = 0;
   #now: Instant = { monotonicMs: 0, unixMs: 0 };
 
   constructor(options: JobsOptions) {
     this.#options = options;
+    this.#tracker = new RunTracker(this.#table, options.clockSteps);
     this.#dependencies = new DependencyTracker(this.#table, this.#tracker, options.random);
     this.#table.onRunEnded = (run) => this.#dependencies.runEnded(run);
   }
@@ -177,18 +181,18 @@ export class JobScheduler implements JobSchedulerHooks {
   run(host: JobSchedulerContext): void {
     if (host.now.unixMs < this.#now.unixMs) this.#reviseDueTimes(host.now.unixMs);
     this.#now = host.now;
+    this.#unsettledMs = this.#options.clockSteps?.unsettledForMs(host.now) ?? 0;
     for (let i = 0; i < DUE_JOBS_PER_STEP; i++) {
       const jobId = this.#due.pop(host.now.unixMs);
       if (jobId === undefined) break;
       const job = this.#table.jobs.get(jobId);
-      if (job?.nextDueAt === undefined) continue;
-      if (job.nextDueAt <= host.now.unixMs) this.#serve(job, job.nextDueAt, host);
-      else this.#setNextDue(job, nextJobDueTime(job.spec, host.now.unixMs, this.#options.nextDue), host);
+      if (this.#resuming.delete(jobId) && job !== undefined) this.#resume(job, host);
+      else if (job?.nextDueAt !== undefined) this.#serve(job, job.nextDueAt, host);
     }
     this.#tracker.runTimers(host);
     this.#dependencies.flush(host);
     this.#tracker.applyMemberLimit(host);
-    this.#table.members.runTimers(host);
+    this.#table.members.runTimers(host, this.#unsettledMs);
     this.#reconcileIfDue(host);
     this.queue.run(host);
   }
@@ -196,10 +200,12 @@ export class JobScheduler implements JobSchedulerHooks {
   nextDeadlineMs(): number | undefined {
     const { monotonicMs, unixMs } = this.#now;
     const dueAt = this.#due.nextDeadlineMs();
-    const due = dueAt && monotonicMs + Math.min(CLOCK_CHECK_MS, Math.max(0, dueAt - unixMs));
+    // A clock that is far ahead can exhaust a schedule, so the clock is also checked while no job is due.
+    const dueInMs = Math.min(CLOCK_CHECK_MS, Math.max(0, (dueAt ?? Number.POSITIVE_INFINITY) - unixMs));
+    const due = dueAt === undefined && !this.#hasExhaustedSchedule ? undefined : monotonicMs + dueInMs;
     const deadlines = [
       due,
-      this.#table.members.nextDeadlineMs(this.#now),
+      this.#table.members.nextDeadlineMs(this.#now, this.#unsettledMs),
       this.#tracker.nextDeadlineMs(),
       this.queue.nextDeadlineMs(),
       this.#reconcileAt,
@@ -214,38 +220,42 @@ export class JobScheduler implements JobSchedulerHooks {
     const { account, spec } = job;
     const now = host.now.unixMs;
     const { next: nextDueAt, times } = listElapsedDueTimes(spec, first, now, nextDue);
+    let served = job;
     for (const { at, isMissed, schedule } of times) {
       const run = { id: scheduledRunId(spec.id, at), spec, account, dueAt: at, startBy: at + maxLatenessMs(schedule) };
-      if (this.#table.hasRun(run)) continue;
+      if (isServed(job, at) || this.#table.hasRun(run)) continue;
       if (isMissed)
         this.#table.putRun(
           createMissedOrSkippedRun(run, 'missed', now, 'no scheduler was active at the scheduled time'),
           host,
         );
-      else this.#start(run, schedule, host);
+      else served = withServedTime(job, at, this.#start(run, schedule, host) === 'skipped', nextDue);
     }
     // Advance the due time last. If only part of this step is stored, a repetition produces the same run ids and skips
     // them.
-    this.#setNextDue(job, nextDueAt, host);
+    this.#table.putJob(withNextDueTime(served, nextDueAt, nextDue), host);
+    this.#armAgain(spec.id);
   }
 
-  #setNextDue(job: Job, nextDueAt: number | undefined, host: JobSchedulerContext): void {
-    const next = { ...job, nextDueAt };
-    this.#table.putJob(next, host);
-    this.#arm(next);
+  #resume(before: Job, host: JobSchedulerContext): void {
+    const { id } = before.spec;
+    const { job, retracted } = resumeSchedule(before, this.#table.runsOf(id), host.now.unixMs, this.#options.nextDue);
+    if (job.nextDueAt !== before.nextDueAt || job.served !== before.served) this.#table.putJob(job, host);
+    this.#table.retract(id, retracted, host);
+    this.#armAgain(id);
   }
 
   /** Queues due times for recomputation after the clock went backwards. A few are handled in each step. */
   #reviseDueTimes(now: number): void {
     for (const job of this.#table.jobs.values()) {
       const { id } = job.spec;
-      if (!isDueTimeFromFutureClock(job, this.#table.runsOf(id), now)) continue;
-      this.#due.cancel(this.#dueHandles.get(id));
-      this.#dueHandles.set(id, this.#due.arm(now, id));
+      if (!hasFutureTimes(job, this.#table.runsOf(id), now)) continue;
+      this.#resuming.add(id);
+      this.#armAgain(id);
     }
   }
 
-  #start(run: NewRunOptions, { concurrencyPolicy }: Schedule, host: JobSchedulerContext): void {
+  #start(run: NewRunOptions, { concurrencyPolicy }: Schedule, host: JobSchedulerContext): 'skipped' | 'created' {
     const others = [...this.#table.liveOf(run.spec.id).values()];
     const [other] = others;
     if (other !== undefined && (concurrencyPolicy === 'FORBID' || others.length >= MAX_ACTIVE_RUNS)) {
@@ -253,13 +263,14 @@ export class JobScheduler implements JobSchedulerHooks {
         createMissedOrSkippedRun(run, 'skipped', host.now.unixMs, `${other.id} was still active`),
         host,
       );
-      return;
+      return 'skipped';
     }
     const isReplacing = concurrencyPolicy === 'REPLACE' && other !== undefined;
     // A run that lacks a secret stops no task. `secretsChanged` does that once the run can launch.
     const canLaunch = host.secrets.findUnavailable(run.spec.run) === undefined;
     if (isReplacing) for (const old of others) if (canLaunch || old.state === 'waiting') this.#tracker.stop(old, host);
     this.#tracker.put(newRun(isReplacing ? { ...run, isReplacing } : run), host);
+    return 'created';
   }
 
   #armAgain(jobId: string): void {
@@ -270,8 +281,9 @@ export class JobScheduler implements JobSchedulerHooks {
   }
 
   #arm({ nextDueAt, spec }: Job): void {
-    if (nextDueAt !== undefined) this.#dueHandles.set(spec.id, this.#due.arm(nextDueAt, spec.id));
-    else this.#dueHandles.delete(spec.id);
+    const at = this.#resuming.has(spec.id) ? 0 : nextDueAt;
+    if (at !== undefined) this.#dueHandles.set(spec.id, this.#due.arm(at, spec.id));
+    else if (spec.schedules.some(({ enabled }) => enabled)) this.#hasExhaustedSchedule = true;
   }
 
   /* -------------------------------------------------------------- tasks that nobody answers for */

@@ -2,7 +2,7 @@
 import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
 import { appOrJobDnsLabel } from '../spec/dns-label.js';
-import { addToHistory } from './history.js';
+import { addToHistory, removeFromHistory } from './history.js';
 import { MemberTable } from './member-table.js';
 import type { Job, JobRecord, JobsView, Run, RunMember } from './protocol.js';
 import { isRunFinished } from './run.js';
@@ -144,6 +144,11 @@ export class JobTable implements JobsView {
     const before = runs[at];
     const after = before && change(before);
     if (after !== undefined && after !== before) this.#putHistory(jobId, runs.with(at, after), host);
+  }
+
+  /** Deletes finished runs that never started. */
+  retract(jobId: string, runs: ReadonlySet<Run>, host: JobSchedulerContext): void {
+    if (runs.size > 0) this.#putHistory(jobId, removeFromHistory(this.#ended.get(jobId) ?? [], runs), host);
   }
 
   remove(jobId: string, host: JobSchedulerContext): void {

@@ -26,10 +26,10 @@ export class MemberTable {
   readonly #unstored = new Map<string, { readonly member: Run; readonly dueMs: number }>();
 
   /** When `runTimers` has work, in monotonic ms. */
-  nextDeadlineMs({ monotonicMs, unixMs }: Instant): number | undefined {
+  nextDeadlineMs({ monotonicMs, unixMs }: Instant, postponedMs: number): number | undefined {
     const [unstored] = this.#unstored.values();
     const [retained] = this.#retained.values();
-    return unstored?.dueMs ?? (retained && monotonicMs + Math.max(0, retained.expiresAt - unixMs));
+    return unstored?.dueMs ?? (retained && monotonicMs + Math.max(postponedMs, retained.expiresAt - unixMs));
   }
 
   /** `runs` has the active and finished arrays and gangs, by id. */
@@ -89,14 +89,14 @@ export class MemberTable {
     this.#retainedChars += chars;
   }
 
-  /** Makes the delayed writes that are due, and deletes expired outcomes. */
-  runTimers(host: JobSchedulerContext): void {
+  /** Makes the delayed writes that are due, and deletes expired outcomes. No outcome expires for `postponedMs`. */
+  runTimers(host: JobSchedulerContext, postponedMs: number): void {
     for (const { dueMs, member } of this.#unstored.values()) {
       if (dueMs > host.now.monotonicMs) break;
       this.#store(member, host);
     }
     for (const [runId, { expiresAt }] of this.#retained) {
-      if (expiresAt > host.now.unixMs && this.#retainedChars <= MAX_RETAINED_CHARS) return;
+      if ((postponedMs > 0 || expiresAt > host.now.unixMs) && this.#retainedChars <= MAX_RETAINED_CHARS) return;
       this.delete(runId, host);
     }
   }

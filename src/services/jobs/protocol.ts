@@ -24,10 +24,18 @@ export interface Job {
   readonly version: string;
   /** Next due time in Unix ms. Undefined if no schedule will be due again. */
   readonly nextDueAt?: number | undefined;
+  /** The due times that have had their run, in ascending order. Releases before 0.3.0 do not update it. */
+  readonly served?: readonly ServedRange[] | undefined;
   /** The parents that have succeeded since they last started the job. */
   readonly succeededParents?: readonly string[] | undefined;
   /** The account that last changed the job. Runs that a schedule or the parents start are charged to it. */
   readonly account?: string | undefined;
+}
+
+/** Consecutive due times of a job, in Unix ms. Both ends are included. */
+export interface ServedRange {
+  readonly first: number;
+  readonly last: number;
 }
 
 /** A condition on the outcome of another run. Every outcome other than `succeeded` is a failure. */

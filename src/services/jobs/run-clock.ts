@@ -2,9 +2,16 @@
 import type { Run } from './protocol.js';
 import { finishRun, MAX_RUN_BACKOFF_MS } from './run.js';
 
-/** Returns the run with any expired deadline applied. `missedMessage` explains a missed start deadline. */
-export function applyRunDeadlines(run: Run, now: number, missedMessage: () => string): Run {
+/** How long timeouts and start deadlines are postponed after a forward step of the clock, which may be corrected. */
+export const RUN_DEADLINE_SETTLE_MS = 10 * 60_000;
+
+/**
+ * Returns the run with any expired deadline applied. No deadline expires for `postponedMs`. `missedMessage` explains a
+ * missed start deadline.
+ */
+export function applyRunDeadlines(run: Run, now: number, postponedMs: number, missedMessage: () => string): Run {
   if (isAheadOfClock(run, now)) return { ...run, startedAt: now };
+  if (postponedMs > 0) return run;
   const isTooLong = limitOf(run) <= now;
   if (run.state !== 'waiting') return isTooLong && run.ending === undefined ? { ...run, ending: 'timed-out' } : run;
   if (isTooLong) return finishRun(run, 'timed-out', now);
@@ -14,16 +21,16 @@ export function applyRunDeadlines(run: Run, now: number, missedMessage: () => st
 }
 
 /** Returns when the run's next deadline or backoff expires, or undefined if it has none. */
-export function nextRunDeadline(run: Run, now: number): number | undefined {
+export function nextRunDeadline(run: Run, now: number, postponedMs: number): number | undefined {
   const { ending, startBy, state } = run;
   // Once an array or gang has started, its members have the deadlines.
   if (run.members !== undefined && state !== 'waiting') return undefined;
   if (isAheadOfClock(run, now)) return now;
-  if (state !== 'waiting') return ending === undefined ? finite(limitOf(run)) : undefined;
+  const earliest = now + postponedMs;
+  if (state !== 'waiting') return ending === undefined ? finite(Math.max(earliest, limitOf(run))) : undefined;
+  const deadline = Math.max(earliest, Math.min(limitOf(run), startBy ?? Number.POSITIVE_INFINITY));
   const pauseMs = backoffLeftMs(run, now);
-  return finite(
-    Math.min(limitOf(run), startBy ?? Number.POSITIVE_INFINITY, pauseMs > 0 ? now + pauseMs : Number.POSITIVE_INFINITY),
-  );
+  return finite(pauseMs > 0 ? Math.min(deadline, now + pauseMs) : deadline);
 }
 
 /**

@@ -3,6 +3,7 @@
  * and their members go through this class. Timers and task state belong to units: single runs and members.
  */
 import { assertPresent } from '../../base/assert.js';
+import type { ClockStepDetector } from '../../base/clock-steps.js';
 import { type TimerHandle, Timers } from '../../base/timers.js';
 import { launchTimeoutMessage } from '../core/instances/launch-timeout.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
@@ -37,6 +38,7 @@ const RECONCILIATION_MS = 60_000;
 
 export class RunTracker {
   readonly #table: JobTable;
+  readonly #clockSteps: ClockStepDetector | undefined;
   readonly #alarms = new Timers<string>();
   readonly #handles = new Map<string, TimerHandle>();
   /** When each run became unreachable, in monotonic ms. */
@@ -50,7 +52,8 @@ export class RunTracker {
   /** The placements of a job's tasks, cached until one of its runs or members changes. */
   readonly #placements = new Map<string, readonly InstancePlacement[]>();
 
-  constructor(table: JobTable) {
+  constructor(table: JobTable, clockSteps: ClockStepDetector | undefined) {
+    this.#clockSteps = clockSteps;
     this.#table = table;
   }
 
@@ -260,10 +263,14 @@ export class RunTracker {
       this.#stalled.set(run.id, launchTimeoutMessage(host.launchTimeoutMs, run.message));
       this.#kill(run, host);
     }
-    const later = applyRunDeadlines(run, now, () => this.#missedMessage(run, host));
+    const later = applyRunDeadlines(run, now, this.#postponedMs(host), () => this.#missedMessage(run, host));
     if (later === run) this.#follow(run, host);
     else this.put(later, host);
     if (later.ending !== undefined && run.ending === undefined) this.#kill(run, host);
+  }
+
+  #postponedMs({ now }: JobSchedulerContext): number {
+    return this.#clockSteps?.unsettledForMs(now) ?? 0;
   }
 
   #missedMessage({ id, spec }: Run, host: JobSchedulerContext): string {
@@ -281,7 +288,7 @@ export class RunTracker {
     this.#alarms.cancel(this.#handles.get(run.id));
     this.#handles.delete(run.id);
     if (isRunFinished(run)) return;
-    const changesInMs = (nextRunDeadline(run, unixMs) ?? Number.POSITIVE_INFINITY) - unixMs;
+    const changesInMs = (nextRunDeadline(run, unixMs, this.#postponedMs(host)) ?? Number.POSITIVE_INFINITY) - unixMs;
     const waitMs = Math.min(changesInMs, this.#unreachableLeftMs(run, host), this.#launchLeftMs(run, host));
     if (waitMs < Number.POSITIVE_INFINITY)
       this.#handles.set(run.id, this.#alarms.arm(monotonicMs + Math.max(0, waitMs), run.id));

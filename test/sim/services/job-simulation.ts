@@ -1,13 +1,16 @@
 /** Simulates jobs in virtual time. The test controls when their commands start and how they exit. */
+
+import { ClockStepDetector } from '../../../src/base/clock-steps.js';
 import { seededRandom } from '../../../src/base/random.js';
 import { JobScheduler } from '../../../src/services/jobs/job-scheduler.js';
 import type { JobSpec, RunSpec, Schedule } from '../../../src/services/jobs/job-spec.js';
 import type { JobChange, JobChangeResult, Run } from '../../../src/services/jobs/protocol.js';
 import { runIdFromTaskId } from '../../../src/services/jobs/run.js';
+import { RUN_DEADLINE_SETTLE_MS } from '../../../src/services/jobs/run-clock.js';
 import { nextDue } from '../../../src/services/jobs/schedule/next-due.js';
 import type * as mesos from '../../../src/wire/gen/mesos.js';
 import type { FakeTask } from './cluster.js';
-import { ServicesSimulation, type ServicesSimulationOptions } from './services-simulation.js';
+import { ServicesSimulation, type ServicesSimulationOptions, START_UNIX_MS } from './services-simulation.js';
 
 export function runSpec(given: Partial<RunSpec> = {}): RunSpec {
   return {
@@ -50,7 +53,11 @@ export class JobSimulation extends ServicesSimulation {
   readonly #begunTasks = new WeakSet<FakeTask>();
 
   constructor(options: Omit<ServicesSimulationOptions, 'jobs'> = {}) {
-    super({ ...options, jobs: () => new JobScheduler({ random: seededRandom(options.seed ?? 1), nextDue }) });
+    const clockSteps = new ClockStepDetector(RUN_DEADLINE_SETTLE_MS, { monotonicMs: 0, unixMs: START_UNIX_MS });
+    super({
+      ...options,
+      jobs: () => new JobScheduler({ random: seededRandom(options.seed ?? 1), nextDue, clockSteps }),
+    });
     this.cluster.addAgent('a1', 100);
   }
 

@@ -20,7 +20,7 @@ import { FakeCluster } from './cluster.js';
 import { FakeSecrets } from './fake-secrets.js';
 import { measureNothing, simpleMatch } from './simple-match.js';
 
-const START_UNIX_MS = Date.UTC(2026, 0, 1);
+export const START_UNIX_MS = Date.UTC(2026, 0, 1);
 /** The maximum number of steps without time advancing. A core that needs more is in a livelock. */
 const MAX_STEPS = 10_000;
 

@@ -1,0 +1,79 @@
+/**
+ * Remembers which due times of a job have had their run, and resumes a schedule after the clock was set back. The history
+ * cannot tell, because it is trimmed. A single high-water mark cannot either: one run under a clock that is a week ahead
+ * would cancel that week. Pure.
+ */
+import { maxLatenessMs, type NextDueTimeFn, nextJobDueTime } from './due-times.js';
+import type { Job, Run, ServedRange } from './protocol.js';
+import { scheduledRunId, taskNumberOf } from './run-id.js';
+
+/** Maximum number of ranges of a job. Downtime, a suspension or a clock step starts a new one, and evicts the earliest. */
+const MAX_RANGES = 10;
+
+export function isServed(job: Job, at: number): boolean {
+  return findRange(job, at) !== undefined;
+}
+
+/** Records a due time. A skipped one only extends a range, so that a job that often overruns keeps a single range. */
+export function withServedTime(job: Job, at: number, isSkipped: boolean, nextDue: NextDueTimeFn): Job {
+  const { served = [], spec } = job;
+  if (isServed(job, at)) return job;
+  const index = served.findLastIndex(({ last }) => last < at);
+  const previous = served[index];
+  if (previous !== undefined && nextJobDueTime(spec, previous.last, nextDue) === at)
+    return { ...job, served: served.with(index, { ...previous, last: at }) };
+  if (isSkipped) return job;
+  return { ...job, served: served.toSpliced(index + 1, 0, { first: at, last: at }).slice(-MAX_RANGES) };
+}
+
+/** Sets the job's next due time to `at`, or to the first later one that has not been served. */
+export function withNextDueTime(job: Job, at: number | undefined, nextDue: NextDueTimeFn): Job {
+  const range = at === undefined ? undefined : findRange(job, at);
+  return range === undefined
+    ? { ...job, nextDueAt: at }
+    : withNextDueTime(job, nextJobDueTime(job.spec, range.last, nextDue), nextDue);
+}
+
+/** Whether a clock that was ahead of `now` has changed the job or its runs. */
+export function hasFutureTimes({ served = [], spec, version }: Job, runs: readonly Run[], now: number): boolean {
+  return (
+    spec.schedules.length > 0 &&
+    (Date.parse(version) > now ||
+      served.some(({ last }) => last > now) ||
+      runs.some(({ dueAt, endedAt = dueAt }) => Math.max(dueAt, endedAt) > now))
+  );
+}
+
+/**
+ * Recomputes the next due time after the clock was set back. `retracted` has the missed and skipped runs that may still
+ * start. They must leave the history, because their ids will be used again.
+ */
+export function resumeSchedule(
+  before: Job,
+  runs: readonly Run[],
+  now: number,
+  nextDue: NextDueTimeFn,
+): { readonly job: Job; readonly retracted: ReadonlySet<Run> } {
+  const scheduled = runs.filter(({ dueAt, id, jobId }) => id === scheduledRunId(jobId, dueAt));
+  // Releases before 0.3.0 store no ranges, so their runs are known only from the history.
+  const started = scheduled.filter((run) => !hasHadNoTask(run)).map(({ dueAt }) => dueAt);
+  const job = started.sort((a, b) => a - b).reduce((known, at) => withServedTime(known, at, false, nextDue), before);
+  const retracted = scheduled.filter((run) => {
+    const { dueAt, endedAt = 0, startBy = dueAt } = run;
+    return hasHadNoTask(run) && Math.min(endedAt, startBy) > now && !isServed(job, dueAt);
+  });
+  // A due time that passed while the clock was wrong may start late.
+  const lateSince = now - Math.max(...job.spec.schedules.map(maxLatenessMs));
+  const after = Math.min(now, Math.max(lateSince, Date.parse(job.version), ...started.filter((at) => at <= now)));
+  const times = [job.nextDueAt, nextJobDueTime(job.spec, after, nextDue)].filter((at) => at !== undefined);
+  const next = times.length === 0 ? undefined : Math.min(...times);
+  return { job: withNextDueTime(job, next, nextDue), retracted: new Set(retracted) };
+}
+
+function hasHadNoTask({ state, taskId }: Run): boolean {
+  return (state === 'missed' || state === 'skipped') && taskNumberOf(taskId) === 1;
+}
+
+function findRange({ served = [] }: Job, at: number): ServedRange | undefined {
+  return served.find(({ first, last }) => first <= at && at <= last);
+}
