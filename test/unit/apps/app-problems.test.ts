@@ -37,6 +37,14 @@ describe('the wait for a deployment', () => {
     expect(confirmations).toEqual([false, false, true]);
   });
 
+  test('confirms a new task twice even if the version is ahead of the clock', () => {
+    const verdict = verdictOf(true);
+    const events = [{ type: 'changed', message: 'created', at: AT } as const];
+    const report = reportOf({}, { instances: [instanceOf(1)], events, version: '2100-01-01T00:00:00.000Z' });
+    verdict.evaluate({ report, starts: { failed: 0, hasRun: true, message: '' } });
+    expect([verdict.isConfirmed(report), verdict.isConfirmed(report)]).toEqual([false, true]);
+  });
+
   test('fails when an instance has exited three times, even if it is ready at that moment', () => {
     const verdict = verdictOf(false);
     const report = reportOf({}, { instances: [instanceOf(4)] });

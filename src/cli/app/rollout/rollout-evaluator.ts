@@ -66,7 +66,9 @@ export class RolloutEvaluator {
         suggestions: ['mesoctl app list'],
       });
     this.report = report;
-    this.#changedAt ??= Date.parse(report.version);
+    // Versions never decrease, so they stay ahead of a clock that was set back. The event has the real time.
+    const acceptedAt = report.events?.find(({ type }) => type === 'changed')?.at ?? Number.POSITIVE_INFINITY;
+    this.#changedAt ??= Math.min(Date.parse(report.version), acceptedAt);
     const found = failedTaskOf(report, this.#changedAt);
     // A queued secret update starts in the step in which the awaited deployment fails.
     const rollout = report.precedingRollout?.deploymentId === deploymentId ? report.precedingRollout : report.rollout;
