@@ -19,7 +19,7 @@ export function maxAllowedAgeMs(rules: GcSettings, usage: number): number {
 
 /** Returns the time until a directory modified at `mtimeMs` is due for deletion. Negative if it is overdue. */
 export function removalDelayMs(gcDelayMs: number, nowUnixMs: number, mtimeMs: number): number {
-  return gcDelayMs - (nowUnixMs - mtimeMs);
+  return gcDelayMs - Math.max(0, nowUnixMs - mtimeMs);
 }
 
 export class GcSchedule {

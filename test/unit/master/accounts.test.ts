@@ -338,6 +338,27 @@ describe('cleanup of expired tokens', () => {
     expect(accounts.tokens().map(({ user, expires_at }) => [user, expires_at])).toEqual([['ann', undefined]]);
   });
 
+  test.each([0, 48])('deletes nothing while the clock is ahead for some hours, from hour %i on', async (wrongFrom) => {
+    await addUser('ann');
+    await addUser('bob');
+    await create({ user: 'ann' });
+    let hours = 0;
+    const aheadMs = () => (hours >= wrongFrom && hours < wrongFrom + 20 ? 100 * DAY : 0);
+    const now = () => ({ monotonicMs: hours * HOUR, unixMs: nowMs + aheadMs() + Math.min(hours++, 100) * HOUR });
+    const stop = startTokenCleanup({
+      records,
+      logger: silentLogger,
+      periodMs: 1,
+      clock: { now },
+      isLeading: () => true,
+    });
+    await until('the clock has been corrected', () => hours > 100);
+    stop();
+    nowMs += 100 * DAY;
+    await accounts.deleteUser('bob');
+    expect(accounts.tokens()).toHaveLength(1);
+  });
+
   test('runs only on the leader', async () => {
     await addUser('ann');
     for (let i = 0; i < 600; i++) await create({ user: 'ann', ttl_seconds: 1 });
@@ -347,7 +368,7 @@ describe('cleanup of expired tokens', () => {
       records,
       logger: silentLogger,
       periodMs: 1,
-      nowMs: () => nowMs + 9 * DAY,
+      clock: { now: () => ({ monotonicMs: asked * DAY, unixMs: nowMs + (9 + asked) * DAY }) },
       isLeading: () => {
         asked += 1;
         return isLeading;

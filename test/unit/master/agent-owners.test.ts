@@ -1,6 +1,7 @@
 // Knowing an agent's ID must not be enough to impersonate the agent.
 import { expect, it } from 'vitest';
 import { AgentIdNodeBindings } from '../../../src/daemon/auth/ca/agent-owners.js';
+import { encodeNodeRecord } from '../../../src/daemon/auth/ca/node-records.js';
 import { RecordCache, type RecordStore } from '../../../src/daemon/master/registry/record-store.js';
 import { silentLogger } from '../http/fixture.js';
 import { Harness } from './support/harness.js';
@@ -60,6 +61,24 @@ it("keeps an agent's first owner in memory until it can be persisted", async () 
   owners.claim('S0', B);
   await new Promise(setImmediate);
   expect(new AgentIdNodeBindings(recordStoreOf(shelf), silentLogger).ownerOf('S0')).toBe(A);
-  await owners.keepOnly((id) => id !== 'S0');
-  expect(owners.ownerOf('S0')).toBeUndefined();
+});
+
+it('prunes the records of removed agents after the grace period, but keeps revocations', async () => {
+  const shelf = new RecordCache();
+  const owners = new AgentIdNodeBindings(recordStoreOf(shelf), silentLogger);
+  const agent = { role: 'AGENT', key: 'k', valid_until: 1 } as const;
+  shelf.put([
+    ...['stays', 'left', 'rejoined', 'returned', 'never-registered'].map((id) => encodeNodeRecord(id, agent)),
+    encodeNodeRecord('revoked', { ...agent, revoked_at: 1 }),
+    encodeNodeRecord('master', { ...agent, role: 'MASTER' }),
+  ]);
+  for (const [i, node] of ['stays', 'left', 'rejoined', 'rejoined', 'revoked', 'returned'].entries())
+    owners.claim(`S${i}`, node);
+  await new Promise(setImmediate);
+  await owners.prune((id) => ['S0', 'S3'].includes(id), 0, 100);
+  await owners.prune((id) => ['S0', 'S3', 'S5'].includes(id), 99, 100);
+  expect([shelf.all('agent-owner').size, shelf.all('node').size]).toEqual([6, 7]);
+  await owners.prune((id) => ['S0', 'S3'].includes(id), 100, 100);
+  expect([...shelf.all('agent-owner').keys()]).toEqual(['S0', 'S3', 'S5']);
+  expect([...shelf.all('node').keys()]).toEqual(['stays', 'rejoined', 'returned', 'revoked', 'master']);
 });

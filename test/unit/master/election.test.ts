@@ -9,6 +9,8 @@ import { cpusMem, Harness, type HarnessOptions } from './support/harness.js';
 import { realAllocator } from './support/real-allocator.js';
 import { PARTITION_AWARE, type Pair, runningPair } from './support/scenarios.js';
 
+const DAY_MS = 86_400_000;
+
 /** The master dies; a new one is elected over the same registry after `afterMs`. */
 function successorOf({ harness }: Pick<Pair, 'harness'>, options: HarnessOptions = {}, afterMs = 1_000): Harness {
   return new Harness({ store: harness.store, masterId: 'm2', atMs: harness.nowMs + afterMs, ...options });
@@ -113,6 +115,26 @@ describe('after a master failover', () => {
       expect(harness.core.view.frameworks.has(before.scheduler.id)).toBe(false);
     }
   });
+
+  it.each([
+    ['ahead for half a minute', 100 * DAY_MS, 0, 3_000_000],
+    ['behind', -100 * DAY_MS, -100 * DAY_MS, 3_600_000],
+  ])(
+    "a disconnected framework keeps its failover timeout if the new leader's clock is %s",
+    (_, aheadMs, laterMs, keptMs) => {
+      const before = runningPair(['t'], { failover_timeout: 3600 });
+      before.scheduler.disconnect();
+      const harness = successorOf(before, { elect: false }, 600_000);
+      harness.aheadMs = aheadMs;
+      harness.elect();
+      harness.advance(30_000);
+      harness.aheadMs = laterMs;
+      harness.advance(keptMs - 31_000);
+      expect(harness.core.view.frameworks.has(before.scheduler.id)).toBe(true);
+      harness.advance(2_000);
+      expect(harness.core.view.frameworks.has(before.scheduler.id)).toBe(false);
+    },
+  );
 
   it('a framework known only to an agent is adopted and never times out', () => {
     const before = runningPair(['t']);
@@ -331,6 +353,17 @@ describe('the registry', () => {
     harness.advance(1);
     expect(gone()).toEqual([]);
     expect(harness.store.state().gone.size).toBe(0);
+  });
+
+  it('prunes by age only when a forward step of the clock has lasted a day', () => {
+    const harness = new Harness();
+    const { id } = harness.agent().register();
+    harness.operatorCall({ type: 'MARK_AGENT_GONE', mark_agent_gone: { agent_id: { value: id } } });
+    harness.aheadMs = 100 * DAY_MS;
+    harness.advance(DAY_MS);
+    expect(harness.core.view.goneAgents.size).toBe(1);
+    harness.advance(900_000);
+    expect(harness.core.view.goneAgents.size).toBe(0);
   });
 
   it('prunes many agents in bounded batches, oldest first', () => {

@@ -33,6 +33,8 @@ describe('garbage collection rules', () => {
   it('counts the delay from the modification time', () => {
     expect(removalDelayMs(WEEK_MS, 5000, 4000)).toBe(WEEK_MS - 1000);
     expect(removalDelayMs(1000, 9000, 4000)).toBe(-4000);
+    // The clock was set back after the sandbox was last modified.
+    expect(removalDelayMs(1000, 4000, 9000)).toBe(1000);
   });
 
   it('collects paths earlier as the disk fills', () => {

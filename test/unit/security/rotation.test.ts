@@ -216,6 +216,13 @@ it('a revocation reaches other masters, and fails for an unknown node', async ()
   expect(m2.keys.ring.identity.revoked).toEqual(new Set(['n1']));
 });
 
+it('revokes an agent that has returned after its node record was pruned', async () => {
+  const m1 = await master('m1');
+  await records.change([{ kind: 'agent-owner', id: 'S0', value: Buffer.from('n1') }]);
+  expect(await m1.caManager.revoke('n1')).toBeUndefined();
+  expect(m1.keys.ring.identity.revoked).toEqual(new Set(['n1']));
+});
+
 it('a sealed CA key opens only with the previous key, and only if it is intact', () => {
   const [key, under, other] = [createKeyPair().key, createKeyPair().key, createKeyPair().key];
   const sealed = sealKey(key, under);

@@ -254,7 +254,7 @@ export class MasterAccounts implements Accounts {
     });
     if (isRejection(deleted)) return deleted;
     // If this fails, the remaining tokens are still invalid, and the periodic cleanup deletes them.
-    await deleteOutdatedTokens(this.#records, this.#nowMs).catch(() => undefined);
+    await deleteOutdatedTokens(this.#records).catch(() => undefined);
     return undefined;
   }
 

@@ -1,7 +1,10 @@
 /**
- * Garbage-collects invalid tokens. Expired sessions are deleted immediately. Expired tokens are retained for some days,
- * so that their owners get an error that explains what happened.
+ * Garbage-collects invalid tokens. Expired tokens, unlike sessions, are retained for some days, so that their owners get
+ * an error that explains what happened. Nothing is deleted for its age until the clock has settled, because a correction
+ * would make it valid again.
  */
+import type { Clock } from '../../../base/clock.js';
+import { ClockStepDetector, SETTLE_BEFORE_DELETION_MS } from '../../../base/clock-steps.js';
 import type { Logger } from '../../../base/system/logger.js';
 import type * as security from '../../../wire/gen/mesoctl-security.js';
 import type { RecordStore } from '../../master/registry/record-store.js';
@@ -13,10 +16,13 @@ const RETENTION_MS = 7 * 86_400_000;
 /** Maximum number of deletions per registry change. */
 const BATCH_SIZE = 500;
 
-/** Deletes outdated and orphaned tokens and resolves to their number. Rejects like `RecordStore.change`. */
-export async function deleteOutdatedTokens(records: RecordStore, nowMs: number): Promise<number> {
+/**
+ * Deletes orphaned tokens, and those that are outdated at `nowMs` if it is given. Resolves to their number, and rejects
+ * like `RecordStore.change`.
+ */
+export async function deleteOutdatedTokens(records: RecordStore, nowMs?: number): Promise<number> {
   const outdated = TOKEN_RECORD_TABLE.all(records)
-    .filter((stored) => isOutdated(stored, nowMs) || isOrphanedToken(records, stored))
+    .filter((stored) => (nowMs !== undefined && isOutdated(stored, nowMs)) || isOrphanedToken(records, stored))
     .map(({ token }) => TOKEN_RECORD_TABLE.record(token.id, undefined));
   // These tokens can never become valid again, so the deletion needs no precondition.
   for (let at = 0; at < outdated.length; at += BATCH_SIZE) await records.change(outdated.slice(at, at + BATCH_SIZE));
@@ -33,14 +39,17 @@ function isOutdated({ token }: security.StoredToken, nowMs: number): boolean {
 export function startTokenCleanup(options: {
   readonly records: RecordStore;
   readonly logger: Logger;
-  nowMs(): number;
+  readonly clock: Clock;
   isLeading(): boolean;
   readonly periodMs?: number | undefined;
 }): () => void {
-  const { records, logger, periodMs = PERIOD_MS } = options;
+  const { clock, records, logger, periodMs = PERIOD_MS } = options;
+  const steps = new ClockStepDetector(SETTLE_BEFORE_DELETION_MS);
   const timer = setInterval(() => {
+    const now = clock.now();
+    const isSettled = steps.unsettledForMs(now) === 0;
     if (!options.isLeading()) return;
-    deleteOutdatedTokens(records, options.nowMs()).then(
+    deleteOutdatedTokens(records, isSettled ? now.unixMs : undefined).then(
       (count) => count > 0 && logger.info({ count }, 'deleted outdated tokens'),
       (error: unknown) => {
         if (!isLeadershipLost(error)) logger.warn({ error: String(error) }, 'failed to delete outdated tokens');

@@ -8,9 +8,12 @@
  */
 import { getErrorMessage } from '../../../base/error.js';
 import type { Logger } from '../../../base/system/logger.js';
-import type { RecordStore } from '../../master/registry/record-store.js';
+import type { RecordKey, RecordStore } from '../../master/registry/record-store.js';
+import { readNodeRecords } from './node-records.js';
 
 const KIND = 'agent-owner';
+/** Maximum number of deletions in one call of `prune`, which is one registry change. */
+const MAX_PRUNED_RECORDS = 500;
 
 export class AgentIdNodeBindings {
   readonly #records: RecordStore;
@@ -18,6 +21,8 @@ export class AgentIdNodeBindings {
   /** Owner node ids that are not persisted yet, by agent id. */
   readonly #claims = new Map<string, string>();
   readonly #pendingWrites = new Set<string>();
+  /** When `prune` first found each record without an agent, in monotonic ms, by agent id or node id. */
+  #unusedSinceMs = new Map<string, number>();
 
   constructor(records: RecordStore, logger: Logger) {
     this.#records = records;
@@ -39,14 +44,35 @@ export class AgentIdNodeBindings {
     void this.#write(agentId, owner);
   }
 
-  /** Deletes the owner records of agents that are no longer in the registry. */
-  async keepOnly(isKnown: (agentId: string) => boolean): Promise<void> {
-    const forgotten = [...this.#records.all(KIND).keys()].filter((id) => !isKnown(id));
-    if (forgotten.length === 0) return;
+  /**
+   * Deletes the owner and node records that have had no agent in the registry for `graceMs`, during which an operator
+   * can still revoke the node. A revoked node keeps its record, because that is what locks it out. `nowMs` is monotonic.
+   */
+  async prune(isKnown: (agentId: string) => boolean, nowMs: number, graceMs: number): Promise<void> {
+    const agentIds = [...this.#records.all(KIND).keys()];
+    const inUse = new Set([...agentIds.filter(isKnown).map((id) => this.ownerOf(id)), ...this.#claims.values()]);
+    const nodes = [...readNodeRecords(this.#records)].filter(
+      ([id, { revoked_at: revokedAt, role }]) => role === 'AGENT' && revokedAt === undefined && !inUse.has(id),
+    );
+    const unused: RecordKey[] = [
+      ...agentIds.filter((id) => !isKnown(id)).map((id) => ({ kind: KIND, id }) as const),
+      ...nodes.map(([id]) => ({ kind: 'node', id }) as const),
+    ];
+    const since = new Map(unused.map(({ id }) => [id, this.#unusedSinceMs.get(id) ?? nowMs]));
+    this.#unusedSinceMs = since;
+    const expected = unused
+      .filter(({ id }) => nowMs - (since.get(id) ?? nowMs) >= graceMs)
+      .slice(0, MAX_PRUNED_RECORDS)
+      .map(({ id, kind }) => ({ kind, id, value: this.#records.get(kind, id) }));
+    if (expected.length === 0) return;
     try {
-      await this.#records.change(forgotten.map((id) => ({ kind: KIND, id, value: undefined })));
+      // The preconditions protect a concurrent revocation. A rejected change is repeated by the next call.
+      await this.#records.change(
+        expected.map((record) => ({ ...record, value: undefined })),
+        expected,
+      );
     } catch (error) {
-      this.#logger.debug({ reason: getErrorMessage(error) }, 'failed to delete the owner records of removed agents');
+      this.#logger.debug({ reason: getErrorMessage(error) }, 'failed to delete the records of removed agents');
     }
   }
 

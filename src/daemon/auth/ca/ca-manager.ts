@@ -17,7 +17,7 @@ import {
   crossSign,
 } from '../../../security/certificates/certificate.js';
 import { sealKey } from '../../../security/certificates/seal.js';
-import type { AuthorityRecord } from '../../../wire/gen/mesoctl-security.js';
+import type { AuthorityRecord, NodeRecord } from '../../../wire/gen/mesoctl-security.js';
 import type { RecordKey, RecordStore, RecordValue } from '../../master/registry/record-store.js';
 import type { MasterKeys } from '../nodes/master-keys.js';
 import { fingerprintOfPem, resolveCaChain, retiredCaCertificates } from './ca-chain.js';
@@ -199,7 +199,11 @@ export class CaManager {
   /** Revokes all certificates of the node `id`. Leader only. */
   async revoke(id: string): Promise<Rejection | undefined> {
     const { clock, records } = this.#options;
-    const record = readNodeRecord(records, id);
+    // An agent that has returned after its record was pruned has none until it renews its certificate.
+    const ownsAgent = () =>
+      [...records.all('agent-owner').values()].some((owner) => Buffer.from(owner).toString() === id);
+    const record: NodeRecord | undefined =
+      readNodeRecord(records, id) ?? (ownsAgent() ? { role: 'AGENT', key: '' } : undefined);
     if (record === undefined) return reject('not-found', `Node ${id} not found`);
     const revoked = encodeNodeRecord(id, { ...record, revoked_at: record.revoked_at ?? clock.now().unixMs / 1000 });
     const result = await records.change([revoked], [{ kind: 'node', id, value: records.get('node', id) }]);

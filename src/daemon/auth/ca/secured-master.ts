@@ -7,6 +7,7 @@ import { X509Certificate } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { hostname } from 'node:os';
 import type { Clock } from '../../../base/clock.js';
+import { ClockStepDetector, SETTLE_BEFORE_DELETION_MS } from '../../../base/clock-steps.js';
 import { getErrorMessage, MesoError } from '../../../base/error.js';
 import { isRejection } from '../../../base/rejection.js';
 import type { Logger } from '../../../base/system/logger.js';
@@ -22,7 +23,6 @@ import type { RaftRegistry } from '../../master/registry/raft-registry.js';
 import { MasterAccounts } from '../accounts/master-accounts.js';
 import { startTokenCleanup } from '../accounts/token-cleanup.js';
 import type { buildListenerTlsSettings } from '../nodes/operator-tls.js';
-import { RENEWAL_CHECK_INTERVAL_MS } from '../nodes/renewal.js';
 import { requestCertificate } from '../nodes/request-certificate.js';
 import { AgentIdNodeBindings } from './agent-owners.js';
 import { caFingerprint } from './ca-chain.js';
@@ -34,6 +34,8 @@ import { readNodeRecord } from './node-records.js';
 
 /** Target rate of certificate renewals. Each costs a log entry and a signature. */
 const RENEWALS_PER_SECOND = 50;
+/** Short, because peers reject a certificate that this master issued to itself under a wrong clock until it is replaced. */
+const KEYS_CHECK_INTERVAL_MS = 60_000;
 
 export interface MasterSecurityComponentsOptions {
   readonly config: MasterConfig;
@@ -96,20 +98,21 @@ export class MasterSecurityComponents {
       },
     });
     this.#cleanups.push(this.caManager.watch());
-    const nowMs = () => clock.now().unixMs;
-    this.#cleanups.push(startTokenCleanup({ records, logger, nowMs, isLeading: options.isLeading }));
+    this.#cleanups.push(startTokenCleanup({ records, logger, clock, isLeading: options.isLeading }));
+    const steps = new ClockStepDetector(SETTLE_BEFORE_DELETION_MS);
     const renewal = setInterval(() => {
       keys.renew().catch((error: unknown) => {
         logger.error({ error: getErrorMessage(error) }, "failed to renew this master's certificate");
       });
-      if (options.isLeading())
+      // Retiring the old CA early would lock out the nodes that are offline.
+      if (steps.unsettledForMs(clock.now()) === 0 && options.isLeading())
         this.caManager.finishOutdated().catch((error: unknown) => {
           logger.warn(
             { error: getErrorMessage(error) },
             'failed to finish the CA rotation; the old CA is still trusted',
           );
         });
-    }, RENEWAL_CHECK_INTERVAL_MS).unref();
+    }, KEYS_CHECK_INTERVAL_MS).unref();
     this.#cleanups.push(() => clearInterval(renewal));
   }
 
@@ -150,7 +153,8 @@ export class MasterSecurityComponents {
     const { authority, authorities } = readNodeRecord(records, nodeId) ?? {};
     const newest = caFingerprint(this.keys.agentCa);
     const isCurrent = authority === newest && authorities === this.keys.ring.identity.authorities.length;
-    if (authority === undefined || isCurrent) return undefined;
+    // A renewal also recreates a node record that was pruned while the agent was away.
+    if (isCurrent) return undefined;
     return { within_seconds: records.all('node').size / RENEWALS_PER_SECOND };
   }
 

@@ -3,7 +3,7 @@ import { X509Certificate } from 'node:crypto';
 import { isIpAddress } from '../../../net/ip.js';
 import type { NodeIdentity } from '../../../security/identity.js';
 
-/** How often a node checks whether renewal is due. The checks of different nodes are not synchronized. */
+/** How often an agent checks whether renewal is due. The checks of different nodes are not synchronized. */
 export const RENEWAL_CHECK_INTERVAL_MS = 3_600_000;
 
 /** Returns whether the certificate is valid for each of these host names and IP addresses. */

@@ -8,6 +8,7 @@ import { unreachable } from '../../../base/assert.js';
 import type { Clock } from '../../../base/clock.js';
 import type { Logger } from '../../../base/system/logger.js';
 import { afterDeferredReads, countDeferredReads } from '../../../base/system/read-throttle.js';
+import { clampTimerDelay } from '../../../base/timer-delay.js';
 import type { Auditor } from '../../../http/audit/auditor.js';
 import { TEXT_PLAIN } from '../../../http/exchange.js';
 import type { Allocator } from '../../../offers/allocator/allocator.js';
@@ -71,6 +72,9 @@ export interface MasterTermOptions {
   onFatal(error: unknown): void;
 }
 
+/** How long the node of a removed agent remains listed, unless --registry-max-agent-age is shorter. */
+const MAX_PRUNE_GRACE_MS = 86_400_000;
+
 export class MasterTerm {
   readonly #options: MasterTermOptions;
   readonly loop: EventLoop;
@@ -80,6 +84,7 @@ export class MasterTerm {
   readonly drivers: DriverManager | undefined;
   #clusterId: string | undefined;
   #closing: string | undefined;
+  #pruneTimer: NodeJS.Timeout | undefined;
 
   constructor(options: MasterTermOptions) {
     const { config, clock, core, registry } = options;
@@ -146,6 +151,10 @@ export class MasterTerm {
   elect(clusterId: string, events: readonly MasterEvent[]): void {
     this.#clusterId = clusterId;
     for (const event of events) this.loop.post(event);
+    this.#pruneTimer = setInterval(
+      () => this.#pruneOwners(),
+      clampTimerDelay(this.#options.config.registryGcIntervalMs),
+    ).unref();
     // Run after the core has processed these events.
     setImmediate(() => {
       this.links.processPendingHellos();
@@ -169,6 +178,7 @@ export class MasterTerm {
   /** Stops the core and disconnects every client. Streams close after flushing their queues, and waiting requests are rejected with `why`. */
   close(why: string): void {
     this.#closing = why;
+    clearInterval(this.#pruneTimer);
     this.loop.stop();
     this.streams.interruptAll();
     this.drivers?.close();
@@ -282,6 +292,15 @@ export class MasterTerm {
       default:
         unreachable(effect);
     }
+  }
+
+  #pruneOwners(): void {
+    if (this.leader().kind !== 'leading') return;
+    const { clock, config, core, owners } = this.#options;
+    const { agents, goneAgents, recoveredAgents, unreachableAgents } = core.view;
+    const isKnown = (id: string) =>
+      [agents, recoveredAgents, unreachableAgents, goneAgents].some((known) => known.get(id) !== undefined);
+    void owners?.prune(isKnown, clock.now().monotonicMs, Math.min(config.registryMaxAgentAgeMs, MAX_PRUNE_GRACE_MS));
   }
 
   #noteOwner({ connectionId, message }: Extract<ShellEffect, { readonly kind: 'agent-message' }>): void {

@@ -98,6 +98,8 @@ export class Harness {
   /** IDs of all requests that were sent. */
   readonly requests = new Set<RequestId>();
   readonly answers = new Map<RequestId, HttpOutcome | 'stream'>();
+  /** The offset of the wall clock, in ms. */
+  aheadMs = 0;
   /** While true, proposals wait in `heldProposals`. */
   holdsProposals = false;
   readonly heldProposals: Propose[] = [];
@@ -143,7 +145,7 @@ export class Harness {
   }
 
   now() {
-    return { monotonicMs: this.nowMs, unixMs: START_UNIX_MS + this.nowMs };
+    return { monotonicMs: this.nowMs, unixMs: START_UNIX_MS + this.nowMs + this.aheadMs };
   }
 
   newId(): number {

@@ -162,13 +162,19 @@ export function failoverTimeoutMs(framework: FrameworkRecord): number {
   return Math.min(Math.max(seconds, 0), MAX_FAILOVER_TIMEOUT_SECONDS) * 1000;
 }
 
-/** Starts a timer that removes the framework unless it resubscribes within `graceMs`. */
-export function startFailoverTimer(context: Context, framework: FrameworkRecord, graceMs: number): void {
+/** Starts a timer that removes the framework unless it resubscribes within `graceMs`, and then within `leftMs`. */
+export function startFailoverTimer(
+  context: Context,
+  framework: FrameworkRecord,
+  graceMs: number,
+  leftMs = () => 0,
+): void {
   context.timers.cancel(framework.failoverTimer);
   framework.removalAtUnixMs = context.now.unixMs + graceMs;
   framework.failoverTimer = context.after(graceMs, () => {
     framework.failoverTimer = undefined;
-    removeFramework(context, framework, 'failover-timeout', () => undefined);
+    if (leftMs() >= 1) startFailoverTimer(context, framework, leftMs(), leftMs);
+    else removeFramework(context, framework, 'failover-timeout', () => undefined);
   });
 }
 

@@ -6,6 +6,7 @@
  * - Frameworks that were already disconnected keep their deadline, but get at least 60 s.
  */
 import { assert } from '../../../../base/assert.js';
+import { ClockStepDetector, SETTLE_BEFORE_DELETION_MS } from '../../../../base/clock-steps.js';
 import type * as mesos from '../../../../wire/gen/mesos.js';
 import { int64ToNumber } from '../../../../wire/int64.js';
 import { expireMissingAgentsEarly, expireRecoveredAgents } from '../agents/expiry.js';
@@ -40,7 +41,8 @@ export function handleElected(context: Context, { term, registry }: ElectedEvent
     if (absentMs !== undefined) context.after(absentMs, () => expireMissingAgentsEarly(context, admitted));
     context.after(config.agentReregisterTimeoutMs, () => expireRecoveredAgents(context, admitted));
   }
-  scheduleGarbageCollection(context);
+  const steps = new ClockStepDetector(Math.min(config.registryMaxAgentAgeMs, SETTLE_BEFORE_DELETION_MS), context.now);
+  scheduleGarbageCollection(context, steps);
   const fields = { term, agents: admitted, frameworks: registry.frameworks.size };
   context.outbox.log('info', 'elected', fields);
 }
@@ -67,20 +69,24 @@ function recoverFramework(context: Context, id: string, { info, disconnectedAt }
   };
   const framework = addRecoveredFramework(context, settings, id);
   const timeoutMs = failoverTimeoutMs(framework);
-  const graceMs =
-    disconnectedAt === undefined
-      ? Math.max(timeoutMs, config.agentReregisterTimeoutMs)
-      : Math.max(unixMsOf(disconnectedAt) + timeoutMs - context.now.unixMs, MIN_FAILOVER_TIMEOUT_MS);
-  startFailoverTimer(context, framework, graceMs);
+  if (disconnectedAt === undefined) {
+    startFailoverTimer(context, framework, Math.max(timeoutMs, config.agentReregisterTimeoutMs));
+    return;
+  }
+  // The wall clock may be wrong now or when the timer fires. It can never make the wait longer than the whole timeout.
+  const latestMs = context.now.monotonicMs + timeoutMs;
+  const leftMs = () =>
+    Math.min(unixMsOf(disconnectedAt) + timeoutMs - context.now.unixMs, latestMs - context.now.monotonicMs);
+  startFailoverTimer(context, framework, Math.max(leftMs(), MIN_FAILOVER_TIMEOUT_MS), leftMs);
 }
 
 function unixMsOf({ nanoseconds }: mesos.TimeInfo): number {
   return int64ToNumber(nanoseconds) / 1e6;
 }
 
-function scheduleGarbageCollection(context: Context): void {
+function scheduleGarbageCollection(context: Context, steps: ClockStepDetector): void {
   context.after(context.config.registryGcIntervalMs, () => {
-    pruneExpiredAgents(context);
-    scheduleGarbageCollection(context);
+    pruneExpiredAgents(context, steps.unsettledForMs(context.now) === 0);
+    scheduleGarbageCollection(context, steps);
   });
 }

@@ -8,13 +8,15 @@ import { publishChange } from '../events/publish.js';
 import { MAX_AGENTS_PER_PRUNE } from '../limits.js';
 import type { Context } from '../step/context.js';
 
-export function pruneExpiredAgents(context: Context): void {
+/** Without `isClockSettled`, only the count limit applies. */
+export function pruneExpiredAgents(context: Context, isClockSettled: boolean): void {
+  const limitMs = isClockSettled ? context.now.unixMs - context.config.registryMaxAgentAgeMs : Number.NEGATIVE_INFINITY;
   const { unreachableAgents, goneAgents } = context.state;
-  for (const ids of batchesOf(expired(context, unreachableAgents)))
+  for (const ids of batchesOf(expired(context, unreachableAgents, limitMs)))
     prune(context, 'unreachable', ids, () => {
       for (const id of ids) forgetUnreachable(context, id);
     });
-  for (const ids of batchesOf(expired(context, goneAgents)))
+  for (const ids of batchesOf(expired(context, goneAgents, limitMs)))
     prune(context, 'gone', ids, () => {
       for (const id of ids) goneAgents.delete(id);
     });
@@ -48,14 +50,13 @@ function* batchesOf(ids: readonly string[]): Generator<readonly string[], void> 
     yield ids.slice(from, from + MAX_AGENTS_PER_PRUNE);
 }
 
-function expired(context: Context, agents: ReadonlyMap<string, mesos.TimeInfo>): string[] {
-  const { registryMaxAgentAgeMs, registryMaxAgentCount } = context.config;
+function expired(context: Context, agents: ReadonlyMap<string, mesos.TimeInfo>, limitMs: number): string[] {
+  const { registryMaxAgentCount } = context.config;
   const oldestFirst = Array.from(agents, ([id, { nanoseconds }]) => ({
     id,
     sinceMs: int64ToNumber(nanoseconds) / 1e6,
   }));
   oldestFirst.sort((a, b) => a.sinceMs - b.sinceMs);
   const tooMany = oldestFirst.length - registryMaxAgentCount;
-  const limitMs = context.now.unixMs - registryMaxAgentAgeMs;
   return oldestFirst.filter(({ sinceMs }, i) => i < tooMany || sinceMs < limitMs).map(({ id }) => id);
 }
