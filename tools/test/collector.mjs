@@ -14,7 +14,7 @@ export class Collector {
   /** The end of what each running test wrote to the console, by test id. */
   #output = new Map();
 
-  /** `listener.onTest(path, test, seconds)` is called when a test finishes. */
+  /** `listener.onTest(path, test, seconds)` is called when a test finishes, and `listener.onFile(file)` when a file does. */
   constructor(root, listener) {
     this.#root = root;
     this.#listener = listener;
@@ -36,6 +36,7 @@ export class Collector {
   onTestModuleEnd(module) {
     const file = this.#fileResultOf(module);
     this.files.set(file.path, file);
+    this.#listener.onFile?.(file);
   }
 
   onTestRunEnd(modules, unhandledErrors, reason) {

@@ -26,12 +26,13 @@ function cancelOnSignal(vitest, onSignal) {
 }
 
 /**
- * `filters`: parts of file paths; empty selects all files. `pattern`: selects tests by name.
+ * `filters`: parts of file paths; empty selects all files. `pattern`: selects tests by name. `onFile`: receives each finished file's results.
  * Resolves with the results of all files, and with the signal that interrupted the run, if any.
  */
-export async function runTiers(root, tiers, { filters = [], pattern, isVerbose = false, showsNotes = false }) {
+export async function runTiers(root, tiers, { filters = [], pattern, isVerbose = false, showsNotes = false, onFile }) {
   const startedMs = performance.now();
   const collector = new Collector(root, {
+    onFile,
     onTest(path, { name, state, detail }, seconds) {
       const note = state === 'failed' || detail === '' ? '' : `; ${detail}`;
       const isShown = state === 'failed' || (state === 'passed' && showsNotes && note !== '');
