@@ -73,7 +73,7 @@ export const runConditionFlags = {
 export const newRunFlags = {
   detach: Flags.boolean({ char: 'd', summary: 'print the run id and return once the run is accepted' }),
   timeout: Flags.string({
-    summary: 'time to wait for an agent; the run stays queued after a timeout',
+    summary: 'time to wait for a response; if given, also for an agent (the run stays queued)',
     helpValue: 'DURATION',
     default: '5mins',
     helpGroup: 'GLOBAL',

@@ -22,7 +22,7 @@ import { requireJobSecrets } from './job-secrets.js';
 import { MAX_RELAYED_RANKS, type RunOutputOptions, RunWatch } from './run-watch.js';
 import { fetchJob } from './show-job.js';
 
-export interface JobRunFlags extends ServicesSessionFlags {
+export interface JobRunFlags extends ServicesSessionFlags, RunOutputOptions {
   readonly detach: boolean;
   readonly json: boolean;
 }
@@ -102,7 +102,7 @@ function lastFailed(report: JobReport): Run {
 /** Starts a run and follows it unless `--detach` is set. Returns the exit status. */
 export async function followNewRun(
   session: ServicesSession,
-  flags: JobRunFlags & RunOutputOptions,
+  flags: JobRunFlags,
   start: () => Promise<Run>,
 ): Promise<number> {
   const interrupts = new InterruptSignalListener(1);

@@ -29,6 +29,8 @@ export interface RunOutputOptions {
   readonly stream?: 'stderr';
   /** Makes the exit status 0 even if the run fails or is stopped, so that any other status means an interrupt. */
   readonly ignoresOutcome?: boolean;
+  /** Follows the run however long it is queued. Otherwise the session's timeout limits the wait for an agent. */
+  readonly waitsWithoutLimit?: boolean;
 }
 
 interface RunSnapshot {
@@ -54,6 +56,7 @@ export class RunWatch {
   /** Log readers by task ID. Each attempt has its own task. */
   readonly #logs = new Map<string, Promise<void>>();
   readonly #target: TaskLogSink;
+  readonly #waitsWithoutLimit: boolean;
   #placementTimer: NodeJS.Timeout | undefined;
   #progress: Progress | undefined;
   #preemptions = 0;
@@ -66,12 +69,13 @@ export class RunWatch {
     session: ServicesSession,
     watch: ServicesWatch,
     interrupts: InterruptSignalListener,
-    { stream }: RunOutputOptions,
+    { stream, waitsWithoutLimit = false }: RunOutputOptions,
   ) {
     this.#run = run;
     this.#session = session;
     this.#watch = watch;
     this.#interrupts = interrupts;
+    this.#waitsWithoutLimit = waitsWithoutLimit;
     const onLoss = () => {
       this.#hasLostOutput = true;
     };
@@ -140,7 +144,7 @@ export class RunWatch {
       if (rank.agentId !== undefined && rank.state !== 'waiting' && rank.state !== 'starting')
         this.#readLogs(rank.taskId, rank.index);
     this.#hasStarted ||= this.#logs.size > 0 || members?.waiting !== members?.total;
-    if (!isRunBlocked(run))
+    if (!this.#waitsWithoutLimit && !isRunBlocked(run))
       this.#placementTimer ??= setTimeout(() => this.#onTimeout(), clampTimerDelay(this.#session.cluster.timeoutMs));
     if (this.#isLate && !this.#hasStarted && state === 'waiting') throw this.#notPlacedError(run, awaitedSecret);
     return isRunFinished(run) ? run : undefined;

@@ -25,7 +25,7 @@ export default class JobRun extends BaseCommand {
   static override helpExtras = {
     next: 'mesoctl job show NAME · mesoctl job logs NAME',
     exits:
-      "the command's exit status · 128+n killed by signal n · 1 other failure · 3 no such job or secret · 5 no services · 7 not placed within --timeout (still queued) · 125 output is missing · 130 Ctrl-C (the run continues)",
+      "the command's exit status · 128+n killed by signal n · 1 other failure · 3 no such job or secret · 5 no services · 7 not placed within a given --timeout (still queued) · 125 output is missing · 130 Ctrl-C (the run continues)",
   };
   static override changes = true as const;
   static override baseFlags = servicesFlags;
@@ -41,6 +41,10 @@ export default class JobRun extends BaseCommand {
     );
     const { runJob } = await import('../../cli/job/run-job.js');
     const { retries, role, scope } = flags;
-    process.exitCode = await runJob(args.job, { ...input, retries, role, scope }, given, flags);
+    const waitsWithoutLimit = metadata.flags.timeout?.setFromDefault === true;
+    process.exitCode = await runJob(args.job, { ...input, retries, role, scope }, given, {
+      ...flags,
+      waitsWithoutLimit,
+    });
   }
 }
