@@ -221,3 +221,39 @@ test('a graph of Chronos jobs in any order is converted, deployed, run and delet
   expect(await job('delete', 'extract')).toMatchObject({ status: 6, stderr: expect.stringContaining('load-all') });
   expect((await job('delete', 'extract', 'load-all', '--yes')).status).toBe(0);
 });
+
+test('a command prints the warnings of the scheduler about its change once', async () => {
+  const path = join(directory, 'warned.yaml');
+  writeFileSync(path, 'id: web\nimage: nginx\ninstances: 0\n---\nid: b/api\ncmd: serve\ninstances: 0\n');
+  const asRoot = /^mesoctl: warning: \/web: an image without a user runs as the host's root/gm;
+  for (const flags of [['--dry-run'], []])
+    expect((await mesoctl(['app', 'deploy', path, ...flags], env)).stderr.match(asRoot)).toHaveLength(1);
+  expect((await mesoctl(['app', 'deploy', path], env)).stderr).not.toContain('warning');
+  expect(await mesoctl(['app', 'run', 'api-b', '-d', '-n', '0', '--', 'serve'], env)).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining('mesoctl: warning: /api-b is not published in DNS while /b/api uses the name'),
+  });
+});
+
+// This test adds an agent, so it comes last.
+test('job run and job retry follow a queued run to its end, unless --timeout is given', async () => {
+  const queued = ['--cpus', '500', '--', 'echo placed'];
+  const stopped = (await job('run', 'retried', '-d', ...queued)).stdout.trim();
+  await job('stop', 'retried');
+  const preload = {
+    ...env,
+    NODE_OPTIONS: `--require ${JSON.stringify(join(import.meta.dirname, 'skip-long-timers.cjs'))}`,
+  };
+  const runs = [
+    ['run', 'limited', '--timeout', '5mins', ...queued],
+    ['run', 'patient', ...queued],
+    ['retry', `retried/${stopped}`],
+  ].map((args) => new CliRun(['job', ...args], preload));
+  // The first line of progress shows that the command is following its run.
+  for (const run of runs) await run.shows('stderr', '500 cpus');
+  for (const { child } of runs) child.kill('SIGUSR2');
+  const [limited, ...unlimited] = runs;
+  expect(await limited?.done).toMatchObject({ status: 7, stdout: '' });
+  await cluster.addAgent({ resources: 'cpus:2000;mem:1024;disk:1000' });
+  for (const run of unlimited) expect(await run.done).toMatchObject({ status: 0, stdout: 'placed\n' });
+});

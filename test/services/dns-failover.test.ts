@@ -23,6 +23,9 @@ test('every master resolves instances and job runs, also after the master of the
     portDefinitions: [{ port: 0, name: 'http' }],
   });
   const ports = await portsAt(api, 2);
+  // This app has the same DNS name, and none of its ports may appear below.
+  await requestApi(api, '/v2/apps', { ...SLEEP, id: '/b-a', portDefinitions: [{ port: 0, name: 'http' }] });
+  await running(api, '/b-a', 1);
   await waitForPorts(resolvers, SERVICE, ports);
 
   await requestApi(api, '/mesoctl/v1/jobs/report', { run: SLEEP }, 'PUT');

@@ -80,7 +80,14 @@ async function connect(
   const lookUpAddress =
     given === undefined ? (signal: AbortSignal) => lookUpSchedulerAddress(cluster.client, signal) : undefined;
   const waitsForTakeover = given === undefined;
-  const services = new ServicesClient({ address, access: cluster.access, message, lookUpAddress, waitsForTakeover });
+  // A command may check a change before it sends it, and both responses have the warning.
+  const printed = new Set<string>();
+  const onWarning = (warning: string) => {
+    if (!printed.has(warning)) cluster.console.printMessage(`mesoctl: warning: ${warning}`);
+    printed.add(warning);
+  };
+  const { access } = cluster;
+  const services = new ServicesClient({ address, access, message, lookUpAddress, waitsForTakeover, onWarning });
   return { services, cluster, console: cluster.console, nowMs: cluster.nowMs };
 }
 

@@ -15,6 +15,7 @@ import {
 import { type Address, formatAddress } from '../../net/address.js';
 import { CHANGE_MESSAGE_HEADER, encodeChangeMessage } from '../http/change-message.js';
 import { IDEMPOTENCY_KEY_HEADER, IDEMPOTENCY_STATUS_HEADER } from '../http/idempotency-headers.js';
+import { parseChangeWarnings } from '../http/warning-header.js';
 import { isTimeout, type RetryableRequest, withRetries } from './retries.js';
 import { isOutcomeUnknown, readServicesError } from './services-error.js';
 
@@ -30,6 +31,8 @@ export interface SchedulerConnectionOptions {
   readonly lookUpAddress?: ((signal: AbortSignal) => Promise<Address | undefined>) | undefined;
   /** Retry while no scheduler can be reached. A change with an unknown outcome is retried in any case. */
   readonly waitsForTakeover?: boolean | undefined;
+  /** Receives the scheduler's warnings about a change or its dry run. */
+  readonly onWarning?: ((warning: string) => void) | undefined;
 }
 
 export type SchedulerRequest = Pick<HttpRequest, 'path' | 'method'> & {
@@ -174,6 +177,7 @@ export class SchedulerConnection {
     const response = await this.#send(request, signal);
     this.#recordResponse(response);
     if (response.status >= 300) throw await this.#responseErrorOf(response, request);
+    for (const warning of parseChangeWarnings(response.headers.warning)) this.#options.onWarning?.(warning);
     const body = await readBody(response, { maxBytes: MAX_BYTES, timeoutMs: RESPONSE_TIMEOUT_MS }).catch(
       (error: unknown) => {
         throw this.#errorOf(error, request);

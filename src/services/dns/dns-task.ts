@@ -9,7 +9,6 @@ import { protocolsOf } from '../placement/task/task-ports.js';
 import { taskNameOf } from '../spec/app-id.js';
 import type { AppSpec } from '../spec/app-spec.js';
 import { declaredPortsOf } from '../spec/app-traits.js';
-import { appOrJobDnsLabel } from '../spec/dns-label.js';
 
 export interface DnsTask {
   readonly id: string;
@@ -59,14 +58,10 @@ export function dnsChangeOfInstance(view: ServicesView, instance: Instance): Dns
   return { key, task, isGuess };
 }
 
-/**
- * Returns the DNS update for a job run, which has its agent's address and no ports. The run is not published if its
- * name is in `appLabels`, the DNS labels of all apps.
- */
-export function dnsChangeOfRun(run: Run, appLabels: ReadonlySet<string>): DnsTaskChange {
-  const { ending, id: key, jobId, place, spec, state, taskId } = run;
+/** Returns the DNS update for a job run, which has its agent's address and no ports. */
+export function dnsChangeOfRun(run: Run): DnsTaskChange {
+  const { ending, id: key, jobId, place, state, taskId } = run;
   if (state !== 'running' || ending !== undefined || place === undefined) return { key };
-  if (appLabels.has(appOrJobDnsLabel(spec))) return { key };
   const name = taskNameOf(jobId.replaceAll('.', '/'));
   return { key, task: { id: taskId, name, agentId: place.agentId, addresses: [], ports: [] } };
 }

@@ -12,8 +12,8 @@ import type { Run } from '../jobs/protocol.js';
 import { unitsOf } from '../jobs/run.js';
 import { formatMemberId, jobIdFromRunId, splitMemberId } from '../jobs/run-id.js';
 import type { ActiveScheduler } from '../shell/services.js';
-import { appOrJobDnsLabel } from '../spec/dns-label.js';
 import { type DnsTaskChange, dnsChangeOfInstance, dnsChangeOfRun } from './dns-task.js';
+import { findIdsWithoutDnsName } from './name-owners.js';
 
 export interface DnsFeedBatch {
   readonly changes: readonly DnsTaskChange[];
@@ -27,15 +27,46 @@ const POLL_INTERVAL_MS = 100;
 /** Number of polls between heartbeats of an idle feed, which gives one per second. */
 const POLLS_PER_HEARTBEAT = 10;
 
-type TaskReader = (services: ActiveScheduler, key: string, appLabels: () => ReadonlySet<string>) => DnsTaskChange;
+type TaskReader = (services: ActiveScheduler, key: string, owners: NameOwners) => DnsTaskChange;
 
 const INSTANCE_EVENTS: ReadonlySet<string> = new Set([
   'instance_changed_event',
   'instance_health_changed_event',
   'instance_ready_changed_event',
 ]);
-/** Events after which an app may have taken or released a job's DNS name. */
-const APP_EVENTS: ReadonlySet<string> = new Set(['group_change_success', 'app_terminated_event']);
+/** Events after which the owner of a DNS name may be another. A change of a job has no event, but its runs do. */
+const OWNER_EVENTS: ReadonlySet<string> = new Set([
+  'group_change_success',
+  'app_terminated_event',
+  'run_changed_event',
+]);
+
+/** Caches which apps and jobs lack their DNS name, and touches their tasks when that changes. */
+class NameOwners {
+  isStale = true;
+  #unnamed: ReadonlySet<string> | undefined;
+
+  constructor(
+    private readonly services: ActiveScheduler,
+    private readonly touched: Map<string, TaskReader>,
+  ) {}
+
+  /** Returns the ids of the apps and jobs that lack their name. */
+  refresh(): ReadonlySet<string> {
+    const before = this.#unnamed;
+    if (before !== undefined && !this.isStale) return before;
+    const { jobs, view } = this.services;
+    const after = findIdsWithoutDnsName(view.apps.values(), jobs.jobs.values());
+    this.#unnamed = after;
+    this.isStale = false;
+    for (const id of before === undefined ? [] : [...before, ...after]) {
+      if (before?.has(id) === after.has(id)) continue;
+      for (const key of view.instancesOf(id).keys()) this.touched.set(key, readInstance);
+      for (const run of runningRuns(this.services, [id])) this.touched.set(run.id, readRun);
+    }
+    return after;
+  }
+}
 
 /** Yields task updates until `isWanted` returns false, which it must once this process is no longer the scheduler. */
 export async function* streamDnsTaskChanges(
@@ -43,24 +74,24 @@ export async function* streamDnsTaskChanges(
   isWanted: () => boolean,
 ): AsyncGenerator<DnsFeedBatch, void> {
   const touched = new Map<string, TaskReader>();
-  let haveAppsChanged = false;
+  const owners = new NameOwners(services, touched);
   const stop = services.onPublished((event) => {
-    haveAppsChanged ||= APP_EVENTS.has(event.type);
+    owners.isStale ||= OWNER_EVENTS.has(event.type);
     note(touched, event);
   });
   let { isProberCutOff } = services.view;
   try {
-    yield* inBatches(allTasks(services), isWanted);
+    yield* inBatches(allTasks(services, owners), isWanted);
     if (isWanted()) yield { changes: [], isWhole: true };
     for (let polls = 1; isWanted(); polls++) {
       if (isProberCutOff !== services.view.isProberCutOff) {
         isProberCutOff = !isProberCutOff;
-        yield* inBatches(allTasks(services), isWanted);
+        yield* inBatches(allTasks(services, owners), isWanted);
       }
       if (isProberCutOff) touchSiblings(services, touched);
-      if (haveAppsChanged) for (const { id } of runningRuns(services)) touched.set(id, readRun);
-      haveAppsChanged = false;
-      if (touched.size > 0) yield* inBatches(takeTouched(services, touched), isWanted);
+      // A deleted job releases its name without an event.
+      if (owners.refresh().size > 0 && polls % POLLS_PER_HEARTBEAT === 0) owners.isStale = true;
+      if (touched.size > 0) yield* inBatches(takeTouched(services, touched, owners), isWanted);
       else if (polls % POLLS_PER_HEARTBEAT === 0) yield { changes: [] };
       await pause(POLL_INTERVAL_MS);
     }
@@ -91,47 +122,42 @@ function touchSiblings({ view }: ActiveScheduler, touched: Map<string, TaskReade
   for (const appId of appIds) for (const id of view.instancesOf(appId).keys()) touched.set(id, readInstance);
 }
 
-function readInstance({ view }: ActiveScheduler, key: string): DnsTaskChange {
+function readInstance({ view }: ActiveScheduler, key: string, owners: NameOwners): DnsTaskChange {
   const instance = view.instancesOf(appIdFromInstanceId(key)).get(key);
-  return instance === undefined ? { key } : dnsChangeOfInstance(view, instance);
+  return instance === undefined || owners.refresh().has(instance.appId) ? { key } : dnsChangeOfInstance(view, instance);
 }
 
-function readRun({ jobs }: ActiveScheduler, key: string, appLabels: () => ReadonlySet<string>): DnsTaskChange {
+function readRun({ jobs }: ActiveScheduler, key: string, owners: NameOwners): DnsTaskChange {
   const { index, runId } = splitMemberId(key);
   const run =
     index === undefined
       ? jobs.runsOf(jobIdFromRunId(key)).find(({ id }) => id === key)
       : jobs.activeMembersOf(runId).get(index);
-  return run?.state === 'running' ? dnsChangeOfRun(run, appLabels()) : { key };
+  return run?.state === 'running' && !owners.refresh().has(run.jobId) ? dnsChangeOfRun(run) : { key };
 }
 
-/** Returns a function that collects the DNS labels of all apps when it is first called. */
-function lazyAppLabels({ view }: ActiveScheduler): () => ReadonlySet<string> {
-  let labels: ReadonlySet<string> | undefined;
-  return () => {
-    labels ??= new Set(Array.from(view.apps.values(), ({ spec }) => appOrJobDnsLabel(spec)));
-    return labels;
-  };
-}
-
-function* runningRuns({ jobs }: ActiveScheduler): Generator<Run, void> {
-  for (const jobId of jobs.jobs.keys())
+function* runningRuns({ jobs }: ActiveScheduler, jobIds: Iterable<string>): Generator<Run, void> {
+  for (const jobId of jobIds)
     for (const run of jobs.runsOf(jobId)) yield* unitsOf(run, jobs).filter(({ state }) => state === 'running');
 }
 
-function* allTasks(services: ActiveScheduler): Generator<DnsTaskChange, void> {
-  const { view } = services;
+function* allTasks(services: ActiveScheduler, owners: NameOwners): Generator<DnsTaskChange, void> {
+  const { jobs, view } = services;
   for (const appId of view.apps.keys())
-    for (const instance of view.instancesOf(appId).values()) yield dnsChangeOfInstance(view, instance);
-  const appLabels = lazyAppLabels(services);
-  for (const run of runningRuns(services)) yield dnsChangeOfRun(run, appLabels());
+    if (!owners.refresh().has(appId))
+      for (const instance of view.instancesOf(appId).values()) yield dnsChangeOfInstance(view, instance);
+  for (const run of runningRuns(services, jobs.jobs.keys()))
+    if (!owners.refresh().has(run.jobId)) yield dnsChangeOfRun(run);
 }
 
-function* takeTouched(services: ActiveScheduler, touched: Map<string, TaskReader>): Generator<DnsTaskChange, void> {
-  const appLabels = lazyAppLabels(services);
+function* takeTouched(
+  services: ActiveScheduler,
+  touched: Map<string, TaskReader>,
+  owners: NameOwners,
+): Generator<DnsTaskChange, void> {
   for (const [key, read] of touched) {
     touched.delete(key);
-    yield read(services, key, appLabels);
+    yield read(services, key, owners);
   }
 }
 

@@ -1,16 +1,35 @@
-/** Returns warnings about a definition in the `Warning` header (RFC 7234, code 299), as Kubernetes does. Bodies keep the shape that clients expect. */
+/**
+ * Returns warnings in the `Warning` header (RFC 7234), as Kubernetes does. Bodies keep the shape that clients expect.
+ * Code 299 marks a warning about the definition alone, which the command line finds itself and prints with its line.
+ * Code 199 marks one about the change, which only the scheduler can find.
+ */
 import { formatWarning, type SpecWarning } from '../spec/warnings.js';
 import type { Reply } from './reply.js';
 
 /** These limits keep the response headers within nginx's default buffer of 4 KB. */
-const MAX_WARNINGS = 8;
+const MAX_WARNINGS = { 199: 3, 299: 8 } as const;
 const MAX_WARNING_CHARS = 300;
 
 export function withWarnings(reply: Reply, warnings: readonly SpecWarning[]): Reply {
+  return addWarnings(reply, 299, warnings.map(formatWarning));
+}
+
+export function withChangeWarnings(reply: Reply, warnings: readonly string[]): Reply {
+  return addWarnings(reply, 199, warnings);
+}
+
+/** Returns the warnings about the change in the value of a `Warning` header. */
+export function parseChangeWarnings(header: string | undefined): readonly string[] {
+  return [...(header ?? '').matchAll(/(\d{3}) - "([^"]*)"/g)].flatMap(([, code, text = '']) =>
+    code === '199' ? text : [],
+  );
+}
+
+function addWarnings(reply: Reply, code: keyof typeof MAX_WARNINGS, warnings: readonly string[]): Reply {
   if (warnings.length === 0 || reply.status >= 400) return reply;
-  const texts = warnings.slice(0, MAX_WARNINGS).map(formatWarning);
-  if (warnings.length > MAX_WARNINGS) texts.push(`and ${warnings.length - MAX_WARNINGS} more warnings`);
-  const values = texts.map((text) => `299 - "${headerText(text)}"`);
+  const texts = warnings.slice(0, MAX_WARNINGS[code]);
+  if (warnings.length > texts.length) texts.push(`and ${warnings.length - texts.length} more warnings`);
+  const values = [texts.map((text) => `${code} - "${headerText(text)}"`), reply.headers?.Warning ?? []].flat();
   return { ...reply, headers: { ...reply.headers, Warning: values.join(', ') } };
 }
 

@@ -1,7 +1,6 @@
 /** Handles requests that change jobs and runs. */
 import type { Random } from '../../base/random.js';
 import type { JobSchedulerContext } from '../core/job-hooks.js';
-import { appOrJobDnsLabel } from '../spec/dns-label.js';
 import { validateBatchSettings, validateJobDependencies } from '../spec/rules/batch-rules.js';
 import { type FieldError, isSpecErrors, SpecErrors } from '../spec/spec-errors.js';
 import { cycleMessage, hasChildrenMessage, parentsFirst, unknownParentMessage } from './dependency-graph.js';
@@ -72,13 +71,6 @@ function putJob(
   if (before !== undefined && isNew) return refuse(409, `a job with id "${spec.id}" already exists`);
   if (basedOn !== undefined && basedOn !== before?.version)
     return refuse(409, `job "${spec.id}" was modified concurrently; no change was applied`);
-  if (before === undefined && table.hasDnsLabel(appOrJobDnsLabel(spec))) {
-    const name = `${appOrJobDnsLabel(spec)}.marathon.mesos`;
-    return refuse(
-      422,
-      `cannot create job "${spec.id}": its DNS name ${name} belongs to another job. Choose another id`,
-    );
-  }
   const schedules = readSchedules(spec.schedules, now, before?.spec.schedules);
   if (isSpecErrors(schedules)) return refuseInvalid(schedules.errors);
   const errors = [...validateJobDependencies(spec)];
@@ -94,8 +86,9 @@ function putJob(
   const succeededParents = spec.suspended
     ? undefined
     : before?.succeededParents?.filter((id) => spec.dependencies?.includes(id));
+  const serial = before === undefined ? table.lastSerial + 1 : before.serial;
   const version = new Date(changedAt).toISOString();
-  const changed = { spec: retained, version, served: before?.served, account, succeededParents };
+  const changed = { spec: retained, version, serial, served: before?.served, account, succeededParents };
   const job = withNextDueTime(changed, nextDueAt, nextDue);
   if (before !== undefined) host.countRole(before.spec.run.role, -1);
   host.countRole(spec.run.role, 1);

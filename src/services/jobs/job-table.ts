@@ -1,7 +1,6 @@
 /** In-memory state of jobs and runs. Every record change goes through this class, which also stores it. */
 import type { JobSchedulerContext } from '../core/job-hooks.js';
 import { secretsNamedBy } from '../core/secrets/secret-catalog.js';
-import { appOrJobDnsLabel } from '../spec/dns-label.js';
 import { addToHistory, removeFromHistory } from './history.js';
 import { MemberTable } from './member-table.js';
 import type { Job, JobRecord, JobsView, Run, RunMember } from './protocol.js';
@@ -21,8 +20,8 @@ export class JobTable implements JobsView {
   readonly #ended = new Map<string, readonly Run[]>();
   #endedCount = 0;
   readonly #jobOfRun = new Map<string, string>();
-  /** The number of jobs with each DNS label. Jobs that an earlier version created may share one. */
-  readonly #dnsLabels = new Map<string, number>();
+  /** The highest `serial` of the jobs that this table has held. */
+  lastSerial = 0;
   /** Called in the step that stores the end of a run. */
   onRunEnded: ((run: Run, host: JobSchedulerContext) => void) | undefined;
 
@@ -86,10 +85,6 @@ export class JobTable implements JobsView {
   unit(id: string): Run | undefined {
     const { index, runId } = splitMemberId(id);
     return index === undefined ? this.run(id) : this.activeMembersOf(runId).get(index);
-  }
-
-  hasDnsLabel(label: string): boolean {
-    return this.#dnsLabels.has(label);
   }
 
   putJob(job: Job, host: JobSchedulerContext): void {
@@ -164,23 +159,14 @@ export class JobTable implements JobsView {
     }
     this.#endedCount -= this.#ended.get(jobId)?.length ?? 0;
     if (this.#ended.delete(jobId)) host.remove({ kind: 'runs', id: jobId });
-    this.#countDnsLabel(this.jobs.get(jobId), -1);
     this.jobs.delete(jobId);
     host.remove({ kind: 'job', id: jobId });
   }
 
   #setJob(job: Job, host: JobSchedulerContext): void {
     if (secretsNamedBy(job.spec.run).length > 0) host.watchSecrets();
-    if (!this.jobs.has(job.spec.id)) this.#countDnsLabel(job, 1);
+    this.lastSerial = Math.max(this.lastSerial, job.serial ?? 0);
     this.jobs.set(job.spec.id, job);
-  }
-
-  #countDnsLabel(job: Job | undefined, change: 1 | -1): void {
-    if (job === undefined) return;
-    const label = appOrJobDnsLabel(job.spec);
-    const count = (this.#dnsLabels.get(label) ?? 0) + change;
-    if (count === 0) this.#dnsLabels.delete(label);
-    else this.#dnsLabels.set(label, count);
   }
 
   #putHistory(jobId: string, runs: readonly Run[], host: JobSchedulerContext): void {

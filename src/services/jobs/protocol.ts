@@ -22,6 +22,8 @@ export type RunState =
 export interface Job {
   readonly spec: JobSpec;
   readonly version: string;
+  /** Orders jobs by their creation, independently of the clock. Undefined if 0.2.0 stored the job. */
+  readonly serial?: number | undefined;
   /** Next due time in Unix ms. Undefined if no schedule will be due again. */
   readonly nextDueAt?: number | undefined;
   /** The due times that have had their run, in ascending order. Releases before 0.3.0 do not update it. */

@@ -25,27 +25,3 @@ it('an app that is being deleted blocks no id and cannot be recreated with a cla
   expect(findIdClash(stateWith({ '/a/b': true }), put('/a'), new Map())).toBeUndefined();
   expect(findIdClash(stateWith({ '/a': true, '/a/b': false }), put('/a'), new Map())).toContain('/a is a group');
 });
-
-it.each(['/web-b', '/web.b'])('%s cannot be created while /b/web has its DNS name', (id) => {
-  expect(findIdClash(stateWith({ '/b/web': false }), put(id), new Map())).toBe(
-    `cannot create ${id}: its DNS name web-b.marathon.mesos belongs to /b/web. Choose another id`,
-  );
-  expect(findIdClash(stateWith({}), [...put('/b/web'), ...put(id)], new Map())).toContain('its DNS name');
-});
-
-it('ids that differ only after the 63 letters of a DNS label clash', () => {
-  const long = 'w'.repeat(63);
-  expect(findIdClash(stateWith({ [`/a/${long}`]: false }), put(`/b/${long}`), new Map())).toContain('its DNS name');
-});
-
-it('a DNS name clash does not reveal the id of an app of another role', () => {
-  const apps = [{ id: '/web-b', spec: { ...specOf('/web-b'), role: 'a' }, basedOn: null }];
-  expect(findIdClash(stateWith({ '/b/web': false }), apps, new Map())).toContain('belongs to an app of another role');
-});
-
-it('a stored DNS name clash locks no app, and a deleted app releases its name', () => {
-  expect(findIdClash(stateWith({ '/b/web': false, '/web-b': false }), put('/web-b'), new Map())).toBeUndefined();
-  expect(findIdClash(stateWith({ '/b/web': true }), put('/web-b'), new Map())).toBeUndefined();
-  const rename = [{ id: '/b/web', spec: null, basedOn: null }, ...put('/web-b')];
-  expect(findIdClash(stateWith({ '/b/web': false }), rename, new Map())).toBeUndefined();
-});

@@ -1,11 +1,9 @@
 /**
  * Detects conflicting ids. As in Marathon, an app and a group cannot share an id, because dependencies and paths would
- * be ambiguous. Two apps cannot share a DNS name, because clients of one would reach the other.
+ * be ambiguous.
  */
 import { parentGroupId } from '../../spec/app-id.js';
-import type { AppSpec } from '../../spec/app-spec.js';
-import { appOrJobDnsLabel } from '../../spec/dns-label.js';
-import type { App, Group } from '../model.js';
+import type { Group } from '../model.js';
 import type { AppChange } from '../protocol.js';
 import type { ServicesState } from '../state/services-state.js';
 import { ancestorGroupIds } from './dependencies.js';
@@ -40,27 +38,5 @@ export function findIdClash(
   for (const id of state.groups.keys()) if (groups.get(id) !== null) taken ??= newAppAt(id);
   if (taken !== undefined)
     return `${taken} is a group and cannot also be an app or a pod: choose another id, or delete the group first`;
-
-  const created = [...newApps].flatMap((id) => specs.get(id) ?? []);
-  return findDnsClash(created, state.apps.values(), isApp);
-}
-
-/**
- * Returns an error if a new app's DNS name is taken. The message names the other app only if it has the same role,
- * because it may otherwise be hidden from the caller.
- */
-function findDnsClash(
-  created: readonly AppSpec[],
-  stored: Iterable<App>,
-  isApp: (id: string) => boolean,
-): string | undefined {
-  const byLabel = new Map(created.map((spec) => [appOrJobDnsLabel(spec), spec]));
-  for (const other of [...created, ...Array.from(stored, ({ spec }) => spec)]) {
-    const label = appOrJobDnsLabel(other);
-    const spec = byLabel.get(label);
-    if (spec === undefined || spec.id === other.id || !isApp(other.id)) continue;
-    const owner = other.role === spec.role ? other.id : 'an app of another role';
-    return `cannot create ${spec.id}: its DNS name ${label}.marathon.mesos belongs to ${owner}. Choose another id`;
-  }
   return undefined;
 }

@@ -8,8 +8,9 @@ import { LOCKED_MESSAGE } from '../../core/apps/changes.js';
 import type { AppChangeResult, ServicesChange } from '../../core/protocol.js';
 import type { ServicesView } from '../../core/view.js';
 import type { ApiRequest } from '../api-request.js';
+import { appChangeWarnings } from '../change-warnings.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
-import { withWarnings } from '../warning-header.js';
+import { withChangeWarnings, withWarnings } from '../warning-header.js';
 
 const MAX_ATTEMPTS = 10;
 
@@ -24,10 +25,11 @@ export async function change(
     request.warnings = [];
     const planned = plan(request.services.view);
     if (isErrorReply(planned)) return planned;
+    const warnings = appChangeWarnings(planned, request.services.view, request.permissions);
     const answer = request.authorize(planned) ?? (await submitOnce(request, planned));
     if (isErrorReply(answer)) return answer;
     if (answer.type === 'refused') return write({ ...answer, message: request.withoutHiddenIds(answer.message) });
-    if (answer.type !== 'stale') return withWarnings(write(answer), request.warnings);
+    if (answer.type !== 'stale') return withWarnings(withChangeWarnings(write(answer), warnings), request.warnings);
   }
   return new ErrorReply(503, 'Too many concurrent changes to the same apps: try again');
 }

@@ -17,10 +17,11 @@ import { preserveJobExtensions } from '../../spec/jobs/write-job.js';
 import { isSpecErrors, SpecErrors } from '../../spec/spec-errors.js';
 import type { SpecWarning } from '../../spec/warnings.js';
 import type { ApiRequest, JsonFields } from '../api-request.js';
+import { jobChangeWarnings } from '../change-warnings.js';
 import { toJsonArrayInTimeSlices } from '../in-slices.js';
 import { matchRoute, type RouteTable } from '../match-route.js';
 import { ErrorReply, isErrorReply, jsonReply, type Reply } from '../reply.js';
-import { withWarnings } from '../warning-header.js';
+import { withChangeWarnings, withWarnings } from '../warning-header.js';
 import { showMetronomeMetrics } from './info.js';
 import {
   treatStoppingRunAsStopped,
@@ -311,13 +312,14 @@ export async function submitJobChange(
   if (forbidden !== undefined) return forbidden;
   try {
     const account = permissions.caller.principal;
+    const warnings = jobChangeWarnings(change, services.jobs, permissions);
     const answer = await services.submitJobChange({ ...change, account }, request.onAccepted);
     if (answer.type === 'unknown') return new ErrorReply(404, `${answer.what} not found`);
     return answer.type === 'refused'
       ? new ErrorReply(answer.status, withoutHiddenJobs(permissions, services.jobs, answer), {
           details: answer.errors?.details,
         })
-      : write(answer);
+      : withChangeWarnings(write(answer), warnings);
   } catch (error) {
     if (!(error instanceof MesoError)) throw error;
     return new ErrorReply(503, error.message);

@@ -67,7 +67,10 @@ export const APP_KEYS: readonly KeyRow[] = [
     gpus: 1,
     tty: true,
     taskKillGracePeriodSeconds: 7,
-    id: different('/other', 'At most 200 characters. Two apps cannot have the same [DNS name](docs/services.md#dns).'),
+    id: different(
+      '/other',
+      'At most 200 characters. Of two apps with the same [DNS name](docs/services.md#ids), only the first is published.',
+    ),
     cpus: CPUS,
     user: different(
       'www',

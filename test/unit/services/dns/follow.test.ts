@@ -8,6 +8,7 @@ import { type FollowTasksDeps, followTasks } from '../../../../src/services/dns/
 import { streamDnsTaskChanges } from '../../../../src/services/dns/task-feed.js';
 import type { Zone } from '../../../../src/services/dns/zone.js';
 import type { JobSpec } from '../../../../src/services/jobs/job-spec.js';
+import type { Job } from '../../../../src/services/jobs/protocol.js';
 import { until } from '../../../harness/process.mjs';
 import { silentLogger } from '../../http/fixture.js';
 import { FakeServices } from '../http/fake-services.js';
@@ -152,6 +153,37 @@ test('a run has no record while an app has the name of its job', async () => {
   services.apps.delete('/a/b');
   services.publish('app_terminated_event');
   await untilRecords(zone, 'b-a.marathon', ['10.0.1.1', '10.0.1.9']);
+});
+
+test('an app whose name belongs to an older app is published once that app is deleted', async () => {
+  const services = new FakeServices();
+  services.run(APP);
+  services.start('/a/b');
+  const zone = follow({ services: () => services });
+  await ports(zone, [31_000]);
+  services.put({ ...services.run({ ...APP, id: '/b-a' }), createdAt: services.nextVersion() });
+  services.publish('group_change_success');
+  const place = { agentId: 'S1', host: 'a1', values: {}, ports: [32_000], launchedAt: 0 };
+  for (const { id } of [services.start('/b-a', { place }), services.start('/a/b')])
+    services.publish('instance_changed_event', { instanceId: id });
+  await ports(zone, [31_000, 31_001]);
+  await ports(follow({ services: () => services }), [31_000, 31_001]);
+  services.apps.delete('/a/b');
+  services.instances.delete('/a/b');
+  services.publish('app_terminated_event');
+  await ports(zone, [31_000, 31_001, 32_000]);
+});
+
+test('a run whose name belongs to an older job is published once that job is deleted', async () => {
+  const services = new FakeServices();
+  const jobs = ['b.report', 'report-b'].map((id, serial) => ({ spec: { id } as JobSpec, version: '', serial }));
+  for (const job of jobs) services.jobs.jobs.set(job.spec.id, job);
+  const place = { agentId: 'c-S9', host: 'a9', values: {}, ports: [], launchedAt: 0 };
+  services.startRun(jobs[1] as Job, { state: 'running', place });
+  const zone = follow({ services: () => services });
+  await untilRecords(zone, 'report-b.marathon', 'NXDOMAIN');
+  services.jobs.jobs.delete('b.report');
+  await untilRecords(zone, 'report-b.marathon', ['10.0.1.9']);
 });
 
 test('keeps the records of a lost scheduler until its successor reports newer state', async () => {

@@ -1,0 +1,27 @@
+/**
+ * Decides who owns a DNS name that several ids map to, such as "/b/web" and "/web-b". It depends only on stored records,
+ * so every scheduler decides the same. Pure.
+ */
+import type { App } from '../core/model.js';
+import type { Job } from '../jobs/protocol.js';
+import { appOrJobDnsLabel } from '../spec/dns-label.js';
+
+/**
+ * Returns the ids of the apps and jobs whose DNS name belongs to another. Apps come before jobs, and then the one that
+ * was created first. Those without a recorded creation are the oldest, and share their name.
+ */
+export function findIdsWithoutDnsName(apps: Iterable<App>, jobs: Iterable<Job>): ReadonlySet<string> {
+  const claims = [
+    // Apps of one deployment have the same `createdAt`.
+    ...Array.from(apps, ({ createdAt, isDeleting, spec }) =>
+      isDeleting ? undefined : { spec, rank: createdAt === undefined ? 'app' : `app ${createdAt} ${spec.id}` },
+    ),
+    ...Array.from(jobs, ({ serial = 0, spec }) => ({ spec, rank: `job ${String(serial).padStart(16, '0')}` })),
+  ].filter((claim) => claim !== undefined);
+  const firstRanks = new Map<string, string>();
+  for (const { rank, spec } of claims) {
+    const first = firstRanks.get(appOrJobDnsLabel(spec));
+    if (first === undefined || rank < first) firstRanks.set(appOrJobDnsLabel(spec), rank);
+  }
+  return new Set(claims.flatMap(({ rank, spec }) => (rank === firstRanks.get(appOrJobDnsLabel(spec)) ? [] : spec.id)));
+}

@@ -1,0 +1,84 @@
+/**
+ * Warnings about a change that a client cannot derive from the definition, because they depend on the caller's account
+ * or on definitions that the caller may not see. Pure.
+ */
+import type { Permissions } from '../auth/permissions.js';
+import type { ServicesChange } from '../core/protocol.js';
+import type { ServicesView } from '../core/view.js';
+import type { JobChange, JobsView } from '../jobs/protocol.js';
+import { appOrJobDnsLabel } from '../spec/dns-label.js';
+import { hasDockerSemantics, type ImageWorkload, ROOT_USER } from '../spec/images/image-semantics.js';
+
+const MAX_NAMED_IDS = 3;
+
+/** An app or a job. `before` is undefined if the change creates it. */
+interface Changed {
+  readonly spec: { readonly id: string };
+  readonly workload: ImageWorkload;
+  readonly before?: ImageWorkload | undefined;
+}
+
+export function appChangeWarnings(change: ServicesChange, view: ServicesView, permissions: Permissions): string[] {
+  if (change.type !== 'apps') return [];
+  const changed = change.apps.flatMap(({ id, spec }) => {
+    const before = view.apps.get(id);
+    return spec === null
+      ? []
+      : { spec, workload: spec, before: before?.isDeleting === false ? before.spec : undefined };
+  });
+  const deleted = new Set(change.apps.flatMap(({ id, spec }) => (spec === null ? id : [])));
+  const stored = () =>
+    [...view.apps.values()].flatMap(({ isDeleting, spec }) =>
+      isDeleting || deleted.has(spec.id) ? [] : { spec, workload: spec },
+    );
+  return [...rootWarnings(changed), ...dnsWarnings(changed, stored, permissions)];
+}
+
+export function jobChangeWarnings(change: JobChange, { jobs }: JobsView, permissions: Permissions): string[] {
+  if (change.type !== 'put-job') return [];
+  const changed = [{ spec: change.spec, workload: change.spec.run, before: jobs.get(change.spec.id)?.spec.run }];
+  const stored = () => Array.from(jobs.values(), ({ spec }) => ({ spec, workload: spec.run }));
+  return [...rootWarnings(changed), ...dnsWarnings(changed, stored, permissions)];
+}
+
+/** Warns when an image begins to run as the host's root by default. The image's USER is known only to the agent. */
+function rootWarnings(changed: readonly Changed[]): string[] {
+  const ids = changed
+    .filter(({ before, workload }) => defaultsToRoot(workload) && (before === undefined || !defaultsToRoot(before)))
+    .map(({ spec }) => spec.id);
+  if (ids.length === 0) return [];
+  const more = ids.length > MAX_NAMED_IDS ? ` and ${ids.length - MAX_NAMED_IDS} more` : '';
+  return [
+    `${ids.slice(0, MAX_NAMED_IDS).join(', ')}${more}: an image without a user runs as the host's root, unless it sets USER. ` +
+      'To prevent that, set user (--user) or hostUser (--host-user).',
+  ];
+}
+
+function defaultsToRoot(workload: ImageWorkload): boolean {
+  const { container, hostUser = ROOT_USER, user } = workload;
+  const hasUser = Boolean(user) || container?.docker?.parameters.some(({ key }) => key === 'user') === true;
+  return hasDockerSemantics(workload) && hostUser === ROOT_USER && !hasUser;
+}
+
+/** Warns of each new app or job whose DNS name is taken. The order is that of `findIdsWithoutDnsName`. */
+function dnsWarnings(
+  changed: readonly Changed[],
+  stored: () => readonly Changed[],
+  permissions: Permissions,
+): string[] {
+  const created = changed.filter(({ before }) => before === undefined);
+  if (created.length === 0) return [];
+  const users = new Map(stored().map((other) => [appOrJobDnsLabel(other.spec), other]));
+  const warnings: string[] = [];
+  for (const one of created.sort((a, b) => (a.spec.id < b.spec.id ? -1 : 1))) {
+    const label = appOrJobDnsLabel(one.spec);
+    const other = users.get(label);
+    if (other === undefined) users.set(label, one);
+    else
+      warnings.push(
+        `${one.spec.id} is not published in DNS while ${permissions.maySee(other.workload) ? other.spec.id : 'another role'} ` +
+          `uses the name ${label}.marathon.mesos. To publish it, choose another id.`,
+      );
+  }
+  return warnings;
+}
