@@ -34,7 +34,7 @@ export async function requireSqlite(command: string): Promise<void> {
   if (isNodeTooOld())
     throw missing(command, [
       `Node ${process.versions.node} is too old for better-sqlite3`,
-      `Node ${NEWER_SQLITE.node} or newer`,
+      `Node ${NEWER_SQLITE.node} or newer; on Node 20, reinstall mesoctl with npm`,
     ]);
   try {
     (await import('./daemon/sqlite-probe.js')).probeSqlite();

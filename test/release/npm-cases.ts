@@ -1,4 +1,4 @@
-/** Tests the contents of the npm package, and that it installs and runs with Node and npm but no compiler. */
+/** Tests the contents of the npm package, and that it installs and runs on each supported Node. */
 import assert from 'node:assert/strict';
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, rmSync, symlinkSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -7,11 +7,18 @@ import { beforeAll, test } from 'vitest';
 import { linksOf } from '../../tools/release/documents.mjs';
 import { cleanEnvironment } from '../harness/cluster.mjs';
 import { installFromConda } from '../harness/conda.js';
+import { projectRoot } from '../harness/process.mjs';
 import { checkFullScreenTop } from './full-screen-top.js';
 import type { Release } from './make.js';
+import { checkRunsApp } from './run-app.js';
 
-/** The maintained versions of Node below the one that releases carry. */
-const OTHER_NODE_MAJORS = [22, 24];
+/** The major versions in the README's line "You need Linux, Node 20.19+, 22.14+ or 24+". */
+const README_NODE_MAJORS = [
+  ...(/^You need Linux, Node .*/m.exec(readFileSync(join(projectRoot, 'README.md'), 'utf8'))?.[0] ?? '').matchAll(
+    /(\d+)(?:\.\d+)?\+/g,
+  ),
+].map(([, major]) => Number(major));
+assert.ok(README_NODE_MAJORS.length > 0, 'The README names no version of Node.');
 
 /** `node` resolves with the path of a Node that is new enough for the package. */
 export function declareNpmTests(
@@ -23,28 +30,43 @@ export function declareNpmTests(
   const options = { env: cleanEnvironment({ PATH: path }), extendEnv: false };
   const mesoctl = (...args: string[]) => execa(join(prefix, 'bin/mesoctl'), args, options);
 
+  async function install(into: string, program: string, env: Readonly<Record<string, string>>): Promise<void> {
+    const npm = realpathSync((await execa('sh', ['-c', 'command -v npm'])).stdout);
+    const args = [npm, 'install', '--global', '--prefix', into, '--no-audit', '--no-fund', release().file('.tgz')];
+    // The test runner removes NODE_EXTRA_CA_CERTS, so npm uses the system's CA store to verify a registry mirror.
+    const store = { NODE_EXTRA_CA_CERTS: '/etc/ssl/certs/ca-certificates.crt' };
+    await execa(program, args, { env: { ...cleanEnvironment(env), ...store }, extendEnv: false, cwd: scratch });
+  }
+
   beforeAll(async () => {
     mkdirSync(path);
     symlinkSync(await node(), join(path, 'node'));
     for (const name of ['sh', 'echo']) symlinkSync(`/bin/${name}`, join(path, name));
-    const npm = realpathSync((await execa('sh', ['-c', 'command -v npm'])).stdout);
-    const install = [npm, 'install', '--global', '--prefix', prefix, '--no-audit', '--no-fund', release().file('.tgz')];
-    // The test runner removes NODE_EXTRA_CA_CERTS, so npm uses the system's CA store to verify a registry mirror.
-    await execa(join(path, 'node'), ['--use-system-ca', ...install], options);
+    await install(prefix, join(path, 'node'), { PATH: path });
   });
 
-  test('installs and runs a task without a compiler', async ({ annotate }) => {
-    assert.equal((await mesoctl('dev', '--', 'echo', 'hi')).stdout, 'hi');
+  test('installs and runs an app without a compiler', async ({ annotate }) => {
+    await checkRunsApp(join(prefix, 'bin/mesoctl'), { PATH: path });
     await annotate((await mesoctl('--version')).stdout);
   });
 
   test('runs full-screen top', () => checkFullScreenTop(join(prefix, 'bin/mesoctl'), { PATH: path }));
 
-  test.each(OTHER_NODE_MAJORS)('runs a task on Node %i', async (major) => {
-    const env = { ...options.env, PATH: `${await installFromConda('nodejs', major)}:${path}` };
-    const run = (...args: string[]) => execa(join(prefix, 'bin/mesoctl'), args, { ...options, env });
-    assert.equal((await run('dev', '--', 'echo', 'hi')).stdout, 'hi');
-    assert.match((await run('--version')).stdout, new RegExp(`node-v${major}\\.`));
+  test.each(README_NODE_MAJORS)('installs and runs an app on Node %i', async (major) => {
+    const programs = await installFromConda('nodejs', major);
+    const [own, PATH] = [join(scratch, `prefix-${major}`), `${programs}:${path}`];
+    // Only Node 20 gets a compiler. It builds SQLite from local headers and unoptimized, which needs no network and little time.
+    const compiler = {
+      PATH: `${PATH}:/usr/bin`,
+      npm_config_build_from_source: 'true',
+      npm_config_nodedir: dirname(programs),
+      CFLAGS: '-O0',
+      CXXFLAGS: '-O0',
+    };
+    await install(own, join(programs, 'node'), major === 20 ? compiler : { PATH });
+    const command = join(own, 'bin/mesoctl');
+    assert.match((await execa(command, ['--version'], { env: { PATH } })).stdout, new RegExp(`node-v${major}\\.`));
+    await checkRunsApp(command, { PATH });
   });
 
   test('contains no sources or build files, and every page that a page links to', async ({ annotate }) => {
@@ -74,13 +96,13 @@ export function declareNpmTests(
     assert.match(readFileSync(join(installed, 'dist/client/index.d.ts'), 'utf8'), /OperatorClient/);
   });
 
-  test('reports that Node 20 is too old for its SQLite', async () => {
+  test('asks for a reinstallation when Node 20 runs what a newer Node installed', async () => {
     const node20 = process.versions.node.startsWith('20.')
       ? process.execPath
       : join(await installFromConda('nodejs', 20), 'node');
     const args = [join(installed, 'bin/mesoctl.js'), 'master', 'start', '--work-dir', join(scratch, 'unused')];
     const ran = await execa(node20, args, { reject: false });
-    assert.match(ran.stderr, /too old for better-sqlite3\nTry: Node 22\.14 or newer/);
+    assert.match(ran.stderr, /too old for better-sqlite3\nTry: Node 22\.14 or newer; on Node 20, reinstall/);
     assert.equal(ran.exitCode, 78);
   });
 

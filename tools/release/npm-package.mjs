@@ -13,13 +13,15 @@ export async function makeNpmPackage({ out, scratch, unixSeconds }, { program, d
   copy(join(root, 'man'), join(tree, 'man'));
   copy(join(root, 'packaging/npm-bin.cjs'), join(tree, 'bin/mesoctl.js'));
   const { exports, man } = readJson(join(root, 'package.json'));
+  const checkoutSqlite = readJson(join(root, 'package-lock.json')).packages['node_modules/better-sqlite3'].version;
   writeJson(join(tree, 'package.json'), {
     ...readJson(join(program, 'package.json')),
-    engines: { node: '>=22.14' },
+    engines: { node: '^20.19 || ^22.14 || >=23.6' },
     bin: { mesoctl: 'bin/mesoctl.js' },
     exports,
     man,
-    dependencies: { 'better-sqlite3': PINNED['better-sqlite3'].version },
+    // npm picks the newest version whose `engines` match. The pinned one is prebuilt, but does not load on Node 20.
+    dependencies: { 'better-sqlite3': `${checkoutSqlite} || ${PINNED['better-sqlite3'].version}` },
   });
   normalizeTree(tree, unixSeconds);
   await run('npm', ['pack', '--ignore-scripts', '--pack-destination', out], { cwd: tree });
