@@ -13,6 +13,7 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { sweep } from '../test/harness/process.mjs';
 import { findRemedies } from './test/prerequisites.mjs';
 import { RELEASED_TIER } from './test/released-config.mjs';
 import { countResults } from './test/results.mjs';
@@ -92,6 +93,8 @@ const { files, interruption } = await runTiers(tree, [RELEASED_TIER], {
   onFile: (file) => appendFileSync(report, formatFile(file)),
 });
 writeFileSync(report, files.map(formatFile).join(''));
+// A test that fails halfway leaves its commands running.
+await sweep(tree);
 const counts = countResults(files);
 const hasPassed = counts.failed === 0 && counts.passed > 0 && interruption === undefined;
 // Vitest can leave handles open.
