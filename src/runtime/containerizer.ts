@@ -114,6 +114,8 @@ export interface ContainerSpec {
   /** Limits from TaskInfo.limits. Infinity means unlimited, and undefined means unset. */
   readonly limits: { readonly cpus?: number | undefined; readonly memMb?: number | undefined };
   readonly hostname?: string | undefined;
+  /** The role of the task. It defaults to the parent container's, or else to `*`. */
+  readonly role?: string | undefined;
   /** Network aliases in addition to the hostname. Invalid hostnames are ignored. */
   readonly names?: readonly string[] | undefined;
   /** The scopes that a container on the bridge joins. */

@@ -28,9 +28,14 @@ export function scopeLabelOf({ labels }: ScopedTask): string | undefined {
   return labels?.labels?.findLast(({ key }) => key === TASK_SCOPE_LABEL)?.value || undefined;
 }
 
-/** Returns the scopes that a task joins if it is on the bridge. The role comes from its resources, which the master has checked. */
+/** Returns the role of a task's resources, which the master has checked. */
+export function roleOfTask({ resources }: ScopedTask): string {
+  return resources?.[0]?.allocation_info?.role ?? DEFAULT_ROLE;
+}
+
+/** Returns the scopes that a task joins if it is on the bridge. */
 export function scopeIdsOf(task: ScopedTask): readonly ScopeID[] {
-  const role = task.resources?.[0]?.allocation_info?.role ?? DEFAULT_ROLE;
+  const role = roleOfTask(task);
   const label = scopeLabelOf(task);
   return (label === undefined ? [DEFAULT_SCOPE] : [label, DEFAULT_SCOPE]).map((name) => ({ role, name }));
 }

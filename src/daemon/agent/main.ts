@@ -45,7 +45,7 @@ import { listenAsAgent } from './http/listen.js';
 import { openResourceUsageReader } from './oversubscription/create-oversubscription.js';
 import { AgentShell } from './shell/agent-shell.js';
 import { requireCheckpointedResourcesFit } from './shell/checkpointed-resources.js';
-import { recoverContainerStates } from './shell/recover-containers.js';
+import { readContainerRoles, recoverContainerStates } from './shell/recover-containers.js';
 import { AgentComponents, type AgentOverrides } from './wiring/components.js';
 import { createHandlerContext } from './wiring/create-handler-context.js';
 import { openContainerComponents } from './wiring/open-containers.js';
@@ -175,6 +175,7 @@ class RunningAgent implements AgentHandle {
     const containerizer = await openContainerComponents(agent, {
       hasRunBefore,
       offeredPorts: Resources.of(agentInfo.resources ?? []).ranges('ports'),
+      recoveredRoles: readContainerRoles(state),
       events: { onTerminated: (termination) => this.#terminations.onTerminated(termination) },
     });
     agent.fetcher.clearCache();

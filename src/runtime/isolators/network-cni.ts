@@ -1,6 +1,6 @@
 /**
  * network/cni: attaches containers to named networks and provides their name resolution files. Other containers use the
- * host's or their parent's network. Tasks on one network resolve each other by hostname, name and id.
+ * host's or their parent's network. Tasks of one role on one network resolve each other by hostname, name and id.
  */
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
@@ -10,6 +10,7 @@ import { MesoError } from '../../base/error.js';
 import type * as mesos from '../../wire/gen/mesos.js';
 import { namedNetworks } from '../../wire/named-networks.js';
 import { getNetworkScopeLabel, SCOPE_LABEL } from '../../wire/network-scope.js';
+import { DEFAULT_ROLE } from '../../wire/validation/roles.js';
 import type { ContainerSpec } from '../containerizer.js';
 import type { MountStep } from '../launcher/launch-plan.js';
 import type { ContainerInterface, ContainerNetworks, NetworkNamespaceMember } from '../network/container-networks.js';
@@ -38,6 +39,8 @@ export interface NetworkSettings {
   /** This agent's private directory for files that are mounted into containers. */
   readonly directory: string;
   readonly clock: Clock;
+  /** The roles of the containers from before an agent restart, by container id. */
+  readonly recoveredRoles?: ReadonlyMap<string, string> | undefined;
 }
 
 export interface RootlessNetworkSettings extends Pick<NetworkSettings, 'directory'> {
@@ -64,7 +67,7 @@ export function networkCniIsolator(
       const requested = requestedNetworks(spec);
       if (own === undefined && requested.length > 0)
         throw new MesoError('LAUNCH_FAILED', 'container networks are not available on this agent');
-      const user = own?.userOf(spec, requested);
+      const user = own?.register(spec, requested);
       if (own !== undefined && user !== undefined) return own.prepare(spec, user, requested, context?.signal);
       return {
         unmounts: hasMounts ? settings?.containers.mounts : [],
@@ -150,17 +153,22 @@ class OwnNetworks {
   readonly #containers: ContainerNetworks;
   readonly #directory: string;
   readonly #hosts: HostsFileManager;
+  /** The roles of all containers. Those on the host's network can have nested containers with their own. */
+  readonly #roles: Map<string, string>;
 
-  constructor({ clock, containers, directory }: NetworkSettings) {
+  constructor({ clock, containers, directory, recoveredRoles }: NetworkSettings) {
     this.#containers = containers;
     this.#directory = directory;
-    const members = containers.users().map((user) => memberOf(user, containers));
+    this.#roles = new Map(recoveredRoles);
+    const members = containers.users().map((user) => this.#memberOf(user));
     this.#hosts = new HostsFileManager(join(directory, 'hosts'), members, clock, containers.scopeStore);
   }
 
-  /** Returns the container's network membership, or undefined on the host's network. */
-  userOf(spec: ContainerSpec, requested: readonly mesos.NetworkInfo[]): NetworkNamespaceMember | undefined {
+  /** Records the container's role. Returns its network membership, or undefined on the host's network. */
+  register(spec: ContainerSpec, requested: readonly mesos.NetworkInfo[]): NetworkNamespaceMember | undefined {
     const { containerId, within } = spec;
+    const role = spec.role ?? (within && this.#roles.get(within.containerId)) ?? DEFAULT_ROLE;
+    this.#roles.set(containerId, role);
     const isOwn = namedNetworks(spec.containerInfo).length > 0;
     const parentOwnerId =
       within && (requested.length > 0 ? within.containerId : this.#containers.ownerOf(within.containerId));
@@ -168,7 +176,7 @@ class OwnNetworks {
     if (ownerId === undefined) return undefined;
     const hostname = hostnameOf(spec) ?? this.#containers.hostnameOf(ownerId);
     checkHostnameLength(hostname);
-    return { containerId, ownerId, names: [hostname, ...(spec.names ?? [])], scopes: spec.scopes };
+    return { containerId, ownerId, names: [hostname, ...(spec.names ?? [])], role, scopes: spec.scopes };
   }
 
   async prepare(
@@ -179,7 +187,7 @@ class OwnNetworks {
   ): Promise<LaunchContribution> {
     const network = await this.#containers.enter(user, requested, signal);
     const interfaces = this.#containers.interfacesOf(containerId);
-    const hosts = this.#hosts.join(memberOf(user, this.#containers));
+    const hosts = this.#hosts.join(this.#memberOf(user));
     const [hostname = containerId] = user.names;
     const files = await nameFilesOf(hostname, interfaces);
     const common = {
@@ -208,6 +216,7 @@ class OwnNetworks {
   }
 
   async cleanup(containerId: string): Promise<void> {
+    this.#roles.delete(containerId);
     this.#hosts.leave(containerId);
     if (this.#containers.ownerOf(containerId) !== undefined)
       rmSync(this.#directoryOf(containerId), { recursive: true, force: true });
@@ -217,18 +226,22 @@ class OwnNetworks {
   #directoryOf(containerId: string): string {
     return join(this.#directory, containerId);
   }
-}
 
-function memberOf(
-  { containerId, names, ownerId }: NetworkNamespaceMember,
-  containers: ContainerNetworks,
-): NetworkMember {
-  const interfaces = containers.interfacesOf(containerId);
-  const scopes = containers.scopesOf(ownerId);
-  // In a named scope, a task's own name would hide the service that has the same name.
-  const own = scopes?.hasNamedScope === true ? names.slice(0, 1) : names;
-  const addresses = new Map(interfaces.map(({ addresses: [first], network }) => [network, first?.address]));
-  return { containerId, names: filterValidHostNames(own), addresses, scopes };
+  #memberOf({ containerId, names, ownerId, role }: NetworkNamespaceMember): NetworkMember {
+    const interfaces = this.#containers.interfacesOf(containerId);
+    const scopes = this.#containers.scopesOf(ownerId);
+    // In a named scope, a task's own name would hide the service that has the same name.
+    const own = scopes?.hasNamedScope === true ? names.slice(0, 1) : names;
+    return {
+      containerId,
+      // A container that the agent does not know is about to be destroyed, and belongs to no role until then.
+      role: role ?? this.#roles.get(containerId) ?? containerId,
+      predatesRoles: role === undefined,
+      names: filterValidHostNames(own),
+      addresses: new Map(interfaces.map(({ addresses: [first], network }) => [network, first?.address])),
+      scopes,
+    };
+  }
 }
 
 /** Returns the environment variables without which Mesos programs would use the host's address. */

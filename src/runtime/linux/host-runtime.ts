@@ -103,7 +103,7 @@ export async function openHostRuntime(options: LinuxContainerizerOptions): Promi
   const networks =
     ownNetworks === undefined
       ? { rootless: new RootlessNetworks({ stateStore, bootId, hasUserNamespaces }) }
-      : { containers: ownNetworks, clock };
+      : { containers: ownNetworks, clock, recoveredRoles: options.recoveredRoles };
   const volumeDrivers = openVolumeDrivers(stateStore, options.volumeDriverDirs ?? [], logger);
   const secretFiles = new SecretFiles(runtimeDir);
   return {

@@ -45,6 +45,8 @@ export interface LinuxContainerizerOptions
   readonly findForeignMaskedDirs?: (() => Promise<readonly string[]>) | undefined;
   /** The named networks available to containers. If undefined, they use the host's network. */
   readonly networks?: NetworkLookup | undefined;
+  /** The roles of the containers that will be recovered, by container id. */
+  readonly recoveredRoles?: ReadonlyMap<string, string> | undefined;
   /** Absolute directories in which missing host volume paths are created (--host-path-volume-force-creation). */
   readonly volumeCreationDirs?: readonly string[] | undefined;
   /**

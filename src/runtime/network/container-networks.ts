@@ -32,6 +32,7 @@ interface Owner {
   readonly interfaces: readonly StoredInterface[];
   /** The owner's host names. Undefined if the owner runs no process of its own. */
   readonly names?: readonly string[] | undefined;
+  readonly role?: NetworkNamespaceMember['role'];
   readonly scopes?: ContainerScopes | undefined;
 }
 
@@ -39,6 +40,7 @@ interface Owner {
 interface NestedMember {
   readonly ownerId: string;
   readonly names: readonly string[];
+  readonly role?: NetworkNamespaceMember['role'];
 }
 
 /** A container that runs a process in a network namespace. */
@@ -48,6 +50,8 @@ export interface NetworkNamespaceMember {
   readonly ownerId: string;
   /** The container's host name, followed by its aliases. */
   readonly names: readonly string[];
+  /** Undefined if version 0.2.0 started the container. */
+  readonly role?: string | undefined;
   /** The scopes to join, if this container is the first in the namespace. */
   readonly scopes?: ContainerScopes | undefined;
 }
@@ -115,8 +119,8 @@ export class ContainerNetworks {
   }
 
   users(): readonly NetworkNamespaceMember[] {
-    const owners = [...this.#owners.all()].flatMap(([containerId, { names }]) =>
-      names === undefined ? [] : [{ containerId, ownerId: containerId, names }],
+    const owners = [...this.#owners.all()].flatMap(([containerId, { names, role }]) =>
+      names === undefined ? [] : [{ containerId, ownerId: containerId, names, role }],
     );
     return [...owners, ...[...this.#nested.all()].map(([containerId, member]) => ({ containerId, ...member }))];
   }
@@ -171,15 +175,15 @@ export class ContainerNetworks {
    * after a failure, call `leave` for the container and then for the owner. Throws LAUNCH_FAILED.
    */
   async enter(
-    { containerId, names, ownerId, scopes }: NetworkNamespaceMember,
+    { containerId, names, ownerId, role, scopes }: NetworkNamespaceMember,
     wanted: readonly mesos.NetworkInfo[],
     signal?: AbortSignal,
   ): Promise<string> {
     const isOwner = ownerId === containerId;
     // Register first, so that the network is not released concurrently.
-    if (!isOwner) await this.#nested.save(containerId, { ownerId, names });
+    if (!isOwner) await this.#nested.save(containerId, { ownerId, names, role });
     await this.#serialize(ownerId, () =>
-      this.#provide(ownerId, wanted, isOwner ? { names, scopes, signal } : { scopes }),
+      this.#provide(ownerId, wanted, isOwner ? { names, role, scopes, signal } : { role, scopes }),
     );
     const path = this.settings.namespaces.find(ownerId);
     if (path !== undefined) return path;
@@ -230,7 +234,7 @@ export class ContainerNetworks {
   async #provide(
     ownerId: string,
     wanted: readonly mesos.NetworkInfo[],
-    { names, scopes, signal }: Omit<Owner, 'interfaces'> & { readonly signal?: AbortSignal | undefined },
+    { names, role, scopes, signal }: Omit<Owner, 'interfaces'> & { readonly signal?: AbortSignal | undefined },
   ): Promise<void> {
     const previous = this.#owners.find(ownerId);
     if (previous?.interfaces.every(({ attached }) => attached !== undefined) === true) return;
@@ -241,10 +245,13 @@ export class ContainerNetworks {
     const target = {
       containerId: ownerId,
       namespacePath: await namespaces.make(ownerId),
+      role,
       scopes: scopes?.keys,
       signal,
     };
-    await attachInterfaces(found, target, (interfaces) => this.#owners.save(ownerId, { interfaces, names, scopes }));
+    await attachInterfaces(found, target, (interfaces) =>
+      this.#owners.save(ownerId, { interfaces, names, role, scopes }),
+    );
   }
 
   async #release(ownerId: string): Promise<void> {

@@ -1,6 +1,6 @@
 /**
- * Maintains /etc/hosts for containers with their own network namespace. Containers in the same set of networks share
- * one file that lists all reachable peers, including later ones. Any task on a network can claim any name.
+ * Maintains /etc/hosts for containers with their own network namespace. Containers of one role in the same set of
+ * networks share one file that lists that role's reachable peers, including later ones.
  *
  * Containers share a file only if they also have the same scopes, whose names it lists. The file of a named scope lists
  * no tasks other than its users.
@@ -22,6 +22,9 @@ const ENTRY_ID_LENGTH = 36;
 
 export interface NetworkMember {
   readonly containerId: string;
+  readonly role: string;
+  /** True if version 0.2.0 started the container. Without scopes, the file that it has mounted serves all roles. */
+  readonly predatesRoles?: boolean | undefined;
   /** The container's host name, followed by its aliases. */
   readonly names: readonly string[];
   /** IP addresses, keyed by network name. A value is undefined if there is no address on that network. */
@@ -34,8 +37,8 @@ interface SharedFile {
   readonly networks: readonly string[];
   /** The member for which the file was opened. All users have the same scopes. */
   readonly first: NetworkMember;
-  /** Number of containers that use the file. */
-  users: number;
+  /** The number of containers of each role that use the file. See `predatesRoles` for a file with several roles. */
+  readonly users: Map<string, number>;
 }
 
 export class HostsFileManager {
@@ -53,51 +56,62 @@ export class HostsFileManager {
     const used = new Set(members.map(nameOf));
     for (const name of readdirSync(directory)) if (!used.has(name)) rmSync(join(directory, name), { recursive: true });
     for (const member of members) this.#members.set(member.containerId, member);
-    for (const member of members) this.#open(member);
+    for (const member of members) this.#use(member);
+    for (const shared of this.#files.values()) this.#sync(shared);
     scopes?.onChange((key) => {
-      for (const shared of this.#files.values())
-        if (shared.first.scopes?.keys.includes(key)) this.#syncServices(shared);
+      for (const shared of this.#files.values()) if (shared.first.scopes?.keys.includes(key)) this.#sync(shared);
     });
   }
 
   /** Adds a new member and returns the path of its hosts file. */
   join(member: NetworkMember): string {
     this.#members.set(member.containerId, member);
-    for (const shared of this.#files.values()) addMember(shared, member);
-    return this.#open(member).path;
+    for (const shared of this.#files.values()) if (isListedIn(shared, member)) addMember(shared, member);
+    const own = this.#use(member);
+    if (own.users.get(member.role) === 1) this.#sync(own);
+    return own.file.path;
   }
 
   leave(containerId: string): void {
     const member = this.#members.get(containerId);
     if (member === undefined) return;
     this.#members.delete(containerId);
-    const name = nameOf(member);
-    const own = this.#files.get(name);
-    if (own !== undefined && --own.users === 0) {
-      rmSync(own.file.path, { force: true });
-      this.#files.delete(name);
-    }
+    this.#release(member);
     for (const { file } of this.#files.values()) file.remove(containerId);
   }
 
-  #open(member: NetworkMember): HostsFile {
+  /** Counts the member as a user of its file, which is opened if necessary. */
+  #use(member: NetworkMember): SharedFile {
     const name = nameOf(member);
-    const found = this.#files.get(name);
-    if (found !== undefined) {
-      found.users++;
-      return found.file;
-    }
-    const file = new HostsFile(join(this.directory, name), this.clock);
-    const shared = { file, networks: [...member.addresses.keys()], first: member, users: 1 };
+    const shared = this.#files.get(name) ?? {
+      file: new HostsFile(join(this.directory, name), this.clock),
+      networks: [...member.addresses.keys()],
+      first: member,
+      users: new Map<string, number>(),
+    };
     this.#files.set(name, shared);
-    const listed = new Set(file.containers);
-    this.#syncServices(shared);
-    for (const other of this.#members.values()) if (!listed.has(other.containerId)) addMember(shared, other);
-    return file;
+    shared.users.set(member.role, (shared.users.get(member.role) ?? 0) + 1);
+    return shared;
   }
 
-  /** Adds the missing names of the file's scopes, and only then removes outdated entries, so that no lookup fails meanwhile. */
-  #syncServices({ file, first }: SharedFile): void {
+  #release(member: NetworkMember): void {
+    const name = nameOf(member);
+    const shared = this.#files.get(name);
+    if (shared === undefined) return;
+    const remaining = (shared.users.get(member.role) ?? 1) - 1;
+    if (remaining > 0) shared.users.set(member.role, remaining);
+    else if (shared.users.size > 1) {
+      shared.users.delete(member.role);
+      this.#sync(shared);
+    } else {
+      rmSync(shared.file.path, { force: true });
+      this.#files.delete(name);
+    }
+  }
+
+  /** Adds the missing services and members, and only then removes outdated entries, so that no lookup fails meanwhile. */
+  #sync(shared: SharedFile): void {
+    const { file, first } = shared;
     const outdated = new Set(file.containers);
     const services = first.scopes?.keys.flatMap((key) => this.scopes?.servicesOf(key) ?? []) ?? [];
     for (const { address, names = [] } of services) {
@@ -105,16 +119,21 @@ export class HostsFileManager {
       const others = names.filter((name) => name !== privateHostnameOf(first));
       if (!outdated.delete(id)) file.add(id, address, others);
     }
-    for (const id of outdated) if (!this.#members.has(id)) file.remove(id);
+    for (const member of this.#members.values())
+      if (isListedIn(shared, member) && !outdated.delete(member.containerId)) addMember(shared, member);
+    for (const id of outdated) file.remove(id);
   }
 }
 
-/** Returns the file name for a set of networks and scopes. It is a hash, because network names can be long or contain slashes. */
+/**
+ * Returns the name of a member's file. It is a hash, because network names can be long or contain slashes. Running
+ * containers have the file mounted, so the name must not change between releases. The key of a scope covers its role.
+ */
 function nameOf(member: NetworkMember): string {
-  const { addresses, containerId, scopes } = member;
+  const { addresses, containerId, predatesRoles, role, scopes } = member;
   const networks = [...addresses.keys()].sort();
-  if (scopes === undefined) return digestOf(networks, 16);
-  return digestOf([networks, scopes.keys, privateHostnameOf(member) && containerId], 32);
+  if (scopes !== undefined) return digestOf([networks, scopes.keys, privateHostnameOf(member) && containerId], 32);
+  return predatesRoles === true ? digestOf(networks, 16) : digestOf([networks, role], 32);
 }
 
 /**
@@ -129,11 +148,14 @@ function digestOf(value: unknown, length: number): string {
   return createHash('sha256').update(JSON.stringify(value)).digest('hex').slice(0, length);
 }
 
+function isListedIn({ file, first, users }: SharedFile, member: NetworkMember): boolean {
+  return users.has(member.role) && (first.scopes?.hasNamedScope !== true || basename(file.path) === nameOf(member));
+}
+
 /** Adds a member to a hosts file, with one address for each network that they share. */
-function addMember({ file, first, networks }: SharedFile, member: NetworkMember): void {
-  if (first.scopes?.hasNamedScope === true && basename(file.path) !== nameOf(member)) return;
+function addMember({ file, networks }: SharedFile, member: NetworkMember): void {
   const { addresses, containerId } = member;
-  // No task may take the name of a VIP, which can belong to another role.
+  // The name of a VIP must resolve to its balanced address, not to one task.
   const names = member.names.filter((name) => !name.toLowerCase().endsWith(VIP_DOMAIN));
   for (const network of networks) {
     const address = addresses.get(network);

@@ -52,7 +52,7 @@ export async function resolveRequestedNetworks(
  */
 export async function attachInterfaces(
   wanted: readonly RequestedInterface[],
-  target: Pick<AttachRequest, 'containerId' | 'namespacePath' | 'scopes' | 'signal'>,
+  target: Pick<AttachRequest, 'containerId' | 'namespacePath' | 'role' | 'scopes' | 'signal'>,
   save: (interfaces: readonly StoredInterface[]) => Promise<void>,
 ): Promise<void> {
   const requests = wanted.map(({ network, ...own }) => ({ network, request: { ...own, ...target } }));

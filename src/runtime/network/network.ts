@@ -28,7 +28,8 @@ export interface AttachRequest extends InterfaceRequest {
   readonly signal?: AbortSignal | undefined;
   /** The `NetworkInfo` that the task requested. */
   readonly info: mesos.NetworkInfo;
-  /** The keys of the container's scopes. Only the built-in bridge uses them. */
+  /** The container's role and the keys of its scopes. Only the built-in bridge uses them. */
+  readonly role?: string | undefined;
   readonly scopes?: readonly string[] | undefined;
 }
 

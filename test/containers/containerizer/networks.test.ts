@@ -66,6 +66,14 @@ describe('containers with their own networks', () => {
     ).toMatch(/^10\.77\.0\.\d+ .*\n10\.77\.0\.\d+ .*\n10\.77\.0\.\d+\n10\.78\.0\.\d+\n$/);
   });
 
+  it('resolve only their own role, which a nested container inherits from a parent on any network', async () => {
+    const parent = await agent.launch('sleep 100', { role: 'a' });
+    const within = { containerId: parent.containerId };
+    await agent.launch('sleep 100', { within, containerInfo: { ...on('red'), hostname: 'pay.example.com' } });
+    const count = (role?: string) => agent.run('grep -c pay.example /etc/hosts', { role, containerInfo: on('red') });
+    expect([await count('a'), await count('b'), await count()]).toEqual(['1\n', '0\n', '0\n']);
+  });
+
   it('do not have their network namespace kept alive by other containers', async () => {
     const first = await agent.launch('sleep 100', { containerInfo: on('red') });
     await agent.launch('sleep 100');

@@ -145,6 +145,7 @@ parentPort.postMessage(wrong.slice(0, 5));
 describe('HostsFileManager', () => {
   const member = (number: number, addresses: Readonly<Record<string, string | undefined>>): NetworkMember => ({
     containerId: id(number),
+    role: 'a',
     names: [`task-${number}`],
     addresses: new Map(Object.entries(addresses)),
   });
@@ -163,6 +164,35 @@ describe('HostsFileManager', () => {
     expect([lookUp(red, 'task-2'), existsSync(both), existsSync(blue)]).toEqual([[], false, false]);
     for (const number of [1, 4, 4, 9]) hosts.leave(id(number));
     expect(readdirSync(dir)).toEqual([]);
+  });
+
+  it.each([
+    ['without scopes', () => undefined],
+    ['with the default scope', (role: string) => ({ keys: [role], hasNamedScope: false })],
+  ])('shows a role nothing of another role, %s', (_, scopesOf) => {
+    const hosts = new HostsFileManager(dir, [], clock);
+    const paths = ['a', 'b', 'a', 'b'].map((role, i) =>
+      hosts.join({ ...member(i, { red: `10.1.0.${i}` }), role, scopes: scopesOf(role) }),
+    );
+    const [ofA, ofB] = [
+      ['task-0', 'task-2'],
+      ['task-1', 'task-3'],
+    ];
+    expect(paths.map((path) => readFileSync(path, 'utf8').match(/task-\d/g))).toEqual([ofA, ofB, ofA, ofB]);
+  });
+
+  it('keeps updating a file that version 0.2.0 shared between roles, with the roles that still use it', () => {
+    const of = (role: string, number: number) => ({ ...member(number, { red: `10.1.0.${number}` }), role });
+    const mounted = new HostsFile(join(dir, '0fdb76c4133b4330'), clock);
+    for (const number of [1, 2]) mounted.add(id(number), `10.1.0.${number}`, [`task-${number}`]);
+    const listed = (path: string) => [1, 2, 3, 4, 5].filter((number) => lookUp(path, `task-${number}`).length === 1);
+    const recovered = [of('a', 1), of('b', 2)].map((one) => ({ ...one, predatesRoles: true }));
+
+    const hosts = new HostsFileManager(dir, recovered, clock);
+    const paths = [of('a', 3), of('b', 4), of('c', 5)].map((one) => hosts.join(one));
+    expect([mounted.path, ...paths].map(listed)).toEqual([[1, 2, 3, 4], [1, 3], [2, 4], [5]]);
+    hosts.leave(id(1));
+    expect(listed(mounted.path)).toEqual([2, 4]);
   });
 
   it('reconciles existing files in place after an agent restart', () => {
@@ -206,6 +236,7 @@ describe('hosts files with scopes', () => {
   const VIP = 'orders.marathon.l4lb.thisdcos.directory';
   const memberOf = (number: number, key: string, name = id(number)): NetworkMember => ({
     containerId: id(number),
+    role: 'a',
     names: [name],
     addresses: new Map([['bridge', `10.0.0.${number}`]]),
     scopes: { keys: [key], hasNamedScope: key === 'shop' },

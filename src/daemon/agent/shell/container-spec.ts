@@ -22,7 +22,7 @@ import { parseFileModes } from '../../../wire/file-modes.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { hasAttachedInput } from '../../../wire/launch-label.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
-import { isOnAgentBridge, scopeIdsOf, scopeLabelOf } from '../../../wire/scopes.js';
+import { isOnAgentBridge, roleOfTask, scopeIdsOf, scopeLabelOf } from '../../../wire/scopes.js';
 import { secretVariableNames } from '../../../wire/secret-references.js';
 import { containerSize } from '../core/model/container-size.js';
 import type { LaunchRequest } from '../core/protocol.js';
@@ -74,6 +74,7 @@ export function containerSpec(request: LaunchRequest, inputs: ContainerSpecInput
     user: inputs.switchUser ? resolveProcessUser(request) : undefined,
     ...containerSize(executor, [task]),
     hostname: (image && options?.hostname) ?? hostnameOf(container, within),
+    role: roleOfTask(task),
     names: namesOf(request),
     scopes: scopesOf(request),
     containerInfo: container,

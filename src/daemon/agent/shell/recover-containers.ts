@@ -4,8 +4,11 @@ import type { Containerizer, ContainerToRecover } from '../../../runtime/contain
 import type * as checkpoint from '../../../wire/gen/mesoctl-checkpoint.js';
 import type * as mesos from '../../../wire/gen/mesos.js';
 import { namedNetworks } from '../../../wire/named-networks.js';
+import { roleOfTask } from '../../../wire/scopes.js';
 import { secretVariableNames } from '../../../wire/secret-references.js';
 import { isTerminal } from '../../../wire/task-state.js';
+import { DEFAULT_ROLE } from '../../../wire/validation/roles.js';
+import { rootContainerId } from '../containers/container-id.js';
 import { computeLaunchRequestsAndLimits } from '../containers/launch-spec.js';
 import { fromContainerRow } from '../core/model/container-row.js';
 import { containerSize } from '../core/model/container-size.js';
@@ -55,6 +58,20 @@ export async function recoverContainerStates(
     return [containerId, { state: 'running', pid, networks, description }];
   });
   return new Map(await Promise.all(states));
+}
+
+/** Returns the role of each checkpointed container, by container id. A nested container has that of its root. */
+export function readContainerRoles({ containers, executors, tasks }: CheckpointState): ReadonlyMap<string, string> {
+  const roles = new Map<string, string>();
+  // An executor with neither resources nor tasks has no known role. Its id separates it from all roles.
+  for (const { container_id: id, executor_info } of executors)
+    roles.set(id.value, executor_info?.resources?.[0]?.allocation_info?.role ?? id.value);
+  for (const { container_id: id, task_info } of tasks)
+    for (const { value } of [id, rootContainerId(id)]) roles.set(value, roleOfTask(task_info));
+  for (const { client, container_id: id } of containers)
+    if (client !== undefined)
+      roles.set(id.value, roles.get(rootContainerId(client.launch.container_id).value) ?? DEFAULT_ROLE);
+  return roles;
 }
 
 /** The checkpointed executors and tasks, by container id. */

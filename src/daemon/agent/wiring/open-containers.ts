@@ -26,7 +26,7 @@ import type { AgentComponents } from './components.js';
 /** Deadline for closing the containerizer, which waits for launches and terminations in progress. */
 const CONTAINERIZER_DEADLINE_MS = 15_000;
 
-interface ContainerizerDeps extends Pick<LinuxContainerizerOptions, 'events' | 'offeredPorts'> {
+interface ContainerizerDeps extends Pick<LinuxContainerizerOptions, 'events' | 'offeredPorts' | 'recoveredRoles'> {
   /** Whether an earlier agent process used the work directory. */
   readonly hasRunBefore: boolean;
 }
@@ -70,7 +70,7 @@ export async function openContainerComponents(agent: AgentComponents, deps: Cont
 
 function containerizerOptions(
   { config, logger, networks }: AgentComponents,
-  { events, offeredPorts }: ContainerizerDeps,
+  { events, offeredPorts, recoveredRoles }: ContainerizerDeps,
   runtimeDir: string,
   { sharedParent }: SecretDirectory,
 ): LinuxContainerizerOptions {
@@ -100,6 +100,7 @@ function containerizerOptions(
     logger,
     networks,
     offeredPorts,
+    recoveredRoles,
   };
 }
 

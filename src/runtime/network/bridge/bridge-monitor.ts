@@ -46,7 +46,7 @@ export class BridgeMonitor {
     plans: () => readonly BridgeAttachmentPlan[],
   ): Promise<BridgeMonitor> {
     const nat = new NatTable(options.logger);
-    const dns = new DnsForwarder(options.logger);
+    const dns = new DnsForwarder(options.logger, (client) => plans().find(({ address }) => address === client)?.role);
     const monitor = new BridgeMonitor(options, plans, nat, dns, await createOrRepairBridge(options, plans()));
     if (options.scopes !== undefined) monitor.#addScopeRules(options.scopes);
     await Promise.all([nat.publish(plans().flatMap(listPublishedPorts)), nat.rebuild(monitor.bridge)]);

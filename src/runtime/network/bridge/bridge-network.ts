@@ -64,7 +64,7 @@ class BridgeNetwork implements Network {
     await this.#open();
   }
 
-  async plan({ containerId, info, portMappings, scopes }: AttachRequest): Promise<BridgeAttachmentPlan> {
+  async plan({ containerId, info, portMappings, role, scopes }: AttachRequest): Promise<BridgeAttachmentPlan> {
     const wanted = wantedAddress(info);
     const { subnet } = (await this.#open()).bridge;
     const address = this.#takeAddress(subnet, wanted);
@@ -73,6 +73,7 @@ class BridgeNetwork implements Network {
       address: numberToIpv4(address),
       subnet: formatSubnet(subnet),
       ports: portMappings,
+      role,
       scopes,
     };
     this.#plans.set(containerId, plan);

@@ -10,15 +10,17 @@ export interface BridgeAttachmentPlan {
   /** The subnet of `address`. The bridge's subnet may have changed since. */
   readonly subnet: string;
   readonly ports: readonly PortMapping[];
+  /** Undefined if version 0.2.0 started the container. */
+  readonly role?: string | undefined;
   /** The keys of the container's scopes. */
   readonly scopes?: readonly string[] | undefined;
 }
 
 /** Parses a stored plan. Returns undefined if it is not a valid bridge plan. */
 export function parseBridgeAttachmentPlan(plan: unknown): BridgeAttachmentPlan | undefined {
-  const { link, address, subnet, ports, scopes } = (plan ?? {}) as Partial<BridgeAttachmentPlan>;
+  const { link, address, subnet, ports, role, scopes } = (plan ?? {}) as Partial<BridgeAttachmentPlan>;
   if (typeof link !== 'string' || typeof address !== 'string' || typeof subnet !== 'string') return undefined;
   const range = parseSubnet(subnet);
   if (range === undefined || !isIpv4(address) || !subnetContains(range, ipv4ToNumber(address))) return undefined;
-  return Array.isArray(ports) ? { link, address, subnet, ports, scopes } : undefined;
+  return Array.isArray(ports) ? { link, address, subnet, ports, role, scopes } : undefined;
 }

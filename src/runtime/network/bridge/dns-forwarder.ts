@@ -2,7 +2,7 @@
  * Forwards the DNS queries of containers to the machine's name servers, over UDP and TCP. It listens on the gateway address of each subnet of the
  * bridge, and the NAT table redirects port 53 there. Containers need it when the machine's resolver listens on a loopback address.
  *
- * Invariants: only addresses of the bridge get a reply; every query and connection has a deadline; one container cannot use up the capacity; the
+ * Invariants: only addresses of the bridge get a reply; every query and connection has a deadline; neither a container nor a role can use up the capacity; the
  * sockets do not keep the process alive.
  */
 import type { Socket } from 'node:net';
@@ -26,6 +26,8 @@ import { DNS_FORWARDER_PORT, DNS_PORT } from './nat-rules.js';
 /** Limits on queries and connections in progress. A query beyond them is dropped, and its client retries. */
 const MAX_PENDING = 512;
 const MAX_PENDING_PER_CLIENT = 128;
+/** A role's share is this multiple of the free capacity, so each role leaves some for the next. */
+const PENDING_PER_FREE_SLOT = 3;
 /** Delay before trying the next server. It must be below the usual client timeout of 5 s. */
 const FAILOVER_MS = 2_000;
 const QUERY_TIMEOUT_MS = 10_000;
@@ -36,10 +38,15 @@ export class DnsForwarder {
   /** Functions that close the listening sockets, keyed by subnet. */
   readonly #listeners = new Map<string, () => void>();
   readonly #pendingByClient = new Map<string, number>();
+  /** Clients of an unknown role share one entry. */
+  readonly #pendingByRole = new Map<string | undefined, number>();
   #pending = 0;
   #servers: Promise<readonly string[]> | undefined;
 
-  constructor(private readonly logger: Logger) {}
+  constructor(
+    private readonly logger: Logger,
+    private readonly findRole: (address: string) => string | undefined,
+  ) {}
 
   /** Updates the listeners to match these subnets. Never rejects, because containers can run without the forwarder. */
   async listenIn(ranges: readonly string[]): Promise<void> {
@@ -93,21 +100,21 @@ export class DnsForwarder {
   /** Starts `work` and returns true if the client is on the bridge and within the limits. */
   #admit(subnet: Subnet, client: string, work: () => Promise<void>): boolean {
     if (!isIpv4(client) || !subnetContains(subnet, ipv4ToNumber(client))) return false;
-    if (this.#pending >= MAX_PENDING || (this.#pendingByClient.get(client) ?? 0) >= MAX_PENDING_PER_CLIENT)
-      return false;
-    this.#count(client, 1);
+    if ((this.#pendingByClient.get(client) ?? 0) >= MAX_PENDING_PER_CLIENT) return false;
+    const role = this.findRole(client);
+    if ((this.#pendingByRole.get(role) ?? 0) >= (MAX_PENDING - this.#pending) * PENDING_PER_FREE_SLOT) return false;
+    this.#count(client, role, 1);
     void work()
       .catch((error: unknown) =>
         this.logger.debug({ client, reason: getErrorMessage(error) }, 'cannot forward a DNS query'),
       )
-      .finally(() => this.#count(client, -1));
+      .finally(() => this.#count(client, role, -1));
     return true;
   }
 
-  #count(client: string, change: 1 | -1): void {
-    const count = (this.#pendingByClient.get(client) ?? 0) + change;
-    if (count === 0) this.#pendingByClient.delete(client);
-    else this.#pendingByClient.set(client, count);
+  #count(client: string, role: string | undefined, change: 1 | -1): void {
+    addTo(this.#pendingByClient, client, change);
+    addTo(this.#pendingByRole, role, change);
     this.#pending += change;
   }
 
@@ -147,6 +154,12 @@ export class DnsForwarder {
     clearTimeout(deadline);
     server?.destroy();
   }
+}
+
+function addTo<Key>(counts: Map<Key, number>, key: Key, change: number): void {
+  const count = (counts.get(key) ?? 0) + change;
+  if (count === 0) counts.delete(key);
+  else counts.set(key, count);
 }
 
 function connectTo(host: string): Promise<Socket | undefined> {
