@@ -288,7 +288,7 @@ export const SYSTEM_TIERS = [
   {
     name: 'release',
     summary: 'the files of a release are built, installed and used',
-    needs: ['root', 'iproute2', 'mmdebstrap', 'micromamba', 'git-history'],
+    needs: ['root', 'iproute2', 'mmdebstrap', 'micromamba', 'git-history', 'postgresql', 'busybox-static'],
     longNeeds: [...GUEST, 'lintian', 'qemu-user-static', 'g++-aarch64-linux-gnu'],
     sources: [
       'packaging/',

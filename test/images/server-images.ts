@@ -170,6 +170,12 @@ function assemble({ config, entrypoint, files, installed, user }: ServerImage, b
   };
 }
 
+/** Builds one image, in the format of `docker save`. */
+export function serverImageArchive(name: keyof typeof IMAGES): Buffer {
+  const base = [busyboxLayer(), installedLayer({ binaries: ['/usr/bin/setpriv'] })];
+  return tar(savedFiles({ [`${name}:latest`]: assemble(IMAGES[name](), base) }));
+}
+
 /** Builds the images unless they are cached, and returns a directory for an agent's `--docker-registry`. */
 export function buildServerImages(): string {
   const cache = join(process.env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'mesoctl-test/images');
@@ -189,11 +195,8 @@ export function buildServerImages(): string {
 function buildInto(target: string): void {
   const staging = mkdtempSync(`${target}.`);
   try {
-    const base = [busyboxLayer(), installedLayer({ binaries: ['/usr/bin/setpriv'] })];
-    for (const [name, define] of Object.entries(IMAGES)) {
-      const archive = tar(savedFiles({ [`${name}:latest`]: assemble(define(), base) }));
-      writeFileSync(join(staging, `${name}.tar`), archive);
-    }
+    for (const name of Object.keys(IMAGES) as (keyof typeof IMAGES)[])
+      writeFileSync(join(staging, `${name}.tar`), serverImageArchive(name));
     renameSync(staging, target);
   } catch (error) {
     if (!existsSync(target)) throw error;

@@ -19,6 +19,7 @@ import { declareClusterTests } from './cluster-cases.js';
 import { declareDebTests } from './deb-cases.js';
 import { git, Release, releaseCheckout, releaseClone, releaseFirst } from './make.js';
 import { declareNpmTests } from './npm-cases.js';
+import { declarePowerOffTests } from './power-off-cases.js';
 import { checkRunsApp } from './run-app.js';
 import { declareSingleExecutableTests } from './single-executable-cases.js';
 import { declareUnitTests } from './unit-cases.js';
@@ -133,6 +134,8 @@ test('the Debian package contains the program, units, settings, manual pages and
 });
 
 describe('the systemd units on two machines', () => declareUnitTests(scratch, release));
+
+describe('a machine that powers off', () => declarePowerOffTests(scratch, release));
 
 if (isLong) {
   test('lintian reports no error or warning', { timeout: BUILD_TIMEOUT_MS }, async () => {

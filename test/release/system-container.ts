@@ -91,10 +91,10 @@ export class SystemContainer {
     return join('/proc', this.#init, 'root', path);
   }
 
-  /** Shuts down cleanly through `systemctl reboot`, without booting again. */
-  async shutDown(): Promise<void> {
+  /** Shuts down cleanly through `systemctl`, without booting again. */
+  async shutDown(verb: 'poweroff' | 'reboot' = 'reboot'): Promise<void> {
     // The shutdown may kill systemctl before it reports success.
-    await this.run('systemctl reboot').catch(() => '');
+    await this.run(`systemctl ${verb}`).catch(() => '');
     await this.#until(`${this.name} is off`, () => this.#machine?.exitCode !== null);
     await this.powerOff();
   }

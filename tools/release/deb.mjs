@@ -12,6 +12,7 @@ const DOC = 'usr/share/doc/mesoctl';
 /** Where each file of packaging/ goes. */
 const PLACES = {
   'systemd/mesoctl-agent.service': 'lib/systemd/system/mesoctl-agent.service',
+  'systemd/mesoctl-agent-shutdown.service': 'lib/systemd/system/mesoctl-agent-shutdown.service',
   'systemd/mesoctl-ingress.service': 'lib/systemd/system/mesoctl-ingress.service',
   'systemd/mesoctl-master.service': 'lib/systemd/system/mesoctl-master.service',
   'systemd/sysusers.conf': 'usr/lib/sysusers.d/mesoctl.conf',

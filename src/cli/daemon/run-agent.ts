@@ -1,6 +1,6 @@
 /**
  * Implements `mesoctl agent join`: loads the configuration, starts the agent and handles signals. As in Mesos, SIGUSR1
- * kills the tasks and unregisters the agent.
+ * kills the tasks and unregisters the agent. SIGUSR2 stops the tasks for a shutdown of the machine.
  */
 import { unreachable } from '../../base/assert.js';
 import { MesoError } from '../../base/error.js';
@@ -28,6 +28,8 @@ export async function runAgent(sources: ConfigSources, debug: boolean): Promise<
       runDaemon(async (signal) => {
         const agent = await startAgent(config, logger, signal);
         unregister = () => void agent.unregister();
+        // Until here SIGUSR2 terminates the process, so that a start that waits for a master cannot delay the shutdown.
+        process.on('SIGUSR2', () => agent.stopTasks());
         return { ended: agent.ended.then(throwIfAbnormalExit), stop: () => agent.stop() };
       }),
     );

@@ -2,7 +2,7 @@
 
 /** The reason why an agent exited. */
 export type AgentExitReason =
-  /** Stopped by `stop` or the abort signal. Containers keep running and are recovered at the next start. */
+  /** Stopped by `stop`, `stopTasks` or the abort signal. The next start recovers the containers that still run. */
   | { readonly kind: 'stopped' }
   /** Stopped by `unregister`. The master was notified and the tasks were killed. The next start is a new agent. */
   | { readonly kind: 'unregistered' }
@@ -32,6 +32,8 @@ export interface AgentHandle {
   readonly ended: Promise<AgentExitReason>;
   /** Stops the agent and leaves containers running, as on SIGTERM. Resolves after shutdown. */
   stop(): Promise<void>;
+  /** Stops the tasks with their grace periods and exits, keeping the agent id, as on SIGUSR2. `ended` resolves afterwards. */
+  stopTasks(): void;
   /** Notifies the master, kills the tasks, discards the agent id and exits, as on SIGUSR1. */
   unregister(): Promise<void>;
 }

@@ -143,6 +143,8 @@ class RunningAgent implements AgentHandle {
     const waiting = signal === undefined ? agent.lifecycle.signal : AbortSignal.any([signal, agent.lifecycle.signal]);
     const bootId = agent.overrides.bootId ?? (await readBootId());
     const hasTasks = state.agent?.boot_id === bootId && state.tasks.length > 0;
+    const isCleanup = agent.config.recover === 'cleanup';
+    if (isCleanup && !hasTasks) return this.stop();
     this.#security = await openAgentSecurity(agent.config, hasTasks, {
       clock: systemClock,
       logger: agent.logger,
@@ -199,6 +201,7 @@ class RunningAgent implements AgentHandle {
       startedAt: systemClock.now(),
     });
     await this.#recover(core, containerizer, { state, containerStates });
+    if (isCleanup) return this.stopTasks();
     this.#writeReadyFile();
     agent.shell?.join();
     const { isolation, url } = this;
@@ -213,6 +216,10 @@ class RunningAgent implements AgentHandle {
 
   stop(): Promise<void> {
     return this.#shutDown({ kind: 'stopped' }, 'stop requested');
+  }
+
+  stopTasks(): void {
+    this.#agent.shell?.stopTasks();
   }
 
   async unregister(): Promise<void> {

@@ -208,6 +208,15 @@ export const AGENT_FLAGS = {
     },
     '15mins',
   ),
+  recover: flagWithDefault(
+    {
+      name: 'recover',
+      summary: 'what to do with tasks that still run: reconnect to them, or stop them and exit (cleanup)',
+      kind: kinds.oneOf(['reconnect', 'cleanup']),
+      group: 'tasks',
+    },
+    'reconnect',
+  ),
   reconfigurationPolicy: flagWithDefault(
     {
       name: 'reconfiguration-policy',

@@ -166,7 +166,6 @@ export const UNIMPLEMENTED_AGENT_FLAGS: UnimplementedMesosFlagTable = {
   perf_duration: ignored(PERF, '10secs'),
   perf_events: unsupported(PERF),
   perf_interval: ignored(PERF, '1mins'),
-  recover: unsupported('an agent always recovers its tasks; send it SIGUSR1 to kill them', 'reconnect'),
   resource_monitoring_interval: ignored('resource usage is measured on request', '1secs'),
   resource_provider_config_dir: unsupported(PROVIDERS),
   runtime_dir: ignored('the agent chooses its runtime directory', '/var/run/mesos'),

@@ -294,6 +294,77 @@ describe('registration', () => {
   });
 });
 
+describe('a shutdown of the machine', () => {
+  const grace = (seconds: number) => ({ kill_policy: { grace_period: { nanoseconds: seconds * 1e9 } } });
+  const destroyed = (agent: CoreHarness) => agent.take('destroy-container').map(({ containerId }) => containerId);
+
+  test('gives each task its own grace period, and keeps the agent ID', () => {
+    const agent = new CoreHarness();
+    const [short, long] = [agent.start('short', grace(10)), agent.start('long', grace(120))];
+    agent.drain();
+    agent.post({ kind: 'stop-tasks' });
+    expect(agent.take('terminate-container')).toHaveLength(2);
+    agent.advance(10_000);
+    expect(destroyed(agent)).toEqual([short]);
+    agent.terminate(short, { waitStatus: 9 });
+    agent.drain();
+    agent.advance(109_000);
+    expect([destroyed(agent), agent.take('end')]).toEqual([[], []]);
+    agent.terminate(long, { waitStatus: 0 });
+    expect(agent.take('end')).toEqual([]);
+    // The exit status 0 must not look like a finished job.
+    expect(agent.drain()).toMatchObject([{ state: 'TASK_FAILED', reason: 'REASON_AGENT_RESTARTED' }]);
+    expect(agent.take('end')).toMatchObject([{ type: 'afterPersist', end: { kind: 'stopped' } }]);
+    expect(agent.store.read().agent?.agent_info.id).toEqual({ value: AGENT_ID });
+  });
+
+  test('stops offers and rejects new tasks, even after a check of the host', () => {
+    const agent = new CoreHarness();
+    agent.start('t1');
+    agent.post({ kind: 'stop-tasks' }, { kind: 'resource-pressure', full: undefined });
+    expect(agent.sent.flatMap(({ update_agent }) => update_agent ?? []).at(-1)?.full).toBe(
+      'the machine is shutting down',
+    );
+    agent.frame(runTasks([taskInfo('t2')]));
+    expect(agent.launches).toHaveLength(1);
+  });
+
+  test('leaves a kill in progress its result', () => {
+    const agent = new CoreHarness();
+    const containerId = agent.start('t1');
+    agent.kill('t1', 60_000);
+    agent.post({ kind: 'stop-tasks' });
+    agent.advance(59_000);
+    expect([destroyed(agent), agent.take('end')]).toEqual([[], []]);
+    agent.terminate(containerId, { waitStatus: 15 });
+    expect(agent.drain().at(-1)?.state).toBe('TASK_KILLED');
+  });
+
+  test('does not wait for a master, and the next agent process reports the task', () => {
+    const agent = new CoreHarness();
+    const containerId = agent.start('t1');
+    agent.drain();
+    agent.post({ kind: 'link-lost' }, { kind: 'stop-tasks' });
+    agent.terminate(containerId, { waitStatus: 15 });
+    expect(agent.take('end')).toHaveLength(1);
+    expect(agent.restart().drain()).toMatchObject([{ state: 'TASK_FAILED', reason: 'REASON_AGENT_RESTARTED' }]);
+  });
+
+  test.each([
+    { what: 'a scheduler that does not acknowledge', exits: true, waitMs: 5_000 },
+    { what: 'a container that SIGKILL does not end', exits: false, waitMs: 33_000 },
+  ])('waits $waitMs ms for $what', ({ exits, waitMs }) => {
+    const agent = new CoreHarness();
+    const containerId = agent.start('t1');
+    agent.post({ kind: 'stop-tasks' });
+    if (exits) agent.terminate(containerId, { waitStatus: 15 });
+    agent.advance(waitMs - 1);
+    expect(agent.take('end')).toEqual([]);
+    agent.advance(1);
+    expect(agent.take('end')).toHaveLength(1);
+  });
+});
+
 describe('agent shutdown', () => {
   test('by SIGUSR1: the agent unregisters first, then kills its tasks and reports nothing about them', () => {
     const agent = new CoreHarness();

@@ -49,7 +49,6 @@ test.each([
   ['master', '--quorum=2', 'Use --peers or --join instead'],
   ['master', '--ip_discovery_command=/bin/ip', 'Use --ip instead'],
   ['agent', '--cgroups_limit_swap', 'swap limits are not supported'],
-  ['agent', '--recover=cleanup', 'send it SIGUSR1'],
 ] as const)('the %s refuses %s with the reason', (daemon, line, reason) => {
   expect(() => start(daemon, line)).toThrow(reason);
 });

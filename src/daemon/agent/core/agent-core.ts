@@ -43,6 +43,7 @@ import { stopTask } from './executors/stop.js';
 import { onExecutorHeartbeatDue, onStreamClosed, onSubscribeTimeout } from './executors/subscription.js';
 import { terminateBuiltInExecutor } from './executors/termination.js';
 import { cancelDrainIfUnconfirmed, drainAgent } from './lifecycle/drain.js';
+import { advanceMachineShutdown, beginMachineShutdown, finishMachineShutdown } from './lifecycle/machine-shutdown.js';
 import { recoverFromCheckpoint } from './lifecycle/recovery.js';
 import { updateResourcePressure } from './lifecycle/resource-pressure.js';
 import { preemptRevocableExecutor, updateRevocableResources } from './lifecycle/revocable.js';
@@ -103,6 +104,7 @@ class AgentSteps implements AgentCore {
       timer = context.timers.pop(now.monotonicMs);
     }
     this.#shutdown.maybeFinish();
+    advanceMachineShutdown(context);
     return context.out.take();
   }
 
@@ -183,6 +185,9 @@ class AgentSteps implements AgentCore {
       case 'unregister':
         this.#shutdown.begin('unregister', 'the agent received a request to unregister');
         break;
+      case 'stop-tasks':
+        beginMachineShutdown(context);
+        break;
       case 'tick':
         break;
       default:
@@ -262,6 +267,9 @@ class AgentSteps implements AgentCore {
         break;
       case 'check':
         onCheckDue(this.#context, timer.task, timer.check);
+        break;
+      case 'machine-shutdown-timeout':
+        finishMachineShutdown(this.#context);
         break;
       case 'unregister-timeout':
         this.#shutdown.onUnregisterTimeout();

@@ -31,6 +31,9 @@ export const MAX_PENDING_CHECK_UPDATES = 100;
 export const REGISTRATION_BACKOFF_MAX_MS = 60_000;
 /** How long a disconnected agent waits after SIGUSR1 for a master to unregister with, before it kills its tasks. */
 export const UNREGISTER_TIMEOUT_MS = 5_000;
+/** How long a shutdown of the machine waits for containers after the last grace period, and then for acknowledgements. */
+export const DESTROY_TIMEOUT_MS = 30_000;
+export const FINAL_UPDATES_TIMEOUT_MS = 5_000;
 
 export const MAX_COMPLETED_FRAMEWORKS = 50;
 /** Equals the limit on completed executors, because each command task is its own executor. */

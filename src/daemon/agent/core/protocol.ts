@@ -193,6 +193,8 @@ export type AgentEvent =
     }
   /** Requests that the agent unregister and shut down (SIGUSR1). */
   | { readonly kind: 'unregister' }
+  /** Requests that the agent stop its tasks and exit with its id, because the machine is shutting down (SIGUSR2). */
+  | { readonly kind: 'stop-tasks' }
   /** Runs due timers. */
   | { readonly kind: 'tick' };
 
@@ -386,6 +388,7 @@ export interface CheckRequest extends TaskContainerContext {
 }
 
 export type AgentCoreExitReason =
+  | { readonly kind: 'stopped' }
   | { readonly kind: 'unregistered' }
   | { readonly kind: 'shut-down'; readonly message: string }
   /** Another process uses this agent id. This process exits without touching its tasks or state. */

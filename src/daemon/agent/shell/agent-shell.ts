@@ -263,6 +263,10 @@ export class AgentShell {
     this.#driver.post({ kind: 'unregister' });
   }
 
+  stopTasks(): void {
+    this.#driver.post({ kind: 'stop-tasks' });
+  }
+
   /** Reports a container exit and resolves once it is durable. Must not be called before `recover`. */
   async onTerminated(termination: ContainerTermination): Promise<void> {
     if (!this.#commandChecks.onTerminated(termination))

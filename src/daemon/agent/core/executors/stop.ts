@@ -151,7 +151,7 @@ function stopGroupTasks(context: TaskContext, executor: ExecutorRun, { cause, gr
  * Returns the shutdown grace period: the executor's own or the command task's kill policy. The default is the flag's
  * value, less a margin for command tasks.
  */
-function shutdownGraceMs({ options }: TaskContext, executor: ExecutorRun): number {
+export function shutdownGraceMs({ options }: TaskContext, executor: ExecutorRun): number {
   const flagMs = options.config.executorShutdownGracePeriodMs;
   if (executor.info !== undefined) return durationMs(executor.info.shutdown_grace_period) ?? flagMs;
   const task = listLiveExecutorTasks(executor)[0];

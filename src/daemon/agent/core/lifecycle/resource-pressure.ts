@@ -11,6 +11,7 @@ export function updateResourcePressure(
   event: Extract<AgentEvent, { readonly kind: 'resource-pressure' }>,
 ): void {
   const { out, state } = context;
+  if (state.machineShutdown !== undefined) return;
   const isRepeat = state.full === event.full;
   if (!isRepeat) setFull(context, event.full);
   if (event.full === undefined) return;
@@ -40,7 +41,7 @@ function retireEndedSandboxes({ out, state }: AgentStepContext): void {
         });
 }
 
-function setFull(context: AgentStepContext, full: string | undefined): void {
+export function setFull(context: AgentStepContext, full: string | undefined): void {
   const { out, state } = context;
   state.full = full;
   if (full === undefined) out.log('info', 'resource pressure cleared; accepting new tasks', {});

@@ -28,6 +28,7 @@ export type AgentTimer =
   | { readonly kind: 'driver-unreachable'; readonly executor: ExecutorRun }
   | { readonly kind: 'executor-idle'; readonly executor: ExecutorRun }
   | { readonly kind: 'check'; readonly task: TaskRun; readonly check: CheckKind }
+  | { readonly kind: 'machine-shutdown-timeout' }
   | { readonly kind: 'unregister-timeout' };
 
 export interface UnreportedExecutorExit {
@@ -75,6 +76,8 @@ export interface AgentState {
   ending:
     | { readonly why: 'unregister' | 'shutdown'; readonly message: string; readonly hasUnregistered?: boolean }
     | undefined;
+  /** The phase of stopping the tasks before the machine powers off, once that has begun. */
+  machineShutdown?: 'stopping' | 'reporting' | 'done' | undefined;
   readonly endedTasks: Map<string, number>;
   launchErrors: number;
   /** Number of revocable executors that were preempted. */

@@ -80,7 +80,7 @@ function registeredAgent(agent: AgentView): api.Agent {
     has_pending_operations: hasPendingOperations(agent) || undefined,
     revocable: someAmounts(total.revocable()),
     usage: toApiAgentUsage(agent),
-    full: agent.deactivation === undefined ? agent.full : undefined,
+    full: agent.connected && agent.deactivation === undefined ? agent.full : undefined,
   };
 }
 
